@@ -119,7 +119,7 @@ impl Beacon {
             return Err(BeaconRefusal::ManyAddresses(addresses.len()));
         }
         check_addresses(addresses)?;
-        let addresses = addresses.iter().map(|at| Rdata(octets::of_socket(*at).into())).collect();
+        let addresses = addresses.iter().map(|at| Rdata(octets::from_socket(*at).into())).collect();
         let body = codec::encode(&RawBeacon { key: key.public().raw(), addresses, expires });
         let signature = key.sign(Kind::Beacon, &Id::ZERO, &body);
         let bytes = codec::encode(&SignedBeacon { body: Rdata(body.into()), signature });

@@ -11,7 +11,7 @@ use clap_complete::CompleteEnv;
 
 use self::hooks::{CliHooks, FeatureCommand};
 use crate::{
-    config::directories::DEFAULTS, daemon::log_buffer::LogBuffer, hooks::Features, os,
+    config::directories::DEFAULT_PATHS, daemon::log_buffer::LogBuffer, hooks::Features, os,
     text::truncate_with_length,
 };
 
@@ -112,10 +112,10 @@ Exit codes: 0 done; 1 refused or failed; 2 usage; 3 not found; 4 not reachable."
 /// Options that every command takes, before or after its name.
 #[derive(Args, Clone, Default)]
 struct GlobalOptions {
-    #[arg(help = format!("Data directory, with all pages [default: $DJDNS_DATA_DIR, the configuration, or {}]", DEFAULTS.data))]
+    #[arg(help = format!("Data directory, with all pages [default: $DJDNS_DATA_DIR, the configuration, or {}]", DEFAULT_PATHS.data))]
     #[arg(long, global = true, value_name = "D", help_heading = "Global options")]
     data_dir: Option<PathBuf>,
-    #[arg(help = format!("Configuration file [default: {} or {}, if it exists]", DEFAULTS.own_file, DEFAULTS.system_file))]
+    #[arg(help = format!("Configuration file [default: {} or {}, if it exists]", DEFAULT_PATHS.own_file, DEFAULT_PATHS.system_file))]
     #[arg(long, global = true, value_name = "F", help_heading = "Global options")]
     config: Option<PathBuf>,
     /// Print one JSON value with stable field names; times are seconds since 1970 (UTC)

@@ -18,7 +18,7 @@ pub fn now() -> u64 {
 }
 
 /// The present on the wall clock.
-pub(crate) fn timestamp() -> Timestamp {
+pub(crate) fn wall_clock_now() -> Timestamp {
     Timestamp(now())
 }
 
@@ -29,28 +29,28 @@ pub fn milliseconds() -> u64 {
 
 /// Milliseconds on a monotonic clock, since its first use.
 pub fn ticks() -> u64 {
-    since_first_use().as_millis() as u64
+    elapsed_since_first_use().as_millis() as u64
 }
 
 /// The present on the monotonic clock.
-pub(crate) fn tick() -> Tick {
+pub(crate) fn monotonic_now() -> Tick {
     Tick(ticks())
 }
 
 /// The time until [`ticks`] is a multiple of `interval`. Periodic tasks that pause so long wake the process together.
-pub(crate) fn until_next(interval: Duration) -> Duration {
+pub(crate) fn time_until_next_multiple(interval: Duration) -> Duration {
     let interval = interval.as_millis() as u64;
     Duration::from_millis(interval - ticks() % interval)
 }
 
 /// Microseconds on the same clock.
 pub fn microseconds() -> u64 {
-    since_first_use().as_micros() as u64
+    elapsed_since_first_use().as_micros() as u64
 }
 
-fn since_first_use() -> Duration {
-    static BEGUN: std::sync::OnceLock<std::time::Instant> = std::sync::OnceLock::new();
-    BEGUN.get_or_init(std::time::Instant::now).elapsed()
+fn elapsed_since_first_use() -> Duration {
+    static STARTED_AT: std::sync::OnceLock<std::time::Instant> = std::sync::OnceLock::new();
+    STARTED_AT.get_or_init(std::time::Instant::now).elapsed()
 }
 
 /// Microseconds of CLOCK_MONOTONIC, which service managers use to order events (sd_notify(3)).
@@ -58,8 +58,8 @@ pub fn monotonic_microseconds() -> u64 {
     clock::monotonic().as_micros() as u64
 }
 
-/// The present on a monotonic clock that starts at the boot and includes sleep. It cannot be compared with [`tick`].
-pub(crate) fn tick_since_boot() -> Tick {
+/// The present on a monotonic clock that starts at the boot and includes sleep. It cannot be compared with [`monotonic_now`].
+pub(crate) fn boot_clock_now() -> Tick {
     Tick::START + clock::since_boot()
 }
 

@@ -78,7 +78,7 @@ use peers::Peers;
 use public::PublicSettings;
 use public_address::PublicAddress;
 use settings::Origin;
-use source::Source;
+use source::ConfigSource;
 use system_dns::Reason;
 use tls::CertificateFiles;
 use transfer::Transfer;
@@ -208,7 +208,7 @@ impl Config {
     pub fn transfer_rules(&self) -> Result<Option<Rules>, transfer::TransferError> {
         let public = || self.public.keys().map(|zone| (zone.0.clone(), self.nameservers(&zone.0)));
         // If the file cannot be read again, its limit is unknown, and the key may copy nothing.
-        let pages = || PublicSettings::load(self).map_or(Some(Default::default()), |settings| settings.pages());
+        let pages = || PublicSettings::load(self).map_or(Some(Default::default()), |settings| settings.transferable_pages());
         let rules = self.transfer.rules()?;
         Ok(rules.map(|rules| rules.with_public(public().collect_tree()).with_pages(pages())))
     }
@@ -226,7 +226,7 @@ impl Config {
     /// # Errors
     /// Any [`ConfigError`]. Only `file` has to exist.
     pub fn load(file: Option<&Path>, env: Environment<'_>) -> Result<Config, ConfigError> {
-        Source::read(find_file(file, env).as_deref(), env)?.config(env)
+        ConfigSource::read(find_file(file, env).as_deref(), env)?.parse_config(env)
     }
 
     /// Reads settings for which this released type has no field, from its file and this process's variables.
@@ -234,7 +234,7 @@ impl Config {
         &self,
         parse: fn(&str) -> Result<T, toml::de::Error>,
     ) -> Result<T, ConfigError> {
-        Source::of(self)?.parse(parse)
+        ConfigSource::for_config(self)?.parse(parse)
     }
 
     /// The configured certificate and its key.
@@ -250,8 +250,8 @@ impl Config {
     }
 
     /// The source of one setting that is not the default: its variable, or else the file.
-    fn origin_of(&self, setting: &str) -> Origin {
-        let variable = variables::origin(setting, &|name| std::env::var_os(name));
+    fn setting_origin(&self, setting: &str) -> Origin {
+        let variable = variables::variable_for_setting(setting, &|name| std::env::var_os(name));
 
         variable.map_or_else(|| self.origin(), |name| Origin::Configuration(name.into()))
     }
@@ -262,14 +262,14 @@ impl Config {
     /// The line of the first error, counted from 1, and a message.
     pub fn parse(text: &str) -> Result<Config, (usize, String)> {
         let refused = |error: toml::de::Error| {
-            let line = line(text, error.span().map_or(0, |span| span.start));
+            let line = line_number_at(text, error.span().map_or(0, |span| span.start));
             let parser_message = error.message().trim().to_owned();
             // Characters that look right on the screen are reported first.
             let found = text.lines().nth(line - 1).and_then(text_file::in_line);
             let message = found.map(|found| found.to_string());
             (
                 line,
-                errors::without_credentials(
+                errors::redact_credentials(
                     message.unwrap_or_else(|| errors::plain(&parser_message, text, line)),
                 ),
             )
@@ -277,11 +277,11 @@ impl Config {
         if let Some(misplaced) = errors::misplaced(text) {
             return Err(misplaced);
         }
-        let places: Places = toml::from_str(text).unwrap_or_default();
-        let fault = |(at, message)| Err((line(text, at), message));
-        let sections: patterns::Sections = toml::from_str(text).map_err(refused)?;
-        let patterns::Resolved { rules, overrides, .. } =
-            sections.resolve().map_err(|(at, message)| (line(text, at), message))?;
+        let places: SettingSpans = toml::from_str(text).unwrap_or_default();
+        let fault = |(at, message)| Err((line_number_at(text, at), message));
+        let sections: patterns::RawPatternSections = toml::from_str(text).map_err(refused)?;
+        let patterns::NamePatterns { rules, overrides, .. } =
+            sections.expand_keys().map_err(|(at, message)| (line_number_at(text, at), message))?;
         let mut table = DeTable::parse(text).map_err(refused)?;
         // These settings are no fields of the released types, and are parsed separately.
         table.get_mut().remove(http_names::NAME);
@@ -320,13 +320,13 @@ impl Config {
         if let Some(DeValue::Table(transfer)) =
             table.get_mut().get_mut("transfer").map(Spanned::get_mut)
         {
-            transfer.remove(public::PAGES);
+            transfer.remove(public::TRANSFER_PAGES_SETTING);
         }
         for section in ["rules", "overrides"] {
             table.get_mut().remove(section);
         }
         let config = Config::deserialize(toml::Deserializer::from(table)).map_err(refused)?;
-        PublicAddress::in_text(text).map_err(refused)?;
+        PublicAddress::parse_from_config(text).map_err(refused)?;
         relay::RelaySettings::parse(text).map_err(refused)?;
         streams::StreamSettings::parse(text).map_err(refused)?;
         connections::ConnectionSettings::parse(text).map_err(refused)?;
@@ -337,14 +337,14 @@ impl Config {
         home_network::parse(text).map_err(refused)?;
         upstream_order::parse(text).map_err(refused)?;
         dnssec::parse(text).map_err(refused)?;
-        config.contradiction(&places).map_or(Ok(Config { rules, overrides, ..config }), fault)
+        config.find_contradiction(&places).map_or(Ok(Config { rules, overrides, ..config }), fault)
     }
 
     /// The first contradiction between settings, with its place in the text.
-    fn contradiction(&self, places: &Places) -> Option<(usize, String)> {
+    fn find_contradiction(&self, places: &SettingSpans) -> Option<(usize, String)> {
         if self.data_dir.as_ref().is_some_and(|dir| dir.as_os_str().is_empty()) {
             let message = "`data-dir` is empty. Name a directory, or remove the line";
-            return Some((at(&places.data_dir), message.to_owned()));
+            return Some((span_start(&places.data_dir), message.to_owned()));
         }
         let lists = [
             (&self.dns, &places.dns),
@@ -360,22 +360,22 @@ impl Config {
                 .find(|(n, address)| address.port() != 0 && list[..*n].contains(address));
             if let Some((_, address)) = twice {
                 let message = format!("{address} is listed twice. Remove the duplicate");
-                return Some((at(place), message));
+                return Some((span_start(place), message));
             }
         }
         match (&self.tls_cert, &self.tls_key) {
             (Some(_), None) => {
                 let message = "`tls-cert` needs a key. Name its file in `tls-key`";
-                return Some((at(&places.tls_cert), message.to_owned()));
+                return Some((span_start(&places.tls_cert), message.to_owned()));
             }
             (None, Some(_)) => {
                 let message = "`tls-key` needs a certificate. Name its file in `tls-cert`";
-                return Some((at(&places.tls_key), message.to_owned()));
+                return Some((span_start(&places.tls_key), message.to_owned()));
             }
             _ => {}
         }
         if let Some(message) = self.transfer.contradiction() {
-            return Some((at(&places.transfer), message));
+            return Some((span_start(&places.transfer), message));
         }
         let itself = self.upstreams.iter().find(|upstream| {
             system_dns::refusal(upstream.address, &self.dns) == Some(Reason::Itself)
@@ -383,7 +383,7 @@ impl Config {
         let message = format!(
             "the upstream {itself} is djdns itself, because `dns` has the same address\nName another resolver"
         );
-        Some((at(&places.upstreams), message))
+        Some((span_start(&places.upstreams), message))
     }
 }
 
@@ -394,7 +394,7 @@ pub(crate) fn find_file(named: Option<&Path>, env: Environment<'_>) -> Option<Pa
     }
 
     let mut defaults = own_file(env).ok().into_iter().chain(directories::trusted_system_file(env));
-    defaults.find(|file| !file.metadata().is_err_and(|error| is_absent(&error)))
+    defaults.find(|file| !file.metadata().is_err_and(|error| is_not_found(&error)))
 }
 
 /// The `data-dir` of a configuration that may have errors in other lines.
@@ -413,7 +413,7 @@ pub(crate) fn data_dir_despite_errors(
 /// The places of settings in the text.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-struct Places {
+struct SettingSpans {
     data_dir: Option<Spanned<IgnoredAny>>,
     dns: Option<Spanned<IgnoredAny>>,
     dot: Option<Spanned<IgnoredAny>>,
@@ -425,12 +425,12 @@ struct Places {
     transfer: Option<Spanned<IgnoredAny>>,
 }
 
-fn at(place: &Option<Spanned<IgnoredAny>>) -> usize {
+fn span_start(place: &Option<Spanned<IgnoredAny>>) -> usize {
     place.as_ref().map_or(0, |value| value.span().start)
 }
 
 /// The line of a place in a text, counted from 1.
-fn line(text: &str, at: usize) -> usize {
+fn line_number_at(text: &str, at: usize) -> usize {
     let before = &text.as_bytes()[..at.min(text.len())];
     1 + before.iter().filter(|byte| **byte == b'\n').count()
 }
@@ -440,7 +440,7 @@ fn line(text: &str, at: usize) -> usize {
 /// # Errors
 /// [`ConfigError::NoHome`].
 pub fn default_data_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
-    let prepared = set(env, "STATE_DIRECTORY").and_then(|dirs| {
+    let prepared = non_empty_var(env, "STATE_DIRECTORY").and_then(|dirs| {
         // systemd separates several directories by colons.
         let dirs = dirs.into_string().ok()?;
         dirs.split(':').next().map(PathBuf::from)
@@ -457,7 +457,7 @@ pub fn default_data_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
 /// # Errors
 /// [`ConfigError::NoHome`].
 pub fn key_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
-    match set(env, "DJDNS_KEYS") {
+    match non_empty_var(env, "DJDNS_KEYS") {
         Some(dir) => Ok(paths::resolve(Path::new(""), Path::new(&dir), env)),
         None => config_dir(env)
             .map(|dir| dir.join("keys"))
@@ -470,7 +470,7 @@ pub fn key_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
 /// # Errors
 /// [`ConfigError::NoHome`].
 pub fn own_file(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
-    Ok(config_dir(env)?.join(directories::FILE))
+    Ok(config_dir(env)?.join(directories::CONFIG_FILE_NAME))
 }
 
 fn config_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
@@ -479,11 +479,11 @@ fn config_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
 }
 
 /// A variable that is set and not empty.
-fn set(env: Environment<'_>, variable: &str) -> Option<OsString> {
+fn non_empty_var(env: Environment<'_>, variable: &str) -> Option<OsString> {
     env(variable).filter(|value| !value.is_empty())
 }
 
-fn is_absent(error: &io::Error) -> bool {
+fn is_not_found(error: &io::Error) -> bool {
     [io::ErrorKind::NotFound, io::ErrorKind::NotADirectory].contains(&error.kind())
 }
 

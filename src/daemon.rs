@@ -57,7 +57,7 @@ use crate::{
         error::daemon::{DEMO_ROOT_WARNING, describe_replaced_data_dir},
         problem,
     },
-    util::{mutex::lock, plural::joined},
+    util::{mutex::lock, plural::join_displayed},
 };
 
 pub(crate) mod attached;
@@ -183,7 +183,7 @@ pub(crate) fn serve_until_shutdown(
     let shared_runtime = SharedRuntime::start().context("starting the shared runtime")?;
     let shared = shared_runtime.spawner();
     let network = NetworkChanges::subscribe(shared);
-    let mut setup = PeerSetup::new(node, &mut bound, options, public_address.get(), network.clone());
+    let mut setup = PeerSetup::new(node, &mut bound, options, public_address.effective_value(), network.clone());
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
         node.start_seal_delay();
@@ -257,7 +257,7 @@ pub(crate) fn serve_until_shutdown(
         let new_session = move || {
             wrap_session(Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone()))))
         };
-        DISK_CALLS.start_timing(clock::tick);
+        DISK_CALLS.start_timing(clock::monotonic_now);
         server::start(shared, control, new_session).context("serving the control socket")?;
         shared.spawn(follower::keep_names_current(node.clone(), started_peers.clone(), network));
         let dir_replaced = Arc::new(Notify::new());
@@ -276,7 +276,7 @@ pub(crate) fn serve_until_shutdown(
         let dns = addresses.clone();
         let quiet = options.quiet;
         shared.spawn_blocking(move || print_dns_addresses(Api::new(&announced, &daemon), &dns, quiet));
-        let status = format!("answering DNS on {}", joined(&addresses, " and "));
+        let status = format!("answering DNS on {}", join_displayed(&addresses, " and "));
         notify::report_ready(&status);
         let applied = config.clone();
         shared.spawn_blocking(move || applied.save_as_last_good());
@@ -395,7 +395,7 @@ fn add_certificate(
 /// A machine without a clock battery gets the time soon after its start, and not every system reports that. So the date is
 /// watched closely at first.
 async fn maintain_certificate(config: Arc<LiveConfig>, certificate: Arc<Certificate>) {
-    let is_valid = || certificate.shown().is_valid(clock::timestamp());
+    let is_valid = || certificate.shown().is_valid(clock::wall_clock_now());
     let mut early_checks = DNS_CERTIFICATE_EARLY_CHECKS;
     let mut was_valid = true;
     loop {
@@ -558,7 +558,7 @@ async fn seal_when_due(node: Arc<Node>, dir_replaced: Arc<Notify>) {
 
 /// Logs and prints the addresses of DNS, with a command to try.
 fn print_dns_addresses(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
-    tracing::info!(dns = %joined(addresses, " and "), "ready");
+    tracing::info!(dns = %join_displayed(addresses, " and "), "ready");
     let status = api.node_status();
     if status.root().is_none() || api.node.store.is_read_only() {
         tracing::warn!("{}", problem::summarize_health(&status.problems));
@@ -581,7 +581,7 @@ const UNOPTIMISED_BUILD_NOTICE: &str =
 
 fn format_startup_message(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<String>) -> String {
     let mut lines =
-        vec![format!("djdns {} answers DNS on {}", status.version, joined(addresses, " and "))];
+        vec![format!("djdns {} answers DNS on {}", status.version, join_displayed(addresses, " and "))];
     if status.is_demonstration {
         lines.push(DEMO_ROOT_WARNING.to_owned());
     }

@@ -24,11 +24,11 @@ use crate::{
 pub const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
 
 /// Creation time of the pages: 2026-11-20, in seconds since 1970 (UTC).
-const FOUNDED: u64 = 1_795_132_800;
+const FOUNDING_TIME: u64 = 1_795_132_800;
 /// TTL of the links between the pages, in seconds.
 const LINK_TTL: u32 = 3600;
 /// The id of the root that versions before 0.5 stored. It differs only in that `hello.` has no site.
-const EARLIER_ROOT: &str = "6597787c7d31d0b25da811441571b71e440017e74185115f5054cbe42fe046b8";
+const LEGACY_ROOT_ID: &str = "6597787c7d31d0b25da811441571b71e440017e74185115f5054cbe42fe046b8";
 
 /// Name, source and bundle of each page. Subpages come before the page that links to them.
 const PAGES: [(&str, &str, &[u8]); 4] = [
@@ -49,7 +49,7 @@ pub fn key(name: &str) -> Option<SecretKey> {
 }
 
 /// Each participant's name and public key.
-pub(crate) fn people() -> impl Iterator<Item = (&'static str, PublicKey)> {
+pub(crate) fn participants() -> impl Iterator<Item = (&'static str, PublicKey)> {
     NAMES.into_iter().filter_map(|name| Some((name, key(name)?.public())))
 }
 
@@ -59,20 +59,20 @@ pub fn bundles() -> impl Iterator<Item = &'static [u8]> {
 }
 
 /// The ids of the embedded pages, in the order of [`bundles`].
-static IDS: LazyLock<Vec<Id>> = LazyLock::new(|| bundles().filter_map(page_id).collect());
+static PAGE_IDS: LazyLock<Vec<Id>> = LazyLock::new(|| bundles().filter_map(page_id).collect());
 
 fn page_id(bytes: &[u8]) -> Option<Id> {
     Some(Genesis::decode(bundle::read(bytes).ok()?.first()?.1).ok()?.id())
 }
 
 /// Whether a page belongs to the demonstration of this or an earlier version. It need not be stored.
-pub(crate) fn has_page(page: &Id) -> bool {
-    IDS.contains(page) || Id::from_hex(EARLIER_ROOT) == Some(*page)
+pub(crate) fn is_demo_page(page: &Id) -> bool {
+    PAGE_IDS.contains(page) || Id::from_hex(LEGACY_ROOT_ID) == Some(*page)
 }
 
 /// Whether a page is the embedded root.
 pub(crate) fn is_root(page: &Id) -> bool {
-    IDS.last() == Some(page)
+    PAGE_IDS.last() == Some(page)
 }
 
 /// Builds the pages from their sources. Returns names and bundles.
@@ -85,16 +85,16 @@ pub fn found_from_sources() -> anyhow::Result<Vec<(String, Vec<u8>)>> {
     for (name, source, _) in PAGES {
         let name = Name::parse(name)?;
         let mut contents = zonefile::read(source.as_bytes(), &name, &mut |_| {})?.entries;
-        contents.extend(links(&name, &founded)?);
-        let (page, raw) = Page::found(genesis(&name), contents)?;
+        contents.extend(build_subpage_links(&name, &founded)?);
+        let (page, raw) = Page::found(build_genesis(&name), contents)?;
         founded.push((name.clone(), page.id()));
-        bundles.push((name.to_string(), pack(raw)?));
+        bundles.push((name.to_string(), encode_bundle(raw)?));
     }
     Ok(bundles)
 }
 
 /// The PAGE entries of `name` for its direct subpages.
-fn links(name: &Name, founded: &[(Name, Id)]) -> anyhow::Result<Vec<(Owner, RecordSets)>> {
+fn build_subpage_links(name: &Name, founded: &[(Name, Id)]) -> anyhow::Result<Vec<(Owner, RecordSets)>> {
     let below = founded.iter().filter(|(page, _)| page.parent().as_ref() == Some(name));
     below
         .map(|(page, id)| {
@@ -107,15 +107,15 @@ fn links(name: &Name, founded: &[(Name, Id)]) -> anyhow::Result<Vec<(Owner, Reco
         .collect()
 }
 
-fn genesis(name: &Name) -> RawGenesis {
+fn build_genesis(name: &Name) -> RawGenesis {
     let keys = NAMES.iter().filter_map(|name| key(name));
     let roster = roster_rows(keys.map(|key| (key.public(), 1)));
     let salt = Id::hash(&[b"djdns/demo/salt/", name.wire()]);
-    let raw = RawGenesis::new(name.clone(), roster, Parameters::default(), FOUNDED, salt);
+    let raw = RawGenesis::new(name.clone(), roster, Parameters::default(), FOUNDING_TIME, salt);
     RawGenesis { demonstration: true, ..raw }
 }
 
-fn pack(raw: RawPage) -> anyhow::Result<Vec<u8>> {
+fn encode_bundle(raw: RawPage) -> anyhow::Result<Vec<u8>> {
     let mut entries: Vec<Rdata> = raw.entries.into_iter().map(Rdata).collect();
     entries.sort_unstable();
     let entries = bundle::write_entries(&entries);
@@ -137,15 +137,15 @@ mod tests {
         assert!(key("mallory").is_none());
     }
 
-    /// A page with new contents has a new id, and [`has_page`] has to know the old id too.
+    /// A page with new contents has a new id, and [`is_demo_page`] has to know the old id too.
     #[test]
     fn the_ids_of_stored_demonstrations_are_known() {
-        let ids: Vec<String> = IDS.iter().map(|id| id.to_string()[..8].to_owned()).collect();
+        let ids: Vec<String> = PAGE_IDS.iter().map(|id| id.to_string()[..8].to_owned()).collect();
         assert_eq!(ids, ["2f09b07d", "3b1a7e31", "76077fef", "3e1659b0"]);
 
-        let earlier = Id::from_hex(EARLIER_ROOT).unwrap();
-        assert!(has_page(&earlier) && !is_root(&earlier));
-        assert!(!has_page(&Id::ZERO));
+        let earlier = Id::from_hex(LEGACY_ROOT_ID).unwrap();
+        assert!(is_demo_page(&earlier) && !is_root(&earlier));
+        assert!(!is_demo_page(&Id::ZERO));
     }
 
     /// With `DJDNS_BLESS=1` in the environment it writes the bundles instead.

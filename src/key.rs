@@ -11,7 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::{
     id::{self, ByteArrayVisitor, Id, Kind},
     limits::KNOWN_KEYS_MAX,
-    util::memo::Memo,
+    util::memo::PassedCheckCache,
 };
 
 /// Why 32 bytes, or a text, are not a valid key.
@@ -97,7 +97,7 @@ impl PublicKey {
     /// [`KeyRefusal::NotAPoint`] or [`KeyRefusal::Weak`].
     pub fn admit(raw: RawKey) -> Result<PublicKey, KeyRefusal> {
         // A page's keys come again in each roster, certificate and proof, and each check takes microseconds.
-        static VALID_KEYS: Memo = Memo::new();
+        static VALID_KEYS: PassedCheckCache = PassedCheckCache::new();
 
         VALID_KEYS.check(raw.0, || decode_non_weak_key(raw).map(drop))?;
         Ok(PublicKey(raw.0))

@@ -155,7 +155,7 @@ pub const SEAL_CLOCK_LEAP: Duration = Duration::from_secs(3600);
 pub(crate) const SEAL_CLOCK_GAP_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Interval at which the seal clock is stored (choice: little of [`SEAL_CLOCK_GAP_MAX`], and few
 /// writes to a memory card).
-pub(crate) const SEAL_CLOCK_SAVED_EVERY: Duration = Duration::from_secs(3600);
+pub(crate) const SEAL_CLOCK_SAVE_INTERVAL: Duration = Duration::from_secs(3600);
 /// How long a node does not seal while its clock is ahead of most peers' clocks (choice): a seal
 /// dated ahead stops its page on other nodes until then (T7). The peers may be wrong, or lie, so
 /// after this time it seals anyway.
@@ -205,7 +205,7 @@ pub const PETITIONS_MAX: usize = 2000;
 pub(crate) const OWNERS_PETITIONS_MAX: usize = 1000;
 pub(crate) const PETITIONS_PER_OWNER_MAX: usize = 64;
 /// Bytes of a waiting petition that take one place (G13, choice: the waiting petitions to a page then take 24 MiB at most).
-pub(crate) const PETITION_PLACE_BYTES: usize = 8 * KIB;
+pub(crate) const PETITION_SLOT_BYTES: usize = 8 * KIB;
 /// How long a petition waits after its arrival, by the node's own clock (G13).
 pub const PETITION_LIFE: Duration = Duration::from_secs(14 * 24 * 3600);
 /// How far ahead of the node's clock a petition may be dated: one hour, as for attestations (T7).
@@ -549,17 +549,17 @@ pub const REFUSALS_SAID_MAX: usize = 32;
 /// How long a refusal to a secondary is reported (choice: it asks again each hour, by the SOA).
 pub const MIRROR_REFUSED_TOLD: Duration = Duration::from_secs(3600);
 /// How long a secondary may keep an old serial before it is reported (choice: it was asked five times by then).
-pub(crate) const SECONDARY_LAG: Duration = Duration::from_secs(10);
+pub(crate) const SECONDARY_LAG_MAX: Duration = Duration::from_secs(10);
 /// Interval at which a secondary that is up to date is asked for its serial (choice: the SOA's default refresh).
 pub(crate) const SERIAL_CHECK_INTERVAL: Duration = Duration::from_secs(3600);
 /// Bytes of all subpages that the zone of a public domain takes (choice: as many as a host keeps, about 150,000 names).
 pub(crate) const PUBLIC_SUBPAGES_BYTES_MAX: usize = 16 * MIB;
 /// Bytes of the subpages' names that are kept for the next start (choice: they fit a small file, about 35,000 names).
-pub(crate) const PUBLIC_SAVED_BYTES_MAX: usize = 3 * MIB;
+pub(crate) const PUBLIC_SAVED_NAMES_BYTES_MAX: usize = 3 * MIB;
 /// Missing subpages of public domains that are requested at a time (choice: most searches stay free for queries).
-pub(crate) const PUBLIC_FETCHES_MAX: usize = 4;
+pub(crate) const PUBLIC_SUBPAGE_FETCHES_MAX: usize = 4;
 /// The longest pause before a public domain looks again for a missing page (choice: as long as a TTL of a moving address).
-pub(crate) const PUBLIC_RETRY_MAX: Duration = Duration::from_secs(60);
+pub(crate) const PUBLIC_SUBPAGE_RETRY_MAX: Duration = Duration::from_secs(60);
 
 /// Bytes of one frame of a page's log: the largest genesis and space for the heads of records.
 /// Larger changes are refused before they are written.
@@ -589,8 +589,8 @@ pub(crate) const ATOMIC_FILE_BYTES_MAX: u64 = 1024 * MIB as u64;
 
 /// How long Windows may refuse an operation on a file that is in use (choice: a virus scanner needs milliseconds, or a
 /// second for a large file, and other changes wait meanwhile).
-pub(crate) const BUSY_FILE_WAIT: Duration = Duration::from_secs(2);
-/// The longest pause between two attempts during [`BUSY_FILE_WAIT`] (choice: too short for a person to notice).
+pub(crate) const BUSY_FILE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The longest pause between two attempts during [`BUSY_FILE_TIMEOUT`] (choice: too short for a person to notice).
 pub(crate) const BUSY_FILE_PAUSE_MAX: Duration = Duration::from_millis(50);
 
 /// Bytes of one record of a bundle file: the largest genesis.
@@ -668,7 +668,7 @@ pub(crate) const DISK_FREE_BYTES_MIN: u64 = 16 * KIB as u64;
 
 /// Bytes of a log that an opening has to hash before it records how far the log is verified (choice: they take about as long as
 /// writing that file).
-pub(crate) const LOG_VERIFIED_GROWTH_BYTES: u64 = MIB as u64;
+pub(crate) const LOG_VERIFY_MARK_INTERVAL_BYTES: u64 = MIB as u64;
 
 // Stored files and history.
 /// Bytes of a file that `djdns repair` takes from a backup (choice: only a log of messages comes close).
@@ -714,9 +714,9 @@ pub(crate) const CHECKPOINT_RENEWED_LEAVES_MAX: usize = 100_000;
 const _: () = {
     assert!(BATCH_BYTES_MAX + MIB <= NETWORK_ANSWER_BYTES_MAX);
     assert!(MISS_SOUGHT_MAX < MISS_REMEMBERED_MAX);
-    assert!(MISS_PATIENCE.as_secs() < DELEGATED_DEADLINE.as_secs());
-    assert!(QUERY_LIFETIME.as_secs() < FORWARD_DEADLINE.as_secs());
-    assert!(SECURE_CONNECT.as_millis() < QUERY_LIFETIME.as_millis());
+    assert!(MISS_PATIENCE.as_secs() < DELEGATION_TOTAL_TIMEOUT.as_secs());
+    assert!(UPSTREAM_QUERY_TIMEOUT.as_secs() < FORWARD_DEADLINE.as_secs());
+    assert!(SECURE_CONNECT.as_millis() < UPSTREAM_QUERY_TIMEOUT.as_millis());
     assert!(MISS_WAITING_PER_PAGE_MAX < MISS_WAITING_MAX);
     assert!(MISS_WAITING_MAX * 2 <= FORWARD_WAITING_MIN);
     assert!(BEACON_LIFE.as_secs() < BEACON_LIFE_MAX.as_secs());

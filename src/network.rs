@@ -38,7 +38,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::{
         INTRODUCTION_PORT_MIN, NETWORK_ANSWER_BYTES_MAX, NETWORK_FAREWELL, NETWORK_HEARD_EVERY,
-        NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX, NETWORK_RELAXED_EXTRA,
+        NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX, RELAXED_KEEP_ALIVE_EXTRA,
         NETWORK_STREAM_WINDOW_BYTES, NETWORK_STREAMS_MAX, NETWORK_UNACKNOWLEDGED_BYTES,
         NETWORK_WAITING_BYTES, NETWORK_WAITING_BYTES_ALL, NETWORK_WAITING_MAX,
         NETWORK_WINDOW_BYTES, NETWORK_WORKED_ON_MAX, RELAY_RECEIVE_BUFFER_BYTES,
@@ -46,8 +46,8 @@ use crate::{
     },
     runtime,
     sync::{ResponseProgress, introduction::is_relayed},
-    time::Clock,
-    util::sort::Order as _,
+    time::MonotonicClock,
+    util::sort::CompactSort as _,
 };
 
 mod bounds;
@@ -200,7 +200,7 @@ pub(crate) struct NetworkState {
     me: PublicKey,
     handler: Arc<dyn ConnectionHandler>,
     pub(crate) bounds: Bounds,
-    clock: Clock,
+    clock: MonotonicClock,
     client: quinn::ClientConfig,
     sockets: Vec<ListenSocket>,
     found: search::PortSearchSockets,
@@ -238,7 +238,7 @@ impl Network {
         handler: Arc<dyn ConnectionHandler>,
     ) -> Result<Network, NetworkError> {
         let Options { key, listen, mut sockets, ticks, bounds } = options;
-        let clock = Clock(ticks);
+        let clock = MonotonicClock(ticks);
         sockets.extend(sockets::bind(&listen)?);
         if sockets.is_empty() {
             return Err(NetworkError::NoAddress);
@@ -415,7 +415,7 @@ impl ListenSocket {
         socket: UdpSocket,
         key: &SecretKey,
         server: quinn::ServerConfig,
-        clock: Clock,
+        clock: MonotonicClock,
     ) -> Result<ListenSocket, std::io::Error> {
         let address = socket.local_addr()?;
         let both = address.is_ipv6() && !socket2::SockRef::from(&socket).only_v6()?;
@@ -452,7 +452,7 @@ pub fn quic(
 /// The QUIC limits for a peer. Connections survive a change of address (RFC 9000 section 9).
 fn build_transport_config(bounds: &Bounds) -> TransportConfig {
     // Both timers are only a fallback for `keep_alive`. A released peer has a shorter timeout, and sends keep-alives itself.
-    let longest = NETWORK_KEEP_ALIVE + NETWORK_RELAXED_EXTRA + NETWORK_HEARD_EVERY;
+    let longest = NETWORK_KEEP_ALIVE + RELAXED_KEEP_ALIVE_EXTRA + NETWORK_HEARD_EVERY;
     let idle = VarInt::from_u32(
         bounds.idle.saturating_add(longest).as_millis().min(u128::from(u32::MAX)) as u32,
     );

@@ -50,8 +50,8 @@ use crate::{
     limits::PAGES_MEMORY_MAX,
     page::name::Owner,
     store::{Notice, Record, Store, StoreError, files},
-    time::{Tick, Timestamp, millis},
-    util::{collect::CollectTree as _, mutex::lock, opaque::Opaque},
+    time::{Tick, Timestamp, to_millis},
+    util::{collect::CollectTree as _, mutex::lock, opaque::OpaqueBox},
 };
 
 pub(crate) mod add_page;
@@ -137,13 +137,13 @@ pub fn is_new(data_dir: &Path) -> bool {
 /// The pages of one data directory.
 pub struct Node {
     pub(crate) data_dir: PathBuf,
-    pub(crate) store: Opaque<Store>,
+    pub(crate) store: OpaqueBox<Store>,
     pub(crate) env: Environment,
     /// Bytes of memory for all pages, if there is a limit.
     memory_max: Option<u64>,
     /// The node key, which signs seals (P4).
     pub(crate) key: SecretKey,
-    /// When the node was opened, by [`clock::tick_since_boot`].
+    /// When the node was opened, by [`clock::boot_clock_now`].
     started: Tick,
     clock: ClockState,
     /// Keeps pages from being sealed right after a start (S5).
@@ -154,21 +154,21 @@ pub struct Node {
     cut: BTreeMap<Id, Notice>,
     /// Not freed where the node lives as long as its process: a million names take a second. The
     /// store is dropped, so that its index is flushed.
-    state: Opaque<Mutex<ManuallyDrop<NodeState>>>,
+    state: OpaqueBox<Mutex<ManuallyDrop<NodeState>>>,
     /// Wakes the thread that seals.
     pub(crate) alarm: SealWakeSignal,
     /// Wakes the clients that wait for a change.
     pub(crate) change_counter: changes::ChangeCounter,
     /// The served view. Replaced only while `state` is locked, so that no change of it is lost.
-    pub(crate) view: Opaque<ManuallyDrop<Arc<ArcSwap<View>>>>,
+    pub(crate) view: OpaqueBox<ManuallyDrop<Arc<ArcSwap<View>>>>,
     /// Whether `view` is built. Its readers must not lock `state`, which is held while a change is synced.
     has_view: AtomicBool,
     /// The daemon's handle, only for released functions that take no daemon (`daemon::attached`).
     pub(crate) attached: OnceLock<Box<dyn Any + Send + Sync>>,
     /// Petitions to pages that this node hosts. Lock it before `state`, never after.
-    pub(crate) inboxes: Opaque<Inboxes>,
+    pub(crate) inboxes: OpaqueBox<Inboxes>,
     /// Petitions to pages that other nodes host. Lock it like `inboxes`, and after them.
-    pub(crate) outboxes: Opaque<Outboxes>,
+    pub(crate) outboxes: OpaqueBox<Outboxes>,
     /// Keys of participants with admitted statements since the start.
     known_keys: Mutex<Arc<KnownKeys>>,
     /// Called when a page has changed.
@@ -178,9 +178,9 @@ pub struct Node {
     /// How each page is followed (N8).
     pub wishes: FollowPolicies,
     /// The files of light copies (N12).
-    pub(crate) light: Opaque<light::LightCopyDiskState>,
+    pub(crate) light: OpaqueBox<light::LightCopyDiskState>,
     pub(crate) features: Extensions,
-    content_store: Opaque<content_store::LazyContentStore>,
+    content_store: OpaqueBox<content_store::LazyContentStore>,
     announced: announced::AnnounceSettings,
     predecessors: predecessors::PredecessorCache,
     name_keys: name_keys::NameKeyCache,
@@ -196,13 +196,13 @@ pub struct Node {
     /// Pages that are answered from an image while their log is not read yet.
     pub(crate) loading: PendingLoads,
     /// Checkpoints that were read at the start, until their pages are loaded.
-    checkpoints: Opaque<Mutex<Checkpoints>>,
+    checkpoints: OpaqueBox<Mutex<Checkpoints>>,
     /// When each page that was fetched for queries was queried last.
     last_queried: Mutex<LastQueryTimes>,
     /// Verified beacons of pages. Lock nothing else while this is locked.
     verified: Mutex<Verified>,
     /// The results of lookups in the logs. Lock nothing else while this is locked.
-    log_lookups: Opaque<Mutex<log::lookups::LogLookupCache>>,
+    log_lookups: OpaqueBox<Mutex<log::lookups::LogLookupCache>>,
     /// When the node was opened, in milliseconds of the monotonic clock.
     pub(crate) opened_at: Tick,
 }
@@ -363,25 +363,25 @@ impl Node {
             key,
             has_key,
             cut,
-            started: clock::tick_since_boot(),
+            started: clock::boot_clock_now(),
             clock: ClockState::new(seal_clock, &env),
             startup_delay: Mutex::default(),
-            store: Opaque::new(store),
+            store: OpaqueBox::new(store),
             env,
             memory_max,
-            state: Opaque::new(Mutex::new(ManuallyDrop::new(state))),
+            state: OpaqueBox::new(Mutex::new(ManuallyDrop::new(state))),
             alarm: SealWakeSignal::default(),
             change_counter: changes::ChangeCounter::default(),
-            view: Opaque::new(ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(view)))),
+            view: OpaqueBox::new(ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(view)))),
             has_view: AtomicBool::new(false),
             attached: OnceLock::new(),
-            inboxes: Opaque::default(),
-            outboxes: Opaque::default(),
+            inboxes: OpaqueBox::default(),
+            outboxes: OpaqueBox::default(),
             known_keys: Mutex::default(),
             listener: OnceLock::new(),
             secondaries: OnceLock::new(),
             wishes: policies,
-            light: Opaque::default(),
+            light: OpaqueBox::default(),
             announced: announced::AnnounceSettings::default(),
             predecessors: predecessors::PredecessorCache::default(),
             name_keys: name_keys::NameKeyCache::default(),
@@ -395,14 +395,14 @@ impl Node {
             watchlists: watchlists::Watchlists::default(),
             dht_memory: dht_memory::DhtMemoryCache::default(),
             features,
-            content_store: Opaque::default(),
+            content_store: OpaqueBox::default(),
             loading,
-            checkpoints: Opaque::new(Mutex::new(
+            checkpoints: OpaqueBox::new(Mutex::new(
                 read_ahead.map(CheckpointPrefetcher::finish).unwrap_or_default(),
             )),
             last_queried: Mutex::new(last_queried),
             verified: Mutex::default(),
-            log_lookups: Opaque::default(),
+            log_lookups: OpaqueBox::default(),
             opened_at,
         });
         node.load_doubts()?;
@@ -503,7 +503,7 @@ impl Node {
 
     /// When the node was opened, by the present clock. It may have been set since.
     pub(crate) fn started_at(&self) -> Timestamp {
-        let age = millis(clock::tick_since_boot().since(self.started));
+        let age = to_millis(clock::boot_clock_now().since(self.started));
         Timestamp(self.milliseconds().saturating_sub(age) / 1000)
     }
 

@@ -35,7 +35,7 @@ use crate::{
     os::interfaces::NetworkChanges,
     runtime::Spawner,
     sync::{Book, Event, Handed, Input, Moment, SyncEngine},
-    util::{mutex::lock, opaque::Opaque},
+    util::{mutex::lock, opaque::OpaqueBox},
 };
 
 pub(crate) mod ability;
@@ -121,16 +121,16 @@ pub struct PeersService {
 /// State that all parts of the driver share.
 pub(crate) struct PeersContext {
     /// A reference to itself, for background tasks.
-    pub(crate) me: Opaque<Weak<PeersContext>>,
+    pub(crate) me: OpaqueBox<Weak<PeersContext>>,
     pub(crate) node: Arc<Node>,
     /// The DNS view of the pages, which is read without locking the node.
-    view: Opaque<Arc<ArcSwap<View>>>,
-    pub(crate) queue: Opaque<EngineQueue>,
+    view: OpaqueBox<Arc<ArcSwap<View>>>,
+    pub(crate) queue: OpaqueBox<EngineQueue>,
     pub(crate) runtime: Spawner,
-    network: Opaque<OnceLock<Network>>,
-    discovery: Opaque<Mutex<Option<crate::discovery::Discovery>>>,
+    network: OpaqueBox<OnceLock<Network>>,
+    discovery: OpaqueBox<Mutex<Option<crate::discovery::Discovery>>>,
     /// The port mapping on the router.
-    mapping: Opaque<Mutex<Option<port_mapping::PortMapping>>>,
+    mapping: OpaqueBox<Mutex<Option<port_mapping::PortMapping>>>,
     public_address: public_address::ConfiguredAddress,
     /// Notified when the addresses for the beacon may have changed.
     beacon_due: Notify,
@@ -150,18 +150,18 @@ pub(crate) struct PeersContext {
     handed: ArcSwap<Handed>,
     /// Peers that lied provably. Their connections are refused.
     liars: Mutex<BTreeSet<PublicKey>>,
-    pub(crate) transfers: Opaque<content::ContentTransfers>,
+    pub(crate) transfers: OpaqueBox<content::ContentTransfers>,
     pub(crate) features: Extensions,
     abilities: ability::PeerCapabilities,
-    pub(crate) introductions: Opaque<introductions::IntroductionState>,
+    pub(crate) introductions: OpaqueBox<introductions::IntroductionState>,
     memberships: memberships::MembershipQueryLimiter,
-    dht: Opaque<dht::DhtService>,
-    doorbell: Opaque<doorbell::DoorbellState>,
-    searches: Opaque<Mutex<crate::discovery::port_search::PortSearches>>,
-    outside: Opaque<reachability::ReachabilityTracker>,
+    dht: OpaqueBox<dht::DhtService>,
+    doorbell: OpaqueBox<doorbell::DoorbellState>,
+    searches: OpaqueBox<Mutex<crate::discovery::port_search::PortSearches>>,
+    outside: OpaqueBox<reachability::ReachabilityTracker>,
     pub(crate) log_limiter: LogLimiter,
     duplicates: Mutex<DuplicateKeyDetector>,
-    reported: Opaque<SharedEngineStatus>,
+    reported: OpaqueBox<SharedEngineStatus>,
     /// Wakes the check whether all pages fit.
     page_added: Notify,
     /// Wakes the upkeep of relaying.
@@ -171,7 +171,7 @@ pub(crate) struct PeersContext {
     proof_tasks: proofs::ProofTasks,
     /// Wakes the selection of wanted pages.
     selection_due: Notify,
-    web: Opaque<web::WebStreamState>,
+    web: OpaqueBox<web::WebStreamState>,
     settings: ConnectionSettings,
     call_pauses: Mutex<call_pauses::DialBackoffs>,
     /// Wakes the queries that wait for a page.
@@ -216,14 +216,14 @@ impl PeersService {
         }
 
         let shared = Arc::new_cyclic(|me| PeersContext {
-            me: Opaque::new(me.clone()),
+            me: OpaqueBox::new(me.clone()),
             node: node.clone(),
-            view: Opaque::new(node.view().clone()),
-            queue: Opaque::default(),
+            view: OpaqueBox::new(node.view().clone()),
+            queue: OpaqueBox::default(),
             runtime: runtime.clone(),
-            network: Opaque::default(),
-            discovery: Opaque::default(),
-            mapping: Opaque::default(),
+            network: OpaqueBox::default(),
+            discovery: OpaqueBox::default(),
+            mapping: OpaqueBox::default(),
             public_address: public_address::ConfiguredAddress::default(),
             beacon_due: Notify::new(),
             beacon: ArcSwapOption::empty(),
@@ -237,25 +237,25 @@ impl PeersService {
             contacts: Mutex::default(),
             handed: ArcSwap::default(),
             liars: Mutex::default(),
-            transfers: Opaque::default(),
+            transfers: OpaqueBox::default(),
             features: Extensions::default(),
             abilities: ability::PeerCapabilities::default(),
-            introductions: Opaque::default(),
+            introductions: OpaqueBox::default(),
             memberships: memberships::MembershipQueryLimiter::default(),
-            dht: Opaque::new(dht::DhtService::new(options.dht.take())),
-            doorbell: Opaque::default(),
-            searches: Opaque::default(),
-            outside: Opaque::default(),
+            dht: OpaqueBox::new(dht::DhtService::new(options.dht.take())),
+            doorbell: OpaqueBox::default(),
+            searches: OpaqueBox::default(),
+            outside: OpaqueBox::default(),
             log_limiter: LogLimiter::default(),
             duplicates: Mutex::default(),
-            reported: Opaque::default(),
+            reported: OpaqueBox::default(),
             page_added: Notify::new(),
             peer_joined: Notify::new(),
             changed_pages: petition_delivery::ChangedPages::default(),
             parent_reports: parents::ParentReports::default(),
             proof_tasks: proofs::ProofTasks::default(),
             selection_due: Notify::new(),
-            web: Opaque::default(),
+            web: OpaqueBox::default(),
             settings,
             call_pauses: Mutex::default(),
             arrived: Notify::new(),
@@ -405,7 +405,7 @@ impl PeersContext {
 
     /// Wants a page for a person.
     fn request_page_urgently(&self, reason: FetchReason, page: Lacking) {
-        self.update_wanted_pages(|wanted| wanted.request_urgently(reason, reason.demand_for_page(page), clock::tick()));
+        self.update_wanted_pages(|wanted| wanted.request_urgently(reason, reason.demand_for_page(page), clock::monotonic_now()));
     }
 
     /// Forgets why a page could not be fetched.
@@ -451,7 +451,7 @@ impl PeersContext {
             }
             Event::GaveUp { page, why } => {
                 tracing::info!(page = %page.short(), "page cannot be fetched: {why}");
-                self.lock_wanted_pages().on_failed(&page, clock::tick());
+                self.lock_wanted_pages().on_failed(&page, clock::monotonic_now());
                 self.selection_due.notify_one();
                 self.update_engine_status(|facts| record_page_message(&mut facts.given_up, page, why));
             }

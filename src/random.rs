@@ -16,16 +16,16 @@ pub fn bytes<const N: usize>() -> [u8; N] {
 
 /// Unpredictable bits. Each thread draws some in advance, since a system call costs as much as the rest of a small task.
 pub fn words() -> [u64; 5] {
-    const DRAWS: usize = 64;
+    const DRAWS_PER_REFILL: usize = 64;
     thread_local!(static DRAWN: RefCell<Vec<[u64; 5]>> = const { RefCell::new(Vec::new()) });
     DRAWN.with_borrow_mut(|drawn| {
         if let Some(words) = drawn.pop() {
             return words;
         }
-        let bytes = bytes::<{ 40 * DRAWS }>();
+        let bytes = bytes::<{ 40 * DRAWS_PER_REFILL }>();
         let word = |at: usize| u64::from_ne_bytes(std::array::from_fn(|n| bytes[at + n]));
         let draw = |n: usize| std::array::from_fn(|m| word(40 * n + 8 * m));
-        drawn.extend((1..DRAWS).map(draw));
+        drawn.extend((1..DRAWS_PER_REFILL).map(draw));
         draw(0)
     })
 }

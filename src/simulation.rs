@@ -43,22 +43,22 @@ pub mod scale;
 pub mod scenario;
 
 use invariants::{
-    Seals, invariant_a_restart_changes_nothing, invariant_honest_nodes_converge,
-    invariant_what_is_served_was_signed, invariants,
+    SealsByHeight, invariant_a_restart_changes_nothing, invariant_honest_nodes_converge,
+    invariant_what_is_served_was_signed, check_page_invariants,
 };
-use lines::Lines;
-use member::Member;
+use lines::SlowLinks;
+use member::SimulatedNode;
 use network::Connectivity;
 pub use people::Crowd;
-use rng::Chance;
+use rng::SeededRng;
 use scenario::{Deed, Expectation, Scenario, When};
 
 /// Interval at which nodes check for due seals, in ms.
-const TICK: u64 = 1_000;
+const SEAL_CHECK_INTERVAL_MS: u64 = 1_000;
 /// Idle timeout of connections, in ms (choice, as in QUIC).
-const IDLE: u64 = 30_000;
+const IDLE_TIMEOUT_MS: u64 = 30_000;
 /// Timeout for connecting, in ms (choice).
-const CONNECT_PATIENCE: u64 = 3_000;
+const CONNECT_TIMEOUT_MS: u64 = 3_000;
 /// Maximum number of events in a run (choice). More mean an endless loop.
 const EVENTS_MAX: u64 = 20_000_000;
 
@@ -90,14 +90,14 @@ pub struct Outcome {
 
 /// Runs a scenario with a seed. `crowd` only caches signatures and does not affect the result.
 pub fn run(name: &str, scenario: &Scenario, seed: u64, crowd: &mut Crowd) -> Outcome {
-    let mut world = World::new(scenario, seed, std::mem::take(crowd));
-    let result = world.live();
+    let mut world = ScenarioWorld::new(scenario, seed, std::mem::take(crowd));
+    let result = world.run_scenario();
     *crowd = std::mem::take(&mut world.crowd);
-    world.outcome(name, seed, result)
+    world.build_outcome(name, seed, result)
 }
 
 /// A scheduled event.
-enum Happening {
+enum ScheduledEvent {
     Deed(Deed),
     /// Input for a node, unless the node has restarted since.
     Input {
@@ -135,22 +135,22 @@ enum Happening {
     Fade,
 }
 
-struct World<'s> {
+struct ScenarioWorld<'s> {
     scenario: &'s Scenario,
-    chance: Chance,
+    chance: SeededRng,
     ticks: Arc<AtomicU64>,
-    members: Vec<Member>,
+    members: Vec<SimulatedNode>,
     keys: BTreeMap<PublicKey, usize>,
     pages: BTreeMap<String, Id>,
-    queue: BTreeMap<(u64, u64), Happening>,
+    queue: BTreeMap<(u64, u64), ScheduledEvent>,
     sequence: u64,
     connectivity: Connectivity,
-    lines: Lines,
+    lines: SlowLinks,
     /// Arrival time of the last notice from one node to another, which keeps notices in order.
     ordered: BTreeMap<(usize, usize), u64>,
     /// Unanswered requests.
     asked: BTreeSet<(usize, AskId)>,
-    seals: Seals,
+    seals: SealsByHeight,
     /// Pairs of a node and the liar that it detected.
     lied: BTreeSet<(usize, usize)>,
     /// Provably false answers in transit: the receiver and request, with the sender.
@@ -170,21 +170,21 @@ struct World<'s> {
     failure: Option<String>,
 }
 
-impl<'s> World<'s> {
-    fn new(scenario: &'s Scenario, seed: u64, crowd: Crowd) -> World<'s> {
+impl<'s> ScenarioWorld<'s> {
+    fn new(scenario: &'s Scenario, seed: u64, crowd: Crowd) -> ScenarioWorld<'s> {
         let ticks = Arc::new(AtomicU64::new(0));
-        let members = members(scenario, &ticks, seed);
+        let members = create_nodes(scenario, &ticks, seed);
         let keys = members.iter().enumerate().map(|(n, member)| (member.key, n)).collect_tree();
-        World {
+        ScenarioWorld {
             scenario,
-            chance: Chance::new(seed),
+            chance: SeededRng::new(seed),
             ticks,
             keys,
             pages: BTreeMap::new(),
             queue: BTreeMap::new(),
             sequence: 0,
             connectivity: Connectivity::new(members.len()),
-            lines: Lines::default(),
+            lines: SlowLinks::default(),
             members,
             ordered: BTreeMap::new(),
             asked: BTreeSet::new(),
@@ -208,7 +208,7 @@ impl<'s> World<'s> {
         self.ticks.load(Ordering::Relaxed)
     }
 
-    fn outcome(&self, name: &str, seed: u64, result: Result<(), String>) -> Outcome {
+    fn build_outcome(&self, name: &str, seed: u64, result: Result<(), String>) -> Outcome {
         let liars: BTreeSet<usize> = self.lied.iter().map(|(_, liar)| *liar).collect_tree();
         Outcome {
             scenario: name.to_owned(),
@@ -222,20 +222,20 @@ impl<'s> World<'s> {
             changes: self.changes,
             questions: self.questions,
             answered: self.answered,
-            taken_over: self.taken_over(),
+            taken_over: self.count_state_transfers(),
             lied: liars.len() as u64,
             again: scenario_replay_command(name, seed),
         }
     }
 
-    fn live(&mut self) -> Result<(), String> {
-        self.begin()?;
-        while self.next_event(self.scenario.seconds * 1000)? {}
-        self.judge()
+    fn run_scenario(&mut self) -> Result<(), String> {
+        self.set_up_scenario()?;
+        while self.run_next_event(self.scenario.seconds * 1000)? {}
+        self.check_final_state()
     }
 
     /// Runs the next event, unless it comes after `end`. Returns whether there was such an event.
-    fn next_event(&mut self, end: u64) -> Result<bool, String> {
+    fn run_next_event(&mut self, end: u64) -> Result<bool, String> {
         let Some(next) = self.queue.first_entry().filter(|next| next.key().0 <= end) else {
             return Ok(false);
         };
@@ -248,14 +248,14 @@ impl<'s> World<'s> {
             return Err(format!("the run did not end after {EVENTS_MAX} events"));
         }
 
-        self.happen(happening)?;
+        self.handle_event(happening)?;
         self.failure.take().map_or(Ok(true), Err)
     }
 
-    fn begin(&mut self) -> Result<(), String> {
+    fn set_up_scenario(&mut self) -> Result<(), String> {
         let mut founded: BTreeMap<&String, PageLog> = BTreeMap::new();
         for (name, plan) in self.scenario.pages.iter().filter(|(_, plan)| !plan.later) {
-            let (page, whole) = people::found(plan, people::BEGIN)?;
+            let (page, whole) = people::found_page(plan, people::SIMULATION_START_TIME)?;
             self.pages.insert(name.clone(), page.id());
             founded.insert(name, whole);
         }
@@ -271,108 +271,108 @@ impl<'s> World<'s> {
                     node.view();
                 }
             }
-            self.members[n].take_changed();
-            self.introduce(n);
+            self.members[n].take_changed_pages();
+            self.give_known_beacons(n);
         }
         let scenario = self.scenario;
         for (name, plan) in scenario.pages.iter().filter(|(_, plan)| !plan.later) {
-            self.hosted(name, plan);
+            self.assign_sealing_node(name, plan);
         }
         for event in &self.scenario.events {
             let at = match event.at {
                 When::At(at) => at * 1000,
-                When::Between([from, to]) => self.chance.between(from * 1000, to * 1000),
+                When::Between([from, to]) => self.chance.next_between(from * 1000, to * 1000),
             };
             for time in 0..u64::from(event.times) {
-                self.later(at + time * event.every * 1000, Happening::Deed(event.deed.clone()));
+                self.schedule_event(at + time * event.every * 1000, ScheduledEvent::Deed(event.deed.clone()));
             }
         }
         for (n, expected) in self.scenario.expect.iter().enumerate() {
-            expected.at.into_iter().for_each(|at| self.later(at * 1000, Happening::Expected(n)));
+            expected.at.into_iter().for_each(|at| self.schedule_event(at * 1000, ScheduledEvent::Expected(n)));
         }
-        self.later(TICK, Happening::Tick);
-        self.later(IDLE, Happening::Fade);
+        self.schedule_event(SEAL_CHECK_INTERVAL_MS, ScheduledEvent::Tick);
+        self.schedule_event(IDLE_TIMEOUT_MS, ScheduledEvent::Fade);
         Ok(())
     }
 
     /// Gives a node the beacons of the nodes that it knows.
-    fn introduce(&mut self, n: usize) {
+    fn give_known_beacons(&mut self, n: usize) {
         let plan = &self.scenario.nodes[&self.members[n].plan];
         let is_known =
-            |other: &&Member| plan.knows.as_ref().is_none_or(|knows| knows.contains(&other.plan));
+            |other: &&SimulatedNode| plan.knows.as_ref().is_none_or(|knows| knows.contains(&other.plan));
         let others = self.members.iter().enumerate().filter(|(other, _)| *other != n);
         let known = others.map(|(_, other)| other).filter(is_known);
-        let beacons: Vec<_> = known.filter_map(Member::beacon).collect();
+        let beacons: Vec<_> = known.filter_map(SimulatedNode::beacon).collect();
         for beacon in beacons {
-            self.input_now(n, Input::Found { beacon, how: How::Told });
+            self.deliver_input(n, Input::Found { beacon, how: How::Told });
         }
-        self.wake_later(n);
+        self.schedule_wakeup(n);
     }
 
     /// Schedules an event after `wait` milliseconds.
-    fn later(&mut self, wait: u64, happening: Happening) {
+    fn schedule_event(&mut self, wait: u64, happening: ScheduledEvent) {
         self.sequence += 1;
         self.queue.insert((self.now() + wait, self.sequence), happening);
     }
 
-    fn happen(&mut self, happening: Happening) -> Result<(), String> {
+    fn handle_event(&mut self, happening: ScheduledEvent) -> Result<(), String> {
         match happening {
-            Happening::Deed(deed) => self.does(deed)?,
-            Happening::Input { to, life, input } => {
+            ScheduledEvent::Deed(deed) => self.execute_action(deed)?,
+            ScheduledEvent::Input { to, life, input } => {
                 if self.members[to].life == life {
                     if let Input::Answered { ask, .. } = &*input {
-                        self.is_lied_to(to, *ask);
+                        self.record_provable_lie(to, *ask);
                     }
-                    self.input_now(to, *input);
+                    self.deliver_input(to, *input);
                 }
             }
-            Happening::Request { from, life, to, ask, request } => {
-                self.request(from, life, to, ask, &request);
+            ScheduledEvent::Request { from, life, to, ask, request } => {
+                self.handle_request(from, life, to, ask, &request);
             }
-            Happening::Late { to, life, ask } => {
+            ScheduledEvent::Late { to, life, ask } => {
                 if self.asked.remove(&(to, ask)) && self.members[to].life == life {
                     let answer = Err(AskFailed::TimedOut);
-                    self.input_now(to, Input::Answered { ask, answer });
+                    self.deliver_input(to, Input::Answered { ask, answer });
                 }
             }
-            Happening::Wake { to, life, at } => {
+            ScheduledEvent::Wake { to, life, at } => {
                 // Only the earliest of several pending wake-ups counts.
                 if self.members[to].life == life && self.members[to].waking == Some(at) {
                     self.members[to].waking = None;
-                    self.input_now(to, Input::Wake);
+                    self.deliver_input(to, Input::Wake);
                 }
             }
-            Happening::Restart { node } => self.restart(node)?,
-            Happening::Expected(n) => self.is_so(&self.scenario.expect[n])?,
-            Happening::Tick => {
+            ScheduledEvent::Restart { node } => self.restart_node(node)?,
+            ScheduledEvent::Expected(n) => self.check_expectation(&self.scenario.expect[n])?,
+            ScheduledEvent::Tick => {
                 for n in 0..self.members.len() {
                     if let Some(node) = self.members[n].node.clone() {
                         node.seal_due();
-                        self.settle(n);
+                        self.report_changes_and_check(n);
                     }
                 }
                 self.replace_statements();
-                self.later(TICK, Happening::Tick);
+                self.schedule_event(SEAL_CHECK_INTERVAL_MS, ScheduledEvent::Tick);
             }
-            Happening::LineStep => self.step_lines(),
-            Happening::Fade => {
-                self.fade();
-                self.later(IDLE, Happening::Fade);
+            ScheduledEvent::LineStep => self.advance_slow_links(),
+            ScheduledEvent::Fade => {
+                self.close_broken_connections();
+                self.schedule_event(IDLE_TIMEOUT_MS, ScheduledEvent::Fade);
             }
         }
         Ok(())
     }
 
     /// Passes input to a node's sync engine and executes the output.
-    fn input_now(&mut self, n: usize, input: Input) {
+    fn deliver_input(&mut self, n: usize, input: Input) {
         let now = self.now();
-        let outputs = self.members[n].handle(now, input);
-        outputs.into_iter().for_each(|output| self.carry_out(n, output));
-        self.settle(n);
-        self.wake_later(n);
+        let outputs = self.members[n].handle_input(now, input);
+        outputs.into_iter().for_each(|output| self.execute_output(n, output));
+        self.report_changes_and_check(n);
+        self.schedule_wakeup(n);
     }
 
-    fn wake_later(&mut self, n: usize) {
+    fn schedule_wakeup(&mut self, n: usize) {
         let Some(at) = self.members[n].machine.wake_at() else { return };
         let member = &mut self.members[n];
         if member.node.is_none() || member.waking.is_some_and(|waking| waking <= at) {
@@ -381,61 +381,61 @@ impl<'s> World<'s> {
         member.waking = Some(at);
         let life = member.life;
         let wait = at.saturating_sub(self.now()).max(1);
-        self.later(wait, Happening::Wake { to: n, life, at });
+        self.schedule_event(wait, ScheduledEvent::Wake { to: n, life, at });
     }
 
     /// Reports changed pages to the node's sync engine and checks the invariants.
-    fn settle(&mut self, n: usize) {
-        let changed = self.members[n].take_changed();
+    fn report_changes_and_check(&mut self, n: usize) {
+        let changed = self.members[n].take_changed_pages();
         for page in changed {
             if self.members[n].is_honest
-                && let Err(failure) = invariants(&mut self.members[n], &page, &mut self.seals)
+                && let Err(failure) = check_page_invariants(&mut self.members[n], &page, &mut self.seals)
             {
                 self.failure.get_or_insert(failure);
                 return;
             }
             let now = self.now();
-            let outputs = self.members[n].handle(now, Input::Changed { page });
-            outputs.into_iter().for_each(|output| self.carry_out(n, output));
+            let outputs = self.members[n].handle_input(now, Input::Changed { page });
+            outputs.into_iter().for_each(|output| self.execute_output(n, output));
         }
         if self.members[n].disk.has_crashed() && self.members[n].node.is_some() {
-            self.crash(n);
+            self.crash_node(n);
         }
     }
 
     /// Stops a node whose disk has crashed.
-    fn crash(&mut self, n: usize) {
-        if let Err(failure) = self.members[n].survives() {
+    fn crash_node(&mut self, n: usize) {
+        if let Err(failure) = self.members[n].check_crash_recovery() {
             self.failure.get_or_insert(failure);
         }
         let survivals: Vec<_> = crate::store::fake::Survival::all().collect();
         let chosen = self.scenario.survival.and_then(|chosen| survivals.get(chosen));
-        let survival = chosen.or(self.chance.one_of(&survivals)).copied();
-        self.halt(n, survival);
+        let survival = chosen.or(self.chance.choose(&survivals)).copied();
+        self.stop_node(n, survival);
     }
 
-    fn halt(&mut self, n: usize, survival: Option<crate::store::fake::Survival>) {
+    fn stop_node(&mut self, n: usize, survival: Option<crate::store::fake::Survival>) {
         self.members[n].stop(survival);
         self.asked.retain(|(asker, _)| *asker != n);
         let key = self.members[n].key;
         for other in 0..self.members.len() {
             if self.members[other].connected.contains(&key) {
-                self.part(other, n);
+                self.disconnect(other, n);
             }
         }
     }
 
-    fn restart(&mut self, n: usize) -> Result<(), String> {
+    fn restart_node(&mut self, n: usize) -> Result<(), String> {
         if self.members[n].node.is_some() {
             // The node wrote nothing, so the crash never happened.
-            self.halt(n, None);
+            self.stop_node(n, None);
             self.members[n].disk = self.members[n].disk.reboot(crate::store::fake::Survival {
                 bytes: crate::store::fake::Bytes::Kept,
                 names: crate::store::fake::Names::Kept,
             });
         }
         if self.scenario.nodes[&self.members[n].plan].forgets {
-            self.members[n].forget();
+            self.members[n].clear_address_book();
             self.lied.retain(|(finder, _)| *finder != n);
             self.deceived.retain(|(deceived, _)| *deceived != n);
         }
@@ -444,21 +444,21 @@ impl<'s> World<'s> {
             node.view();
             invariant_nothing_acknowledged_is_lost(&self.members[n], &node)?;
         }
-        self.members[n].take_changed();
+        self.members[n].take_changed_pages();
         match self.scenario.nodes[&self.members[n].plan].forgets {
-            true => self.wake_later(n),
-            false => self.introduce(n),
+            true => self.schedule_wakeup(n),
+            false => self.give_known_beacons(n),
         }
-        self.want_again(n);
+        self.repeat_page_requests(n);
         Ok(())
     }
 
     /// Counts sealed changes in the logs of honest nodes that have complete logs.
-    fn count_changes(&self) -> u64 {
+    fn count_sealed_changes(&self) -> u64 {
         let mut most: BTreeMap<Id, u64> = BTreeMap::new();
         for member in self.members.iter().filter(|member| member.is_honest) {
             for page in member.node.iter().flat_map(|node| Replica::pages(&**node)) {
-                let count = member.node.as_ref().map_or(0, |node| invariants::sealed(node, &page));
+                let count = member.node.as_ref().map_or(0, |node| invariants::count_sealed_changes(node, &page));
                 let most = most.entry(page).or_default();
                 *most = count.max(*most);
             }
@@ -466,15 +466,15 @@ impl<'s> World<'s> {
         most.values().sum()
     }
 
-    fn taken_over(&self) -> u64 {
+    fn count_state_transfers(&self) -> u64 {
         let honest = self.members.iter().filter(|member| member.is_honest);
         let nodes = honest.filter_map(|member| member.node.as_deref());
-        nodes.map(invariants::taken_over).sum()
+        nodes.map(invariants::count_state_transfers).sum()
     }
 
     /// Checks what has to hold at the end.
-    fn judge(&mut self) -> Result<(), String> {
-        let honest: Vec<&Member> = self.members.iter().filter(|member| member.is_honest).collect();
+    fn check_final_state(&mut self) -> Result<(), String> {
+        let honest: Vec<&SimulatedNode> = self.members.iter().filter(|member| member.is_honest).collect();
         for member in &honest {
             if let Some(node) = &member.node {
                 invariant_nothing_acknowledged_is_lost(member, node)?;
@@ -484,27 +484,27 @@ impl<'s> World<'s> {
             invariant_what_is_served_was_signed(member)?;
             invariant_a_restart_changes_nothing(member)?;
         }
-        self.changes = self.count_changes();
+        self.changes = self.count_sealed_changes();
         let groups: BTreeSet<usize> = self.connectivity.group.iter().copied().collect_tree();
         for group in groups {
             let here = self.members.iter().enumerate();
             let here =
                 here.filter(|(n, member)| self.connectivity.group[*n] == group && member.is_honest);
-            let here: Vec<&Member> = here.map(|(_, member)| member).collect();
+            let here: Vec<&SimulatedNode> = here.map(|(_, member)| member).collect();
             invariant_honest_nodes_converge(&here)?;
         }
-        self.liars_are_shut_out()?;
+        self.check_liars_are_shut_out()?;
         self.scenario
             .expect
             .iter()
             .filter(|expectation| expectation.at.is_none())
-            .try_for_each(|expectation| self.is_so(expectation))
+            .try_for_each(|expectation| self.check_expectation(expectation))
     }
 
     /// Checks an expectation on every honest node.
-    fn is_so(&self, expected: &Expectation) -> Result<(), String> {
+    fn check_expectation(&self, expected: &Expectation) -> Result<(), String> {
         let mut honest = self.members.iter().filter(|member| member.is_honest);
-        let is_so = honest.try_for_each(|member| self.expected(member, expected));
+        let is_so = honest.try_for_each(|member| self.check_expectation_on_node(member, expected));
         is_so.map_err(|why| match expected.at {
             Some(at) => format!("{why}, {at} seconds in"),
             None => why,
@@ -512,7 +512,7 @@ impl<'s> World<'s> {
     }
 
     /// Checks that nodes detected every provable lie, and do not keep a detected liar as a peer (T5).
-    fn liars_are_shut_out(&self) -> Result<(), String> {
+    fn check_liars_are_shut_out(&self) -> Result<(), String> {
         if let Some((n, liar)) = self.deceived.difference(&self.lied).next() {
             let name = &self.members[*n].name;
             let liar = &self.members[*liar].name;
@@ -533,18 +533,18 @@ impl<'s> World<'s> {
     }
 
     /// A peer of this node that an honest node has found to lie.
-    fn kept_liar(&self, member: &Member) -> Option<&Member> {
+    fn find_connected_liar(&self, member: &SimulatedNode) -> Option<&SimulatedNode> {
         let peers = member.machine.peers();
         let mut liars = self.lied.iter().map(|(_, liar)| &self.members[*liar]);
         liars.find(|liar| peers.iter().any(|peer| peer.key == liar.key))
     }
 
-    fn expected(&self, member: &Member, expected: &Expectation) -> Result<(), String> {
+    fn check_expectation_on_node(&self, member: &SimulatedNode, expected: &Expectation) -> Result<(), String> {
         let name = &member.name;
         if expected.nodes.as_ref().is_some_and(|nodes| !nodes.contains(&member.plan)) {
             return Ok(());
         }
-        if let Some(liar) = self.kept_liar(member).filter(|_| expected.alone) {
+        if let Some(liar) = self.find_connected_liar(member).filter(|_| expected.alone) {
             return Err(format!(
                 "{name} keeps {} as a peer after another node found it dishonest",
                 liar.name
@@ -564,7 +564,7 @@ impl<'s> World<'s> {
             ));
         }
         if let Some(word) = &expected.owner {
-            let owner = people::owner(&page, word)?;
+            let owner = people::parse_owner(&page, word)?;
             let sets = page.ratified(&owner).0;
             let is_so = match expected.address {
                 Some(address) => people::has_address(&sets, address),
@@ -579,12 +579,12 @@ impl<'s> World<'s> {
     }
 
     /// The page as a node has it.
-    fn page_at(&self, n: usize, page: &str) -> Option<Governance> {
+    fn page_on_node(&self, n: usize, page: &str) -> Option<Governance> {
         self.members[n].node.as_ref()?.page(self.pages.get(page)?)
     }
 }
 
-fn members(scenario: &Scenario, ticks: &Arc<AtomicU64>, seed: u64) -> Vec<Member> {
+fn create_nodes(scenario: &Scenario, ticks: &Arc<AtomicU64>, seed: u64) -> Vec<SimulatedNode> {
     let mut members = Vec::new();
     for (name, plan) in &scenario.nodes {
         for n in 1..=plan.count.unwrap_or(1) {
@@ -593,7 +593,7 @@ fn members(scenario: &Scenario, ticks: &Arc<AtomicU64>, seed: u64) -> Vec<Member
                 None => name.clone(),
             };
             let number = members.len() as u32 + 1;
-            let mut member = Member::new(&own, number, ticks, plan.skew, seed);
+            let mut member = SimulatedNode::new(&own, number, ticks, plan.skew, seed);
             member.plan.clone_from(name);
             // Participants use only the first of several equal nodes.
             member.people = if n == 1 { plan.people.clone() } else { Vec::new() };

@@ -8,9 +8,9 @@ mod timestamp;
 
 use time::{Date, Month, Time, UtcDateTime};
 
-pub(crate) use self::tick::{Clock, Tick};
+pub(crate) use self::tick::{MonotonicClock, Tick};
 pub use self::timestamp::Timestamp;
-use crate::util::plural::counted;
+use crate::util::plural::format_count;
 
 /// A time in UTC as in RFC 3339, without fractions of a second.
 pub fn date(seconds: u64) -> String {
@@ -28,19 +28,19 @@ pub fn since(seconds: u64, now: u64) -> String {
     let date = date(seconds);
     let day = &date[..10];
     let time = &date[11..16];
-    let day = if ago < DAY { String::new() } else { format!("{day} ") };
+    let day = if ago < DAY_SECONDS { String::new() } else { format!("{day} ") };
     format!("{day}{time} UTC, {} ago", lasted(ago))
 }
 
 /// A duration in its largest unit.
 pub fn lasted(seconds: u64) -> String {
-    let units = [(DAY, "day"), (3600, "hour"), (60, "minute")];
+    let units = [(DAY_SECONDS, "day"), (3600, "hour"), (60, "minute")];
     let unit = units.into_iter().find(|(unit, _)| seconds >= *unit).unwrap_or((1, "second"));
-    counted(seconds / unit.0, unit.1)
+    format_count(seconds / unit.0, unit.1)
 }
 
 /// Seconds of a day.
-const DAY: u64 = 86_400;
+const DAY_SECONDS: u64 = 86_400;
 
 /// Reads a time in UTC: `2027-01-15`, which is its first second, `2027-01-15T08:30:00Z`, or a span
 /// from `now` on: `14d`, `36h`, `90m`.
@@ -55,7 +55,7 @@ pub fn when(text: &str, now: u64) -> Result<u64, String> {
         )
     };
     let read = span(text).map(|span| now.saturating_add(span));
-    read.or_else(|| point(text)).ok_or_else(wrong)
+    read.or_else(|| parse_timestamp(text)).ok_or_else(wrong)
 }
 
 /// As [`when`], for the past: a span is that long ago.
@@ -80,7 +80,7 @@ pub fn span(text: &str) -> Option<u64> {
     whole(number)?.checked_mul(seconds)
 }
 
-fn point(text: &str) -> Option<u64> {
+fn parse_timestamp(text: &str) -> Option<u64> {
     let (day, time) = text.split_once('T').unwrap_or((text, "00:00:00Z"));
     from_calendar(fields(day, '-')?, fields(time.strip_suffix('Z')?, ':')?)
 }
@@ -125,7 +125,7 @@ pub fn left(seconds: u64) -> String {
 }
 
 /// A duration in the unit of the monotonic clock. It saturates.
-pub(crate) fn millis(duration: std::time::Duration) -> u64 {
+pub(crate) fn to_millis(duration: std::time::Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
@@ -157,8 +157,8 @@ mod tests {
         };
         check(0, "22:13 UTC, 0 seconds ago");
         check(60, "22:13 UTC, 1 minute ago");
-        check(DAY - 1, "22:13 UTC, 23 hours ago");
-        check(DAY, "2023-11-14 22:13 UTC, 1 day ago");
+        check(DAY_SECONDS - 1, "22:13 UTC, 23 hours ago");
+        check(DAY_SECONDS, "2023-11-14 22:13 UTC, 1 day ago");
         assert_eq!(since(5, 4), "00:00 UTC, 0 seconds ago");
     }
 

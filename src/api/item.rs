@@ -12,7 +12,7 @@ use crate::{
     key::PublicKey,
     limits::SHORT_LIST_ROWS,
     page::name::Owner,
-    util::{sort::Order as _, turns::in_turns},
+    util::{sort::CompactSort as _, turns::select_round_robin},
 };
 
 #[derive(Clone, Copy)]
@@ -44,7 +44,7 @@ impl<'r> VotableItem<'r> {
         }
 
         items.order_by_key(|item| Reverse(item.approving_power()));
-        let chosen = in_turns(items.iter().map(|item| item.author()), SHORT_LIST_ROWS);
+        let chosen = select_round_robin(items.iter().map(|item| item.author()), SHORT_LIST_ROWS);
         chosen.into_iter().map(|position| items[position]).collect()
     }
 

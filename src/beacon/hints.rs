@@ -48,7 +48,7 @@ impl ConnectionHints {
         let introducers = self.introducers.iter().map(|address| (kind(address), *address));
         let rows = introducers.chain(self.dht_nodes.iter().map(|node| (DHT_NODE_TAG, (*node).into())));
         let ticket = self.ticket.iter().flat_map(|ticket| [&[TICKET_TAG], &ticket.0[..]].concat());
-        rows.flat_map(|(kind, address)| [&[kind], &octets::of_socket(address)[..]].concat())
+        rows.flat_map(|(kind, address)| [&[kind], &octets::from_socket(address)[..]].concat())
             .chain(ticket)
             .collect()
     }

@@ -11,7 +11,7 @@ use crate::{
     key::PublicKey,
     limits::{
         BEACON_ENTRIES_READ_MAX, BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, BEACONS_OF_PAGE_MAX,
-        INTRODUCTION_PORT_MIN, REFERRED_HOSTS, WEB_ADDRESSES_SENT_MAX,
+        INTRODUCTION_PORT_MIN, HOSTS_PER_REFERRAL, WEB_ADDRESSES_SENT_MAX,
     },
     page::{
         entry::RecordSets,
@@ -170,7 +170,7 @@ pub(crate) fn find_host_names(page: &Governance) -> Vec<(PublicKey, Name, u16)> 
     page.presences()
         .take(BEACON_ENTRIES_READ_MAX)
         .filter_map(host_name)
-        .take(REFERRED_HOSTS)
+        .take(HOSTS_PER_REFERRAL)
         .collect()
 }
 

@@ -18,7 +18,7 @@ use crate::{
         PublicKey, QuestionKind, Result, key_prefix, text::abbreviate_id,
     },
     text::{change::warn_of_duplicate_name, shell_word::quote_page_name},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Confirm people who requested to join a page.
@@ -272,7 +272,7 @@ pub(crate) fn admit_applicants(
         FoundingState::Open { places } => {
             format!(
                 "{name} expects {}. To end the founding sooner: `djdns admit {name} --done`",
-                counted(places, "more friend")
+                format_count(places, "more friend")
             )
         }
         FoundingState::Closing => format!(

@@ -31,7 +31,7 @@ pub(crate) fn print_trusted_page(context: &CommandContext, trusted: &TrustedPage
             true => format!("djdns page forget {} --untrust", shell_quote(name)),
             false => format!("djdns page join {} {before} --replace", shell_quote(name)),
         };
-        let source = match demo::has_page(before) {
+        let source = match demo::is_demo_page(before) {
             true => "the demonstration".to_owned(),
             false => format!("the page {before}"),
         };

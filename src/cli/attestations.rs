@@ -15,7 +15,7 @@ use crate::{
     },
     client::{Result, signing::KeyNames, text::abbreviate_id},
     time::date,
-    util::plural::{joined, padded_percent},
+    util::plural::{join_displayed, format_padded_percent},
 };
 
 /// Show whether other nodes confirm that a page is up to date.
@@ -55,8 +55,8 @@ fn render(report: &FieldReport, known: &KeyNames, style: TerminalStyle) -> Strin
         sanitize(&report.page),
         style.paint(paint, word),
         sanitize(&report.freshness),
-        padded_percent(report.strength_bp),
-        padded_percent(report.coherence_bp)
+        format_padded_percent(report.strength_bp),
+        format_padded_percent(report.coherence_bp)
     );
     let mut table = TextTable::new(["HEIGHT", "SEAL", "SUPPORT", "STRENGTH", "REMARKS"]);
     for candidate in &report.candidates {
@@ -64,7 +64,7 @@ fn render(report: &FieldReport, known: &KeyNames, style: TerminalStyle) -> Strin
             number_cell(candidate.height),
             text_cell(abbreviate_id(&candidate.seal)).with_color(TextColor::Bold),
             number_cell(format!("{} of {}", candidate.support, report.total_power)),
-            number_cell(padded_percent(candidate.share_bp)),
+            number_cell(format_padded_percent(candidate.share_bp)),
             text_cell(describe_candidate_seal(candidate, report)),
         ]);
     }
@@ -109,7 +109,7 @@ fn describe_contradiction(contradiction: &Contradiction) -> String {
         "- {} contradicted itself at {}: it confirmed {}. A copy of its key may be in use\n",
         contradiction.node,
         date(contradiction.time),
-        joined(contradiction.seals.iter().map(seal), " and ")
+        join_displayed(contradiction.seals.iter().map(seal), " and ")
     )
 }
 

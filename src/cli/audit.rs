@@ -19,7 +19,7 @@ use crate::{
         signing::KeyNames,
     },
     clock, time,
-    util::plural::{agree, joined},
+    util::plural::{singular_or_plural, join_displayed},
 };
 
 /// Export the history of a page, with hashes that reveal changed rows.
@@ -104,7 +104,7 @@ fn render_table(rows: &[HistoryRow], times: Range<u64>, known: &KeyNames, style:
             text_cell(row.time.map_or(String::new(), |time| time.to_string())),
             text_cell(String::from(row.kind)),
             text_cell(row.id.short()),
-            text_cell(joined(row.signers().map(|key| known.display_name(key)), ", ")),
+            text_cell(join_displayed(row.signers().map(|key| known.display_name(key)), ", ")),
             text_cell(row.audited(known.people())),
         ]);
     }
@@ -118,7 +118,7 @@ fn describe_row_range((first, last): (u64, u64), all: usize) -> String {
     }
     let rows =
         if first == last { format!("row {first}") } else { format!("rows {first}–{last}") };
-    let matches = agree(last - first + 1, "matches", "match");
+    let matches = singular_or_plural(last - first + 1, "matches", "match");
     format!("{rows} of {all} {matches} the log. The other rows are not in this file")
 }
 

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
-use crate::{client::Result, util::plural::counted};
+use crate::{client::Result, util::plural::format_count};
 
 /// Empty the cache of names outside the pages.
 #[derive(Args)]
@@ -39,6 +39,6 @@ impl CacheCommand {
         if context.json {
             return output::print_json(&FlushJson { removed });
         }
-        output::print(&format!("removed {} from the cache\n", counted(removed, "answer")))
+        output::print(&format!("removed {} from the cache\n", format_count(removed, "answer")))
     }
 }

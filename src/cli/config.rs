@@ -110,7 +110,7 @@ fn check(context: &CommandContext, file: Option<&Path>) -> Result<()> {
     let ConfigCheck { file, note, .. } = context.check_config(file)?;
     let file = file.map(|file| file.display().to_string());
     let names: Vec<String> =
-        variables::list(&read_env_var).into_iter().map(|(name, _)| name).collect();
+        variables::list_set_variables(&read_env_var).into_iter().map(|(name, _)| name).collect();
 
     if context.json {
         let mut report = serde_json::json!({ "file": file, "in_order": true, "note": note });
@@ -137,7 +137,7 @@ fn check(context: &CommandContext, file: Option<&Path>) -> Result<()> {
 
 fn warn_of_misspelt_variables(context: &CommandContext) {
     for name in env::vars_os().filter_map(|(name, _)| name.into_string().ok()) {
-        if let Some(meant) = variables::suggestion(&name) {
+        if let Some(meant) = variables::suggest_variable_name(&name) {
             context.warn(format!("${name} is not a setting. Did you mean ${meant}?"));
         }
     }

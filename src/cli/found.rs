@@ -28,7 +28,7 @@ use crate::{
         display_page_name,
         shell_word::quote_page_name,
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Found a page for you and your friends, or for your own machines.
@@ -229,7 +229,7 @@ fn print_invitation(context: &CommandContext, founded: &FoundedPage, with_qr: bo
         1 => "Send this line to your friend, who runs `djdns join LINE`".to_owned(),
         friends => format!(
             "Send this line to your {}, who run `djdns join LINE`",
-            counted(friends, "friend")
+            format_count(friends, "friend")
         ),
     };
     if OutsideUse::for_name(&founded.invitation.name).is_some() {

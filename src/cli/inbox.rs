@@ -42,7 +42,7 @@ use crate::{
         shell_word::{shell_quote, quote_page_name},
     },
     time::date,
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 mod review;
@@ -295,7 +295,7 @@ impl InboxRenderer<'_> {
         let mut out = self.render_title(page) + "\n";
         out += &self.render_items(&page.page, &new.batches, &new.proposals, &new.petitions);
         if !repeated.is_empty() {
-            out += &format!("shown above: {}\n", joined(&repeated, ", "));
+            out += &format!("shown above: {}\n", join_displayed(&repeated, ", "));
         }
         out + &describe_unlisted(page) + &self.render_next_steps(suggest_commands(page)) + &self.render_next_steps(suggest_bulk_commands(page))
     }

@@ -158,7 +158,7 @@ impl MachinesCommand {
         }
         let lists = match self.action {
             None if context.json => lists,
-            None => return output::print(&render_machine_lists(context, &lists, clock::timestamp())?),
+            None => return output::print(&render_machine_lists(context, &lists, clock::wall_clock_now())?),
             Some(MachinesSubcommand::Add { name, .. }) => add(context, &lists, name.as_deref())?,
             Some(MachinesSubcommand::Remove { name, lost, .. }) => remove(context, &lists, &name, lost)?,
         };

@@ -22,7 +22,7 @@ use crate::{
     key::Signature,
     text::{display_domain, shell_word::quote_page_name, truncate_with_length},
     util::{
-        plural::{joined, texts},
+        plural::{join_displayed, to_strings},
         text_file,
     },
 };
@@ -125,11 +125,11 @@ pub(crate) fn print_proposed_members(context: &mut CommandContext, page: &str, p
         return output::print_json(&MemberProposalsJson {
             page: proposed.page.to_string(),
             batch: proposed.batch.map(|batch| batch.to_string()),
-            operations: texts(&proposed.proposals),
+            operations: to_strings(&proposed.proposals),
         });
     }
 
-    output::print(&(texts(&proposed.vote_on).join("\n") + "\n"))?;
+    output::print(&(to_strings(&proposed.vote_on).join("\n") + "\n"))?;
     print_proposal_details(context, page, &proposed.vote_on)
 }
 
@@ -155,7 +155,7 @@ pub(crate) fn print_proposal_details(context: &mut CommandContext, page: &str, i
         context.show_note(format!(
             "the other members approve all of this with `djdns vote {} {}`",
             quote_page_name(page),
-            joined(ids.iter().map(Id::short), " ")
+            join_displayed(ids.iter().map(Id::short), " ")
         ));
     }
     Ok(())

@@ -21,7 +21,7 @@ use crate::{
     client::{Result, signing::KeyNames},
     text::{peers::describe_no_peers, people::DisplayWithNames, plain_text::format_list_item},
     time::{lasted, since},
-    util::plural::{agree, joined},
+    util::plural::{singular_or_plural, join_displayed},
 };
 
 /// Show the peers of this node.
@@ -67,7 +67,7 @@ fn render(peers: &PeerList, connections: &ConnectionsReport, now: u64, style: Te
     let mut out = format!("this node is {}\n  {beacon}\n", peers.node);
     let network = &peers.network;
     out +=
-        &format!("  listens on {}\n  {}\n", joined(&network.listening, ", "), network.reachability);
+        &format!("  listens on {}\n  {}\n", join_displayed(&network.listening, ", "), network.reachability);
     network.router.iter().for_each(|router| out += &format!("  {}\n", sanitize(&router.to_string())));
     out += &format!(
         "  DHT: {}\n",
@@ -86,7 +86,7 @@ fn render(peers: &PeerList, connections: &ConnectionsReport, now: u64, style: Te
         }
     }
     if peers.known > 0 {
-        let peers_are = agree(peers.known, "peer is", "peers are");
+        let peers_are = singular_or_plural(peers.known, "peer is", "peers are");
         out += &format!("{} more {peers_are} known\n", peers.known);
     }
     let newest = newest_faulty_peers(&peers.liars);

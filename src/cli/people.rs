@@ -27,7 +27,7 @@ use crate::{
     client::{ProposalState, ProposeOptions, Result, participant, signing::KeyNames},
     clock,
     text::{display_domain, plain_text::format_list_item, shell_word::quote_page_name},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Print an invitation to your club.
@@ -246,7 +246,7 @@ fn list(context: &mut CommandContext, club: &str) -> Result<()> {
     let mut out = format!(
         "{}  {}\n",
         style.paint(TextColor::Bold, &display_domain(&page.name)),
-        counted(page.members, "member")
+        format_count(page.members, "member")
     );
     let mut table = TextTable::new(["", "", "", ""]);
     for one in &page.participants {
@@ -255,7 +255,7 @@ fn list(context: &mut CommandContext, club: &str) -> Result<()> {
         table.add_row([
             text_cell(""),
             text_cell(name),
-            status::node_contact_cell(one.contact, clock::timestamp()),
+            status::node_contact_cell(one.contact, clock::wall_clock_now()),
             text_cell(key),
         ]);
     }

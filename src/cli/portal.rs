@@ -10,7 +10,7 @@ use crate::{
     api::public_names::{PortalMode, PortalRequest, PublicNamesProblem},
     client::Result,
     clock,
-    limits::PORTAL_DEFAULT,
+    limits::PORTAL_DURATION_DEFAULT,
     text::public_names::PORTAL_MODE_IS_OFF,
     time,
 };
@@ -47,7 +47,7 @@ impl PortalCommand {
         let request = if self.off {
             PortalRequest::End
         } else {
-            PortalRequest::Start(self.duration.unwrap_or(PORTAL_DEFAULT))
+            PortalRequest::Start(self.duration.unwrap_or(PORTAL_DURATION_DEFAULT))
         };
         let mode = context.set_portal_mode(request)?;
 

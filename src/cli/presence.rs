@@ -18,7 +18,7 @@ use crate::{
     limits::BASIS_POINTS,
     text::{absence, display_domain},
     time,
-    util::plural::percent,
+    util::plural::format_percent,
 };
 
 /// Choose the node that signs final changes of a page for you.
@@ -250,7 +250,7 @@ impl PresenceJson {
         let lent: u32 = self.away.iter().map(|(_, share)| u32::from(*share)).sum();
         let rest = match 10_000 - lent {
             0 => String::new(),
-            rest => format!("; {} of it abstains", percent(rest)),
+            rest => format!("; {} of it abstains", format_percent(rest)),
         };
         format!("your vote on {} is lent {end}{rest}", display_domain(&self.page))
     }

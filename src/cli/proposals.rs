@@ -37,7 +37,7 @@ use crate::{
         shell_word::shell_quote,
     },
     time::left,
-    util::plural::{counted, percent},
+    util::plural::{format_count, format_percent},
 };
 
 pub(crate) mod cards;
@@ -352,7 +352,7 @@ pub(crate) fn explain_proposal_state(operation: &Proposal, people: &DisplayNames
     match (*seal_due, delay) {
         (None, _) => cause,
         (Some(_), Some(delay)) => format!("{cause}; {}", delay.to_string_with_names(people)),
-        (Some(at), None) if at > clock::timestamp() => format!("{cause}; final from {at} on"),
+        (Some(at), None) if at > clock::wall_clock_now() => format!("{cause}; final from {at} on"),
         (Some(_), None) => format!("{cause}; final as soon as `djdns serve` runs"),
     }
 }
@@ -440,13 +440,13 @@ pub(crate) fn format_missing_voters<K: ToString>(
 
 /// The delegates of a participant who is away.
 fn format_delegates(away: &Away, known: &KeyNames) -> String {
-    let share = |(key, bp): &(String, u16)| format!("{} to {}", percent(*bp), known.name_or_abbreviation(key));
+    let share = |(key, bp): &(String, u16)| format!("{} to {}", format_percent(*bp), known.name_or_abbreviation(key));
     format!(" (away, lends {})", away.to.iter().map(share).collect::<Vec<_>>().join(" and "))
 }
 
 /// The least number of further votes, for a table; empty if none is needed or it is unknown.
 fn format_missing_votes(votes: Option<usize>) -> String {
-    votes.map_or_else(String::new, |votes| counted(votes, "vote"))
+    votes.map_or_else(String::new, |votes| format_count(votes, "vote"))
 }
 
 fn format_time_left(expires_in: Option<Duration>) -> String {

@@ -31,7 +31,7 @@ use crate::{
     clock,
     text::request::{self, RequestProgress},
     time::{self, Timestamp, left as time_left},
-    util::plural::{counted, texts},
+    util::plural::{format_count, to_strings},
 };
 
 mod decide;
@@ -117,7 +117,7 @@ struct MarkedRequestJson {
 
 impl From<&Petition> for MarkedRequestJson {
     fn from(petition: &Petition) -> MarkedRequestJson {
-        let related = texts(petition.related.iter().map(|other| other.id));
+        let related = to_strings(petition.related.iter().map(|other| other.id));
         MarkedRequestJson { report: petition.into(), mark: petition.triage_mark().map(TriageMark::as_str), related }
     }
 }
@@ -158,7 +158,7 @@ impl RequestsCommand {
         context.print_paged(&render(&petitions, &known, context.style, true))?;
         let counts = request::format_mark_counts(&petitions);
         if petitions.len() > MARK_SUMMARY_THRESHOLD && !counts.is_empty() {
-            context.show_note(format!("{} ({counts})", counted(petitions.len(), "request")));
+            context.show_note(format!("{} ({counts})", format_count(petitions.len(), "request")));
         }
         Ok(())
     }
@@ -260,7 +260,7 @@ fn render_petition_details(
             &format!("    {}: {}\n", known.display_name(&petition.author), to_one_line(&petition.message));
     }
     for word in petition.responses.iter().filter(|word| is_informative(word, petition)) {
-        let said = describe_host_response(word, petition, known, clock::timestamp());
+        let said = describe_host_response(word, petition, known, clock::wall_clock_now());
         out += &format!("    {}\n", style.paint(TextColor::Dim, &to_one_line(&said)));
     }
     let results =
@@ -323,7 +323,7 @@ fn describe_outcome(petition: &Petition, known: &KeyNames) -> Option<String> {
         }
         (_, Some(operation)) => Some(match petition.proposal_state {
             Some(_) if petition.final_from.is_some() => {
-                let due = petition.final_from.filter(|due| *due > clock::timestamp());
+                let due = petition.final_from.filter(|due| *due > clock::wall_clock_now());
                 let when = due.map_or("with the next seal".to_owned(), |due| {
                     format!("at {due} at the earliest")
                 });

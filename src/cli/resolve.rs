@@ -19,7 +19,7 @@ use crate::{
     client::{ClientError, ResponseCode, Result},
     page::{name::Name, outside_use::allows_https, record::RecordType},
     text::answer_source,
-    util::plural::padded_percent,
+    util::plural::format_padded_percent,
 };
 
 /// Resolve a name as the daemon does.
@@ -161,8 +161,8 @@ pub(crate) fn render_trace_page(step: &LookupPathPage, style: TerminalStyle, wit
     }
     // Without attestations both are zero and mean nothing.
     if with_seal && (step.strength_bp > 0 || step.coherence_bp > 0) {
-        let strength = padded_percent(step.strength_bp);
-        let coherence = padded_percent(step.coherence_bp);
+        let strength = format_padded_percent(step.strength_bp);
+        let coherence = format_padded_percent(step.coherence_bp);
         row("support", format!("{strength} strength, {coherence} coherence"));
     }
     if let Some(why) = step.stale.as_ref().filter(|_| step.forked.is_none()) {

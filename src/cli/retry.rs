@@ -13,7 +13,7 @@ use super::{
 use crate::{
     api::people::{ProposalWithSetback, ProposalSetback},
     client::{ClientError, Result, propose::retry::RetryOutcome, signing::KeyNames},
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 /// Propose again what was dropped, rejected or has expired.
@@ -103,7 +103,7 @@ impl SetbackJson {
             reason: own.exact_setback(),
             cause: own.cause.as_ref().map(|cause| cause.id.to_string()),
             can_retry: own.can_retry(),
-            operations: texts(&own.parts.set_back),
+            operations: to_strings(&own.parts.set_back),
         }
     }
 }

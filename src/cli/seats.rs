@@ -12,7 +12,7 @@ use crate::{
     key::PublicKey,
     limits::REVIEW_PARTS_MAX,
     text::{member_batch, seats as text, shell_word::quote_page_name},
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 /// Offers a user at a terminal to lend the seat with the vote, and puts the reply into `options`.
@@ -134,7 +134,7 @@ pub(super) fn prune_vanished_members(context: &mut CommandContext, page: &str, k
     let summary = propose_removing_vanished(context, page, pruning.as_ref(), key)?;
     if context.json {
         let members = pruning.map(|pruning| pruning.members).unwrap_or_default();
-        let report = serde_json::json!({ "proposed": members.len(), "members": texts(&members) });
+        let report = serde_json::json!({ "proposed": members.len(), "members": to_strings(&members) });
         return output::print_json(&report);
     }
 

@@ -176,8 +176,8 @@ fn wait_for_disk(context: &CommandContext, data_dir: &Path) {
     let Err(gone) = context.check_data_dir_mounted(data_dir) else { return };
     tracing::warn!("{gone}\nThe daemon waits for it for {} s", DISK_MOUNT_TIMEOUT.as_secs());
 
-    let deadline = clock::tick() + DISK_MOUNT_TIMEOUT;
-    while clock::tick() < deadline && context.check_data_dir_mounted(data_dir).is_err() {
+    let deadline = clock::monotonic_now() + DISK_MOUNT_TIMEOUT;
+    while clock::monotonic_now() < deadline && context.check_data_dir_mounted(data_dir).is_err() {
         clock::pause(DISK_POLL_INTERVAL);
     }
 }
@@ -333,7 +333,7 @@ impl ServeCommand {
 
         let mut config = if is_service {
             let file = context.options().config_file.as_deref();
-            last_good::load(file, &data_dir, &read_env_var).map_err(ClientError::refused)?
+            last_good::load_with_fallback(file, &data_dir, &read_env_var).map_err(ClientError::refused)?
         } else {
             context.config()?
         };

@@ -15,7 +15,7 @@ use crate::{
     simulation::{
         self, Crowd,
         laptops::{PARTICIPANTS_MAX, PARTICIPANTS_MIN},
-        life::{self, LifeOutcome, Reached},
+        life::{self, LifeOutcome, RareStateCounts},
         scale::{NODES_MAX, NODES_MIN},
         scenario::{EMBEDDED, Scenario},
     },
@@ -96,7 +96,7 @@ impl SimulateCommand {
             return laptops::run(&self.laptops, self.seed, self.seeds, context);
         }
         match &self.scenario {
-            Some(name) if name == life::NAME => self.simulate_lives(context),
+            Some(name) if name == life::SCENARIO_NAME => self.simulate_lives(context),
             Some(name) => self.run_scenario(context, name),
             None => list_scenarios(context),
         }
@@ -128,7 +128,7 @@ impl SimulateCommand {
     fn simulate_lives(&self, context: &mut CommandContext) -> Result<()> {
         let mut lives = Vec::new();
         for seed in self.seeds() {
-            let life = life::run(seed);
+            let life = life::run_seed(seed);
             if !context.json {
                 output::print(&format_outcome(&life.outcome))?;
             }
@@ -151,7 +151,7 @@ fn check_outcome(outcome: &simulation::Outcome) -> Result<()> {
 
 /// At how many heights these lives have reached each rare state.
 fn build_rare_state_table(lives: &[LifeOutcome]) -> TextTable {
-    let mut sums = Reached::new();
+    let mut sums = RareStateCounts::new();
     for (state, heights) in lives.iter().flat_map(|life| &life.reached) {
         *sums.entry(state).or_default() += heights;
     }
@@ -181,7 +181,7 @@ fn list_scenarios(context: &mut CommandContext) -> Result<()> {
         let about = Scenario::embedded(name).map_err(ClientError::refused)?.about;
         listed.push(ScenarioRow { name: name.to_owned(), about });
     }
-    listed.push(ScenarioRow { name: life::NAME.to_owned(), about: life::ABOUT.to_owned() });
+    listed.push(ScenarioRow { name: life::SCENARIO_NAME.to_owned(), about: life::SCENARIO_DESCRIPTION.to_owned() });
     if context.json {
         return output::print_json(&listed);
     }

@@ -17,7 +17,7 @@ use crate::{
     },
     client::Result,
     time::since,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Show counters of the running daemon: queries, cache, upstream resolvers, peers.
@@ -81,7 +81,7 @@ fn render_music_traffic(content: &ContentStats, style: TerminalStyle) -> String 
     }
     let [here, received, sent] =
         [content.held_bytes, content.downloaded_bytes, content.uploaded_bytes].map(size);
-    let tracks = counted(content.tracks, "track");
+    let tracks = format_count(content.tracks, "track");
     render_heading("music", style) + &format!("  {tracks}; {here} stored, {received} received, {sent} sent\n")
 }
 

@@ -43,7 +43,7 @@ use crate::{
         shell_word::quote_page_name,
     },
     time::{Timestamp, date},
-    util::plural::{agree, counted, joined},
+    util::plural::{singular_or_plural, format_count, join_displayed},
 };
 
 /// Show whether all is well, what to do, and who is online.
@@ -109,7 +109,7 @@ impl StatusCommand {
         text += &inbox::render_notice_list(context, &losses);
 
         text += "\n";
-        text += &render_pages(&attendance, &claimed, !light.is_empty(), clock::timestamp(), style);
+        text += &render_pages(&attendance, &claimed, !light.is_empty(), clock::wall_clock_now(), style);
         text += &render_light_copies(&light, style);
         text += &super::people::lending::render_status_lines(&status.standings, &keys, &known);
 
@@ -207,7 +207,7 @@ fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<()> {
     if is_quiet {
         return Ok(());
     }
-    output::print(&format!("DNS is answered on {}\n", joined(&answered, " and ")))
+    output::print(&format!("DNS is answered on {}\n", join_displayed(&answered, " and ")))
 }
 
 /// The main facts about an older daemon, with its own sentences.
@@ -239,7 +239,7 @@ fn show_older_daemon(context: &mut CommandContext) -> Result<()> {
         row("daemon", format!("running, process {process}"));
     }
     row("data", status.data_dir);
-    row("DNS", joined(&status.dns, ", "));
+    row("DNS", join_displayed(&status.dns, ", "));
 
     context.print_paged(&(out + &table.render(style)))
 }
@@ -268,21 +268,21 @@ fn render_pages(
         let kind = if is_claimed {
             "claimed by this machine".to_owned()
         } else {
-            counted(members, "member")
+            format_count(members, "member")
         };
         let mut facts = vec![kind];
         facts.extend(match (page.entries, page.not_final) {
             (0, 0) => Some("no names yet".to_owned()),
             (0, _) => None,
-            (names, 0) => Some(counted(names, "name")),
-            (names, _) => Some(counted(names, "final name")),
+            (names, 0) => Some(format_count(names, "name")),
+            (names, _) => Some(format_count(names, "final name")),
         });
         facts.extend(
             (page.not_final > 0)
-                .then(|| format!("{} not final yet", counted(page.not_final, "change"))),
+                .then(|| format!("{} not final yet", format_count(page.not_final, "change"))),
         );
         let open = page.undecided;
-        facts.extend((open > 0).then(|| counted(open, "open proposal")));
+        facts.extend((open > 0).then(|| format_count(open, "open proposal")));
         facts.extend(
             (!page.is_linked)
                 .then(|| format!("its name does not resolve to this page ({})", page.id.short())),
@@ -316,8 +316,8 @@ fn render_pages(
         (0, 0, 0) => out + "no pages of your own yet\n",
         (0, 0, _) => out + "no pages of your own yet, only the public demonstration\n",
         (_, 0, _) => out,
-        (0, more, _) => out + &format!("{}: see `djdns page list`\n", counted(more, "page")),
-        (_, more, _) => out + &format!("{}: see `djdns page list`\n", counted(more, "more page")),
+        (0, more, _) => out + &format!("{}: see `djdns page list`\n", format_count(more, "page")),
+        (_, more, _) => out + &format!("{}: see `djdns page list`\n", format_count(more, "more page")),
     }
 }
 
@@ -325,7 +325,7 @@ pub(super) fn node_contact_cell(contact: NodeContact, now: Timestamp) -> Cell {
     match contact {
         NodeContact::ThisNode => text_cell("on this machine").with_color(TextColor::Good),
         NodeContact::Online => text_cell("online").with_color(TextColor::Good),
-        NodeContact::LastHeard(time) => text_cell(format!("last seen {}", Timestamp(time).ago(now))),
+        NodeContact::LastHeard(time) => text_cell(format!("last seen {}", Timestamp(time).format_ago(now))),
         NodeContact::NotHeard => text_cell("not seen yet"),
         NodeContact::Unknown => text_cell("unknown whether online").with_color(TextColor::Dim),
         NodeContact::SeatLent => text_cell("has lent the seat").with_color(TextColor::Dim),
@@ -392,7 +392,7 @@ fn render_machine_details(
         Some(peers) => {
             row("peers", peers.line());
             connections.summary(PEERS_SHOWN).into_iter().for_each(|words| row("connected", words));
-            row("listens on", joined(&peers.network.listening, ", "));
+            row("listens on", join_displayed(&peers.network.listening, ", "));
             row("from outside", peers.network.reachability.to_string());
             peers.router().into_iter().for_each(|words| row("router", words));
             row("DHT", peers.dht().unwrap_or_else(|| "off".to_owned()));
@@ -414,7 +414,7 @@ fn render_machine_details(
     );
     row("data", status.data_dir.clone());
     if !status.dns.is_empty() {
-        row("DNS", joined(&status.dns, ", "));
+        row("DNS", join_displayed(&status.dns, ", "));
         if !status.dns.iter().any(|address| address.port() == 53) {
             row(
                 "port 53",
@@ -497,7 +497,7 @@ fn render_summary_and_problems(
     let (objected, more) = objected.split_at(objected.len().min(WAITING_PROPOSALS_MAX));
     out.extend(objected.iter().map(|own| cards.render_objected_proposal(own)));
     if !more.is_empty() {
-        let have = agree(more.len(), "has an objection", "have objections");
+        let have = singular_or_plural(more.len(), "has an objection", "have objections");
         out += &format!("- {} more of your proposals {have}: see `djdns inbox`\n", more.len());
     }
 
@@ -517,7 +517,7 @@ fn render_summary_and_problems(
         let listed = rows.iter().filter(|row| row.page == *page).count();
         let count = status.count_waiting(page).saturating_sub(listed);
         if is_last && count > 0 {
-            let wait = agree(count, "waits", "wait");
+            let wait = singular_or_plural(count, "waits", "wait");
             let see = format!("see `djdns proposals {}`", quote_page_name(page));
             out += &format!("- {}: {count} more {wait} for votes: {see}\n", display_domain(page));
         }
@@ -527,7 +527,7 @@ fn render_summary_and_problems(
         out += &style.paint(TextColor::Notice, &format_list_item(&sentence));
     }
     for report::Counted { page, count } in &status.petitions {
-        let requests = agree(*count, "request waits", "requests wait");
+        let requests = singular_or_plural(*count, "request waits", "requests wait");
         let see = if context.details {
             format!("djdns requests {}", quote_page_name(page))
         } else {
@@ -543,7 +543,7 @@ fn describe_sealing_problem(problem: &Problem, pages: &[PageMachines], known: &K
     let reader = known.reader();
     pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
         ProblemKind::SealPending(progress) if progress.page.to_string() == *name => {
-            standing::describe_awaited_signatures(name, seal, clock::timestamp().max(seal.due), reader)
+            standing::describe_awaited_signatures(name, seal, clock::wall_clock_now().max(seal.due), reader)
         }
         ProblemKind::SealBlocked(obstacle) if obstacle.page.to_string() == *name => {
             Some(standing::describe_obstacle(obstacle, reader).to_string())
@@ -558,7 +558,7 @@ fn format_secondaries(mirrors: &[SecondaryState]) -> String {
     let sound: Vec<String> = sound
         .map(|mirror| match mirror.pages {
             0 => mirror.address.clone(),
-            pages => format!("{} ({})", mirror.address, counted(pages, "page")),
+            pages => format!("{} ({})", mirror.address, format_count(pages, "page")),
         })
         .collect();
     let failing = match mirrors.len() - sound.len() {

@@ -11,7 +11,7 @@ use crate::{
         report_fields,
     },
     text::{news::Notice, problem::RESTART_COMMAND, shell_word::quote_page_name},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// A command, and what it is for.
@@ -107,7 +107,7 @@ fn steps_for_member(context: &mut CommandContext) -> Result<Option<(String, Vec<
             0 => {}
             count => steps.push(suggest_command(
                 format!("djdns admit {name}"),
-                format!("decide {} to join", counted(count, "request")),
+                format!("decide {} to join", format_count(count, "request")),
             )),
         }
         own.push(name);

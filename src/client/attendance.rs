@@ -13,7 +13,7 @@ use crate::{
     key::PublicKey,
     limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
     page::name::Name,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The most pages whose participants are looked up (choice: people are in a few pages, a server may host thousands).

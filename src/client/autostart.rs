@@ -73,7 +73,7 @@ impl Client {
         }
 
         // Only the configured directory is remembered.
-        let is_configured = self.data_dir_marker().is_some_and(|marker| marker.is_for(&location.data_dir));
+        let is_configured = self.data_dir_marker().is_some_and(|marker| marker.is_for_dir(&location.data_dir));
         if location.source == LocationSource::Option && !is_configured {
             self.show_hint(late_disk_advice(&to_absolute_path(&location.data_dir)?));
         }

@@ -49,7 +49,7 @@ use crate::{
         files::{FileClass, FileSpec, FileFormat, LostFile},
     },
     text::{missing_key, user_files::describe_damaged_file},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Options for [`Client::backup`].
@@ -478,7 +478,7 @@ impl BackupBuilder<'_> {
         let missing = content::count_lost_pinned(dir);
         if missing > 0 {
             self.damage
-                .push(format!("the data directory has lost {}", counted(missing, "music file")));
+                .push(format!("the data directory has lost {}", format_count(missing, "music file")));
         }
         let mut damaged = 0;
         for PinnedContent { content, path, bytes } in music {

@@ -24,7 +24,7 @@ use crate::{
         relay::RelaySettings,
         settings::{Origin, Settings},
         size::{Size, size_words},
-        streams::{OwnAddress, StreamSettings},
+        streams::{StreamEndpointSetting, StreamSettings},
         system_dns,
         transfer::KeyName,
     },
@@ -35,7 +35,7 @@ use crate::{
     limits::CONTENT_STORE_BYTES,
     node::hooks::{self, FeatureSettings},
     store::files::PORTS,
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 /// A configuration that passed [`Client::check_config`].
@@ -86,10 +86,10 @@ impl Client {
             self.describe_ignored_config(&read).inspect(|note| self.warn(note));
         }
         read.check_reach().map_err(ClientError::refused)?;
-        let mut unused = texts(read.unused(&read_env_var));
-        unused.extend(texts(read.overlooked_files(&read_env_var)));
+        let mut unused = to_strings(read.find_ineffective_settings(&read_env_var));
+        unused.extend(to_strings(read.find_overlooked_files(&read_env_var)));
         let dns = [&read.dns, &read.dot, &read.doh, &read.doq].map(Vec::as_slice).concat();
-        unused.extend(texts(read.open_resolver(&dns)));
+        unused.extend(to_strings(read.check_open_resolver(&dns)));
         // systemd sets this for the check before a reload, which a file that older versions accepted has to pass.
         let is_reload = read_env_var("MAINPID").is_some();
         if !unused.is_empty() && !is_reload {
@@ -169,7 +169,7 @@ fn apply_moved_ports(settings: &mut [Setting], config: &config::Config, data_dir
         if setting.name == ports::DNS_LISTENER {
             addresses.retain(SocketAddr::is_ipv4);
         }
-        setting.value = texts(&addresses);
+        setting.value = to_strings(&addresses);
         setting.source = data_dir.join(PORTS.name).display().to_string();
     }
 }
@@ -190,44 +190,44 @@ fn build_effective_config(
     let mut rows = Vec::new();
     let mut row = |setting: &str, value: Vec<String>, from: &dyn std::fmt::Display| {
         let value = if value.is_empty() { vec!["none".to_owned()] } else { value };
-        let variable = config::variables::origin(setting, &read_env_var);
+        let variable = config::variables::variable_for_setting(setting, &read_env_var);
         let source = variable.filter(|_| setting != "data-dir").unwrap_or_else(|| from.to_string());
         rows.push(Setting { name: setting.to_owned(), value, source });
     };
     row("data-dir", vec![data_dir.display().to_string()], &data_from);
-    row("dns", texts(&own), &origin(!config.dns.is_empty()));
+    row("dns", to_strings(&own), &origin(!config.dns.is_empty()));
     for (way, places) in [("dot", &config.dot), ("doh", &config.doh), ("doq", &config.doq)] {
-        row(way, texts(places), &origin(!places.is_empty()));
+        row(way, to_strings(places), &origin(!places.is_empty()));
     }
     for (setting, path) in [("tls-cert", &config.tls_cert), ("tls-key", &config.tls_key)] {
         let path: Vec<String> = path.iter().map(|path| path.display().to_string()).collect();
         row(setting, path.clone(), &origin(!path.is_empty()));
     }
-    row("allow", texts(&config.allow), &origin(!config.allow.is_empty()));
-    row("upstreams", texts(settings.upstreams.usual()), &settings.upstreams_from);
+    row("allow", to_strings(&config.allow), &origin(!config.allow.is_empty()));
+    row("upstreams", to_strings(settings.upstreams.usual()), &settings.upstreams_from);
     let order = config::upstream_order::load(config).unwrap_or_default();
-    settings.set_order(order);
+    settings.set_upstream_order(order);
     let word = settings.upstreams.order.config_value().to_owned();
     row(config::upstream_order::NAME, vec![word], &origin(order.is_some()));
     let may_ask = settings.upstreams.may_use_network_resolver().to_string();
     row(config::home_network::NAME, vec![may_ask], &origin(consent.is_some()));
     row("trust-ad", vec![config.trust_ad.to_string()], &origin(config.trust_ad));
-    for setting in config::dnssec::rows(config) {
+    for setting in config::dnssec::setting_rows(config) {
         row(&setting.name, setting.value, &origin(setting.is_set));
     }
     for suffix in config.rules.keys() {
         let servers = settings.upstreams.for_name(suffix.0.wire());
-        row(&format!("rules.\"{}\"", suffix.0), texts(servers), &config.origin());
+        row(&format!("rules.\"{}\"", suffix.0), to_strings(servers), &config.origin());
     }
     let public_settings = config::public::PublicSettings::load(config).unwrap_or_default();
     for (page, servers) in &config.public {
-        row(&format!("public.\"{}\"", page.0), texts(&servers.0), &config.origin());
+        row(&format!("public.\"{}\"", page.0), to_strings(&servers.0), &config.origin());
         for setting in public_settings.soa_rows(page) {
             row(&setting.name, setting.value, &config.origin());
         }
     }
     for (name, addresses) in &config.overrides {
-        row(&format!("overrides.\"{}\"", name.0), texts(&addresses.0), &config.origin());
+        row(&format!("overrides.\"{}\"", name.0), to_strings(&addresses.0), &config.origin());
     }
     let hosts = config.hosts.unwrap_or(true);
     row("hosts", vec![hosts.to_string()], &origin(config.hosts.is_some()));
@@ -245,7 +245,7 @@ fn build_effective_config(
     let listen = peers.listen.clone().unwrap_or_default();
     row("peers.listen", vec![listen.to_string()], &origin(peers.listen.is_some()));
     let streams = StreamSettings::load(config).unwrap_or_default();
-    let contacts = [texts(&peers.contact), texts(streams.contacts())].concat();
+    let contacts = [to_strings(&peers.contact), to_strings(streams.contacts())].concat();
     row("peers.contact", contacts.clone(), &origin(!contacts.is_empty()));
     row("peers.lan", vec![peers.lan.unwrap_or_default().to_string()], &origin(peers.lan.is_some()));
     let port_mapping = vec![peers.port_mapping.unwrap_or(true).to_string()];
@@ -253,9 +253,9 @@ fn build_effective_config(
     let dht = peers.dht.unwrap_or(DhtListen::At(dht::USUAL)).to_string();
     row("peers.dht", vec![dht], &origin(peers.dht.is_some()));
     let first = &peers.dht_bootstrap;
-    row("peers.dht-bootstrap", texts(first), &origin(!first.is_empty()));
+    row("peers.dht-bootstrap", to_strings(first), &origin(!first.is_empty()));
     let public = PublicAddress::load(config).ok().flatten();
-    row("peers.public-address", texts(public.as_slice()), &origin(public.is_some()));
+    row("peers.public-address", to_strings(public.as_slice()), &origin(public.is_some()));
     let light = config::light::load(config).unwrap_or_default();
     row("peers.light-copies", vec![light.unwrap_or(true).to_string()], &origin(light.is_some()));
     let relay = RelaySettings::load(config).unwrap_or_default();
@@ -264,27 +264,27 @@ fn build_effective_config(
         vec![relay.relay.unwrap_or(true).to_string()],
         &origin(relay.relay.is_some()),
     );
-    for (name, bytes, is_set) in relay.sizes() {
+    for (name, bytes, is_set) in relay.limit_values() {
         let size = (bytes > 0).then(|| size_words(bytes));
         row(&format!("peers.{name}"), size.into_iter().collect(), &origin(is_set));
     }
-    row("peers.proxy", texts(streams.proxy.as_slice()), &origin(streams.proxy.is_some()));
+    row("peers.proxy", to_strings(streams.proxy.as_slice()), &origin(streams.proxy.is_some()));
     let web_address = match &streams.web_address {
-        OwnAddress::Gateway => None,
-        OwnAddress::Off => Some("off".to_owned()),
-        OwnAddress::At(address) => Some(address.to_string()),
+        StreamEndpointSetting::Gateway => None,
+        StreamEndpointSetting::Off => Some("off".to_owned()),
+        StreamEndpointSetting::At(address) => Some(address.to_string()),
     };
-    row("peers.web-address", texts(web_address.as_slice()), &origin(web_address.is_some()));
+    row("peers.web-address", to_strings(web_address.as_slice()), &origin(web_address.is_some()));
     row(
         "peers.web-listen",
-        texts(streams.listener().as_slice()),
+        to_strings(streams.listen_address().as_slice()),
         &origin(streams.web_listen.is_some()),
     );
     let connections = ConnectionSettings::load(config).unwrap_or_default();
     row("peers.udp", vec![connections.has_udp().to_string()], &origin(connections.udp.is_some()));
     row(
         "peers.max-inbound",
-        vec![connections.places().to_string()],
+        vec![connections.inbound_limit().to_string()],
         &origin(connections.max_inbound.is_some()),
     );
     let content = &config.content;
@@ -311,8 +311,8 @@ fn build_effective_config(
     row("transfer.algorithm", vec![algorithm], &origin(transfer.algorithm.is_some()));
     let secret = of_key(transfer.secret_file.as_ref().map(|file| file.display().to_string()));
     row("transfer.secret-file", secret, &origin(transfer.secret_file.is_some()));
-    row("transfer.allow", texts(&transfer.allow), &origin(!transfer.allow.is_empty()));
-    row("transfer.notify", texts(&transfer.notify), &origin(!transfer.notify.is_empty()));
+    row("transfer.allow", to_strings(&transfer.allow), &origin(!transfer.allow.is_empty()));
+    row("transfer.notify", to_strings(&transfer.notify), &origin(!transfer.notify.is_empty()));
     let pages = public_settings.pages_row();
     row(&pages.name, pages.value, &origin(pages.is_set));
     let mut notes = Vec::new();
@@ -324,10 +324,10 @@ fn build_effective_config(
     if settings.hosts_names > 0 {
         notes.push(format!("{hosts_file} has {} names", settings.hosts_names));
     }
-    notes.extend(texts(settings.files_left_out(root)));
+    notes.extend(to_strings(settings.unreadable_file_problems(root)));
     let errors = settings.hosts_faults.iter().filter(|(line, _)| *line > 0);
     notes.extend(errors.map(|(line, why)| format!("{hosts_file}, line {line}: {why}")));
-    notes.extend(texts(config.unused(&read_env_var)));
+    notes.extend(to_strings(config.find_ineffective_settings(&read_env_var)));
     EffectiveConfig { settings: rows, notes }
 }
 

@@ -21,7 +21,7 @@ use crate::{
     page::name::Name,
     text::{machines as text, people::DisplayNames},
     time::Timestamp,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The most pages that are searched (choice: people are in a few pages, a server may host thousands).
@@ -66,13 +66,13 @@ pub(crate) fn replace_gone_machines(client: &mut Client, may_ask: bool) -> Resul
 
 /// [`replace_gone_machines`] on a new machine, to which the subpages of its club are still on their way.
 pub(super) fn replace_in_subpages(client: &mut Client, club: &Name) -> Result<()> {
-    let gives_up_at = clock::tick() + SUBPAGE_TIMEOUT;
+    let gives_up_at = clock::monotonic_now() + SUBPAGE_TIMEOUT;
     loop {
         let mut rows = client.fetch_page_hierarchy()?.pages.into_iter();
         let is_waiting =
             rows.any(|row| row.storage == PageStorageState::Missing && row.name.is_at_or_below(club));
         let is_any_left = replace_gone_machines(client, false)?;
-        if !(is_waiting || is_any_left) || clock::tick() >= gives_up_at {
+        if !(is_waiting || is_any_left) || clock::monotonic_now() >= gives_up_at {
             break;
         }
         clock::pause(POLL_INTERVAL);

@@ -12,7 +12,7 @@ use std::{
 use super::{ClientError, Result};
 use crate::{
     os::{path_error, platform::Platform},
-    util::plural::exact_size,
+    util::plural::format_exact_byte_size,
 };
 
 /// The size limit for one kind of input.
@@ -67,7 +67,7 @@ impl InputSource {
         }
         let InputLimit { bytes, of, remedy } = limit;
         let name = &self.name;
-        let size = exact_size(bytes);
+        let size = format_exact_byte_size(bytes);
         Err(ClientError::refused(format!(
             "{name} is too large\nThe limit for {of} is {size}.\n{remedy}"
         )))

@@ -12,7 +12,7 @@ use crate::{
     control::calls,
     demo,
     key::{PublicKey, STUB_CHARS},
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 /// Keys that an ambiguous prefix lists in its refusal (choice: a line).
@@ -52,7 +52,7 @@ pub(crate) fn find_known_key(client: &mut Client, text: &str) -> Result<Option<P
     let Some(prefix) = parse_key_prefix(text) else { return Ok(None) };
     let node = client.call(calls::keys(prefix))?;
     let own = Keyring::open(client)?.load_all()?.0.into_iter().map(|stored| stored.file.public());
-    let demo = demo::people().map(|(_, key)| key);
+    let demo = demo::participants().map(|(_, key)| key);
     let known = node.iter().filter_map(|key| PublicKey::parse(key).ok()).chain(own).chain(demo);
     let mut known: Vec<PublicKey> =
         known.filter(|key| key.short_form().starts_with(prefix)).collect();
@@ -69,7 +69,7 @@ pub(crate) fn find_known_key(client: &mut Client, text: &str) -> Result<Option<P
              They include {}\n\
              Give more letters",
             several.len(),
-            joined(several.iter().take(AMBIGUOUS_KEYS_LISTED_MAX), ", ")
+            join_displayed(several.iter().take(AMBIGUOUS_KEYS_LISTED_MAX), ", ")
         ))),
     }
 }

@@ -1,11 +1,11 @@
-//! Tells a data directory whose disk is not mounted from one that was never set up, by a [`Marker`].
+//! Tells a data directory whose disk is not mounted from one that was never set up, by a [`DataDirMarker`].
 
 use std::{path::Path, sync::Arc};
 
 use super::{Client, Result, session::read_env_var};
 use crate::{
     api::error::action::ActionError,
-    config::in_use::{Marker, Usage},
+    config::in_use::{DataDirMarker, DataDirUsage},
     id::Id,
     node::{self, key},
     page::genesis::Genesis,
@@ -13,8 +13,8 @@ use crate::{
 };
 
 impl Client {
-    pub(super) fn data_dir_marker(&self) -> Option<Marker> {
-        Marker::find(self.options().config_file.as_deref(), &read_env_var)
+    pub(super) fn data_dir_marker(&self) -> Option<DataDirMarker> {
+        DataDirMarker::find(self.options().config_file.as_deref(), &read_env_var)
     }
 
     /// Fails if `dir` is the configured data directory, and lacks both its node and its disk.
@@ -33,7 +33,7 @@ impl Client {
     /// Records the node in `dir`, if that is the configured data directory.
     pub(crate) fn record_data_dir_in_use(&self, dir: &Path) {
         let Some(marker) = self.data_dir_marker() else { return };
-        if node::is_new(dir) || !marker.is_for(dir) {
+        if node::is_new(dir) || !marker.is_for_dir(dir) {
             return;
         }
 
@@ -47,13 +47,13 @@ impl Client {
         // A node with pages is the user's, also with a new key. A node without them never displaces it.
         let node = key.filter(|_| has_own_pages(dir));
         if known.is_none_or(|usage| usage.node.is_none()) || node.is_some() {
-            marker.write(&Usage { node });
+            marker.write(&DataDirUsage { node });
         }
     }
 }
 
 /// Whether `dir` has another node without pages. Version 0.7 made such a node below the mount point of a late disk.
-fn is_stray_node(dir: &Path, usage: &Usage) -> bool {
+fn is_stray_node(dir: &Path, usage: &DataDirUsage) -> bool {
     let keys = usage.node.as_ref().zip(read_node_key(dir));
     keys.is_some_and(|(known, found)| *known != found) && !has_own_pages(dir)
 }

@@ -129,7 +129,7 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
 
 /// Writes a duration in the largest unit that needs no fraction.
 pub(crate) fn format_duration(seconds: u64) -> String {
-    crate::util::plural::in_whole_unit(seconds, &[("d", 86_400), ("h", 3600), ("m", 60)], "s")
+    crate::util::plural::format_in_whole_unit(seconds, &[("d", 86_400), ("h", 3600), ("m", 60)], "s")
 }
 
 #[cfg(test)]

@@ -131,11 +131,11 @@ impl Client {
 
     /// Says when no other machine gets the statements that were just signed. An action with many submissions says it once.
     pub(crate) fn warn_once_if_unsent(&mut self, page: Id) {
-        let is_checked = clock::tick() < self.unsent_checked_until;
+        let is_checked = clock::monotonic_now() < self.unsent_checked_until;
         if !is_checked && self.call_if_possible(calls::transfer::is_unsent(page)).unwrap_or(false) {
             self.warn_of_unsent();
         }
-        self.unsent_checked_until = clock::tick() + Duration::from_secs(5);
+        self.unsent_checked_until = clock::monotonic_now() + Duration::from_secs(5);
     }
 
     pub(crate) fn connect_with_report(&mut self, to: &str) -> Result<report::Connected> {

@@ -17,7 +17,7 @@ use crate::{
     key::PublicKey,
     page::name::Name,
     text::{display_domain_ascii, shell_word::quote_page_name},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A member with every name that the user may know the member by.

@@ -36,7 +36,7 @@ use crate::{
     },
     id::Id,
     key::SecretKey,
-    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_TIME, PETITION_AHEAD_MAX},
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_PUNCH_DURATION, PETITION_AHEAD_MAX},
     page::{
         entry::Rdata,
         name::{Name, Owner},
@@ -170,7 +170,7 @@ impl Client {
         self.check_links(&draft.page.to_string(), links.collect())?;
 
         // Of an owner's requests only a newer one counts (G13). A date from a wrong clock is not followed.
-        let now = clock::timestamp();
+        let now = clock::wall_clock_now();
         let next = draft.newest.next();
         let created = if next < now + PETITION_AHEAD_MAX { now.max(next) } else { now };
         request::sign_petitions(&draft.page, key, created.0, message, wanted)
@@ -204,8 +204,8 @@ impl Client {
 
     /// Fetches a page for requests, as a light copy, and waits up to a minute for it. The page is not trusted for its name.
     pub(crate) fn fetch_page_for_request(&mut self, name: &Name, page: Id) -> Result<()> {
-        let patience = MEETING_TIME.saturating_sub(JOIN_PATIENCE);
-        let gives_up_at = clock::tick() + patience;
+        let patience = MEETING_PUNCH_DURATION.saturating_sub(JOIN_PATIENCE);
+        let gives_up_at = clock::monotonic_now() + patience;
         loop {
             let is_searching = self.daemon_runs()? && dht_entry::permit_dht(self, Some(page), false);
             let joining = self.call(calls::fetch_for_request(name.clone(), page))?;
@@ -213,7 +213,7 @@ impl Client {
                 return Ok(());
             };
             let is_expected = is_searching || joining.state() == JoinState::Fetching;
-            if !is_expected || clock::tick() >= gives_up_at {
+            if !is_expected || clock::monotonic_now() >= gives_up_at {
                 let name = name.clone();
                 let progress = Box::new(joining);
                 return Err(Failure::from(ProposalError::NotArrived { name, progress }).into());

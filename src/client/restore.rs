@@ -53,7 +53,7 @@ use crate::{
         seats::{OLD_MACHINE_QUESTION, warn_of_seats_on_old_node},
         shell_word::shell_quote,
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Options for [`Client::restore`].
@@ -370,7 +370,7 @@ impl PartialRestore<'_> {
         if self.damaged_music > 0 {
             self.client.warn(format!(
                 "skipped {}. The damage happened before the backup was made",
-                counted(self.damaged_music, "damaged music file")
+                format_count(self.damaged_music, "damaged music file")
             ));
         }
         Ok((dir, self.contents))
@@ -511,7 +511,7 @@ fn find_hosting_changes(
 
         let stored = own.iter().find(|own| own.file.public() == key).map(|own| own.name.clone());
         stored
-            .or_else(|| Some(format!("demo:{}", demo::people().find(|(_, demo)| *demo == key)?.0)))
+            .or_else(|| Some(format!("demo:{}", demo::participants().find(|(_, demo)| *demo == key)?.0)))
     };
     let known = KeyNames::load(client);
     let mut found = Vec::new();

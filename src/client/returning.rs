@@ -124,13 +124,13 @@ impl Client {
     ///
     /// A key that has signed elsewhere must first see those statements, or it would reuse their slots and sequences (P5, G11).
     pub(crate) fn wait_for_synced_report(&mut self, page: Id) -> Result<PageReport> {
-        let gives_up_at = clock::tick() + SYNC_TIMEOUT;
+        let gives_up_at = clock::monotonic_now() + SYNC_TIMEOUT;
         loop {
             let report = self.page_report(&page.to_string())?;
             if report.summary.alongside.as_ref().is_some_and(is_in_sync) {
                 return Ok(report);
             }
-            if clock::tick() >= gives_up_at {
+            if clock::monotonic_now() >= gives_up_at {
                 return Err(ClientError::refused(format!(
                     "this machine may lack the newest changes of {}, so nothing was changed\n\
                      Try again while the machine of another member is on",

@@ -375,7 +375,7 @@ impl Client {
     /// Forgets a connection that the daemon has closed, so that the client connects again.
     fn drop_closed_connection(&self) {
         let is_closed = |link: &mut NodeConnection| match link {
-            NodeConnection::Daemon(daemon) => !daemon.is_usable(clock::tick()),
+            NodeConnection::Daemon(daemon) => !daemon.is_usable(clock::monotonic_now()),
             NodeConnection::Direct(_) => false,
         };
         lock(&self.link).take_if(is_closed);

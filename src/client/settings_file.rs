@@ -67,12 +67,12 @@ impl SettingsFile {
 
         let mut text = before.to_owned();
         for (name, value) in changes {
-            let changed = value.map_or_else(|| name.unset(&text), |value| name.set(&text, value));
+            let changed = value.map_or_else(|| name.remove_from_text(&text), |value| name.set_in_text(&text, value));
             text = changed.map_err(|why| {
                 let path = self.path.display();
                 ClientError::invalid(format!("{name} was not changed in {path}: {why}"))
             })?;
-            if let Some(variable) = variables::origin(&name.to_string(), &read_env_var) {
+            if let Some(variable) = variables::variable_for_setting(&name.to_string(), &read_env_var) {
                 client.warn(format!("{variable} overrides this setting"));
             }
         }

@@ -193,7 +193,7 @@ pub(crate) fn signer_public_key(client: &mut Client, name: Option<&str>) -> Resu
 
 /// Whether this is a demonstration key, whose secret half is public.
 pub(crate) fn is_demo_key(key: &PublicKey) -> bool {
-    demo::people().any(|(_, demo)| demo == *key)
+    demo::participants().any(|(_, demo)| demo == *key)
 }
 
 /// Names for public keys in tables and messages.
@@ -245,7 +245,7 @@ impl KeyNames {
 
     /// The names that this user knows, and then the names that people give themselves.
     pub(crate) fn from_chosen_names(client: &Client, names: Vec<(String, String)>) -> KeyNames {
-        let demo = demo::people().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
+        let demo = demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
         let own = spelling::own_key_display_names(&own.0, &names).into_iter();
         let people =

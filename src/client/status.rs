@@ -265,13 +265,13 @@ fn find_ineffective_settings(client: &Client, status: &NodeStatus) -> Vec<Settin
     let dir = Path::new(&status.data_dir);
     let mut notices = Vec::new();
     if !config.as_ref().is_ok_and(|config| config.data_dir.as_deref() == Some(dir)) {
-        let literal = paths::unexpanded(Path::new(""), dir, &read_env_var);
+        let literal = paths::explain_unexpanded(Path::new(""), dir, &read_env_var);
         notices.extend(
             literal.map(|path| SettingProblem::LiteralDirectory { is_for_keys: false, path }),
         );
     }
     let keys = read_env_var("DJDNS_KEYS").unwrap_or_default();
-    let literal = paths::unexpanded(Path::new(""), Path::new(&keys), &read_env_var);
+    let literal = paths::explain_unexpanded(Path::new(""), Path::new(&keys), &read_env_var);
     notices
         .extend(literal.map(|path| SettingProblem::LiteralDirectory { is_for_keys: true, path }));
     match status.daemon.is_none().then(|| client.load_config()) {

@@ -18,7 +18,7 @@ use crate::{
     limits::{CONTROL_PART_BYTES, TREE_LINKS_MAX},
     page::{bundle, codec, genesis::Genesis},
     text::tree::{describe_omitted_pages, warn_of_unproved_subpages},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// The kind of a record with a page id and that page's attestations.
@@ -70,7 +70,7 @@ pub(crate) fn export(
 
     let last = bundle::write(attestations.iter().map(|record| (ATTESTATIONS_RECORD_KIND, &record[..])));
     ExportWriter(out).write(&last.map_err(ClientError::refused)?)?;
-    client.show_note(format!("the file has {}", counted(attestations.len(), "page")));
+    client.show_note(format!("the file has {}", format_count(attestations.len(), "page")));
     if missing > 0 {
         client.warn(describe_omitted_pages("file", missing, &report_fields::parse_name(&top.name)?));
     }

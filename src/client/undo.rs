@@ -15,7 +15,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     text::{sentence::ReaderContext, undo::NO_PROPOSAL_MESSAGE},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// The reason that the other members read.
@@ -128,7 +128,7 @@ impl Client {
             lines.extend(outlook.is_empty().then(|| "The change has enough votes.".to_owned()));
         }
         if left_out > 0 {
-            let names = counted(left_out, "name");
+            let names = format_count(left_out, "name");
             lines
                 .push(format!("You have too many open proposals, so the undo leaves out {names}."));
         }

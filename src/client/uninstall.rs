@@ -135,14 +135,14 @@ impl Client {
             InstalledItemKind::RunningDaemon if daemon_status(&data_dir).is_none() => {}
             InstalledItemKind::RunningDaemon => self.stop_daemon()?,
             InstalledItemKind::Data => {
-                let marker = self.data_dir_marker().filter(|marker| marker.is_for(&path));
+                let marker = self.data_dir_marker().filter(|marker| marker.is_for_dir(&path));
                 let remaining = files::delete_data(&path)?;
                 marker.map_or(Ok(()), |marker| remove_in_use_marker(&marker.path))?;
                 return Ok(remaining);
             }
             InstalledItemKind::Settings => {
                 file_system::remove_file(&path).map_err(failed)?;
-                remove_in_use_marker(&in_use::path_of(&path))?;
+                remove_in_use_marker(&in_use::marker_path(&path))?;
             }
             InstalledItemKind::Keys => return files::delete_keys(&path, &self.key_files()),
             InstalledItemKind::Log | InstalledItemKind::Program => {

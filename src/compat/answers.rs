@@ -10,7 +10,7 @@ use crate::{
     },
     features::agents::api::{AgentAnswer, PolicyReport},
     text::{people::DisplayNames, quorum},
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 /// The answer of version 0.3 in place of an answer with data.
@@ -29,7 +29,7 @@ pub(crate) fn with_sentences(answer: Answer) -> Result<Answer, Failure> {
             Answer::Machines(machines)
         }
         Answer::Agent(AgentAnswer::PolicyWithGaps(policy, gaps)) => {
-            Answer::Agent(AgentAnswer::Policy(PolicyReport { policy, warnings: texts(gaps) }))
+            Answer::Agent(AgentAnswer::Policy(PolicyReport { policy, warnings: to_strings(gaps) }))
         }
         Answer::PageData(data) => page_report(*data).ok_or(UnexpectedAnswer)?,
         answer => answer,

@@ -13,7 +13,7 @@ use crate::{
     },
     id::Id,
     text::{change::diff::lines_to_strings, people::DisplayNames},
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 impl From<HistoryRows> for HistoryPart {
@@ -36,15 +36,15 @@ impl From<HistoryRow> for Event {
             seal: row.seal.map(|seal| SealEvent {
                 height: seal.height,
                 time: seal.time.0,
-                signers: texts(&seal.signed.signers),
-                nodes: texts(&seal.signed.nodes),
+                signers: to_strings(&seal.signed.signers),
+                nodes: to_strings(&seal.signed.nodes),
                 applied: seal.applied.iter().map(applied).collect(),
                 contradicts: seal.contradicts.as_ref().map(|(seal, signed)| Contradicted {
                     seal: seal.to_string(),
-                    signers: texts(&signed.signers),
-                    nodes: texts(&signed.nodes),
+                    signers: to_strings(&signed.signers),
+                    nodes: to_strings(&signed.nodes),
                 }),
-                voted_twice: texts(&seal.voted_twice),
+                voted_twice: to_strings(&seal.voted_twice),
             }),
         }
     }

@@ -112,14 +112,14 @@ pub(crate) mod control {
 
         /// All remarks about a page in a list, or an empty string.
         pub fn of(page: &crate::api::report::PageSummary) -> String {
-            let too_large = page.damaged.clone().filter(|words| words == crate::limits::TOO_LARGE);
+            let too_large = page.damaged.clone().filter(|words| words == crate::limits::TOO_LARGE_MESSAGE);
             too_large.unwrap_or_else(|| crate::text::pages::format_page_remarks(page))
         }
 
         /// Formats a number with a noun that has a regular plural.
         #[deprecated(note = "a formatting helper that is not part of the library")]
         pub fn count(n: usize, one: &str) -> String {
-            crate::util::plural::counted(n, one)
+            crate::util::plural::format_count(n, one)
         }
     }
 }

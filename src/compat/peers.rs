@@ -5,27 +5,27 @@ use crate::{
         peers::{PeerList, PeerSummary},
         report::peers::{Neighbourhood, Peers},
     },
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 pub(crate) fn list(PeerList { node, beacon, network, peers, known, liars, problems }: PeerList) -> Peers {
     Peers {
         node: node.to_string(),
         beacon,
-        listening: texts(&network.listening),
+        listening: to_strings(&network.listening),
         router: network.router.map(|router| router.to_string()),
         finds_peers: network.is_on_lan,
         dht: network.dht.map(|dht| dht.to_string()),
         peers,
         known,
         liars,
-        remarks: texts(&problems),
+        remarks: to_strings(&problems),
     }
 }
 
 pub(super) fn neighbourhood(summary: &PeerSummary, troubles: Vec<String>) -> Neighbourhood {
     Neighbourhood {
-        listening: texts(&summary.network.listening),
+        listening: to_strings(&summary.network.listening),
         router: summary.router(),
         connected: summary.connected,
         pages: summary.pages,

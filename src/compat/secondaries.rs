@@ -14,7 +14,7 @@ use crate::{
     page::name::Name,
     text::secondaries::describe_refused_transfer,
     time::Tick,
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 impl Secondaries {
@@ -43,7 +43,7 @@ impl Secondaries {
         let state = |(mirror, state): (SocketAddr, SecondaryState)| MirrorState {
             mirror,
             pages: state.pages as usize,
-            troubles: texts(state.problems),
+            troubles: to_strings(state.problems),
         };
         self.all_states(now, key).into_iter().map(state).collect()
     }

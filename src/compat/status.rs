@@ -21,7 +21,7 @@ use crate::{
     store::{Store, StoreError},
     text::problem::{self, QUERY_LOG_IS_ON, problems_in_areas},
     time::Timestamp,
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 pub(crate) fn report(status: NodeStatus) -> Status {
@@ -29,7 +29,7 @@ pub(crate) fn report(status: NodeStatus) -> Status {
     let root = status.root();
     let waiting = status.waiting_operations();
     let problems = &status.problems;
-    let sentences = |areas: &[ProblemArea]| texts(problems_in_areas(problems, areas));
+    let sentences = |areas: &[ProblemArea]| to_strings(problems_in_areas(problems, areas));
     let anchor =
         |(name, id): &(Name, Id)| Anchor { name: name.to_string(), page_id: id.to_string() };
     Status {
@@ -37,7 +37,7 @@ pub(crate) fn report(status: NodeStatus) -> Status {
         version: status.version,
         daemon: status.daemon,
         data_dir: status.data_dir,
-        dns: texts(status.dns),
+        dns: to_strings(status.dns),
         encrypted: status.encrypted,
         http: status.http.map(|address| address.to_string()),
         doors: sentences(&[Daemon]),
@@ -67,7 +67,7 @@ fn forwarding(
     UpstreamStatus { from, all, defaults, rules, left_out }: UpstreamStatus,
     problems: &[Problem],
 ) -> Forwarding {
-    let left_out = texts(left_out);
+    let left_out = to_strings(left_out);
     let troubles = || problems_in_areas(problems, &[ProblemArea::Upstreams]);
     let works = troubles().all(|problem| problem.severity < Severity::Error);
     Forwarding {
@@ -77,7 +77,7 @@ fn forwarding(
         rules,
         left_out,
         works,
-        troubles: texts(troubles()),
+        troubles: to_strings(troubles()),
     }
 }
 

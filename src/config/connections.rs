@@ -13,19 +13,19 @@ pub(super) const NAMES: [&str; 2] = ["udp", "max-inbound"];
 #[serde(default, rename_all = "kebab-case")]
 pub(crate) struct ConnectionSettings {
     pub udp: Option<bool>,
-    pub max_inbound: Option<Places>,
+    pub max_inbound: Option<InboundLimit>,
 }
 
 #[derive(Clone, Copy, Deserialize)]
 #[serde(try_from = "i64")]
-pub(crate) struct Places(usize);
+pub(crate) struct InboundLimit(usize);
 
-impl TryFrom<i64> for Places {
+impl TryFrom<i64> for InboundLimit {
     type Error = String;
 
-    fn try_from(count: i64) -> Result<Places, String> {
+    fn try_from(count: i64) -> Result<InboundLimit, String> {
         let valid = usize::try_from(count).ok().filter(|count| (1..=PEERS_MAX).contains(count));
-        valid.map(Places).ok_or_else(|| {
+        valid.map(InboundLimit).ok_or_else(|| {
             format!("`max-inbound` cannot be {count}. Write a number from 1 to {PEERS_MAX}")
         })
     }
@@ -49,13 +49,13 @@ impl ConnectionSettings {
         self.udp.unwrap_or(true)
     }
 
-    pub(crate) fn places(self) -> usize {
+    pub(crate) fn inbound_limit(self) -> usize {
         self.max_inbound.map_or(PEERS_MAX, |places| places.0)
     }
 
     /// The names of the settings that differ. Both need a restart.
-    pub(crate) fn changes(self, before: ConnectionSettings) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn changed_settings(self, before: ConnectionSettings) -> impl Iterator<Item = &'static str> {
         let udp = (self.has_udp() != before.has_udp()).then_some("peers.udp");
-        udp.into_iter().chain((self.places() != before.places()).then_some("peers.max-inbound"))
+        udp.into_iter().chain((self.inbound_limit() != before.inbound_limit()).then_some("peers.max-inbound"))
     }
 }

@@ -45,10 +45,10 @@ impl FromStr for Contact {
             Err(refusal) => return Err(refusal.to_string()),
         }
         if let Ok(address) = text.parse() {
-            return usable(address, text).map(Contact::Address);
+            return check_unicast_address(address, text).map(Contact::Address);
         }
         if let Ok(ip) = text.trim_matches(['[', ']']).parse::<IpAddr>() {
-            return usable(SocketAddr::new(ip, PEERS_PORT), text).map(Contact::Address);
+            return check_unicast_address(SocketAddr::new(ip, PEERS_PORT), text).map(Contact::Address);
         }
         let refused = || {
             format!(
@@ -72,7 +72,7 @@ impl FromStr for Contact {
 }
 
 /// Refuses addresses that cannot belong to one node.
-fn usable(address: SocketAddr, text: &str) -> Result<SocketAddr, String> {
+fn check_unicast_address(address: SocketAddr, text: &str) -> Result<SocketAddr, String> {
     let is_group = match address.ip().to_canonical() {
         IpAddr::V4(ip) => ip.is_multicast() || ip.is_broadcast(),
         IpAddr::V6(ip) => ip.is_multicast(),

@@ -4,11 +4,11 @@
 
 use std::path::PathBuf;
 
-use super::{Environment, SYSTEM_FILE, set};
+use super::{Environment, SYSTEM_FILE, non_empty_var};
 use crate::os::{permissions, platform::Platform};
 
 /// The name of a configuration file.
-pub(super) const FILE: &str = "djdns.toml";
+pub(super) const CONFIG_FILE_NAME: &str = "djdns.toml";
 
 /// The variable with the user's home directory, as messages name it.
 pub(super) const HOME_VARIABLE: &str = match Platform::CURRENT {
@@ -25,10 +25,10 @@ pub(crate) struct DefaultPaths {
 }
 
 /// The default paths of this system.
-pub(crate) const DEFAULTS: DefaultPaths = DefaultPaths::of(Platform::CURRENT);
+pub(crate) const DEFAULT_PATHS: DefaultPaths = DefaultPaths::for_platform(Platform::CURRENT);
 
 impl DefaultPaths {
-    const fn of(platform: Platform) -> DefaultPaths {
+    const fn for_platform(platform: Platform) -> DefaultPaths {
         match platform {
             Platform::Linux => DefaultPaths {
                 data: "~/.local/share/djdns",
@@ -54,31 +54,31 @@ impl DefaultPaths {
 
 /// The user's data directory.
 pub(crate) fn data_dir(platform: Platform, env: Environment<'_>) -> Option<PathBuf> {
-    chosen(env, "XDG_DATA_HOME").or_else(|| match platform {
-        Platform::Linux => Some(home(platform, env)?.join(".local/share/djdns")),
+    dir_from_env_var(env, "XDG_DATA_HOME").or_else(|| match platform {
+        Platform::Linux => Some(home_dir(platform, env)?.join(".local/share/djdns")),
         Platform::MacOs | Platform::Windows => Some(application_dir(platform, env)?.join("data")),
     })
 }
 
 /// The directory with the user's configuration file and key directory.
 pub(super) fn config_dir(platform: Platform, env: Environment<'_>) -> Option<PathBuf> {
-    chosen(env, "XDG_CONFIG_HOME").or_else(|| application_dir(platform, env))
+    dir_from_env_var(env, "XDG_CONFIG_HOME").or_else(|| application_dir(platform, env))
 }
 
 /// The directory with the configuration for all users.
-pub(crate) fn machine_dir(platform: Platform, env: Environment<'_>) -> PathBuf {
+pub(crate) fn system_config_dir(platform: Platform, env: Environment<'_>) -> PathBuf {
     match platform {
         Platform::Linux => PathBuf::from(SYSTEM_FILE).with_file_name(""),
         Platform::MacOs => "/Library/Application Support/djdns".into(),
         Platform::Windows => {
-            set(env, "ProgramData").map_or(r"C:\ProgramData".into(), PathBuf::from).join("djdns")
+            non_empty_var(env, "ProgramData").map_or(r"C:\ProgramData".into(), PathBuf::from).join("djdns")
         }
     }
 }
 
 /// The configuration for users without a file of their own. It need not exist.
 pub(crate) fn system_file(env: Environment<'_>) -> PathBuf {
-    machine_dir(Platform::CURRENT, env).join(FILE)
+    system_config_dir(Platform::CURRENT, env).join(CONFIG_FILE_NAME)
 }
 
 /// [`system_file`], unless another ordinary user can have written it.
@@ -87,26 +87,26 @@ pub(super) fn trusted_system_file(env: Environment<'_>) -> Option<PathBuf> {
 }
 
 /// The user's home directory. Some shells for Windows set `HOME`, so it would differ from one terminal to the next.
-pub(super) fn home(platform: Platform, env: Environment<'_>) -> Option<PathBuf> {
-    set(env, if platform == Platform::Windows { "USERPROFILE" } else { "HOME" }).map(PathBuf::from)
+pub(super) fn home_dir(platform: Platform, env: Environment<'_>) -> Option<PathBuf> {
+    non_empty_var(env, if platform == Platform::Windows { "USERPROFILE" } else { "HOME" }).map(PathBuf::from)
 }
 
 /// The user's directory for djdns. On Windows it is not in the roaming profile, which is copied to servers and other machines.
 fn application_dir(platform: Platform, env: Environment<'_>) -> Option<PathBuf> {
     let all = match platform {
-        Platform::Linux => home(platform, env)?.join(".config"),
-        Platform::MacOs => home(platform, env)?.join("Library/Application Support"),
-        Platform::Windows => match set(env, "LOCALAPPDATA") {
+        Platform::Linux => home_dir(platform, env)?.join(".config"),
+        Platform::MacOs => home_dir(platform, env)?.join("Library/Application Support"),
+        Platform::Windows => match non_empty_var(env, "LOCALAPPDATA") {
             Some(dir) => dir.into(),
-            None => home(platform, env)?.join("AppData").join("Local"),
+            None => home_dir(platform, env)?.join("AppData").join("Local"),
         },
     };
     Some(all.join("djdns"))
 }
 
 /// `$variable/djdns`, if the variable has an absolute path.
-fn chosen(env: Environment<'_>, variable: &str) -> Option<PathBuf> {
-    Some(set(env, variable).map(PathBuf::from).filter(|dir| dir.is_absolute())?.join("djdns"))
+fn dir_from_env_var(env: Environment<'_>, variable: &str) -> Option<PathBuf> {
+    Some(non_empty_var(env, variable).map(PathBuf::from).filter(|dir| dir.is_absolute())?.join("djdns"))
 }
 
 #[cfg(test)]
@@ -123,13 +123,13 @@ mod tests {
             _ => None,
         };
         for platform in [Platform::Linux, Platform::MacOs, Platform::Windows] {
-            let DefaultPaths { data, keys, own_file, system_file } = DefaultPaths::of(platform);
+            let DefaultPaths { data, keys, own_file, system_file } = DefaultPaths::for_platform(platform);
             let shown = [data, keys, own_file, system_file]
                 .map(|path| PathBuf::from(path.replace('\\', "/")));
             let own = config_dir(platform, &env).unwrap();
-            let machine = machine_dir(platform, &env);
+            let machine = system_config_dir(platform, &env);
             let data = data_dir(platform, &env).unwrap();
-            assert_eq!([data, own.join("keys"), own.join(FILE), machine.join(FILE)], shown);
+            assert_eq!([data, own.join("keys"), own.join(CONFIG_FILE_NAME), machine.join(CONFIG_FILE_NAME)], shown);
         }
     }
 

@@ -9,7 +9,7 @@ use std::{
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, Environment, SettingRow, file, source::Source};
+use super::{Config, ConfigError, Environment, SettingRow, file, source::ConfigSource};
 use crate::{
     clock,
     dns::forward::dnssec::ValidationSettings,
@@ -17,13 +17,13 @@ use crate::{
     page::name::{Name, to_ascii},
 };
 
-const ANCHORS: &str = "trust-anchor-file";
-pub(crate) const NAMES: [&str; 3] = ["dnssec", "dnssec-exempt", ANCHORS];
+const TRUST_ANCHOR_SETTING: &str = "trust-anchor-file";
+pub(crate) const NAMES: [&str; 3] = ["dnssec", "dnssec-exempt", TRUST_ANCHOR_SETTING];
 
 /// The settings as they are written.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) struct Written {
+pub(super) struct RawDnssecSettings {
     dnssec: Option<bool>,
     #[serde(default)]
     dnssec_exempt: Vec<ExemptDomain>,
@@ -53,7 +53,7 @@ impl TryFrom<String> for ExemptDomain {
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<Written, toml::de::Error> {
+pub(super) fn parse(text: &str) -> Result<RawDnssecSettings, toml::de::Error> {
     toml::from_str(text)
 }
 
@@ -62,12 +62,12 @@ pub(crate) fn load(
     config: &Config,
     env: Environment<'_>,
 ) -> Result<Option<ValidationSettings>, ConfigError> {
-    load_from(&Source::read(config.file.as_deref(), env)?, env)
+    load_from_source(&ConfigSource::read(config.file.as_deref(), env)?, env)
 }
 
 /// [`load`], for a text that need not be in its file yet.
-pub(super) fn load_from(
-    source: &Source,
+pub(super) fn load_from_source(
+    source: &ConfigSource,
     env: Environment<'_>,
 ) -> Result<Option<ValidationSettings>, ConfigError> {
     let written = source.parse(parse)?;
@@ -75,14 +75,14 @@ pub(super) fn load_from(
         return Ok(None);
     }
 
-    let path = written.trust_anchor_file.map(|named| source.resolve(ANCHORS, &named, env));
+    let path = written.trust_anchor_file.map(|named| source.resolve_path(TRUST_ANCHOR_SETTING, &named, env));
     let mut validation = read_anchors(path.as_deref()).map_err(|error| {
         let message = format!(
             "the trust anchor file {} cannot be used: {error}\n\
              Name a file with DS or DNSKEY records, or remove the line to use the built-in keys",
             path.clone().unwrap_or_default().display()
         );
-        source.error_about(ANCHORS, message)
+        source.error_for_setting(TRUST_ANCHOR_SETTING, message)
     })?;
 
     for ExemptDomain(domain) in &written.dnssec_exempt {
@@ -94,12 +94,12 @@ pub(super) fn load_from(
 fn read_anchors(path: Option<&Path>) -> io::Result<ValidationSettings> {
     let bytes = path.map(|path| file::read(path, TRUST_ANCHOR_BYTES_MAX)).transpose()?;
     let text = bytes.as_deref().map(String::from_utf8_lossy);
-    ValidationSettings::new(text.as_deref(), clock::timestamp).map_err(io::Error::other)
+    ValidationSettings::new(text.as_deref(), clock::wall_clock_now).map_err(io::Error::other)
 }
 
 /// The rows of `djdns config show`.
-pub(crate) fn rows(config: &Config) -> [SettingRow; 3] {
-    let Written { dnssec, dnssec_exempt, trust_anchor_file } =
+pub(crate) fn setting_rows(config: &Config) -> [SettingRow; 3] {
+    let RawDnssecSettings { dnssec, dnssec_exempt, trust_anchor_file } =
         config.load_settings(parse).unwrap_or_default();
     let domains: Vec<String> = dnssec_exempt.iter().map(|domain| domain.0.to_host()).collect();
     let path = trust_anchor_file.map(|path| path.display().to_string());

@@ -2,18 +2,18 @@
 
 use std::path::Path;
 
-use super::{Config, ConfigError, Environment, dnssec, source::Source, variables};
+use super::{Config, ConfigError, Environment, dnssec, source::ConfigSource, variables};
 
 /// The settings that `file` would have with this text. Also checks `allow` and the trust anchors.
 ///
 /// The variables of settings are ignored, so that they cannot hide a wrong value.
-pub(crate) fn load(file: &Path, text: &str, env: Environment<'_>) -> Result<Config, ConfigError> {
-    let overrides = variables::list(env);
+pub(crate) fn load_unsaved_text(file: &Path, text: &str, env: Environment<'_>) -> Result<Config, ConfigError> {
+    let overrides = variables::list_set_variables(env);
     let env = |name: &str| env(name).filter(|_| overrides.iter().all(|(set, _)| set != name));
 
-    let source = Source::with_text(Some(file), text.to_owned());
-    let config = source.config(&env)?;
-    config.check_reach_in(&source)?;
-    dnssec::load_from(&source, &env)?;
+    let source = ConfigSource::with_text(Some(file), text.to_owned());
+    let config = source.parse_config(&env)?;
+    config.check_exposure_in_source(&source)?;
+    dnssec::load_from_source(&source, &env)?;
     Ok(config)
 }

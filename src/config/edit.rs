@@ -5,8 +5,8 @@ use std::fmt::{self, Display, Formatter};
 use toml_edit::{Array, Document, DocumentMut, Item, TableLike, TomlError, Value};
 
 use super::{
-    errors, line, patterns,
-    variables::{self, LISTS, TABLES},
+    errors, line_number_at, patterns,
+    variables::{self, LIST_SETTINGS, TABLE_SETTINGS},
 };
 use crate::page::name::Name;
 
@@ -21,7 +21,7 @@ impl SettingName {
     pub(crate) fn parse(text: &str) -> Result<SettingName, String> {
         let text = text.trim().to_lowercase();
         if let Some((section, key)) =
-            text.split_once('.').filter(|(section, _)| TABLES.contains(section))
+            text.split_once('.').filter(|(section, _)| TABLE_SETTINGS.contains(section))
         {
             return Ok(SettingName {
                 section: Some(section.to_owned()),
@@ -30,10 +30,10 @@ impl SettingName {
         }
 
         let text = text.replace('_', "-");
-        let known = variables::settings().chain(["data-dir".to_owned()]);
+        let known = variables::setting_names().chain(["data-dir".to_owned()]);
         let distance = |name: &str| {
-            errors::distance(&text, name)
-                .min(1 + errors::distance(&text, name.rsplit('.').next().unwrap_or(name)))
+            errors::edit_distance(&text, name)
+                .min(1 + errors::edit_distance(&text, name.rsplit('.').next().unwrap_or(name)))
         };
         match known.map(|name| (distance(&name), name)).min() {
             Some((0, _)) => {}
@@ -43,18 +43,18 @@ impl SettingName {
             _ => return Err(format!("`{text}` is not a setting")),
         }
 
-        Ok(SettingName::unchecked(&text))
+        Ok(SettingName::new_unchecked(&text))
     }
 
     /// A key as a file may have it, also if it is no setting.
-    pub(crate) fn unchecked(text: &str) -> SettingName {
+    pub(crate) fn new_unchecked(text: &str) -> SettingName {
         let (section, key) = text.split_once('.').unzip();
         SettingName { section: section.map(str::to_owned), key: key.unwrap_or(text).to_owned() }
     }
 
     /// Whether this names a whole section with domain names as its keys.
     pub(crate) fn is_table(&self) -> bool {
-        self.section.is_none() && TABLES.contains(&self.key.as_str())
+        self.section.is_none() && TABLE_SETTINGS.contains(&self.key.as_str())
     }
 
     /// Whether this takes a single value, unlike a list, a table or an entry of a table.
@@ -62,11 +62,11 @@ impl SettingName {
         let first = self.section.as_deref().unwrap_or(self.key.as_str());
         let name = self.to_string();
 
-        !TABLES.contains(&first) && !LISTS.contains(&name.as_str())
+        !TABLE_SETTINGS.contains(&first) && !LIST_SETTINGS.contains(&name.as_str())
     }
 
     /// Whether a row of `config show` belongs to this setting.
-    pub(crate) fn covers(&self, row: &str) -> bool {
+    pub(crate) fn matches_row(&self, row: &str) -> bool {
         let row = row.replace('"', "");
         let (section, key) = row.split_once('.').unwrap_or((row.as_str(), ""));
         let is_in_section = self.section.as_deref() == Some(section);
@@ -77,22 +77,22 @@ impl SettingName {
     }
 
     /// The text with this value, which is written as in a variable.
-    pub(crate) fn set(&self, text: &str, value: &str) -> Result<String, String> {
+    pub(crate) fn set_in_text(&self, text: &str, value: &str) -> Result<String, String> {
         self.require_entry()?;
-        let is_entry = self.section.as_deref().is_some_and(|section| TABLES.contains(&section));
+        let is_entry = self.section.as_deref().is_some_and(|section| TABLE_SETTINGS.contains(&section));
         // An entry is a list, as the upstreams are.
         let kind = if is_entry { "upstreams".to_owned() } else { self.to_string() };
-        let written = variables::parse(&kind, value)?.to_string();
+        let written = variables::parse_value(&kind, value)?.to_string();
         let mut value = written.parse::<Value>().map_err(|error| error.message().to_owned())?;
 
         let mut document =
-            text.parse::<DocumentMut>().map_err(|error| syntax_error(text, &error))?;
+            text.parse::<DocumentMut>().map_err(|error| describe_syntax_error(text, &error))?;
         let table = match &self.section {
             Some(section) => document.entry(section).or_insert_with(toml_edit::table),
             None => document.as_item_mut(),
         };
         let table = table.as_table_like_mut().ok_or("its section is not a table")?;
-        let key = self.key_in(table);
+        let key = self.find_key_in_table(table);
         let mut item = table.entry(&key).or_insert(Item::None);
         // The table of a public domain also has the fields of its SOA record, which stay.
         if self.section.as_deref() == Some("public") && item.is_table_like() {
@@ -101,7 +101,7 @@ impl SettingName {
         if let Some(old) = item.as_value() {
             *value.decor_mut() = old.decor().clone();
             if let (Some(old), Some(new)) = (old.as_array(), value.as_array_mut()) {
-                new.set_trailing(inner_comments(old));
+                new.set_trailing(collect_array_comments(old));
             }
         }
         *item = Item::Value(value);
@@ -114,13 +114,13 @@ impl SettingName {
     }
 
     /// The text without this setting.
-    pub(crate) fn unset(&self, text: &str) -> Result<String, String> {
+    pub(crate) fn remove_from_text(&self, text: &str) -> Result<String, String> {
         self.require_entry()?;
-        let document = Document::parse(text).map_err(|error| syntax_error(text, &error))?;
+        let document = Document::parse(text).map_err(|error| describe_syntax_error(text, &error))?;
         let section =
             self.section.as_ref().map_or(Some(document.as_item()), |section| document.get(section));
         let found =
-            section.and_then(Item::as_table_like).and_then(|table| table.get(&self.key_in(table)));
+            section.and_then(Item::as_table_like).and_then(|table| table.get(&self.find_key_in_table(table)));
         let Some(span) = found.and_then(Item::span) else { return Ok(text.to_owned()) };
         if section.is_some_and(Item::is_inline_table) || found.is_some_and(Item::is_table) {
             return Err(
@@ -143,7 +143,7 @@ impl SettingName {
     }
 
     /// An entry of the text that applies to a name of this entry, such as a list of several domains.
-    pub(crate) fn overlapping_entry(&self, text: &str) -> Option<SettingName> {
+    pub(crate) fn find_overlapping_entry(&self, text: &str) -> Option<SettingName> {
         let document = Document::parse(text).ok()?;
         let table = document.get(self.section.as_deref()?)?.as_table_like()?;
         let (key, _) = table.iter().find(|(key, _)| self.overlaps(key))?;
@@ -153,22 +153,22 @@ impl SettingName {
 
     /// Whether another key of this section shares a domain name with this entry.
     fn overlaps(&self, key: &str) -> bool {
-        let own = self.names_of(&self.key);
-        self.names_of(key).iter().any(|name| own.contains(name))
+        let own = self.domain_names_of_key(&self.key);
+        self.domain_names_of_key(key).iter().any(|name| own.contains(name))
     }
 
-    fn names_of(&self, key: &str) -> Vec<Name> {
-        patterns::names_of(self.section.as_deref().unwrap_or_default(), key)
+    fn domain_names_of_key(&self, key: &str) -> Vec<Name> {
+        patterns::names_for_key(self.section.as_deref().unwrap_or_default(), key)
     }
 
     /// The key as a table spells it. A rule for `corp.example` may also be written as `*.corp.example`.
-    fn key_in(&self, table: &dyn TableLike) -> String {
+    fn find_key_in_table(&self, table: &dyn TableLike) -> String {
         let keys = || table.iter().map(|(key, _)| key);
-        let own = self.names_of(&self.key);
+        let own = self.domain_names_of_key(&self.key);
 
         keys()
             .find(|key| is_same_key(key, &self.key))
-            .or_else(|| keys().find(|key| !own.is_empty() && self.names_of(key) == own))
+            .or_else(|| keys().find(|key| !own.is_empty() && self.domain_names_of_key(key) == own))
             .unwrap_or(&self.key)
             .to_owned()
     }
@@ -184,7 +184,7 @@ impl Display for SettingName {
 }
 
 /// The comments between the values of a list, each on a line of its own.
-fn inner_comments(list: &Array) -> String {
+fn collect_array_comments(list: &Array) -> String {
     let mut gaps = Vec::new();
     for value in list {
         gaps.extend([value.decor().prefix(), value.decor().suffix()]);
@@ -205,8 +205,8 @@ fn is_same_key(left: &str, right: &str) -> bool {
 }
 
 /// The whole error would quote a line, which may have a password.
-fn syntax_error(text: &str, error: &TomlError) -> String {
-    let line = line(text, error.span().map_or(0, |span| span.start));
+fn describe_syntax_error(text: &str, error: &TomlError) -> String {
+    let line = line_number_at(text, error.span().map_or(0, |span| span.start));
     format!(
         "line {line} is not valid TOML\n{}. Correct the line with an editor",
         error.message().trim()

@@ -10,7 +10,7 @@ use super::hooks::ConfigHooks;
 use crate::hooks::Features;
 
 /// The settings above the first section.
-pub(super) const SETTINGS: [&str; 21] = [
+pub(super) const TOP_LEVEL_SETTINGS: [&str; 21] = [
     "data-dir",
     "dns",
     "dot",
@@ -35,21 +35,21 @@ pub(super) const SETTINGS: [&str; 21] = [
 ];
 
 /// The settings above the first section that are true or false.
-const SWITCHES: [&str; 5] = ["network-resolver", "trust-ad", "dnssec", "hosts", "query-log"];
+const BOOLEAN_SETTINGS: [&str; 5] = ["network-resolver", "trust-ad", "dnssec", "hosts", "query-log"];
 
 /// The sections.
 pub(super) const SECTIONS: [&str; 7] =
     ["peers", "content", "gateway", "transfer", "public", "rules", "overrides"];
 
 /// The settings of `[peers]`.
-const PEERS: [&str; 7] =
+const PEERS_SETTINGS: [&str; 7] =
     ["listen", "contact", "lan", "port-mapping", "public-address", "dht", "dht-bootstrap"];
 
 /// The settings of `[transfer]`.
-const TRANSFER: [&str; 6] = ["key", "algorithm", "secret-file", "allow", "notify", "pages"];
+const TRANSFER_SETTINGS: [&str; 6] = ["key", "algorithm", "secret-file", "allow", "notify", "pages"];
 
 /// The settings of `[content]`.
-const CONTENT: [&str; 4] = ["listen", "max-size", "upload", "download"];
+const CONTENT_SETTINGS: [&str; 4] = ["listen", "max-size", "upload", "download"];
 
 /// The sections that have settings, each with the names of its settings.
 pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
@@ -57,7 +57,7 @@ pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
         (
             "peers",
             [
-                &PEERS[..],
+                &PEERS_SETTINGS[..],
                 &super::relay::NAMES,
                 &super::streams::NAMES,
                 &super::connections::NAMES,
@@ -65,9 +65,9 @@ pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
             ]
             .concat(),
         ),
-        ("content", [&CONTENT[..], Features::CONTENT_NAMES].concat()),
+        ("content", [&CONTENT_SETTINGS[..], Features::CONTENT_NAMES].concat()),
         ("gateway", Features::GATEWAY_NAMES.to_vec()),
-        ("transfer", TRANSFER.to_vec()),
+        ("transfer", TRANSFER_SETTINGS.to_vec()),
     ]
 }
 
@@ -115,22 +115,22 @@ pub fn https_address(text: &str) -> Result<SocketAddr, String> {
 
 #[derive(Deserialize)]
 #[serde(try_from = "String")]
-struct Address<const PORT: u16>(SocketAddr);
+struct AddressWithDefaultPort<const PORT: u16>(SocketAddr);
 
-impl<const PORT: u16> TryFrom<String> for Address<PORT> {
+impl<const PORT: u16> TryFrom<String> for AddressWithDefaultPort<PORT> {
     type Error = String;
 
-    fn try_from(text: String) -> Result<Address<PORT>, String> {
-        address_with(&text, PORT).map(Address)
+    fn try_from(text: String) -> Result<AddressWithDefaultPort<PORT>, String> {
+        address_with(&text, PORT).map(AddressWithDefaultPort)
     }
 }
 
-fn list<'de, D, const PORT: u16>(reader: D) -> Result<Vec<SocketAddr>, D::Error>
+fn deserialize_address_list<'de, D, const PORT: u16>(reader: D) -> Result<Vec<SocketAddr>, D::Error>
 where
     D: Deserializer<'de>,
 {
-    let addresses = Vec::<Address<PORT>>::deserialize(reader)?;
-    Ok(addresses.into_iter().map(|Address(address)| address).collect())
+    let addresses = Vec::<AddressWithDefaultPort<PORT>>::deserialize(reader)?;
+    Ok(addresses.into_iter().map(|AddressWithDefaultPort(address)| address).collect())
 }
 
 /// [`addresses`] for DNS over TLS and QUIC.
@@ -138,7 +138,7 @@ where
 /// # Errors
 /// As [`address`].
 pub fn tls_addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketAddr>, D::Error> {
-    list::<_, 853>(reader)
+    deserialize_address_list::<_, 853>(reader)
 }
 
 /// [`addresses`] for DNS over HTTPS.
@@ -146,7 +146,7 @@ pub fn tls_addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketA
 /// # Errors
 /// As [`address`].
 pub fn https_addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketAddr>, D::Error> {
-    list::<_, 443>(reader)
+    deserialize_address_list::<_, 443>(reader)
 }
 
 /// Deserializes a list of addresses with ports.
@@ -154,7 +154,7 @@ pub fn https_addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<Socke
 /// # Errors
 /// As [`address`].
 pub fn addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketAddr>, D::Error> {
-    list::<_, 53>(reader)
+    deserialize_address_list::<_, 53>(reader)
 }
 
 /// The first setting below a section header, with its line. There it would be a domain name, or invalid.
@@ -163,11 +163,11 @@ pub fn addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketAddr>
 pub fn misplaced(text: &str) -> Option<(usize, String)> {
     let mut section = None;
     for (n, line) in text.lines().enumerate() {
-        section = header(line).or(section);
-        let key = key(line).unwrap_or_default();
+        section = parse_section_header(line).or(section);
+        let key = parse_line_key(line).unwrap_or_default();
         if let Some(section) = section
-            && SETTINGS.contains(&key)
-            && !(section == "transfer" && TRANSFER.contains(&key))
+            && TOP_LEVEL_SETTINGS.contains(&key)
+            && !(section == "transfer" && TRANSFER_SETTINGS.contains(&key))
         {
             let there = match section {
                 "peers" | "content" | "gateway" | "transfer" => "where it is not valid",
@@ -182,12 +182,12 @@ pub fn misplaced(text: &str) -> Option<(usize, String)> {
 }
 
 /// The message for a name in a section of names that was meant as a setting, or as a misspelt one.
-pub(super) fn setting_as_name(key: &str) -> Option<String> {
+pub(super) fn describe_misplaced_setting(key: &str) -> Option<String> {
     // Short settings differ by one letter from ordinary host names.
-    let is_meant = |setting: &&str| distance(key, setting) <= usize::from(setting.len() > 7);
+    let is_meant = |setting: &&str| edit_distance(key, setting) <= usize::from(setting.len() > 7);
     let places = [
-        (&SETTINGS[..], "above the first section"),
-        (&PEERS[..], "below [peers]"),
+        (&TOP_LEVEL_SETTINGS[..], "above the first section"),
+        (&PEERS_SETTINGS[..], "below [peers]"),
         (&["notify"][..], "below [transfer]"),
     ];
     // `lan` is a common domain, and the setting takes no list.
@@ -198,7 +198,7 @@ pub(super) fn setting_as_name(key: &str) -> Option<String> {
 }
 
 /// The first word of a line's value, also inside a list. Empty if the value is in quotes.
-fn unquoted_word(line: &str) -> &str {
+fn first_unquoted_word(line: &str) -> &str {
     let value = line.split_once('=').map_or(line, |(_, value)| value);
     let value = value.trim_start_matches([' ', '\t', '[']);
 
@@ -206,7 +206,7 @@ fn unquoted_word(line: &str) -> &str {
 }
 
 /// Hides the user and the password of a URL that a message repeats.
-pub(super) fn without_credentials(message: String) -> String {
+pub(super) fn redact_credentials(message: String) -> String {
     let Some((start, rest)) = message.split_once("://") else { return message };
     match rest.lines().next().and_then(|line| line.rfind('@')) {
         Some(end) => format!("{start}://***{}", &rest[end..]),
@@ -217,8 +217,8 @@ pub(super) fn without_credentials(message: String) -> String {
 /// Rewrites a message of the TOML parser about a line, counted from 1, so that it says what to write.
 pub fn plain(message: &str, text: &str, line: usize) -> String {
     let written = text.lines().nth(line - 1).unwrap_or_default();
-    let section = text.lines().take(line).filter_map(header).last();
-    let key = key(written).unwrap_or_default();
+    let section = text.lines().take(line).filter_map(parse_section_header).last();
+    let key = parse_line_key(written).unwrap_or_default();
     if written.starts_with("```") {
         return "``` is Markdown, not a setting. Remove the line".to_owned();
     }
@@ -227,8 +227,8 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
     {
         return format!("a path with backslashes needs single quotes: '{value}'");
     }
-    let word = unquoted_word(written);
-    if SWITCHES.contains(&key)
+    let word = first_unquoted_word(written);
+    if BOOLEAN_SETTINGS.contains(&key)
         && word.starts_with(char::is_alphabetic)
         && word.parse::<bool>().is_err()
     {
@@ -245,22 +245,22 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
     if names.is_some() && key.contains('.') && is_split {
         return format!("a name with dots needs quotes: \"{key}\" = [...]");
     }
-    if let Some(unknown) = quoted(message, "unknown field ") {
+    if let Some(unknown) = find_backquoted_after(message, "unknown field ") {
         let settings = section_settings().into_iter().find(|(name, _)| section == Some(*name));
         if let Some((section, names)) = settings {
-            return unknown_among(unknown, &names, &format!("setting of [{section}]"));
+            return describe_unknown_name(unknown, &names, &format!("setting of [{section}]"));
         }
         return match section {
             Some("public") => {
-                unknown_among(unknown, &super::public::NAMES, "setting of a public domain")
+                describe_unknown_name(unknown, &super::public::NAMES, "setting of a public domain")
             }
             _ if unknown.contains("block") => format!(
                 "`{unknown}` is not a setting, and djdns reads no blocklists\n\
                  To block a name, write \"ads.example\" = [\"0.0.0.0\"] below [overrides]"
             ),
             _ => {
-                let all: Vec<&str> = SETTINGS.iter().chain(&SECTIONS).copied().collect();
-                unknown_among(unknown, &all, "setting")
+                let all: Vec<&str> = TOP_LEVEL_SETTINGS.iter().chain(&SECTIONS).copied().collect();
+                describe_unknown_name(unknown, &all, "setting")
             }
         };
     }
@@ -293,19 +293,19 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
     format!("expected {wanted}, but {found}")
 }
 
-fn unknown_among(unknown: &str, all: &[&str], what: &str) -> String {
-    let near = all.iter().map(|known| (distance(unknown, known), *known)).min();
+fn describe_unknown_name(unknown: &str, all: &[&str], what: &str) -> String {
+    let near = all.iter().map(|known| (edit_distance(unknown, known), *known)).min();
     match near {
-        Some((1..=NEAR, known)) => format!("`{unknown}` is not a {what}. Did you mean `{known}`?"),
+        Some((1..=SUGGESTION_DISTANCE_MAX, known)) => format!("`{unknown}` is not a {what}. Did you mean `{known}`?"),
         _ => format!("`{unknown}` is not a {what}. Valid names: {}", all.join(", ")),
     }
 }
 
 /// The most letters by which a suggestion differs from the typed word (choice).
-const NEAR: usize = 2;
+const SUGGESTION_DISTANCE_MAX: usize = 2;
 
 /// The Levenshtein distance of two words.
-pub(super) fn distance(from: &str, to: &str) -> usize {
+pub(super) fn edit_distance(from: &str, to: &str) -> usize {
     let mut row: Vec<usize> = (0..=to.len()).collect();
     for (n, a) in from.bytes().enumerate() {
         let mut corner = n;
@@ -320,17 +320,17 @@ pub(super) fn distance(from: &str, to: &str) -> usize {
 }
 
 /// The text in backquotes after the given words.
-fn quoted<'m>(message: &'m str, words: &str) -> Option<&'m str> {
+fn find_backquoted_after<'m>(message: &'m str, words: &str) -> Option<&'m str> {
     message.strip_prefix(words)?.strip_prefix('`')?.split('`').next()
 }
 
 /// The line of a setting above the sections, counted from 1.
 pub fn line_of(text: &str, setting: &str) -> Option<usize> {
-    text.lines().position(|line| key(line) == Some(setting)).map(|n| n + 1)
+    text.lines().position(|line| parse_line_key(line) == Some(setting)).map(|n| n + 1)
 }
 
 /// The name of the section if the line is its header.
-fn header(line: &str) -> Option<&str> {
+fn parse_section_header(line: &str) -> Option<&str> {
     let rest = line.trim_start().strip_prefix('[')?;
     let name = rest.split_once(']')?.0.trim();
     let name = if name.starts_with("public.") { "public" } else { name };
@@ -338,7 +338,7 @@ fn header(line: &str) -> Option<&str> {
 }
 
 /// The key of a line, if it is not in quotes.
-fn key(line: &str) -> Option<&str> {
+fn parse_line_key(line: &str) -> Option<&str> {
     let key = line.split_once('=')?.0.trim();
     let is_bare = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
     (!key.is_empty() && key.bytes().all(is_bare)).then_some(key)

@@ -14,7 +14,7 @@ use crate::{api::problem::ConfigFault, util::mutex::lock};
 
 /// Why a daemon has started with its copy.
 #[derive(Clone)]
-pub(super) struct Fallback {
+pub(super) struct LastGoodFallback {
     /// The file of `--config`.
     pub named: Option<PathBuf>,
     pub original: PathBuf,
@@ -22,19 +22,19 @@ pub(super) struct Fallback {
 }
 
 /// The paths of the copies that this process keeps, each with its fallback if it was needed.
-static COPIES: Mutex<BTreeMap<PathBuf, Option<Fallback>>> = Mutex::new(BTreeMap::new());
+static REGISTERED_COPIES: Mutex<BTreeMap<PathBuf, Option<LastGoodFallback>>> = Mutex::new(BTreeMap::new());
 
 /// Records that this process keeps a copy.
-pub(super) fn register(copy: &Path, fallback: Option<Fallback>) {
-    lock(&COPIES).insert(copy.to_owned(), fallback);
+pub(super) fn register_copy(copy: &Path, fallback: Option<LastGoodFallback>) {
+    lock(&REGISTERED_COPIES).insert(copy.to_owned(), fallback);
 }
 
 pub(super) fn is_registered(copy: &Path) -> bool {
-    lock(&COPIES).contains_key(copy)
+    lock(&REGISTERED_COPIES).contains_key(copy)
 }
 
 /// The fault of the original, if this configuration comes from the copy.
-pub(crate) fn fault(config: &Config) -> Option<ConfigFault> {
+pub(crate) fn original_file_fault(config: &Config) -> Option<ConfigFault> {
     Some(find(config.file.as_deref()?)?.fault)
 }
 
@@ -46,10 +46,10 @@ pub(crate) fn file_to_reload(config: &Config) -> Option<PathBuf> {
 }
 
 /// The file that a copy stands for. Any other file stands for itself.
-pub(crate) fn original(file: &Path) -> PathBuf {
+pub(crate) fn original_path(file: &Path) -> PathBuf {
     find(file).map_or_else(|| file.to_owned(), |fallback| fallback.original)
 }
 
-fn find(file: &Path) -> Option<Fallback> {
-    lock(&COPIES).get(file)?.clone()
+fn find(file: &Path) -> Option<LastGoodFallback> {
+    lock(&REGISTERED_COPIES).get(file)?.clone()
 }

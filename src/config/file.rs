@@ -18,27 +18,27 @@ use crate::{
 /// # Errors
 /// The system's error; or when it is not a regular file, or too long.
 pub fn read(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
-    read_regular(path, bytes_max).map_err(|error| path_error::explained(path, error))
+    read_regular_file(path, bytes_max).map_err(|error| path_error::explained(path, error))
 }
 
-fn read_regular(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+fn read_regular_file(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     // Opening a device may already have an effect.
     if !path.metadata()?.is_file() {
-        return Err(no_file());
+        return Err(not_regular_file_error());
     }
-    read_open(file_system::open_without_blocking(path)?, bytes_max)
+    read_open_file(file_system::open_without_blocking(path)?, bytes_max)
 }
 
 /// As [`read`], but refuses a symbolic link, by which another account could make root read any file.
-pub(crate) fn read_unless_link(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
-    read_open(file_system::open_unless_link(path)?, bytes_max)
+pub(crate) fn read_refusing_symlink(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+    read_open_file(file_system::open_unless_link(path)?, bytes_max)
 }
 
-fn read_open(file: std::fs::File, bytes_max: u64) -> io::Result<Vec<u8>> {
+fn read_open_file(file: std::fs::File, bytes_max: u64) -> io::Result<Vec<u8>> {
     // The path may have been replaced in the meantime.
     let metadata = file.metadata()?;
     if !metadata.is_file() {
-        return Err(no_file());
+        return Err(not_regular_file_error());
     }
     let too_long = || io::Error::other(format!("it is longer than {} KiB", bytes_max / 1024));
     if metadata.len() > bytes_max {
@@ -61,7 +61,7 @@ pub fn read_text(path: &Path) -> io::Result<String> {
         .map_err(|fault| io::Error::new(io::ErrorKind::InvalidData, fault))
 }
 
-fn no_file() -> io::Error {
+fn not_regular_file_error() -> io::Error {
     io::Error::other("it is not a regular file")
 }
 

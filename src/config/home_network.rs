@@ -22,7 +22,7 @@ pub(crate) const NAME: &str = "network-resolver";
 
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
-struct File {
+struct NetworkResolverFile {
     network_resolver: Option<bool>,
 }
 
@@ -32,21 +32,21 @@ pub(crate) fn load(config: &Config) -> Result<Option<bool>, ConfigError> {
 }
 
 pub(super) fn parse(text: &str) -> Result<Option<bool>, toml::de::Error> {
-    toml::from_str::<File>(text).map(|file| file.network_resolver)
+    toml::from_str::<NetworkResolverFile>(text).map(|file| file.network_resolver)
 }
 
 /// The IPv6 subnets of this machine's interfaces, each as its first 64 bits.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Subnets(BTreeSet<u128>);
+pub(crate) struct LocalIpv6Subnets(BTreeSet<u128>);
 
-impl Subnets {
-    pub(crate) fn of_this_machine() -> Subnets {
+impl LocalIpv6Subnets {
+    pub(crate) fn from_interfaces() -> LocalIpv6Subnets {
         let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
         let subnets = interfaces.iter().filter_map(|interface| match interface.ip() {
-            IpAddr::V6(address) if !address.is_loopback() => Some(subnet(address)),
+            IpAddr::V6(address) if !address.is_loopback() => Some(subnet_prefix(address)),
             _ => None,
         });
-        Subnets(subnets.collect_tree())
+        LocalIpv6Subnets(subnets.collect_tree())
     }
 
     /// A machine with only link-local IPv6 addresses reaches no public IPv6 address.
@@ -56,40 +56,40 @@ impl Subnets {
     }
 
     /// Whether an address is private, or is a global address in one of the subnets, as a router has.
-    fn is_nearby(&self, address: IpAddr) -> bool {
+    fn is_local_address(&self, address: IpAddr) -> bool {
         special::is_private_address(address)
-            || matches!(address, IpAddr::V6(address) if self.0.contains(&subnet(address)))
+            || matches!(address, IpAddr::V6(address) if self.0.contains(&subnet_prefix(address)))
     }
 }
 
-fn subnet(address: Ipv6Addr) -> u128 {
+fn subnet_prefix(address: Ipv6Addr) -> u128 {
     address.to_bits() >> 64
 }
 
 /// The default upstreams, and where they come from.
 #[derive(Clone, Copy)]
-pub(super) enum Defaults<'u> {
+pub(super) enum DefaultUpstreams<'u> {
     Chosen(&'u [Upstream]),
     OfSystem(&'u [Upstream]),
 }
 
 /// Reads the network's resolvers and search domains. `own` are the addresses of djdns.
-pub(super) fn read(
+pub(super) fn read_home_network(
     root: &Path,
     own: &[SocketAddr],
-    defaults: Defaults<'_>,
-    subnets: &Subnets,
+    defaults: DefaultUpstreams<'_>,
+    subnets: &LocalIpv6Subnets,
 ) -> HomeNetwork {
-    let announced = system_dns::announced(root, own);
+    let announced = system_dns::find_announced_resolvers(root, own);
 
-    let is_nearby = |upstream: &&Upstream| subnets.is_nearby(upstream.address.ip());
+    let is_nearby = |upstream: &&Upstream| subnets.is_local_address(upstream.address.ip());
     let is_loopback = |upstream: &&Upstream| upstream.address.ip().to_canonical().is_loopback();
     let nearby = match defaults {
         // A chosen resolver on this machine may be a proxy for a public resolver.
-        Defaults::Chosen(chosen) => {
+        DefaultUpstreams::Chosen(chosen) => {
             chosen.iter().chain(&announced.resolvers).filter(is_nearby).cloned().collect()
         }
-        Defaults::OfSystem(found) => {
+        DefaultUpstreams::OfSystem(found) => {
             let is_local = |upstream: &&Upstream| is_nearby(upstream) || is_loopback(upstream);
             let mut earlier = found.iter().take_while(|upstream| !is_local(upstream));
 
@@ -111,12 +111,12 @@ pub(super) fn read(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{config::system_dns::tests::machine, util::plural::texts};
+    use crate::{config::system_dns::tests::machine, util::plural::to_strings};
 
     fn read_with(files: &[(&str, &str)], own: &str) -> HomeNetwork {
         let chosen = ["192.0.2.53".parse().unwrap()];
-        let subnets = Subnets([subnet("2001:db8:1::2".parse().unwrap())].into());
-        read(machine(files).path(), &[own.parse().unwrap()], Defaults::Chosen(&chosen), &subnets)
+        let subnets = LocalIpv6Subnets([subnet_prefix("2001:db8:1::2".parse().unwrap())].into());
+        read_home_network(machine(files).path(), &[own.parse().unwrap()], DefaultUpstreams::Chosen(&chosen), &subnets)
     }
 
     #[test]
@@ -125,9 +125,9 @@ mod tests {
                     nameserver 127.0.1.1\nsearch bank.com fritz.box .\n";
         let network = read_with(&[("/etc/resolv.conf", conf)], "127.0.0.1:53");
 
-        assert_eq!(texts(&network.resolvers), ["192.168.1.1", "2001:db8:1::1", "2001:db8:2::1"]);
-        assert_eq!(texts(&network.nearby), ["192.168.1.1", "2001:db8:1::1"]);
-        assert_eq!(texts(&network.domains), ["fritz.box."]);
+        assert_eq!(to_strings(&network.resolvers), ["192.168.1.1", "2001:db8:1::1", "2001:db8:2::1"]);
+        assert_eq!(to_strings(&network.nearby), ["192.168.1.1", "2001:db8:1::1"]);
+        assert_eq!(to_strings(&network.domains), ["fritz.box."]);
     }
 
     #[test]
@@ -141,7 +141,7 @@ mod tests {
             "/etc/resolv.conf.before-djdns",
         ] {
             let network = read_with(&[own, (file, announced)], "127.0.0.1:53");
-            assert_eq!(texts(&network.nearby), ["192.168.1.1"], "{file}");
+            assert_eq!(to_strings(&network.nearby), ["192.168.1.1"], "{file}");
             assert_eq!(network.domains.len(), 2, "{file}");
         }
     }
@@ -152,7 +152,7 @@ mod tests {
             ("/etc/systemd/resolved.conf", "[Resolve]\nDNS=192.0.2.1\nFallbackDNS=192.0.2.2\n"),
             ("/run/systemd/resolve/resolv.conf", "nameserver 192.0.2.1\nnameserver 10.0.0.1\n"),
         ];
-        assert_eq!(texts(&read_with(&files, "127.0.0.1:53").resolvers), ["10.0.0.1"]);
+        assert_eq!(to_strings(&read_with(&files, "127.0.0.1:53").resolvers), ["10.0.0.1"]);
     }
 
     #[test]

@@ -27,7 +27,7 @@ impl Hosts {
         for (number, line) in text.lines().enumerate() {
             let meant = line.split('#').next().unwrap_or_default();
             // Text that is copied from a web page has no-break spaces.
-            let odd_space = odd_space(meant);
+            let odd_space = find_non_ascii_space(meant);
             let meant = match odd_space {
                 Some(_) => Cow::Owned(meant.replace(char::is_whitespace, " ")),
                 None => Cow::Borrowed(meant),
@@ -89,7 +89,7 @@ impl Hosts {
 }
 
 /// The first space in a line that is not ASCII.
-fn odd_space(line: &str) -> Option<char> {
+fn find_non_ascii_space(line: &str) -> Option<char> {
     if line.is_ascii() {
         return None;
     }

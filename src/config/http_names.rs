@@ -14,7 +14,7 @@ pub(crate) const NAME: &str = "http-names";
 
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
-struct File {
+struct HttpNamesFile {
     #[serde(default)]
     http_names: Vec<HostName>,
 }
@@ -53,7 +53,7 @@ pub(crate) fn load(config: &Config) -> Result<Vec<String>, ConfigError> {
 }
 
 pub(super) fn parse(text: &str) -> Result<Vec<String>, toml::de::Error> {
-    let file: File = toml::from_str(text)?;
+    let file: HttpNamesFile = toml::from_str(text)?;
     Ok(file.http_names.into_iter().map(|name| name.0).collect())
 }
 

@@ -13,36 +13,36 @@ use super::{Environment, data_dir_despite_errors, file, find_file};
 use crate::os::{file_system, volume};
 
 /// The place of a directory whose file system has no identity. No directory is ever found to be there.
-const UNKNOWN_PLACE: &str = "unknown";
+const UNKNOWN_LOCATION: &str = "unknown";
 
 /// The marker of a configuration file.
-pub(crate) fn path_of(config_file: &Path) -> PathBuf {
+pub(crate) fn marker_path(config_file: &Path) -> PathBuf {
     config_file.with_added_extension("in-use")
 }
 
 /// The marker for the setting `data-dir`. It need not exist.
-pub(crate) struct Marker {
+pub(crate) struct DataDirMarker {
     pub path: PathBuf,
     configured: PathBuf,
 }
 
 /// What a marker says about the configured directory.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Usage {
+pub(crate) struct DataDirUsage {
     /// The node's key, once it has had a page of its own.
     pub node: Option<String>,
 }
 
-impl Marker {
+impl DataDirMarker {
     /// `None` without the setting. Errors in other settings do not matter.
-    pub(crate) fn find(named_file: Option<&Path>, env: Environment<'_>) -> Option<Marker> {
+    pub(crate) fn find(named_file: Option<&Path>, env: Environment<'_>) -> Option<DataDirMarker> {
         let config_file = path::absolute(find_file(named_file, env)?).ok()?;
         let configured = data_dir_despite_errors(named_file, env)?;
-        Some(Marker { path: path_of(&config_file), configured })
+        Some(DataDirMarker { path: marker_path(&config_file), configured })
     }
 
     /// Whether `dir` exists, and is the configured directory.
-    pub(crate) fn is_for(&self, dir: &Path) -> bool {
+    pub(crate) fn is_for_dir(&self, dir: &Path) -> bool {
         let configured = self.configured.canonicalize().ok();
         configured.is_some() && configured == dir.canonicalize().ok()
     }
@@ -54,14 +54,14 @@ impl Marker {
         let Some((real, stored)) = lines.next().zip(lines.next()) else { return false };
         let real = Path::new(real);
 
-        self.place_of(real).is_some_and(|place| place == stored)
+        self.file_system_location(real).is_some_and(|place| place == stored)
             || self.matches_file_numbers(real, stored)
     }
 
     /// The file system that has a directory, or would get it, and the path there. `None` if the file system has no identity.
     ///
     /// The path shows a missing bind mount, which leaves the file system the same.
-    fn place_of(&self, real: &Path) -> Option<String> {
+    fn file_system_location(&self, real: &Path) -> Option<String> {
         let nearest = real.ancestors().find(|dir| dir.exists())?;
         let missing_part = real.strip_prefix(nearest).ok()?;
         let nearest = nearest.canonicalize().ok()?;
@@ -71,7 +71,7 @@ impl Marker {
             true => "own".to_owned(),
             false => format!("id:{}", volume::identity(&nearest)?),
         };
-        let path = line_of(&volume::inner_path(&nearest).join(missing_part))?;
+        let path = format_path_line(&volume::inner_path(&nearest).join(missing_part))?;
         Some(format!("{file_system} {path}"))
     }
 
@@ -93,20 +93,20 @@ impl Marker {
     }
 
     /// `None` unless `dir` is the configured directory, and has had a node.
-    pub(crate) fn read(&self, dir: &Path) -> Option<Usage> {
+    pub(crate) fn read(&self, dir: &Path) -> Option<DataDirUsage> {
         let text = file::read_text(&self.path).ok()?;
         let mut lines = text.lines();
         let paths = [lines.next()?, lines.next()?];
         let node = lines.nth(1).map(str::to_owned);
 
-        let is_current = paths[0] == line_of(&self.configured)?;
-        let is_meant = paths.contains(&line_of(dir)?.as_str());
-        (is_current && is_meant).then_some(Usage { node })
+        let is_current = paths[0] == format_path_line(&self.configured)?;
+        let is_meant = paths.contains(&format_path_line(dir)?.as_str());
+        (is_current && is_meant).then_some(DataDirUsage { node })
     }
 
     /// Records that the configured directory has a node.
-    pub(crate) fn write(&self, usage: &Usage) {
-        let Some(text) = self.text(usage) else { return };
+    pub(crate) fn write(&self, usage: &DataDirUsage) {
+        let Some(text) = self.format_contents(usage) else { return };
         if file::read_text(&self.path).is_ok_and(|stored| stored == text) {
             return;
         }
@@ -117,21 +117,21 @@ impl Marker {
         }
     }
 
-    fn text(&self, usage: &Usage) -> Option<String> {
+    fn format_contents(&self, usage: &DataDirUsage) -> Option<String> {
         // A marker in the directory would vanish with it.
         let real = self.configured.canonicalize().ok()?;
         if self.path.parent()?.canonicalize().ok()?.starts_with(&real) {
             return None;
         }
 
-        let place = self.place_of(&real).unwrap_or_else(|| UNKNOWN_PLACE.to_owned());
-        let lines = [line_of(&self.configured)?, line_of(&real)?, place];
+        let place = self.file_system_location(&real).unwrap_or_else(|| UNKNOWN_LOCATION.to_owned());
+        let lines = [format_path_line(&self.configured)?, format_path_line(&real)?, place];
         Some(lines.iter().chain(&usage.node).flat_map(|line| [line.as_str(), "\n"]).collect())
     }
 }
 
 /// A path as a line of the marker has it.
-fn line_of(dir: &Path) -> Option<String> {
+fn format_path_line(dir: &Path) -> Option<String> {
     let plain: PathBuf = path::absolute(dir).ok()?.components().collect();
     Some(plain.display().to_string())
 }
@@ -146,9 +146,9 @@ mod tests {
         let [data, other, file] = ["data", "other", "djdns.toml"].map(|name| top.path().join(name));
         let marker_with = |text: &str| {
             fs::write(&file, text).unwrap();
-            Marker::find(Some(&file), &|_| None).unwrap()
+            DataDirMarker::find(Some(&file), &|_| None).unwrap()
         };
-        let usage = Usage { node: Some("key".to_owned()) };
+        let usage = DataDirUsage { node: Some("key".to_owned()) };
 
         let marker = marker_with("data-dir = 'data'\nmistake =");
         fs::create_dir(&data).unwrap();
@@ -162,12 +162,12 @@ mod tests {
     }
 
     /// A marker in `top` that has recorded the directory `work/node`, and the real path of that directory.
-    fn recorded(top: &Path) -> (Marker, PathBuf) {
+    fn recorded(top: &Path) -> (DataDirMarker, PathBuf) {
         let configured = top.canonicalize().unwrap().join("work").join("node");
         fs::create_dir_all(&configured).unwrap();
 
-        let marker = Marker { path: top.join("djdns.toml.in-use"), configured: configured.clone() };
-        marker.write(&Usage { node: None });
+        let marker = DataDirMarker { path: top.join("djdns.toml.in-use"), configured: configured.clone() };
+        marker.write(&DataDirUsage { node: None });
         (marker, configured)
     }
 
@@ -191,11 +191,11 @@ mod tests {
             marker.is_disk_mounted()
         };
 
-        let place = marker.place_of(&dir).unwrap();
+        let place = marker.file_system_location(&dir).unwrap();
         assert!(is_mounted_with(&place));
         assert!(!is_mounted_with(&place.replacen("own", "id:1", 1)));
         assert!(!is_mounted_with("own /elsewhere"));
-        assert!(!is_mounted_with(UNKNOWN_PLACE));
+        assert!(!is_mounted_with(UNKNOWN_LOCATION));
 
         // Markers of version 0.8.
         let number = file_system::file_number(&dir.parent().unwrap().metadata().unwrap());

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use super::{
     Config, ConfigError, Environment, dnssec,
-    fallback::{self, Fallback},
-    file, find_file, set,
-    source::Source,
+    fallback::{self, LastGoodFallback},
+    file, find_file, non_empty_var,
+    source::ConfigSource,
 };
 use crate::{
     api::problem::ConfigFault,
@@ -16,24 +16,24 @@ use crate::{
 };
 
 /// The name of the copy in the data directory.
-const FILE: &str = "last-good.toml";
+const COPY_FILE_NAME: &str = "last-good.toml";
 
 /// Whether systemd runs this process.
 pub(crate) fn has_service_manager(env: Environment<'_>) -> bool {
-    set(env, "NOTIFY_SOCKET").is_some()
+    non_empty_var(env, "NOTIFY_SOCKET").is_some()
 }
 
 /// [`Config::load`] for a daemon that a service manager runs. It falls back to the copy, which [`save`] keeps from now on.
 ///
 /// # Errors
 /// The error of the file, if there is no usable copy.
-pub(crate) fn load(
+pub(crate) fn load_with_fallback(
     file: Option<&Path>,
     data_dir: &Path,
     env: Environment<'_>,
 ) -> Result<Config, ConfigError> {
-    let copy = data_dir.join(FILE);
-    fallback::register(&copy, None);
+    let copy = data_dir.join(COPY_FILE_NAME);
+    fallback::register_copy(&copy, None);
 
     let loaded = Config::load(file, env);
     let fault = match &loaded {
@@ -48,9 +48,9 @@ pub(crate) fn load(
         return loaded;
     }
 
-    fallback::register(&copy, Some(Fallback { named: file.map(Path::to_owned), original, fault }));
+    fallback::register_copy(&copy, Some(LastGoodFallback { named: file.map(Path::to_owned), original, fault }));
     Config::load(Some(&copy), env).or_else(|_| {
-        fallback::register(&copy, None);
+        fallback::register_copy(&copy, None);
         loaded
     })
 }
@@ -73,10 +73,10 @@ fn check_usable(config: &Config, env: Environment<'_>) -> Result<(), ConfigFault
     Ok(())
 }
 
-/// Saves the file of a configuration that has been applied, if [`load`] was called for this data directory.
+/// Saves the file of a configuration that has been applied, if [`load_with_fallback`] was called for this data directory.
 pub(crate) fn save(config: &Config, data_dir: &Path, env: Environment<'_>) {
-    let copy = data_dir.join(FILE);
-    if !fallback::is_registered(&copy) || fallback::fault(config).is_some() {
+    let copy = data_dir.join(COPY_FILE_NAME);
+    if !fallback::is_registered(&copy) || fallback::original_file_fault(config).is_some() {
         return;
     }
 
@@ -86,8 +86,8 @@ pub(crate) fn save(config: &Config, data_dir: &Path, env: Environment<'_>) {
     }
 
     // The file may have been edited since it was applied, which takes minutes with large pages.
-    let Ok(source) = Source::read(config.file.as_deref(), env) else { return };
-    let Ok(mut read) = source.config(env) else { return };
+    let Ok(source) = ConfigSource::read(config.file.as_deref(), env) else { return };
+    let Ok(mut read) = source.parse_config(env) else { return };
     read.content.argument = config.content.argument;
     read.peers.dht_arguments = config.peers.dht_arguments.clone();
     if read != *config || file::read_text(&copy).is_ok_and(|saved| saved == source.file_text) {
@@ -105,7 +105,7 @@ mod tests {
 
     use super::*;
     use crate::config::{
-        fallback::{fault, file_to_reload},
+        fallback::{original_file_fault, file_to_reload},
         light,
     };
 
@@ -127,13 +127,13 @@ mod tests {
 
         fn start(&self, text: &str) -> Result<Config, ConfigError> {
             fs::write(&self.file, text).unwrap();
-            let config = load(Some(&self.file), self.data.path(), &|_| None)?;
+            let config = load_with_fallback(Some(&self.file), self.data.path(), &|_| None)?;
             save(&config, self.data.path(), &|_| None);
             Ok(config)
         }
 
         fn copy(&self) -> Option<String> {
-            fs::read_to_string(self.data.path().join(FILE)).ok()
+            fs::read_to_string(self.data.path().join(COPY_FILE_NAME)).ok()
         }
     }
 
@@ -141,7 +141,7 @@ mod tests {
     fn a_wrong_file_falls_back_to_the_copy() {
         let service = Service::new();
         assert!(service.start("dns = [").is_err());
-        assert_eq!(fault(&service.start(GOOD).unwrap()), None);
+        assert_eq!(original_file_fault(&service.start(GOOD).unwrap()), None);
 
         for wrong in [
             "dns = [",
@@ -152,7 +152,7 @@ mod tests {
             "[transfer]\nkey = 'a'\nsecret-file = 'none'",
         ] {
             let config = service.start(wrong).unwrap();
-            assert!(fault(&config).is_some(), "{wrong}");
+            assert!(original_file_fault(&config).is_some(), "{wrong}");
             assert_eq!(config.tls_cert, Some(service.file.with_file_name("c.pem")));
             assert_eq!(light::load(&config).unwrap(), Some(false));
             assert_eq!(file_to_reload(&config).as_ref(), Some(&service.file));
@@ -163,7 +163,7 @@ mod tests {
     #[test]
     fn a_damaged_copy_leaves_the_error_of_the_file() {
         let service = Service::new();
-        fs::write(service.data.path().join(FILE), "hosts =").unwrap();
+        fs::write(service.data.path().join(COPY_FILE_NAME), "hosts =").unwrap();
 
         let error = service.start("\ndns = [").unwrap_err();
         assert!(matches!(error, ConfigError::Wrong { file, line: 2, .. } if file == service.file));

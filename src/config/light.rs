@@ -10,14 +10,14 @@ pub(crate) const NAME: &str = "light-copies";
 
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-struct Section {
+struct LightCopiesSection {
     light_copies: Option<bool>,
 }
 
 #[derive(Deserialize)]
-struct File {
+struct LightCopiesFile {
     #[serde(default)]
-    peers: Section,
+    peers: LightCopiesSection,
 }
 
 /// Reads the setting from the file of a configuration. None if it is not written: light copies are then allowed.
@@ -26,7 +26,7 @@ pub(crate) fn load(config: &Config) -> Result<Option<bool>, ConfigError> {
 }
 
 pub(super) fn parse(text: &str) -> Result<Option<bool>, toml::de::Error> {
-    toml::from_str::<File>(text).map(|file| file.peers.light_copies)
+    toml::from_str::<LightCopiesFile>(text).map(|file| file.peers.light_copies)
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{Environment, directories, set};
+use super::{Environment, directories, non_empty_var};
 use crate::{
     api::problem::LiteralPath,
     os::{platform::Platform, users},
@@ -26,7 +26,7 @@ pub(crate) fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf
 }
 
 /// Why [`resolve`] leaves `~` or a variable in a path. `None` if it does not.
-pub(crate) fn unexpanded(base: &Path, path: &Path, env: Environment<'_>) -> Option<LiteralPath> {
+pub(crate) fn explain_unexpanded(base: &Path, path: &Path, env: Environment<'_>) -> Option<LiteralPath> {
     let literal = base.join(path);
     let text = |path: &Path| path.display().to_string();
     match expand(Platform::CURRENT, path, env) {
@@ -43,7 +43,7 @@ pub(crate) fn unexpanded(base: &Path, path: &Path, env: Environment<'_>) -> Opti
 }
 
 /// Whether a path was written for another system, and cannot mean the same directory on this system.
-pub(crate) fn is_foreign(platform: Platform, path: &str) -> bool {
+pub(crate) fn is_for_other_platform(platform: Platform, path: &str) -> bool {
     let has_drive = path.starts_with(|c: char| c.is_ascii_alphabetic())
         && matches!(path.get(1..3), Some(r":\" | ":/"));
     let is_of_windows = has_drive || [r"\", r"~\", "%"].iter().any(|start| path.starts_with(start));
@@ -74,7 +74,7 @@ fn expand(platform: Platform, path: &Path, env: Environment<'_>) -> Result<PathB
     if let Some(tail) = rest.strip_prefix('~') {
         let (user, tail) = tail.split_at(tail.find(is_separator).unwrap_or(tail.len()));
         expanded = match user {
-            "" => variable(platform, "HOME", env)?,
+            "" => look_up_variable(platform, "HOME", env)?,
             name => users::find(|user| user.name == name)
                 .map(|user| user.home.into())
                 .ok_or_else(|| format!("there is no user `{name}`"))?,
@@ -93,7 +93,7 @@ fn expand(platform: Platform, path: &Path, env: Environment<'_>) -> Result<PathB
             };
             let (value, tail) = match after.split_once('%').filter(|(name, _)| is_name(name)) {
                 Some((name, tail)) => {
-                    (set(env, name).ok_or_else(|| format!("%{name}% is not set"))?, tail)
+                    (non_empty_var(env, name).ok_or_else(|| format!("%{name}% is not set"))?, tail)
                 }
                 None => (sign.into(), after),
             };
@@ -105,7 +105,7 @@ fn expand(platform: Platform, path: &Path, env: Environment<'_>) -> Result<PathB
         let bare = after.split_at(after.find(|c| !is_of_name(c)).unwrap_or(after.len()));
         let (name, tail) = braced.unwrap_or(bare);
         if name.starts_with(|c: char| c.is_ascii_uppercase()) && name == name.to_uppercase() {
-            expanded.push(variable(platform, name, env)?);
+            expanded.push(look_up_variable(platform, name, env)?);
             rest = tail;
         } else {
             expanded.push("$");
@@ -117,11 +117,11 @@ fn expand(platform: Platform, path: &Path, env: Environment<'_>) -> Result<PathB
 }
 
 /// The value of a variable. Services often have no `$HOME`.
-fn variable(platform: Platform, name: &str, env: Environment<'_>) -> Result<OsString, String> {
+fn look_up_variable(platform: Platform, name: &str, env: Environment<'_>) -> Result<OsString, String> {
     let listed = || Some(users::find(|user| user.id == users::effective_id())?.home);
     let value = match name {
-        "HOME" => directories::home(platform, env).or_else(listed).map(OsString::from),
-        _ => set(env, name),
+        "HOME" => directories::home_dir(platform, env).or_else(listed).map(OsString::from),
+        _ => non_empty_var(env, name),
     };
     value.ok_or_else(|| format!("${name} is not set"))
 }
@@ -164,7 +164,7 @@ mod tests {
             ("pages", [false; 3]),
         ] {
             let all = [Platform::Linux, Platform::MacOs, Platform::Windows];
-            assert_eq!(all.map(|platform| is_foreign(platform, path)), expect, "{path}");
+            assert_eq!(all.map(|platform| is_for_other_platform(platform, path)), expect, "{path}");
         }
     }
 
@@ -186,7 +186,7 @@ mod tests {
             let base = Path::new("/none");
             let path = Path::new(written);
             assert_eq!(resolve(base, path, &env), Path::new(meant));
-            let said = unexpanded(base, path, &env).map(|literal| literal.to_string()).unwrap_or_default();
+            let said = explain_unexpanded(base, path, &env).map(|literal| literal.to_string()).unwrap_or_default();
             assert!(said.contains(reason) && said.is_empty() == reason.is_empty(), "{said}");
         }
     }
@@ -199,7 +199,7 @@ mod tests {
             std::fs::create_dir_all(dir.path().join(path)).unwrap();
             assert_eq!(resolve(dir.path(), path, &env), dir.path().join(path));
             let advice = format!("move that path to {}", dir.path().join("/h/djdns").display());
-            assert!(unexpanded(dir.path(), path, &env).unwrap().to_string().ends_with(&advice));
+            assert!(explain_unexpanded(dir.path(), path, &env).unwrap().to_string().ends_with(&advice));
         }
     }
 }

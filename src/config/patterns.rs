@@ -14,53 +14,53 @@ use toml::Spanned;
 use super::upstream::{Addresses, Domain, OneName, Servers};
 use crate::{
     page::name::Name,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// A position in the text of the configuration, and a message about it.
-pub(super) type Finding = (usize, String);
+pub(super) type PositionedMessage = (usize, String);
 
 /// Both sections as they are written.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Sections {
+pub(super) struct RawPatternSections {
     pub rules: BTreeMap<Spanned<String>, Servers>,
     pub overrides: BTreeMap<Spanned<String>, Addresses>,
 }
 
 /// Both sections by name.
-pub(super) struct Resolved {
+pub(super) struct NamePatterns {
     pub rules: BTreeMap<Domain, Servers>,
     pub overrides: BTreeMap<OneName, Addresses>,
     /// Keys that have no effect.
-    pub unused: Vec<Finding>,
+    pub unused: Vec<PositionedMessage>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Section {
+enum PatternSection {
     Rules,
     Overrides,
 }
 
 /// How a key is written. Of keys with the same name, the earlier form counts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Form {
+enum KeySyntax {
     Plain,
     Pattern,
     Prefix,
     Unclear,
 }
 
-impl Sections {
+impl RawPatternSections {
     /// Replaces each key by its names.
     ///
     /// # Errors
     /// A key that is invalid, or a plain name that is listed twice.
-    pub(crate) fn resolve(&self) -> Result<Resolved, Finding> {
+    pub(crate) fn expand_keys(&self) -> Result<NamePatterns, PositionedMessage> {
         let mut unused = Vec::new();
-        let rules = by_name(Section::Rules, &self.rules, &mut unused)?;
-        let overrides = by_name(Section::Overrides, &self.overrides, &mut unused)?;
-        Ok(Resolved {
+        let rules = index_by_name(PatternSection::Rules, &self.rules, &mut unused)?;
+        let overrides = index_by_name(PatternSection::Overrides, &self.overrides, &mut unused)?;
+        Ok(NamePatterns {
             rules: rules.into_iter().map(|(name, to)| (Domain(name), to)).collect_tree(),
             overrides: overrides.into_iter().map(|(name, to)| (OneName(name), to)).collect_tree(),
             unused,
@@ -68,18 +68,18 @@ impl Sections {
     }
 }
 
-fn by_name<V: Clone + PartialEq>(
-    section: Section,
+fn index_by_name<V: Clone + PartialEq>(
+    section: PatternSection,
     written: &BTreeMap<Spanned<String>, V>,
-    unused: &mut Vec<Finding>,
-) -> Result<BTreeMap<Name, V>, Finding> {
+    unused: &mut Vec<PositionedMessage>,
+) -> Result<BTreeMap<Name, V>, PositionedMessage> {
     let mut written: Vec<(&Spanned<String>, &V)> = written.iter().collect();
     written.order_by_key(|(key, _)| key.span().start);
     let mut rows = Vec::new();
     for (key, value) in written {
         let at = key.span().start;
         let key = key.get_ref();
-        let (form, names) = read(section, key).map_err(|message| (at, message))?;
+        let (form, names) = parse_key(section, key).map_err(|message| (at, message))?;
         rows.push((form, names, at, key, value));
     }
     // Of two prefixes with a common zone, the longer prefix has fewer zones.
@@ -92,15 +92,15 @@ fn by_name<V: Clone + PartialEq>(
                 Entry::Vacant(entry) => {
                     entry.insert(value.clone());
                 }
-                Entry::Occupied(_) if form == Form::Plain => {
+                Entry::Occupied(_) if form == KeySyntax::Plain => {
                     return Err((at, format!("{name} is listed twice. Remove the duplicate")));
                 }
                 Entry::Occupied(entry) => lost.extend((entry.get() != value).then_some(name)),
             }
         }
         let message = match (form, lost.first()) {
-            (Form::Unclear, _) => unclear(section, key),
-            (Form::Prefix, _) if lost.len() < names.len() => continue,
+            (KeySyntax::Unclear, _) => describe_unclear_key(section, key),
+            (KeySyntax::Prefix, _) if lost.len() < names.len() => continue,
             (_, Some(name)) => {
                 format!(
                     "`{key}` has no effect on {name}, which is listed twice. Remove the duplicate"
@@ -114,40 +114,40 @@ fn by_name<V: Clone + PartialEq>(
 }
 
 /// The sorted names that a key of a section means. Empty for an invalid key, and for sections without patterns.
-pub(super) fn names_of(section: &str, key: &str) -> Vec<Name> {
+pub(super) fn names_for_key(section: &str, key: &str) -> Vec<Name> {
     let section = match section {
-        "rules" => Section::Rules,
-        "overrides" => Section::Overrides,
+        "rules" => PatternSection::Rules,
+        "overrides" => PatternSection::Overrides,
         _ => return Vec::new(),
     };
 
-    let mut names = read(section, key).map(|(_, names)| names).unwrap_or_default();
+    let mut names = parse_key(section, key).map(|(_, names)| names).unwrap_or_default();
     names.sort();
     names
 }
 
-fn read(section: Section, key: &str) -> Result<(Form, Vec<Name>), String> {
+fn parse_key(section: PatternSection, key: &str) -> Result<(KeySyntax, Vec<Name>), String> {
     let literal = match section {
-        Section::Rules => Domain::try_from(key.to_owned()).map(|domain| domain.0),
-        Section::Overrides => OneName::try_from(key.to_owned()).map(|one_name| one_name.0),
+        PatternSection::Rules => Domain::try_from(key.to_owned()).map(|domain| domain.0),
+        PatternSection::Overrides => OneName::try_from(key.to_owned()).map(|one_name| one_name.0),
     };
     let is_plain = |name: &Name| match section {
-        Section::Rules => is_ordinary(name),
-        Section::Overrides if key.starts_with("*.") => name.parent().is_some_and(|parent| is_host(&parent)),
-        Section::Overrides => is_host(name),
+        PatternSection::Rules => is_ordinary_name(name),
+        PatternSection::Overrides if key.starts_with("*.") => name.parent().is_some_and(|parent| is_host_name(&parent)),
+        PatternSection::Overrides => is_host_name(name),
     };
     // An escape, as in `my\032printer`, is deliberate.
     let has_escape = key.split('\\').skip(1).any(|rest| rest.starts_with(char::is_numeric));
-    match (literal, meant(section, key)) {
-        (Ok(name), _) if has_escape || is_plain(&name) => Ok((Form::Plain, vec![name])),
-        (_, Some(names)) if reverse_zones(key).is_some() => Ok((Form::Prefix, names)),
-        (_, Some(names)) => Ok((Form::Pattern, names)),
-        (literal, None) => literal.map(|name| (Form::Unclear, vec![name])),
+    match (literal, parse_name_list(section, key)) {
+        (Ok(name), _) if has_escape || is_plain(&name) => Ok((KeySyntax::Plain, vec![name])),
+        (_, Some(names)) if reverse_zones_for_prefix(key).is_some() => Ok((KeySyntax::Prefix, names)),
+        (_, Some(names)) => Ok((KeySyntax::Pattern, names)),
+        (literal, None) => literal.map(|name| (KeySyntax::Unclear, vec![name])),
     }
 }
 
 /// The names of a list: `a.example, b.example`, or `/a.example/b.example/` as dnsmasq and AdGuard Home write it.
-fn meant(section: Section, key: &str) -> Option<Vec<Name>> {
+fn parse_name_list(section: PatternSection, key: &str) -> Option<Vec<Name>> {
     let slashed = key.trim_matches(['[', ']']).strip_prefix('/');
     let items: Vec<&str> = match slashed {
         Some(list) => list.split('/').collect(),
@@ -155,23 +155,23 @@ fn meant(section: Section, key: &str) -> Option<Vec<Name>> {
     };
     let mut names = Vec::new();
     for item in items.into_iter().map(str::trim).filter(|item| !item.is_empty()) {
-        let zones = reverse_zones(item).filter(|_| section == Section::Rules && slashed.is_none());
-        names.extend(zones.or_else(|| of_item(section, item, slashed.is_some()))?);
+        let zones = reverse_zones_for_prefix(item).filter(|_| section == PatternSection::Rules && slashed.is_none());
+        names.extend(zones.or_else(|| parse_list_item(section, item, slashed.is_some()))?);
     }
     (!names.is_empty()).then_some(names)
 }
 
 /// The names of one item. `~` is from systemd-resolved, `+.` from Clash, and `||…^` from blocklists.
-fn of_item(section: Section, item: &str, is_slashed: bool) -> Option<Vec<Name>> {
+fn parse_list_item(section: PatternSection, item: &str, is_slashed: bool) -> Option<Vec<Name>> {
     let marked = ["~", ".", "+."].into_iter().find_map(|mark| item.strip_prefix(mark));
     let marked = marked.or_else(|| Some(item.strip_prefix("||")?.trim_end_matches('^')));
     let starred = item.strip_prefix("*.");
     let Domain(name) = Domain::try_from(starred.or(marked).unwrap_or(item).to_owned()).ok()?;
     let wildcard = || Name::from_wire(&[&b"\x01*"[..], name.wire()].concat()).ok();
     match section {
-        _ if !is_host(&name) => None,
-        Section::Overrides if starred.is_some() => Some(vec![wildcard()?]),
-        Section::Overrides if marked.is_some() || is_slashed => {
+        _ if !is_host_name(&name) => None,
+        PatternSection::Overrides if starred.is_some() => Some(vec![wildcard()?]),
+        PatternSection::Overrides if marked.is_some() || is_slashed => {
             Some(vec![name.clone(), wildcard()?])
         }
         _ => Some(vec![name.clone()]),
@@ -179,7 +179,7 @@ fn of_item(section: Section, item: &str, is_slashed: bool) -> Option<Vec<Name>> 
 }
 
 /// The reverse zones of an address prefix, or the reverse name of an address. A prefix has at most 128 zones.
-fn reverse_zones(text: &str) -> Option<Vec<Name>> {
+fn reverse_zones_for_prefix(text: &str) -> Option<Vec<Name>> {
     let (address, length) = text.split_once('/').map_or((text, None), |(a, n)| (a, Some(n)));
     let (number, width, step, suffix) = match address.parse().ok()? {
         IpAddr::V4(ip) => (u128::from(ip.to_bits()), 32_u32, 8_u32, "in-addr.arpa"),
@@ -202,7 +202,7 @@ fn reverse_zones(text: &str) -> Option<Vec<Name>> {
 }
 
 /// Whether clients may ask for this name: it has letters, digits, `-` and `_`, and is no mistyped address.
-pub(crate) fn is_ordinary(name: &Name) -> bool {
+pub(crate) fn is_ordinary_name(name: &Name) -> bool {
     let is_word =
         |label: &[u8]| label.iter().all(|c| c.is_ascii_alphanumeric() || b"-_".contains(c));
     // A part of a reverse zone (RFC 2317).
@@ -214,20 +214,20 @@ pub(crate) fn is_ordinary(name: &Name) -> bool {
         && name.labels().next_back().is_none_or(|top| !top.iter().all(u8::is_ascii_digit))
 }
 
-fn is_host(name: &Name) -> bool {
-    !name.is_root() && is_ordinary(name)
+fn is_host_name(name: &Name) -> bool {
+    !name.is_root() && is_ordinary_name(name)
 }
 
-fn unclear(section: Section, key: &str) -> String {
+fn describe_unclear_key(section: PatternSection, key: &str) -> String {
     match section {
-        Section::Rules if ["*", "*.", "~.", "#", "/#/"].contains(&key) => {
+        PatternSection::Rules if ["*", "*.", "~.", "#", "/#/"].contains(&key) => {
             format!("the rule `{key}` has no effect. Put resolvers for all names into `upstreams`")
         }
-        Section::Rules => format!(
+        PatternSection::Rules => format!(
             "the rule `{key}` has no effect\n\
              Write \"corp.example\" for a domain and all names below it, or \"192.168.1.0/24\" for reverse names"
         ),
-        Section::Overrides => format!(
+        PatternSection::Overrides => format!(
             "the override `{key}` has no effect\n\
              Write \"printer.lan\" for one name, or \"*.home.example\" for all names below a domain"
         ),
@@ -238,8 +238,8 @@ fn unclear(section: Section, key: &str) -> String {
 mod tests {
     use super::*;
 
-    fn resolved(text: &str) -> Resolved {
-        toml::from_str::<Sections>(text).unwrap().resolve().unwrap()
+    fn resolved(text: &str) -> NamePatterns {
+        toml::from_str::<RawPatternSections>(text).unwrap().expand_keys().unwrap()
     }
 
     /// The names of one key, and the message about it.
@@ -303,7 +303,7 @@ mod tests {
 
     #[test]
     fn the_plain_name_and_the_longer_prefix_count() {
-        let server = |read: &Resolved, name: &str| {
+        let server = |read: &NamePatterns, name: &str| {
             read.rules[&Domain(Name::parse(name).unwrap())].0[0].to_string()
         };
         let read =

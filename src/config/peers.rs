@@ -15,7 +15,7 @@ use super::{
     dht::{DhtArguments, DhtListen, DhtNode},
     errors,
 };
-use crate::{limits::PEERS_PORT, util::plural::joined};
+use crate::{limits::PEERS_PORT, util::plural::join_displayed};
 
 /// The section `[peers]`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -162,14 +162,14 @@ impl fmt::Display for PeerListen {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.addresses() {
             [] => f.write_str("off"),
-            addresses => f.write_str(&joined(addresses, ", ")),
+            addresses => f.write_str(&join_displayed(addresses, ", ")),
         }
     }
 }
 
 impl<'de> Deserialize<'de> for PeerListen {
     fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<PeerListen, D::Error> {
-        reader.deserialize_any(Lines)
+        reader.deserialize_any(AddressListVisitor)
     }
 }
 
@@ -186,14 +186,14 @@ impl fmt::Display for Lan {
 
 impl<'de> Deserialize<'de> for Lan {
     fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<Lan, D::Error> {
-        reader.deserialize_any(OneLan)
+        reader.deserialize_any(LanSettingVisitor)
     }
 }
 
 /// Deserializes a list of addresses, or one text.
-struct Lines;
+struct AddressListVisitor;
 
-impl<'de> de::Visitor<'de> for Lines {
+impl<'de> de::Visitor<'de> for AddressListVisitor {
     type Value = PeerListen;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -215,9 +215,9 @@ impl<'de> de::Visitor<'de> for Lines {
 }
 
 /// Deserializes `true`, `false`, `"dns-sd"` or `"broadcast"`.
-struct OneLan;
+struct LanSettingVisitor;
 
-impl de::Visitor<'_> for OneLan {
+impl de::Visitor<'_> for LanSettingVisitor {
     type Value = Lan;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

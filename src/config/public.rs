@@ -21,56 +21,56 @@ use super::{
 };
 use crate::{
     page::{apex::SoaFields, name::Name},
-    util::{collect::CollectTree as _, plural::texts},
+    util::{collect::CollectTree as _, plural::to_strings},
 };
 
 /// The settings of a domain's table. The timers are in the order of the SOA.
 pub(super) const NAMES: [&str; 6] =
     ["nameservers", "mailbox", "refresh", "retry", "expire", "negative-ttl"];
 /// The setting of `[transfer]`.
-pub(super) const PAGES: &str = "pages";
+pub(super) const TRANSFER_PAGES_SETTING: &str = "pages";
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct PublicSettings {
-    public: BTreeMap<Domain, Entry>,
-    transfer: Transfer,
+    public: BTreeMap<Domain, PublicDomainEntry>,
+    transfer: TransferPagesSection,
 }
 
 #[derive(Default, Deserialize)]
-struct Transfer {
-    pages: Option<Pages>,
+struct TransferPagesSection {
+    pages: Option<TransferablePages>,
 }
 
 #[derive(Deserialize)]
 #[serde(try_from = "Vec<Domain>")]
-struct Pages(BTreeSet<Name>);
+struct TransferablePages(BTreeSet<Name>);
 
 /// A domain: a list of nameservers, or a table.
-struct Entry {
+struct PublicDomainEntry {
     servers: PublicServers,
     soa: SoaFields,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct Table {
+struct PublicDomainTable {
     nameservers: Option<PublicServers>,
-    mailbox: Option<Mailbox>,
-    refresh: Option<Seconds>,
-    retry: Option<Seconds>,
-    expire: Option<Seconds>,
-    negative_ttl: Option<Seconds>,
+    mailbox: Option<SoaMailbox>,
+    refresh: Option<SoaSeconds>,
+    retry: Option<SoaSeconds>,
+    expire: Option<SoaSeconds>,
+    negative_ttl: Option<SoaSeconds>,
 }
 
 /// An email address as the SOA has it: the part before `@` is one label.
 #[derive(Deserialize)]
 #[serde(try_from = "String")]
-struct Mailbox(Name);
+struct SoaMailbox(Name);
 
 #[derive(Deserialize)]
 #[serde(try_from = "toml::Value")]
-struct Seconds(u32);
+struct SoaSeconds(u32);
 
 impl PublicSettings {
     pub(crate) fn load(config: &Config) -> Result<PublicSettings, ConfigError> {
@@ -82,7 +82,7 @@ impl PublicSettings {
     }
 
     /// The pages that the transfer key may copy. `None`: all pages.
-    pub(super) fn pages(&self) -> Option<BTreeSet<Name>> {
+    pub(super) fn transferable_pages(&self) -> Option<BTreeSet<Name>> {
         self.transfer.pages.as_ref().map(|pages| pages.0.clone())
     }
 
@@ -107,30 +107,30 @@ impl PublicSettings {
     }
 
     pub(crate) fn pages_row(&self) -> SettingRow {
-        let name = format!("transfer.{PAGES}");
-        let pages = self.pages();
+        let name = format!("transfer.{TRANSFER_PAGES_SETTING}");
+        let pages = self.transferable_pages();
         let is_set = pages.is_some();
-        SettingRow { name, value: pages.map_or_else(|| vec!["all".to_owned()], texts), is_set }
+        SettingRow { name, value: pages.map_or_else(|| vec!["all".to_owned()], to_strings), is_set }
     }
 }
 
-impl TryFrom<Vec<Domain>> for Pages {
+impl TryFrom<Vec<Domain>> for TransferablePages {
     type Error = &'static str;
 
-    fn try_from(names: Vec<Domain>) -> Result<Pages, &'static str> {
+    fn try_from(names: Vec<Domain>) -> Result<TransferablePages, &'static str> {
         if names.is_empty() {
             return Err(
                 "`pages` is empty. List the pages that the key may copy, or remove the line for all pages",
             );
         }
-        Ok(Pages(names.into_iter().map(|name| name.0).collect_tree()))
+        Ok(TransferablePages(names.into_iter().map(|name| name.0).collect_tree()))
     }
 }
 
-impl TryFrom<String> for Mailbox {
+impl TryFrom<String> for SoaMailbox {
     type Error = String;
 
-    fn try_from(text: String) -> Result<Mailbox, String> {
+    fn try_from(text: String) -> Result<SoaMailbox, String> {
         let name = text.rsplit_once('@').and_then(|(user, domain)| {
             let Domain(domain) = Domain::try_from(domain.to_owned()).ok()?;
             let length = u8::try_from(user.len()).ok().filter(|length| (1..64).contains(length))?;
@@ -139,28 +139,28 @@ impl TryFrom<String> for Mailbox {
             let wire = [&[length][..], user.as_bytes(), domain.wire()].concat();
             Name::from_wire(&wire).ok().filter(|_| is_plain && !domain.is_root())
         });
-        name.map(Mailbox)
+        name.map(SoaMailbox)
             .ok_or_else(|| format!("`{text}` is not an email address, such as dns@example.org"))
     }
 }
 
-impl TryFrom<toml::Value> for Seconds {
+impl TryFrom<toml::Value> for SoaSeconds {
     type Error = String;
 
-    fn try_from(value: toml::Value) -> Result<Seconds, String> {
+    fn try_from(value: toml::Value) -> Result<SoaSeconds, String> {
         // The highest TTL (RFC 2181 section 8).
         let seconds = value.as_integer().and_then(|seconds| i32::try_from(seconds).ok());
         let seconds = seconds.filter(|seconds| *seconds > 0).map(i32::cast_unsigned);
-        seconds.map(Seconds).ok_or_else(|| {
+        seconds.map(SoaSeconds).ok_or_else(|| {
             format!("expected a number of seconds from 1 to {}, without quotes or a unit", i32::MAX)
         })
     }
 }
 
-impl TryFrom<Table> for Entry {
+impl TryFrom<PublicDomainTable> for PublicDomainEntry {
     type Error = String;
 
-    fn try_from(table: Table) -> Result<Entry, String> {
+    fn try_from(table: PublicDomainTable) -> Result<PublicDomainEntry, String> {
         let servers = table.nameservers.ok_or(
             "a public domain needs its nameservers, as in `nameservers = [\"ns1.example.net\"]`",
         )?;
@@ -177,39 +177,39 @@ impl TryFrom<Table> for Entry {
                 refresh + retry
             ));
         }
-        Ok(Entry { servers, soa: SoaFields { mailbox: table.mailbox.map(|name| name.0), timers } })
+        Ok(PublicDomainEntry { servers, soa: SoaFields { mailbox: table.mailbox.map(|name| name.0), timers } })
     }
 }
 
-impl<'de> Deserialize<'de> for Entry {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Entry, D::Error> {
-        deserializer.deserialize_any(ListOrTable)
+impl<'de> Deserialize<'de> for PublicDomainEntry {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<PublicDomainEntry, D::Error> {
+        deserializer.deserialize_any(ListOrTableVisitor)
     }
 }
 
 impl<'de> Deserialize<'de> for PublicServers {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<PublicServers, D::Error> {
-        Entry::deserialize(deserializer).map(|entry| entry.servers)
+        PublicDomainEntry::deserialize(deserializer).map(|entry| entry.servers)
     }
 }
 
-struct ListOrTable;
+struct ListOrTableVisitor;
 
-impl<'de> de::Visitor<'de> for ListOrTable {
-    type Value = Entry;
+impl<'de> de::Visitor<'de> for ListOrTableVisitor {
+    type Value = PublicDomainEntry;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a sequence")
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Entry, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<PublicDomainEntry, A::Error> {
         let names = Vec::<String>::deserialize(SeqAccessDeserializer::new(list))?;
         let servers = PublicServers::try_from(names).map_err(de::Error::custom)?;
-        Ok(Entry { servers, soa: SoaFields::default() })
+        Ok(PublicDomainEntry { servers, soa: SoaFields::default() })
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<Entry, A::Error> {
-        Entry::try_from(Table::deserialize(MapAccessDeserializer::new(table))?)
+    fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<PublicDomainEntry, A::Error> {
+        PublicDomainEntry::try_from(PublicDomainTable::deserialize(MapAccessDeserializer::new(table))?)
             .map_err(de::Error::custom)
     }
 }

@@ -20,12 +20,12 @@ pub(super) const NAME: &str = "public-address";
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub(crate) struct PublicAddress {
-    pub host: Host,
+    pub host: PublicAddressHost,
     pub port: Option<u16>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Host {
+pub(crate) enum PublicAddressHost {
     Ip(IpAddr),
     Name(Name),
 }
@@ -39,7 +39,7 @@ pub(crate) struct PublicAddressSetting {
 
 impl PublicAddressSetting {
     /// The value in force.
-    pub(crate) fn get(&self) -> Option<PublicAddress> {
+    pub(crate) fn effective_value(&self) -> Option<PublicAddress> {
         self.argument.clone().or_else(|| self.configured.clone())
     }
 }
@@ -50,11 +50,11 @@ impl PublicAddress {
     /// # Errors
     /// A [`ConfigError`], if the file has changed since the configuration was read.
     pub(crate) fn load(config: &Config) -> Result<Option<PublicAddress>, ConfigError> {
-        config.load_settings(PublicAddress::in_text)
+        config.load_settings(PublicAddress::parse_from_config)
     }
 
     /// Parses the setting in the text of a configuration, and ignores all other settings.
-    pub(super) fn in_text(text: &str) -> Result<Option<PublicAddress>, toml::de::Error> {
+    pub(super) fn parse_from_config(text: &str) -> Result<Option<PublicAddress>, toml::de::Error> {
         #[derive(Deserialize)]
         struct File {
             peers: Option<Section>,
@@ -69,7 +69,7 @@ impl PublicAddress {
 }
 
 /// Whether other machines can use an address.
-pub(crate) fn is_remote(ip: IpAddr) -> bool {
+pub(crate) fn is_usable_by_others(ip: IpAddr) -> bool {
     let is_link_local = match ip {
         IpAddr::V4(ip) => ip.is_link_local(),
         IpAddr::V6(ip) => ip.is_unicast_link_local(),
@@ -92,12 +92,12 @@ impl FromStr for PublicAddress {
             name.to_string().bytes().all(|byte| byte == b'.' || byte.is_ascii_digit())
         };
         let (host, port, has_port) = match text.parse().map_err(|_| refused())? {
-            Contact::Address(address) if is_remote(address.ip().to_canonical()) => {
+            Contact::Address(address) if is_usable_by_others(address.ip().to_canonical()) => {
                 let has_port = text.parse::<SocketAddr>().is_ok();
-                (Host::Ip(address.ip().to_canonical()), address.port(), has_port)
+                (PublicAddressHost::Ip(address.ip().to_canonical()), address.port(), has_port)
             }
             Contact::Host(name, port) if !is_mistyped(&name) => {
-                (Host::Name(name), port, text.contains(':'))
+                (PublicAddressHost::Name(name), port, text.contains(':'))
             }
             _ => return Err(refused()),
         };
@@ -116,10 +116,10 @@ impl TryFrom<String> for PublicAddress {
 impl fmt::Display for PublicAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (&self.host, self.port) {
-            (Host::Ip(ip), None) => ip.fmt(f),
-            (Host::Ip(ip), Some(port)) => SocketAddr::new(*ip, port).fmt(f),
-            (Host::Name(name), None) => name.fmt(f),
-            (Host::Name(name), Some(port)) => write!(f, "{name}:{port}"),
+            (PublicAddressHost::Ip(ip), None) => ip.fmt(f),
+            (PublicAddressHost::Ip(ip), Some(port)) => SocketAddr::new(*ip, port).fmt(f),
+            (PublicAddressHost::Name(name), None) => name.fmt(f),
+            (PublicAddressHost::Name(name), Some(port)) => write!(f, "{name}:{port}"),
         }
     }
 }
@@ -141,7 +141,7 @@ mod tests {
         ] {
             let file = format!("[peers]\nlan = false\npublic-address = \"{text}\"");
             assert!(Config::parse(&file).unwrap().peers.lan.is_some());
-            assert_eq!(PublicAddress::in_text(&file).unwrap().unwrap().to_string(), shown);
+            assert_eq!(PublicAddress::parse_from_config(&file).unwrap().unwrap().to_string(), shown);
         }
     }
 

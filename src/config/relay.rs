@@ -31,7 +31,7 @@ pub(crate) struct RelaySettings {
 }
 
 #[derive(Deserialize)]
-struct File {
+struct RelaySettingsFile {
     #[serde(default)]
     peers: RelaySettings,
 }
@@ -43,11 +43,11 @@ impl RelaySettings {
     }
 
     pub(super) fn parse(text: &str) -> Result<RelaySettings, toml::de::Error> {
-        toml::from_str::<File>(text).map(|file| file.peers)
+        toml::from_str::<RelaySettingsFile>(text).map(|file| file.peers)
     }
 
     /// Each limit: its name, its value, and whether it is written.
-    pub(crate) fn sizes(&self) -> [(&'static str, u64, bool); 5] {
+    pub(crate) fn limit_values(&self) -> [(&'static str, u64, bool); 5] {
         let row = |at: usize, set: Option<Size>, default| {
             (NAMES[at], set.map_or(default, |size| size.0), set.is_some())
         };
@@ -56,14 +56,14 @@ impl RelaySettings {
             row(2, self.relay_pair_rate, RELAY_PAIR_RATE),
             row(3, self.relay_stranger_rate, RELAY_STRANGER_RATE),
             row(4, self.relay_stranger_pair_rate, RELAY_STRANGER_PAIR_RATE),
-            row(5, self.relay_stranger_daily, RELAY_STRANGER_DAILY),
+            row(5, self.relay_stranger_daily, RELAY_STRANGER_DAILY_BYTES),
         ]
     }
 
     /// The limits; `None` if relaying is off.
     pub(crate) fn limits(&self) -> Option<RelayLimits> {
         let [rate, pair_rate, stranger_rate, stranger_pair_rate, stranger_daily] =
-            self.sizes().map(|(_, bytes, _)| bytes);
+            self.limit_values().map(|(_, bytes, _)| bytes);
         let limits =
             RelayLimits { rate, pair_rate, stranger_rate, stranger_pair_rate, stranger_daily };
         self.relay.unwrap_or(true).then_some(limits)

@@ -45,7 +45,7 @@ impl ResolvConf {
             }
             let mut words = line.split_ascii_whitespace();
             let Some(keyword) = words.next() else { continue };
-            if let Err(fault) = conf.take(keyword, &mut words) {
+            if let Err(fault) = conf.parse_directive(keyword, &mut words) {
                 let cause = text_file::in_line(line).map(|found| found.to_string());
                 conf.faults.push((number + 1, cause.unwrap_or(fault)));
             }
@@ -53,7 +53,7 @@ impl ResolvConf {
         conf
     }
 
-    fn take<'t>(
+    fn parse_directive<'t>(
         &mut self,
         keyword: &str,
         words: &mut impl Iterator<Item = &'t str>,
@@ -67,7 +67,7 @@ impl ResolvConf {
                 let names = words.take_while(|word| !word.starts_with(['#', ';']));
                 self.search = names.map(str::to_owned).collect();
             }
-            "options" => words.for_each(|option| self.take_option(option)),
+            "options" => words.for_each(|option| self.parse_option(option)),
             // Only the C library sorts answers.
             "sortlist" => {}
             // openresolv and others write keywords of their own.
@@ -77,7 +77,7 @@ impl ResolvConf {
     }
 
     /// Reads an option. Ignores unknown ones, as glibc does, and those that do not concern queries.
-    fn take_option(&mut self, option: &str) {
+    fn parse_option(&mut self, option: &str) {
         let number = |text: &str| text.parse::<u32>().ok();
         match option.split_once(':') {
             Some(("timeout", value)) => {

@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
-use super::system_files::{names, read_all};
-use crate::util::sort::Order as _;
+use super::system_files::{list_file_names, concatenate_files};
+use crate::util::sort::CompactSort as _;
 
 /// The interfaces that come first by default: `interface_order` and `dynamic_order` of resolvconf.conf(5).
-const FIRST: [&str; 6] = ["lo", "tap", "tun", "vpn", "wg", "ppp"];
+const DEFAULT_INTERFACE_ORDER: [&str; 6] = ["lo", "tap", "tun", "vpn", "wg", "ppp"];
 
 /// The records in a directory as one resolv.conf. openresolv keeps their options in the directories beside it.
-pub(super) fn read(root: &Path, directory: &Path) -> String {
-    let marked = |option| names(root, &directory.with_file_name(option));
+pub(super) fn merge_records(root: &Path, directory: &Path) -> String {
+    let marked = |option| list_file_names(root, &directory.with_file_name(option));
     // These marks are named "NUMBER RECORD", and the lowest number wins.
     let rank = |marks: &[String], record: &str| {
         let is_its = |mark: &String| mark.split_once(' ').is_some_and(|(_, name)| name == record);
@@ -20,16 +20,16 @@ pub(super) fn read(root: &Path, directory: &Path) -> String {
     let metrics = marked("metrics");
     let private = marked("private");
 
-    let mut records = names(root, directory);
+    let mut records = list_file_names(root, directory);
     records.retain(|record| !private.contains(record));
     records.order_by_key(|record| {
-        let kind = FIRST.iter().position(|start| record.starts_with(start)).unwrap_or(usize::MAX);
+        let kind = DEFAULT_INTERFACE_ORDER.iter().position(|start| record.starts_with(start)).unwrap_or(usize::MAX);
         [rank(&exclusive, record), kind, rank(&metrics, record)]
     });
     if records.first().is_some_and(|first| rank(&exclusive, first) != usize::MAX) {
         records.truncate(1);
     }
-    read_all(root, directory, &records)
+    concatenate_files(root, directory, &records)
 }
 
 #[cfg(test)]
@@ -43,7 +43,7 @@ mod tests {
             let records =
                 [("/keys/eth0", "eth"), ("/keys/office", "office"), ("/keys/tun0", "tun")];
             let root = machine(&[&records[..], &[(mark, "")]].concat());
-            assert_eq!(read(root.path(), Path::new("/keys")).trim().replace('\n', " "), expect);
+            assert_eq!(merge_records(root.path(), Path::new("/keys")).trim().replace('\n', " "), expect);
         };
         check("/exclusive/9999999 gone", "tun eth office");
         check("/exclusive/9999999 office", "office");

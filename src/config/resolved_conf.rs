@@ -25,7 +25,7 @@ pub fn is_ours(name: &str) -> bool {
 
 /// The places of the main file. Only the first that exists counts (resolved.conf(5), "Configuration
 /// directories").
-const MAIN: [&str; 4] = [
+const MAIN_FILE_PATHS: [&str; 4] = [
     "/etc/systemd/resolved.conf",
     "/run/systemd/resolved.conf",
     "/usr/local/lib/systemd/resolved.conf",
@@ -36,7 +36,7 @@ const MAIN: [&str; 4] = [
 ///
 /// All files count, sorted by name across the directories. Of files with the same name only the first
 /// counts.
-const PARTS: [&str; 4] = [
+const DROP_IN_DIRS: [&str; 4] = [
     "/etc/systemd/resolved.conf.d",
     "/run/systemd/resolved.conf.d",
     "/usr/local/lib/systemd/resolved.conf.d",
@@ -60,20 +60,20 @@ pub struct ResolvedConf {
 
 /// The directories of drop-in files, for all names in them.
 pub fn parts() -> impl Iterator<Item = &'static str> {
-    PARTS.into_iter()
+    DROP_IN_DIRS.into_iter()
 }
 
 /// Every file and directory that [`ResolvedConf::read`] reads.
 pub fn places() -> impl Iterator<Item = &'static str> {
-    MAIN.into_iter().chain(PARTS)
+    MAIN_FILE_PATHS.into_iter().chain(DROP_IN_DIRS)
 }
 
 impl ResolvedConf {
     /// Reads all files below a root, except that of djdns.
     pub fn read(root: &Path) -> ResolvedConf {
-        let main = MAIN.iter().find_map(|path| read(root, Path::new(path)));
+        let main = MAIN_FILE_PATHS.iter().find_map(|path| read(root, Path::new(path)));
         let mut parts = BTreeMap::new();
-        for directory in PARTS.map(Path::new) {
+        for directory in DROP_IN_DIRS.map(Path::new) {
             let entries = place(root, directory).and_then(|at| fs::read_dir(at).ok());
             for name in entries.into_iter().flatten().flatten().map(|entry| entry.file_name()) {
                 let path = directory.join(&name);
@@ -86,11 +86,11 @@ impl ResolvedConf {
         }
         let texts = main.into_iter().chain(parts.into_values().flatten());
         let mut conf = ResolvedConf::default();
-        texts.for_each(|text| conf.take(&text));
+        texts.for_each(|text| conf.merge_file_text(&text));
         conf
     }
 
-    fn take(&mut self, text: &str) {
+    fn merge_file_text(&mut self, text: &str) {
         let mut section = "";
         for line in text.lines().map(str::trim) {
             if line.starts_with('[') {
@@ -105,8 +105,8 @@ impl ResolvedConf {
                 ("DNS", "") => self.servers.clear(),
                 ("FallbackDNS", "") => self.fallback.clear(),
                 ("Domains", "") => self.alone = false,
-                ("DNS", list) => self.servers.extend(servers(list)),
-                ("FallbackDNS", list) => self.fallback.extend(servers(list)),
+                ("DNS", list) => self.servers.extend(parse_servers(list)),
+                ("FallbackDNS", list) => self.fallback.extend(parse_servers(list)),
                 ("Domains", list) => self.alone |= list.split_whitespace().any(|domain| domain == "~."),
                 ("DNSOverTLS", value) => {
                     self.encrypted = !["", "no", "false", "off", "0"].contains(&value);
@@ -118,12 +118,12 @@ impl ResolvedConf {
     }
 }
 
-fn servers(list: &str) -> impl Iterator<Item = Nameserver> {
-    list.split_whitespace().filter_map(server)
+fn parse_servers(list: &str) -> impl Iterator<Item = Nameserver> {
+    list.split_whitespace().filter_map(parse_server)
 }
 
 /// Parses `192.0.2.1:5353%eth0#name`, `[2001:db8::1]:5353` or `2001:db8::1` (resolved.conf(5), `DNS=`).
-fn server(text: &str) -> Option<Nameserver> {
+fn parse_server(text: &str) -> Option<Nameserver> {
     let text = text.split('#').next().unwrap_or_default();
     let (address, scope) = match text.split_once('%') {
         Some((address, scope)) => (address, Some(scope.to_owned())),
@@ -172,9 +172,9 @@ mod tests {
     #[test]
     fn an_empty_value_clears_earlier_ones() {
         let mut conf = ResolvedConf::default();
-        conf.take("[Resolve]\nDNS=192.0.2.1\nDomains=~.\nDNSOverTLS=yes\n");
+        conf.merge_file_text("[Resolve]\nDNS=192.0.2.1\nDomains=~.\nDNSOverTLS=yes\n");
         assert!(conf.alone && conf.encrypted);
-        conf.take(
+        conf.merge_file_text(
             "[Other]\nDNS=192.0.2.8\n[Resolve]\nDNS=\nDNS=192.0.2.2\nDomains=\nDNSOverTLS=no\n",
         );
         let ips: Vec<String> = conf.servers.iter().map(|server| server.ip.to_string()).collect();

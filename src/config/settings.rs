@@ -10,7 +10,7 @@ use std::{
 
 use super::{
     Config, file,
-    home_network::{self, Defaults, Subnets},
+    home_network::{self, DefaultUpstreams, LocalIpv6Subnets},
     hosts::Hosts,
     system_dns::{self, LeftOut, NothingFound},
     system_files,
@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The hosts file (hosts(5)).
-pub const HOSTS_FILE: &str = system_files::HOSTS;
+pub const HOSTS_FILE: &str = system_files::HOSTS_FILE;
 
 /// The source of a setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,20 +81,20 @@ impl Settings {
         let mut left_out = Vec::new();
         let named = match (arguments, &config.upstreams[..]) {
             ([], []) => None,
-            ([], named) => Some((named, config.origin_of("upstreams"))),
+            ([], named) => Some((named, config.setting_origin("upstreams"))),
             (named, _) => Some((named, Origin::Arguments)),
         };
         let mut trusts_ad = config.trust_ad;
         let (default, upstreams_from, nothing) = match named {
             Some((named, from)) => {
-                let kept = keep(named, own, &from, &mut left_out);
+                let kept = filter_out_self(named, own, &from, &mut left_out);
                 let nothing = kept.is_empty().then(|| NothingFound { left_out: left_out.clone() });
                 (kept, from, nothing)
             }
             None => match system_dns::find(root, own) {
                 Ok(found) => {
                     left_out = found.left_out;
-                    trusts_ad |= found.conf.trust_ad && !config.distrusts_ad();
+                    trusts_ad |= found.conf.trust_ad && !config.is_trust_ad_disabled();
                     (found.upstreams, Origin::System(found.from), None)
                 }
                 Err(nothing) => {
@@ -104,17 +104,17 @@ impl Settings {
             },
         };
         let rules = config.rules.iter().map(|(suffix, servers)| {
-            let kept = keep(&servers.0, own, &config.origin_of("rules"), &mut left_out);
+            let kept = filter_out_self(&servers.0, own, &config.setting_origin("rules"), &mut left_out);
             (suffix.0.clone(), kept)
         });
         let rules: Vec<(Name, Vec<Upstream>)> = rules.collect();
         let mut upstreams = Upstreams::new(default, rules.clone());
         upstreams.set_trust_ad(trusts_ad);
         let defaults = match upstreams_from {
-            Origin::System(_) => Defaults::OfSystem(upstreams.usual()),
-            _ => Defaults::Chosen(upstreams.usual()),
+            Origin::System(_) => DefaultUpstreams::OfSystem(upstreams.usual()),
+            _ => DefaultUpstreams::Chosen(upstreams.usual()),
         };
-        upstreams.home = home_network::read(root, own, defaults, &Subnets::of_this_machine());
+        upstreams.home = home_network::read_home_network(root, own, defaults, &LocalIpv6Subnets::from_interfaces());
         let hosts = match config.hosts {
             Some(false) => Hosts::default(),
             _ => read_hosts(root),
@@ -145,7 +145,7 @@ impl Settings {
     }
 
     /// Applies the setting `upstream-order`. By default the system's servers keep the system's order. Windows asks all adapters.
-    pub(crate) fn set_order(&mut self, chosen: Option<UpstreamOrder>) {
+    pub(crate) fn set_upstream_order(&mut self, chosen: Option<UpstreamOrder>) {
         let is_ordered = matches!(self.upstreams_from, Origin::System(_))
             && Platform::CURRENT != Platform::Windows;
         let default = if is_ordered { UpstreamOrder::Listed } else { UpstreamOrder::Fastest };
@@ -153,7 +153,7 @@ impl Settings {
     }
 
     /// Whether the user has a setting that takes effect only if djdns gets the names outside the pages.
-    pub(crate) fn concern_other_names(&self, config: &Config) -> bool {
+    pub(crate) fn affect_non_page_names(&self, config: &Config) -> bool {
         matches!(self.upstreams_from, Origin::Arguments | Origin::Configuration(_))
             || self.upstreams.validation.is_some()
             || !config.rules.is_empty()
@@ -170,11 +170,11 @@ impl Settings {
     }
 
     /// The files of this machine that exist, would count, and cannot be read.
-    pub(crate) fn files_left_out(&self, root: &Path) -> Vec<SettingProblem> {
+    pub(crate) fn unreadable_file_problems(&self, root: &Path) -> Vec<SettingProblem> {
         let mut files = match &self.upstreams_from {
-            Origin::System(used) => system_dns::unreadable(root, Some(used)),
+            Origin::System(used) => system_dns::find_unreadable_files(root, Some(used)),
             Origin::Default if self.upstreams.usual().is_empty() => {
-                system_dns::unreadable(root, None)
+                system_dns::find_unreadable_files(root, None)
             }
             _ => Vec::new(),
         };
@@ -202,7 +202,7 @@ fn read_hosts(root: &Path) -> Hosts {
 }
 
 /// Removes djdns itself from configured upstreams. A stub resolver is kept, since the user named it.
-fn keep(
+fn filter_out_self(
     named: &[Upstream],
     own: &[SocketAddr],
     from: &Origin,
@@ -263,7 +263,7 @@ mod tests {
         ]);
         let of = |text| {
             let files =
-                Settings::read(&config(text), &[], root.path(), &[]).files_left_out(root.path());
+                Settings::read(&config(text), &[], root.path(), &[]).unreadable_file_problems(root.path());
             files.iter().map(ToString::to_string).collect::<Vec<_>>()
         };
         let expect = [

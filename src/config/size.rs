@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 /// Units of bytes, each 1024 of the one before.
-const SIZES: [(&str, u64); 4] = [("T", 1 << 40), ("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10)];
+const SIZE_UNITS: [(&str, u64); 4] = [("T", 1 << 40), ("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10)];
 
 /// A number of bytes in the configuration; 0 for `none`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -26,14 +26,14 @@ pub fn size(text: &str) -> Result<u64, String> {
     if text == "none" {
         return Ok(0);
     }
-    bytes(text).filter(|bytes| *bytes > 0).ok_or_else(|| {
+    parse_byte_size(text).filter(|bytes| *bytes > 0).ok_or_else(|| {
         format!(
             "`{text}` is not a size: expected bytes, such as 500000, 500K, 20M or 1G, or `none`"
         )
     })
 }
 
-fn bytes(text: &str) -> Option<u64> {
+fn parse_byte_size(text: &str) -> Option<u64> {
     let end =
         text.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap_or(text.len());
     let (number, word) = text.split_at(end);
@@ -42,7 +42,7 @@ fn bytes(text: &str) -> Option<u64> {
         return number.parse().ok();
     }
 
-    let (_, unit) = SIZES
+    let (_, unit) = SIZE_UNITS
         .iter()
         .find(|(letter, _)| matches!(word.strip_prefix(letter), Some("" | "B" | "IB")))?;
     let (whole, decimals) = number.split_once('.').unwrap_or((number, ""));
@@ -52,5 +52,5 @@ fn bytes(text: &str) -> Option<u64> {
 
 /// Writes a number of bytes in the largest unit that needs no fraction.
 pub fn size_words(bytes: u64) -> String {
-    crate::util::plural::in_whole_unit(bytes, &SIZES, " bytes")
+    crate::util::plural::format_in_whole_unit(bytes, &SIZE_UNITS, " bytes")
 }

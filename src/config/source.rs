@@ -13,48 +13,48 @@ use toml::{
 };
 
 use super::{
-    Config, ConfigError, Environment, errors, fallback, file, line, paths,
-    variables::{self, Variable},
+    Config, ConfigError, Environment, errors, fallback, file, line_number_at, paths,
+    variables::{self, SettingVariable},
 };
 
 /// Where a line of the text comes from.
 #[derive(Clone)]
-enum Place {
+enum LineOrigin {
     /// A line of the file, counted from 1.
     Line(usize),
     Variable(String),
 }
 
 /// A key as it is written, with its value.
-struct Entry {
+struct SourceEntry {
     key: String,
     value: Value,
-    place: Place,
+    place: LineOrigin,
 }
 
 /// A section, or the settings above the first section.
-struct Section {
+struct SourceSection {
     name: String,
-    place: Place,
-    entries: Vec<(String, Entry)>,
+    place: LineOrigin,
+    entries: Vec<(String, SourceEntry)>,
 }
 
-pub(super) struct Source {
+pub(super) struct ConfigSource {
     pub file: Option<PathBuf>,
     pub file_text: String,
     pub text: String,
     /// The place of each line of `text`. Empty without variables, when `text` is the file's text.
-    places: Vec<Place>,
+    places: Vec<LineOrigin>,
 }
 
-impl Source {
+impl ConfigSource {
     /// Reads the file, if there is one, and the variables.
-    pub(crate) fn read(file: Option<&Path>, env: Environment<'_>) -> Result<Source, ConfigError> {
+    pub(crate) fn read(file: Option<&Path>, env: Environment<'_>) -> Result<ConfigSource, ConfigError> {
         let read = |path: &Path| {
             file::read_text(path).map_err(|error| ConfigError::Unreadable(path.to_owned(), error))
         };
         let file_text = file.map(read).transpose()?.unwrap_or_default();
-        let mut source = Source::with_text(file, file_text);
+        let mut source = ConfigSource::with_text(file, file_text);
 
         let variables = variables::read(env)?;
         if variables.is_empty() {
@@ -62,53 +62,53 @@ impl Source {
         }
 
         // Only the layout of the file has to be right. A variable may replace a wrong value, or complete a pair of settings.
-        let sections = sections(&source.text).filter(|_| errors::misplaced(&source.text).is_none());
+        let sections = parse_sections(&source.text).filter(|_| errors::misplaced(&source.text).is_none());
         let Some(mut sections) = sections else { return Ok(source) };
         for variable in variables {
-            apply(&mut sections, variable);
+            apply_variable(&mut sections, variable);
         }
 
-        source.write(sections);
+        source.rebuild_text(sections);
         Ok(source)
     }
 
     /// A file with this text, without variables.
-    pub(crate) fn with_text(file: Option<&Path>, file_text: String) -> Source {
+    pub(crate) fn with_text(file: Option<&Path>, file_text: String) -> ConfigSource {
         let text = file_text.clone();
-        Source { file: file.map(Path::to_owned), file_text, text, places: Vec::new() }
+        ConfigSource { file: file.map(Path::to_owned), file_text, text, places: Vec::new() }
     }
 
     /// The source of a configuration of this process. The released [`Config`] has no field for its variables.
-    pub(crate) fn of(config: &Config) -> Result<Source, ConfigError> {
-        Source::read(config.file.as_deref(), &|name| std::env::var_os(name))
+    pub(crate) fn for_config(config: &Config) -> Result<ConfigSource, ConfigError> {
+        ConfigSource::read(config.file.as_deref(), &|name| std::env::var_os(name))
     }
 
-    fn write(&mut self, sections: Vec<Section>) {
+    fn rebuild_text(&mut self, sections: Vec<SourceSection>) {
         self.text.clear();
-        let mut push = |lines: String, place: Place| {
+        let mut push = |lines: String, place: LineOrigin| {
             self.places.extend(iter::repeat_n(place, lines.lines().count()));
             self.text += &(lines + "\n");
         };
 
-        for Section { name, place, entries } in sections {
+        for SourceSection { name, place, entries } in sections {
             if !name.is_empty() {
                 push(format!("[{name}]"), place);
             }
-            for (_, Entry { key, value, place }) in entries {
+            for (_, SourceEntry { key, value, place }) in entries {
                 push(format!("{key} = {value}"), place);
             }
         }
     }
 
     /// Parses and checks all settings.
-    pub(crate) fn config(&self, env: Environment<'_>) -> Result<Config, ConfigError> {
+    pub(crate) fn parse_config(&self, env: Environment<'_>) -> Result<Config, ConfigError> {
         let mut config = Config::parse(&self.text).map_err(|(line, message)| {
             // The file's own layout gives the better message, as for a name with dots that lacks quotes.
-            match (self.place(line), Config::parse(&self.file_text)) {
-                (Place::Line(line), Err((own_line, own))) if own_line == line => {
-                    self.error_in(Place::Line(line), own)
+            match (self.origin_at_offset(line), Config::parse(&self.file_text)) {
+                (LineOrigin::Line(line), Err((own_line, own))) if own_line == line => {
+                    self.error_at_origin(LineOrigin::Line(line), own)
                 }
-                (place, _) => self.error_in(place, message),
+                (place, _) => self.error_at_origin(place, message),
             }
         })?;
 
@@ -118,7 +118,7 @@ impl Source {
             ("tls-key", &mut config.tls_key),
             ("transfer.secret-file", &mut config.transfer.secret_file),
         ] {
-            *path = path.take().map(|path| self.resolve(setting, &path, env));
+            *path = path.take().map(|path| self.resolve_path(setting, &path, env));
         }
 
         config.file.clone_from(&self.file);
@@ -131,50 +131,50 @@ impl Source {
         parse: fn(&str) -> Result<T, toml::de::Error>,
     ) -> Result<T, ConfigError> {
         parse(&self.text).map_err(|error| {
-            self.error_at(error.span().map_or(0, |span| span.start), error.message().to_owned())
+            self.error_at_offset(error.span().map_or(0, |span| span.start), error.message().to_owned())
         })
     }
 
     /// The path that a setting means. In a variable it is relative to the working directory, as in an option.
-    pub(crate) fn resolve(&self, setting: &str, path: &Path, env: Environment<'_>) -> PathBuf {
-        match self.place_of(setting) {
-            Place::Line(_) => paths::resolve(&self.directory(), path, env),
-            Place::Variable(_) => paths::resolve(Path::new(""), path, env),
+    pub(crate) fn resolve_path(&self, setting: &str, path: &Path, env: Environment<'_>) -> PathBuf {
+        match self.origin_of_setting(setting) {
+            LineOrigin::Line(_) => paths::resolve(&self.base_dir(), path, env),
+            LineOrigin::Variable(_) => paths::resolve(Path::new(""), path, env),
         }
     }
 
     /// The directory of the file's relative paths.
-    pub(crate) fn directory(&self) -> PathBuf {
-        let file = self.file.as_deref().map(fallback::original).unwrap_or_default();
+    pub(crate) fn base_dir(&self) -> PathBuf {
+        let file = self.file.as_deref().map(fallback::original_path).unwrap_or_default();
 
         file.parent().map(Path::to_owned).unwrap_or_default()
     }
 
     /// An error at a byte of the text.
-    pub(crate) fn error_at(&self, at: usize, message: String) -> ConfigError {
-        self.error_in(self.place(line(&self.text, at)), message)
+    pub(crate) fn error_at_offset(&self, at: usize, message: String) -> ConfigError {
+        self.error_at_origin(self.origin_at_offset(line_number_at(&self.text, at)), message)
     }
 
     /// An error about a setting, such as `content.listen`.
-    pub(crate) fn error_about(&self, setting: &str, message: String) -> ConfigError {
-        self.error_in(self.place_of(setting), message)
+    pub(crate) fn error_for_setting(&self, setting: &str, message: String) -> ConfigError {
+        self.error_at_origin(self.origin_of_setting(setting), message)
     }
 
-    fn error_in(&self, place: Place, message: String) -> ConfigError {
+    fn error_at_origin(&self, place: LineOrigin, message: String) -> ConfigError {
         match place {
-            Place::Line(line) => {
+            LineOrigin::Line(line) => {
                 ConfigError::Wrong { file: self.file.clone().unwrap_or_default(), line, message }
             }
-            Place::Variable(name) => variables::error(&name, message),
+            LineOrigin::Variable(name) => variables::variable_error(&name, message),
         }
     }
 
-    fn place(&self, line: usize) -> Place {
-        self.places.get(line - 1).cloned().unwrap_or(Place::Line(line))
+    fn origin_at_offset(&self, line: usize) -> LineOrigin {
+        self.places.get(line - 1).cloned().unwrap_or(LineOrigin::Line(line))
     }
 
-    fn place_of(&self, setting: &str) -> Place {
-        let (section, name) = split(setting);
+    fn origin_of_setting(&self, setting: &str) -> LineOrigin {
+        let (section, name) = split_setting_name(setting);
         let start = || {
             let document = DeTable::parse(&self.text).ok()?;
             let table = match section {
@@ -184,38 +184,38 @@ impl Source {
             Some(table.get(name)?.span().start)
         };
 
-        self.place(line(&self.text, start().unwrap_or(0)))
+        self.origin_at_offset(line_number_at(&self.text, start().unwrap_or(0)))
     }
 }
 
 /// The section of a setting, which may be empty, and its name there.
-fn split(setting: &str) -> (&str, &str) {
+fn split_setting_name(setting: &str) -> (&str, &str) {
     setting.split_once('.').unwrap_or(("", setting))
 }
 
 /// The settings of a file. Those above the first section come first. `None` if the text is not TOML.
-fn sections(text: &str) -> Option<Vec<Section>> {
+fn parse_sections(text: &str) -> Option<Vec<SourceSection>> {
     let values: Table = toml::from_str(text).ok()?;
     let document = DeTable::parse(text).ok()?;
-    let entries = |table: &DeTable<'_>, values: &Table| -> Vec<(String, Entry)> {
+    let entries = |table: &DeTable<'_>, values: &Table| -> Vec<(String, SourceEntry)> {
         let entries = table.iter().filter_map(|(key, _)| {
             let name = key.get_ref().to_string();
-            let entry = Entry {
+            let entry = SourceEntry {
                 key: text.get(key.span())?.to_owned(),
                 value: values.get(&name)?.clone(),
-                place: Place::Line(line(text, key.span().start)),
+                place: LineOrigin::Line(line_number_at(text, key.span().start)),
             };
             Some((name, entry))
         });
         entries.collect()
     };
 
-    let mut top = Section { name: String::new(), place: Place::Line(1), entries: Vec::new() };
+    let mut top = SourceSection { name: String::new(), place: LineOrigin::Line(1), entries: Vec::new() };
     let mut below = Vec::new();
     for (name, entry) in entries(document.get_ref(), &values) {
         match (document.get_ref().get(name.as_str())?.get_ref(), &entry.value) {
             (DeValue::Table(table), Value::Table(values)) if errors::SECTIONS.contains(&&*name) => {
-                below.push(Section { name, entries: entries(table, values), place: entry.place });
+                below.push(SourceSection { name, entries: entries(table, values), place: entry.place });
             }
             _ => top.entries.push((name, entry)),
         }
@@ -225,16 +225,16 @@ fn sections(text: &str) -> Option<Vec<Section>> {
 }
 
 /// Replaces or adds the setting of a variable.
-fn apply(sections: &mut Vec<Section>, Variable { name, setting, value }: Variable) {
-    let (section, key) = split(&setting);
-    let place = Place::Variable(name);
+fn apply_variable(sections: &mut Vec<SourceSection>, SettingVariable { name, setting, value }: SettingVariable) {
+    let (section, key) = split_setting_name(&setting);
+    let place = LineOrigin::Variable(name);
 
     // The variable of `[rules]` replaces the section by an inline table.
     sections.retain(|known| known.name != setting);
 
     let index = sections.iter().position(|known| known.name == section).unwrap_or_else(|| {
         let name = section.to_owned();
-        sections.push(Section { name, place: place.clone(), entries: Vec::new() });
+        sections.push(SourceSection { name, place: place.clone(), entries: Vec::new() });
         sections.len() - 1
     });
     let section = &mut sections[index];
@@ -242,7 +242,7 @@ fn apply(sections: &mut Vec<Section>, Variable { name, setting, value }: Variabl
     // An error about a whole section, such as a missing partner of a setting, names the variable.
     section.place = place.clone();
     section.entries.retain(|(known, _)| known != key);
-    section.entries.push((key.to_owned(), Entry { key: key.to_owned(), value, place }));
+    section.entries.push((key.to_owned(), SourceEntry { key: key.to_owned(), value, place }));
 }
 
 #[cfg(test)]
@@ -258,8 +258,8 @@ mod tests {
         fs::write(&file, text.unwrap_or_default()).unwrap();
         let env = |name: &str| variables.iter().find(|row| row.0 == name).map(|row| row.1.into());
 
-        let read = Source::read(text.map(|_| &*file), &env);
-        read.and_then(|source| Ok((source.config(&env)?, source.text)))
+        let read = ConfigSource::read(text.map(|_| &*file), &env);
+        read.and_then(|source| Ok((source.parse_config(&env)?, source.text)))
             .map_err(|error| error.to_string())
     }
 

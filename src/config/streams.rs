@@ -19,7 +19,7 @@ const DEFAULT_PORT: u16 = 8057;
 #[serde(default, rename_all = "kebab-case")]
 pub(crate) struct StreamSettings {
     pub proxy: Option<ProxyUrl>,
-    pub web_address: OwnAddress,
+    pub web_address: StreamEndpointSetting,
     pub web_listen: Option<SocketAddr>,
     contact: Vec<WebContact>,
 }
@@ -27,7 +27,7 @@ pub(crate) struct StreamSettings {
 /// Where this node accepts streams.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) enum OwnAddress {
+pub(crate) enum StreamEndpointSetting {
     /// At the domain of its public gateway, if it has one.
     #[default]
     Gateway,
@@ -40,11 +40,11 @@ pub(crate) enum OwnAddress {
 #[serde(try_from = "String")]
 struct WebContact(Option<WebAddress>);
 
-impl TryFrom<String> for OwnAddress {
+impl TryFrom<String> for StreamEndpointSetting {
     type Error = String;
 
-    fn try_from(text: String) -> Result<OwnAddress, String> {
-        if text == "off" { Ok(OwnAddress::Off) } else { text.parse().map(OwnAddress::At) }
+    fn try_from(text: String) -> Result<StreamEndpointSetting, String> {
+        if text == "off" { Ok(StreamEndpointSetting::Off) } else { text.parse().map(StreamEndpointSetting::At) }
     }
 }
 
@@ -76,8 +76,8 @@ impl StreamSettings {
     }
 
     /// The address to which a web server passes the streams.
-    pub(crate) fn listener(&self) -> Option<SocketAddr> {
+    pub(crate) fn listen_address(&self) -> Option<SocketAddr> {
         let default = (Ipv4Addr::LOCALHOST, DEFAULT_PORT).into();
-        matches!(self.web_address, OwnAddress::At(_)).then_some(self.web_listen.unwrap_or(default))
+        matches!(self.web_address, StreamEndpointSetting::At(_)).then_some(self.web_listen.unwrap_or(default))
     }
 }

@@ -53,14 +53,14 @@ pub struct NothingFound {
 
 /// A file or directory that can name servers.
 #[derive(Clone, Copy)]
-struct Source {
+struct NameserverSource {
     path: &'static str,
-    kind: Kind,
+    kind: NameserverSourceKind,
 }
 
 /// How a source is read.
 #[derive(Clone, Copy)]
-enum Kind {
+enum NameserverSourceKind {
     File,
     /// The records of resolvconf or dhcpcd.
     Directory,
@@ -72,24 +72,24 @@ enum Kind {
     Adapters,
 }
 
-const fn file(path: &'static str) -> Source {
-    Source { path, kind: Kind::File }
+const fn file_source(path: &'static str) -> NameserverSource {
+    NameserverSource { path, kind: NameserverSourceKind::File }
 }
 
-const fn directory(path: &'static str) -> Source {
-    Source { path, kind: Kind::Directory }
+const fn directory_source(path: &'static str) -> NameserverSource {
+    NameserverSource { path, kind: NameserverSourceKind::Directory }
 }
 
 /// The servers of systemd-resolved: first those of its settings, then those of the interfaces.
 ///
 /// A VPN for single domains is not among them (systemd-resolved.service(8), "/etc/resolv.conf"). If the
 /// settings name djdns, only the servers of the interfaces are left.
-const UPLINKS: &str = "/run/systemd/resolve/resolv.conf";
+const RESOLVED_UPLINKS_FILE: &str = "/run/systemd/resolve/resolv.conf";
 
 pub(crate) const RESOLV_CONF: &str = "/etc/resolv.conf";
 
 /// The file or link that `djdns system enable` has replaced.
-pub(crate) const REPLACED: &str = "/etc/resolv.conf.before-djdns";
+pub(crate) const SAVED_RESOLV_CONF: &str = "/etc/resolv.conf.before-djdns";
 
 /// What NetworkManager would write without a local resolver (NetworkManager.conf(5), rc-manager).
 pub(crate) const NETWORK_MANAGER: &str = "/run/NetworkManager/no-stub-resolv.conf";
@@ -98,72 +98,72 @@ pub(crate) const NETWORK_MANAGER: &str = "/run/NetworkManager/no-stub-resolv.con
 /// names, as a full VPN does. The search list has the domains of all links except the link of djdns.
 pub(crate) const RESOLVED_LINKS: &str = "/run/djdns-guard/links.conf";
 
-const RESOLVED: [Source; 4] = [
-    file(RESOLVED_LINKS),
-    Source { path: "/etc/systemd/resolved.conf", kind: Kind::Resolved },
-    file(UPLINKS),
-    Source { path: "/etc/systemd/resolved.conf", kind: Kind::ResolvedFallback },
+const RESOLVED_SOURCES: [NameserverSource; 4] = [
+    file_source(RESOLVED_LINKS),
+    NameserverSource { path: "/etc/systemd/resolved.conf", kind: NameserverSourceKind::Resolved },
+    file_source(RESOLVED_UPLINKS_FILE),
+    NameserverSource { path: "/etc/systemd/resolved.conf", kind: NameserverSourceKind::ResolvedFallback },
 ];
 
 /// The lists of the other managers. resolvconf comes first, because it merges the other lists.
-const MANAGERS: [Source; 5] = [
-    directory("/run/resolvconf/interface"),
+const MANAGER_SOURCES: [NameserverSource; 5] = [
+    directory_source("/run/resolvconf/interface"),
     // openresolv, since 3.16 and before.
-    directory("/run/resolvconf/keys"),
-    directory("/run/resolvconf/interfaces"),
-    file(NETWORK_MANAGER),
-    directory("/run/dhcpcd/hook-state/resolv.conf"),
+    directory_source("/run/resolvconf/keys"),
+    directory_source("/run/resolvconf/interfaces"),
+    file_source(NETWORK_MANAGER),
+    directory_source("/run/dhcpcd/hook-state/resolv.conf"),
 ];
 
 /// Every file and directory that [`find`] reads, for [`watch`](super::watch).
 pub fn places() -> impl Iterator<Item = &'static str> {
-    let files = [RESOLV_CONF, REPLACED, RESOLVED_LINKS, UPLINKS];
-    files.into_iter().chain(MANAGERS.map(|source| source.path)).chain(resolved_conf::places())
+    let files = [RESOLV_CONF, SAVED_RESOLV_CONF, RESOLVED_LINKS, RESOLVED_UPLINKS_FILE];
+    files.into_iter().chain(MANAGER_SOURCES.map(|source| source.path)).chain(resolved_conf::places())
 }
 
 /// The way of a query on this machine. A source counts only if the sources before it lead back to djdns, or name no server.
-fn sources(root: &Path) -> Vec<Source> {
+fn sources_in_query_order(root: &Path) -> Vec<NameserverSource> {
     if is_windows(root) {
-        return vec![Source { path: "the network adapters", kind: Kind::Adapters }];
+        return vec![NameserverSource { path: "the network adapters", kind: NameserverSourceKind::Adapters }];
     }
     let at = |path| place(root, Path::new(path)).filter(|at| at.exists());
     let text = |path| read(root, Path::new(path)).unwrap_or_default();
 
     let first = ResolvConf::parse(&text(RESOLV_CONF)).nameservers.into_iter().next();
     let is_stub = first.is_some_and(|first| refusal((first.ip, first.port).into(), &[]).is_some());
-    let is_asked = at(RESOLV_CONF) == at(UPLINKS) || asks_resolved(&text("/etc/nsswitch.conf"));
-    if is_stub || at(UPLINKS).is_some() && is_asked {
-        return [&RESOLVED[..], &[file(RESOLV_CONF), file(REPLACED)]].concat();
+    let is_asked = at(RESOLV_CONF) == at(RESOLVED_UPLINKS_FILE) || nsswitch_uses_resolved(&text("/etc/nsswitch.conf"));
+    if is_stub || at(RESOLVED_UPLINKS_FILE).is_some() && is_asked {
+        return [&RESOLVED_SOURCES[..], &[file_source(RESOLV_CONF), file_source(SAVED_RESOLV_CONF)]].concat();
     }
 
-    [&[file(RESOLV_CONF), file(saved_file(root))][..], &RESOLVED, &MANAGERS].concat()
+    [&[file_source(RESOLV_CONF), file_source(saved_resolv_conf_path(root))][..], &RESOLVED_SOURCES, &MANAGER_SOURCES].concat()
 }
 
 /// The file with the servers that djdns has replaced in resolv.conf.
-fn saved_file(root: &Path) -> &'static str {
+fn saved_resolv_conf_path(root: &Path) -> &'static str {
     // A copy of NetworkManager's file has the servers of an earlier network.
-    let copy = read(root, Path::new(REPLACED)).unwrap_or_default();
+    let copy = read(root, Path::new(SAVED_RESOLV_CONF)).unwrap_or_default();
     let is_outdated = copy.starts_with("# Generated by NetworkManager");
     let has_list = place(root, Path::new(NETWORK_MANAGER)).is_some_and(|at| at.exists());
 
-    if is_outdated && has_list { NETWORK_MANAGER } else { REPLACED }
+    if is_outdated && has_list { NETWORK_MANAGER } else { SAVED_RESOLV_CONF }
 }
 
 /// Reads a source. Where resolv.conf lists djdns beside another server, the saved servers stand in for djdns.
 ///
 /// OpenVPN puts its server above the lines of the file, and a power cut leaves it there. Without djdns, programs would ask the
 /// router next.
-fn with_saved_servers(root: &Path, source: &Source, own: &[SocketAddr]) -> Option<ResolvConf> {
-    let mut listed = conf(root, source)?;
+fn read_with_saved_servers(root: &Path, source: &NameserverSource, own: &[SocketAddr]) -> Option<ResolvConf> {
+    let mut listed = read_source(root, source)?;
     if source.path != RESOLV_CONF {
         return Some(listed);
     }
 
-    let verdict = |server: &Nameserver| judge(root, server, own).1;
+    let verdict = |server: &Nameserver| classify_nameserver(root, server, own).1;
     let has_other = listed.nameservers.iter().any(|server| verdict(server).is_ok());
     let position = listed.nameservers.iter().position(|server| verdict(server) == Err(Reason::Itself));
     if let Some(position) = position.filter(|_| has_other)
-        && let Some(saved) = conf(root, &file(saved_file(root)))
+        && let Some(saved) = read_source(root, &file_source(saved_resolv_conf_path(root)))
     {
         let later = listed.nameservers.split_off(position);
         listed.nameservers.extend(saved.nameservers.into_iter().chain(later));
@@ -172,7 +172,7 @@ fn with_saved_servers(root: &Path, source: &Source, own: &[SocketAddr]) -> Optio
 }
 
 /// Whether the C library asks systemd-resolved for hosts, by the text of nsswitch.conf(5).
-pub(crate) fn asks_resolved(text: &str) -> bool {
+pub(crate) fn nsswitch_uses_resolved(text: &str) -> bool {
     let mut lines = text.lines().filter_map(|line| line.trim().strip_prefix("hosts:"));
     lines.any(|line| line.split_whitespace().any(|word| word == "resolve"))
 }
@@ -183,12 +183,12 @@ pub(crate) fn asks_resolved(text: &str) -> bool {
 /// [`NothingFound`].
 pub fn find(root: &Path, own: &[SocketAddr]) -> Result<SystemUpstreams, NothingFound> {
     let mut left_out = Vec::new();
-    for place in &sources(root) {
+    for place in &sources_in_query_order(root) {
         let from = PathBuf::from(place.path);
-        let Some(conf) = with_saved_servers(root, place, own) else { continue };
+        let Some(conf) = read_with_saved_servers(root, place, own) else { continue };
         let mut upstreams = Vec::new();
         for server in &conf.nameservers {
-            let (address, verdict) = judge(root, server, own);
+            let (address, verdict) = classify_nameserver(root, server, own);
             match verdict {
                 Ok(upstream) if upstreams.contains(&upstream) => {}
                 Ok(upstream) => upstreams.push(upstream),
@@ -204,14 +204,14 @@ pub fn find(root: &Path, own: &[SocketAddr]) -> Result<SystemUpstreams, NothingF
 
 /// What DHCP, router advertisements or a VPN have announced.
 #[derive(Debug, Default)]
-pub(super) struct Announced {
+pub(super) struct AnnouncedResolvers {
     pub resolvers: Vec<Upstream>,
     pub search: Vec<String>,
 }
 
 /// Finds the network's own resolvers. Unlike [`find`], it leaves out the servers in the settings of systemd-resolved, and
 /// resolvers at loopback addresses, which may forward to djdns.
-pub(super) fn announced(root: &Path, own: &[SocketAddr]) -> Announced {
+pub(super) fn find_announced_resolvers(root: &Path, own: &[SocketAddr]) -> AnnouncedResolvers {
     let configured = ResolvedConf::read(root).servers;
     let is_elsewhere = |upstream: &Upstream| {
         let ip = upstream.address.ip().to_canonical();
@@ -220,26 +220,26 @@ pub(super) fn announced(root: &Path, own: &[SocketAddr]) -> Announced {
         !(ip.is_loopback() || own.iter().any(is_wildcard) && interfaces::is_local(ip))
     };
 
-    for place in &sources(root) {
-        if matches!(place.kind, Kind::Resolved | Kind::ResolvedFallback) {
+    for place in &sources_in_query_order(root) {
+        if matches!(place.kind, NameserverSourceKind::Resolved | NameserverSourceKind::ResolvedFallback) {
             continue;
         }
-        let Some(conf) = with_saved_servers(root, place, own) else { continue };
+        let Some(conf) = read_with_saved_servers(root, place, own) else { continue };
 
         let servers = conf.nameservers.iter();
         let servers =
-            servers.filter(|server| place.path != UPLINKS || !configured.contains(server));
+            servers.filter(|server| place.path != RESOLVED_UPLINKS_FILE || !configured.contains(server));
         let mut resolvers = Vec::new();
-        for upstream in servers.filter_map(|server| judge(root, server, own).1.ok()) {
+        for upstream in servers.filter_map(|server| classify_nameserver(root, server, own).1.ok()) {
             if is_elsewhere(&upstream) && !resolvers.contains(&upstream) {
                 resolvers.push(upstream);
             }
         }
         if !resolvers.is_empty() {
-            return Announced { resolvers, search: conf.search };
+            return AnnouncedResolvers { resolvers, search: conf.search };
         }
     }
-    Announced::default()
+    AnnouncedResolvers::default()
 }
 
 /// The search domains of this machine, also if its only resolver is djdns itself.
@@ -251,18 +251,18 @@ pub(super) fn search_domains(root: &Path, own: &[SocketAddr]) -> Vec<String> {
 }
 
 /// The files that [`find`] skipped because they cannot be read, up to the place that is used.
-pub(super) fn unreadable(root: &Path, used: Option<&Path>) -> Vec<SettingProblem> {
-    let sources = sources(root);
+pub(super) fn find_unreadable_files(root: &Path, used: Option<&Path>) -> Vec<SettingProblem> {
+    let sources = sources_in_query_order(root);
     let last = sources.iter().position(|place| Some(Path::new(place.path)) == used);
     let mut files: Vec<PathBuf> = Vec::new();
-    for Source { path, kind } in &sources[..last.map_or(sources.len(), |last| last + 1)] {
+    for NameserverSource { path, kind } in &sources[..last.map_or(sources.len(), |last| last + 1)] {
         let path = Path::new(path);
         match (kind, place(root, path)) {
-            (Kind::Directory, Some(at)) => {
+            (NameserverSourceKind::Directory, Some(at)) => {
                 let entries = fs::read_dir(at).into_iter().flatten().flatten();
                 files.extend(entries.map(|entry| path.join(entry.file_name())));
             }
-            (Kind::ResolvedFallback | Kind::Adapters, _) => {}
+            (NameserverSourceKind::ResolvedFallback | NameserverSourceKind::Adapters, _) => {}
             _ => files.push(path.to_owned()),
         }
     }
@@ -280,10 +280,10 @@ pub(super) fn unreadable(root: &Path, used: Option<&Path>) -> Vec<SettingProblem
 }
 
 /// The servers that programs ask by `/etc/resolv.conf`, also if they are djdns or the stub of systemd-resolved.
-pub(crate) fn listed_servers(root: &Path) -> Vec<SocketAddr> {
+pub(crate) fn resolv_conf_servers(root: &Path) -> Vec<SocketAddr> {
     let mut servers = Vec::new();
-    for server in conf(root, &file(RESOLV_CONF)).unwrap_or_default().nameservers {
-        let (address, verdict) = judge(root, &server, &[]);
+    for server in read_source(root, &file_source(RESOLV_CONF)).unwrap_or_default().nameservers {
+        let (address, verdict) = classify_nameserver(root, &server, &[]);
         if verdict != Err(Reason::NoInterface) {
             servers.push(address);
         }
@@ -292,20 +292,20 @@ pub(crate) fn listed_servers(root: &Path) -> Vec<SocketAddr> {
 }
 
 /// Reads a source without the relay, which would only send a query back.
-fn conf(root: &Path, place: &Source) -> Option<ResolvConf> {
+fn read_source(root: &Path, place: &NameserverSource) -> Option<ResolvConf> {
     let mut conf = parse_source(root, place)?;
     conf.nameservers.retain(|server| server.ip != CONTAINER_NAMESERVER);
     Some(conf)
 }
 
-fn parse_source(root: &Path, place: &Source) -> Option<ResolvConf> {
+fn parse_source(root: &Path, place: &NameserverSource) -> Option<ResolvConf> {
     let path = Path::new(place.path);
-    let uplinks = || Some(ResolvConf::parse(&read(root, Path::new(UPLINKS))?));
+    let uplinks = || Some(ResolvConf::parse(&read(root, Path::new(RESOLVED_UPLINKS_FILE))?));
     match place.kind {
-        Kind::Adapters => adapters(root).as_deref().map(ResolvConf::parse),
-        Kind::File => Some(ResolvConf::parse(&read(root, path)?)),
-        Kind::Directory => Some(ResolvConf::parse(&resolvconf_records::read(root, path))),
-        Kind::Resolved => {
+        NameserverSourceKind::Adapters => read_adapter_servers(root).as_deref().map(ResolvConf::parse),
+        NameserverSourceKind::File => Some(ResolvConf::parse(&read(root, path)?)),
+        NameserverSourceKind::Directory => Some(ResolvConf::parse(&resolvconf_records::merge_records(root, path))),
+        NameserverSourceKind::Resolved => {
             let mut uplinks = uplinks()?;
             let configured = ResolvedConf::read(root);
             if configured.servers.is_empty() {
@@ -315,7 +315,7 @@ fn parse_source(root: &Path, place: &Source) -> Option<ResolvConf> {
             uplinks.nameservers = [configured.servers, others].concat();
             Some(uplinks)
         }
-        Kind::ResolvedFallback => {
+        NameserverSourceKind::ResolvedFallback => {
             let nameservers = ResolvedConf::read(root).fallback;
             Some(ResolvConf { nameservers, ..uplinks()? })
         }
@@ -323,11 +323,11 @@ fn parse_source(root: &Path, place: &Source) -> Option<ResolvConf> {
 }
 
 /// The servers of the network adapters, in the format of resolv.conf. Only Windows has them.
-pub(super) fn adapters(root: &Path) -> Option<String> {
+pub(super) fn read_adapter_servers(root: &Path) -> Option<String> {
     is_windows(root).then(resolver_settings::adapter_servers)
 }
 
-fn judge(
+fn classify_nameserver(
     root: &Path,
     server: &Nameserver,
     own: &[SocketAddr],
@@ -335,7 +335,7 @@ fn judge(
     let mut upstream = Upstream::plain(server.ip);
     upstream.address.set_port(server.port);
     if let (IpAddr::V6(ip), Some(scope)) = (server.ip, &server.scope) {
-        match interface(root, scope) {
+        match interface_index(root, scope) {
             Some(index) => upstream.address = SocketAddrV6::new(ip, server.port, 0, index).into(),
             None => return (upstream.address, Err(Reason::NoInterface)),
         }
@@ -365,7 +365,7 @@ pub fn refusal(address: SocketAddr, own: &[SocketAddr]) -> Option<Reason> {
 }
 
 /// The index of an interface, which is given as a number or as a name.
-fn interface(root: &Path, scope: &str) -> Option<u32> {
+fn interface_index(root: &Path, scope: &str) -> Option<u32> {
     scope.parse().ok().or_else(|| interfaces::index_of(scope, |path| read(root, path)))
 }
 
@@ -481,16 +481,16 @@ pub(super) mod tests {
         let manager = (NETWORK_MANAGER, "nameserver 10.0.0.1\n");
         let own = (RESOLV_CONF, "nameserver 127.0.0.1\n");
         let chosen = "nameserver 10.8.0.1\n";
-        let copy = (REPLACED, "# Generated by NetworkManager\nnameserver 10.1.1.1\n");
+        let copy = (SAVED_RESOLV_CONF, "# Generated by NetworkManager\nnameserver 10.1.1.1\n");
 
         check(machine(&[manager, (RESOLV_CONF, chosen)]).path(), &["10.8.0.1"], RESOLV_CONF);
-        check(machine(&[manager, own, (REPLACED, chosen)]).path(), &["10.8.0.1"], REPLACED);
+        check(machine(&[manager, own, (SAVED_RESOLV_CONF, chosen)]).path(), &["10.8.0.1"], SAVED_RESOLV_CONF);
         check(machine(&[manager, own, copy]).path(), &["10.0.0.1"], NETWORK_MANAGER);
     }
 
     #[test]
     fn saved_servers_stand_in_for_djdns() {
-        let saved = (REPLACED, "nameserver 192.168.1.1\n");
+        let saved = (SAVED_RESOLV_CONF, "nameserver 192.168.1.1\n");
         let above = (RESOLV_CONF, "nameserver 10.8.0.1\nnameserver 127.0.0.1\n");
         let below = (RESOLV_CONF, "nameserver 127.0.0.1\nnameserver 10.8.0.1\n");
 
@@ -506,10 +506,10 @@ pub(super) mod tests {
     #[test]
     fn the_relay_is_no_upstream() {
         let listed = (RESOLV_CONF, "nameserver 127.0.0.1\nnameserver 198.19.0.53\n");
-        let root = machine(&[listed, (REPLACED, "nameserver 192.168.1.1\n")]);
+        let root = machine(&[listed, (SAVED_RESOLV_CONF, "nameserver 192.168.1.1\n")]);
 
-        check(root.path(), &["192.168.1.1"], REPLACED);
-        assert_eq!(listed_servers(root.path()), own()[..1]);
+        check(root.path(), &["192.168.1.1"], SAVED_RESOLV_CONF);
+        assert_eq!(resolv_conf_servers(root.path()), own()[..1]);
 
         // A second daemon asks only the first, whose user may have refused the router.
         assert_eq!(find(root.path(), &[]).unwrap().upstreams.len(), 1);

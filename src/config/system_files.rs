@@ -11,14 +11,14 @@ use super::file;
 use crate::{
     limits::CONFIG_BYTES_MAX,
     os::{platform::Platform, resolver_settings},
-    util::{sort::Order as _, text_file},
+    util::{sort::CompactSort as _, text_file},
 };
 
 /// The hosts file (hosts(5)).
-pub(super) const HOSTS: &str = "/etc/hosts";
+pub(super) const HOSTS_FILE: &str = "/etc/hosts";
 
 /// The most symbolic links in a path, as in Linux (path_resolution(7)).
-const LINKS_MAX: usize = 40;
+const SYMLINKS_MAX: usize = 40;
 
 /// Whether `root` stands for this machine, and this machine runs Windows.
 pub(super) fn is_windows(root: &Path) -> bool {
@@ -29,7 +29,7 @@ pub(super) fn is_windows(root: &Path) -> bool {
 pub(crate) fn hosts_file() -> PathBuf {
     match Platform::CURRENT {
         Platform::Windows => resolver_settings::windows_hosts_file(),
-        _ => HOSTS.into(),
+        _ => HOSTS_FILE.into(),
     }
 }
 
@@ -41,7 +41,7 @@ pub fn read(root: &Path, path: &Path) -> Option<String> {
 }
 
 /// The sorted names in a directory below the root. Empty if it cannot be read.
-pub(super) fn names(root: &Path, directory: &Path) -> Vec<String> {
+pub(super) fn list_file_names(root: &Path, directory: &Path) -> Vec<String> {
     let mut names = Vec::new();
     if let Some(Ok(entries)) = place(root, directory).map(fs::read_dir) {
         for entry in entries.flatten() {
@@ -53,7 +53,7 @@ pub(super) fn names(root: &Path, directory: &Path) -> Vec<String> {
 }
 
 /// The texts of these files of a directory, one after the other.
-pub(super) fn read_all(root: &Path, directory: &Path, names: &[String]) -> String {
+pub(super) fn concatenate_files(root: &Path, directory: &Path, names: &[String]) -> String {
     let mut text = String::new();
     for name in names {
         text += &read(root, &directory.join(name)).unwrap_or_default();
@@ -66,9 +66,9 @@ pub(super) fn read_all(root: &Path, directory: &Path, names: &[String]) -> Strin
 pub fn place(root: &Path, path: &Path) -> Option<PathBuf> {
     // Of these files, Windows has only the hosts file. Every user could create the rest, such as `C:\etc\resolv.conf`.
     if is_windows(root) {
-        return (path == Path::new(HOSTS)).then(hosts_file);
+        return (path == Path::new(HOSTS_FILE)).then(hosts_file);
     }
-    let mut rest: VecDeque<PathBuf> = parts(path).collect();
+    let mut rest: VecDeque<PathBuf> = path_components(path).collect();
     let mut done = PathBuf::new();
     let mut links = 0;
     while let Some(part) = rest.pop_front() {
@@ -80,13 +80,13 @@ pub fn place(root: &Path, path: &Path) -> Option<PathBuf> {
         match fs::read_link(root.join(&next)) {
             Ok(target) => {
                 links += 1;
-                if links > LINKS_MAX {
+                if links > SYMLINKS_MAX {
                     return None;
                 }
                 if target.is_absolute() {
                     done = PathBuf::new();
                 }
-                for part in parts(&target).collect::<Vec<_>>().into_iter().rev() {
+                for part in path_components(&target).collect::<Vec<_>>().into_iter().rev() {
                     rest.push_front(part);
                 }
             }
@@ -97,7 +97,7 @@ pub fn place(root: &Path, path: &Path) -> Option<PathBuf> {
 }
 
 /// The components of a path, including `..`.
-fn parts(path: &Path) -> impl Iterator<Item = PathBuf> {
+fn path_components(path: &Path) -> impl Iterator<Item = PathBuf> {
     path.components().filter_map(|part| match part {
         Component::Normal(name) => Some(PathBuf::from(name)),
         Component::ParentDir => Some(PathBuf::from("..")),

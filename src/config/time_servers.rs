@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use super::system_files::{self, names, read_all};
+use super::system_files::{self, list_file_names, concatenate_files};
 use crate::page::name::Name;
 
 const FILES: [&str; 8] = [
@@ -30,12 +30,12 @@ const DIRECTORIES: [&str; 5] = [
 pub(crate) fn read(root: &Path) -> Vec<Name> {
     let files = FILES.iter().filter_map(|path| system_files::read(root, Path::new(path)));
     let directories =
-        DIRECTORIES.iter().map(Path::new).map(|path| read_all(root, path, &names(root, path)));
+        DIRECTORIES.iter().map(Path::new).map(|path| concatenate_files(root, path, &list_file_names(root, path)));
     let texts: Vec<String> = files.chain(directories).collect();
-    texts.iter().flat_map(|text| text.lines()).flat_map(in_line).collect()
+    texts.iter().flat_map(|text| text.lines()).flat_map(parse_line).collect()
 }
 
-fn in_line(line: &str) -> Vec<Name> {
+fn parse_line(line: &str) -> Vec<Name> {
     let meant = line.split('#').next().unwrap_or_default();
     let mut words = meant.split([' ', '\t', '=', '"']).filter(|word| !word.is_empty());
     let count = match words.next() {

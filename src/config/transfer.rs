@@ -58,7 +58,7 @@ impl KeyName {
 pub struct Word(pub Algorithm);
 
 /// How to create a secret on this system.
-const NEW_SECRET: &str = match Platform::CURRENT {
+const NEW_SECRET_HINT: &str = match Platform::CURRENT {
     Platform::Linux | Platform::MacOs => "Create a secret with `head -c 32 /dev/urandom | base64`",
     Platform::Windows => {
         "Create a secret in PowerShell: `$b = [byte[]]::new(32); \
@@ -82,7 +82,7 @@ pub enum TransferError {
         "the secret file {0} of [transfer] is not valid base64\n\
              The file must contain only the secret, without the key's name or quotes.\n\
              {advice}",
-        advice = NEW_SECRET
+        advice = NEW_SECRET_HINT
     )]
     NotBase64(PathBuf),
     #[error("the secret file {0} of [transfer]: {1}")]
@@ -147,7 +147,7 @@ impl Transfer {
     /// Any [`TransferError`].
     pub fn rules(&self) -> Result<Option<Rules>, TransferError> {
         let (Some(name), Some(path)) = (&self.key, &self.secret_file) else { return Ok(None) };
-        let secret = secret(path)?;
+        let secret = read_secret(path)?;
         let algorithm = self.algorithm.map_or_else(Algorithm::default, |word| word.0);
         let key = Key::new(name.0.clone(), algorithm, &secret)
             .map_err(|refusal| TransferError::Secret(path.clone(), refusal))?;
@@ -156,7 +156,7 @@ impl Transfer {
 }
 
 /// Reads the secret from a file.
-fn secret(path: &Path) -> Result<Vec<u8>, TransferError> {
+fn read_secret(path: &Path) -> Result<Vec<u8>, TransferError> {
     let unreadable =
         |error| TransferError::Unreadable(path.to_owned(), path_error::explained(path, error));
     if let Some(mode) = permissions::exposed_mode(path).map_err(unreadable)? {

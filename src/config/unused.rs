@@ -14,73 +14,73 @@ use toml::Spanned;
 
 use super::{
     Config, ConfigError, Environment, directories, errors, own_file, paths,
-    patterns::{Finding, Sections, is_ordinary},
+    patterns::{PositionedMessage, RawPatternSections, is_ordinary_name},
     peers::Contact,
-    source::Source,
+    source::ConfigSource,
     system_dns::{self, Reason},
     upstream::{Address, Domain, TopLevel},
 };
 use crate::{api::problem::SettingProblem, page::name::Name, text::problem::explain_unusable_host_name};
 
-type Text = Spanned<String>;
-type List = Spanned<Vec<Text>>;
+type SpannedString = Spanned<String>;
+type SpannedList = Spanned<Vec<SpannedString>>;
 
 /// The settings whose spelling matters, as they are written.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-struct Written {
-    data_dir: Option<Text>,
-    dns: Option<List>,
-    tls_cert: Option<Text>,
-    tls_key: Option<Text>,
-    allow: Vec<Text>,
-    upstreams: Option<List>,
+struct RawSettings {
+    data_dir: Option<SpannedString>,
+    dns: Option<SpannedList>,
+    tls_cert: Option<SpannedString>,
+    tls_key: Option<SpannedString>,
+    allow: Vec<SpannedString>,
+    upstreams: Option<SpannedList>,
     trust_ad: Option<bool>,
-    allow_tld: Vec<Text>,
-    peers: WrittenPeers,
-    transfer: WrittenTransfer,
-    public: BTreeMap<Text, IgnoredAny>,
+    allow_tld: Vec<SpannedString>,
+    peers: RawPeersSettings,
+    transfer: RawTransferSettings,
+    public: BTreeMap<SpannedString, IgnoredAny>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-struct WrittenPeers {
-    contact: Vec<Text>,
-    dht_bootstrap: Option<List>,
-    public_address: Option<Text>,
+struct RawPeersSettings {
+    contact: Vec<SpannedString>,
+    dht_bootstrap: Option<SpannedList>,
+    public_address: Option<SpannedString>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-struct WrittenTransfer {
-    secret_file: Option<Text>,
-    allow: Vec<Text>,
+struct RawTransferSettings {
+    secret_file: Option<SpannedString>,
+    allow: Vec<SpannedString>,
 }
 
 impl Config {
     /// The settings that have no effect, or another effect than is meant, in the order of their lines.
-    pub(crate) fn unused(&self, env: Environment<'_>) -> Vec<ConfigError> {
-        let Ok(source) = Source::read(self.file.as_deref(), env) else { return Vec::new() };
-        let found = find(&source.text, self, &source.directory(), env);
+    pub(crate) fn find_ineffective_settings(&self, env: Environment<'_>) -> Vec<ConfigError> {
+        let Ok(source) = ConfigSource::read(self.file.as_deref(), env) else { return Vec::new() };
+        let found = check_settings_text(&source.text, self, &source.base_dir(), env);
 
-        found.into_iter().map(|(at, message)| source.error_at(at, message)).collect()
+        found.into_iter().map(|(at, message)| source.error_at_offset(at, message)).collect()
     }
 
     /// Whether `trust-ad = false` is set, which [`Config::trust_ad`] does not tell from the default.
-    pub(super) fn distrusts_ad(&self) -> bool {
-        let written = Source::of(self).ok().and_then(|source| toml::from_str::<Written>(&source.text).ok());
+    pub(super) fn is_trust_ad_disabled(&self) -> bool {
+        let written = ConfigSource::for_config(self).ok().and_then(|source| toml::from_str::<RawSettings>(&source.text).ok());
         written.is_some_and(|written| written.trust_ad == Some(false))
     }
 
-    /// [`Config::unused`] and [`Config::overlooked_files`], for the list of problems.
+    /// [`Config::find_ineffective_settings`] and [`Config::find_overlooked_files`], for the list of problems.
     pub(crate) fn problems(&self, env: Environment<'_>) -> Vec<SettingProblem> {
         let unused =
-            self.unused(env).into_iter().map(|error| SettingProblem::InFile((&error).into()));
-        unused.chain(self.overlooked_files(env)).collect()
+            self.find_ineffective_settings(env).into_iter().map(|error| SettingProblem::InFile((&error).into()));
+        unused.chain(self.find_overlooked_files(env)).collect()
     }
 
     /// If no configuration was found: files that were probably meant to be one.
-    pub(crate) fn overlooked_files(&self, env: Environment<'_>) -> Vec<SettingProblem> {
+    pub(crate) fn find_overlooked_files(&self, env: Environment<'_>) -> Vec<SettingProblem> {
         if self.file.is_some() {
             return Vec::new();
         }
@@ -89,12 +89,12 @@ impl Config {
         let untrusted = is_untrusted
             .then(|| SettingProblem::FileUntrusted { file: system.display().to_string() });
         let expected = own_file(env).into_iter().chain((!is_untrusted).then_some(system));
-        expected.flat_map(|file| overlooked(&file)).chain(untrusted).collect()
+        expected.flat_map(|file| find_misnamed_files(&file)).chain(untrusted).collect()
     }
 }
 
 /// A broken link in place of the configuration, and files with a similar name.
-fn overlooked(expected: &Path) -> Vec<SettingProblem> {
+fn find_misnamed_files(expected: &Path) -> Vec<SettingProblem> {
     let text = |path: &Path| path.display().to_string();
     if let Ok(target) = fs::read_link(expected) {
         return vec![SettingProblem::BrokenLink { file: text(expected), target: text(&target) }];
@@ -108,26 +108,26 @@ fn overlooked(expected: &Path) -> Vec<SettingProblem> {
     similar.filter(|file| file.exists()).map(misnamed).collect()
 }
 
-fn find(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<Finding> {
-    let written: Written = toml::from_str(text).unwrap_or_default();
-    let sections: Sections = toml::from_str(text).unwrap_or_default();
-    let Written { peers, transfer, .. } = &written;
-    let mut found = sections.resolve().map(|resolved| resolved.unused).unwrap_or_default();
-    let mut note = |value: &Text, message: Option<String>| {
+fn check_settings_text(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<PositionedMessage> {
+    let written: RawSettings = toml::from_str(text).unwrap_or_default();
+    let sections: RawPatternSections = toml::from_str(text).unwrap_or_default();
+    let RawSettings { peers, transfer, .. } = &written;
+    let mut found = sections.expand_keys().map(|resolved| resolved.unused).unwrap_or_default();
+    let mut note = |value: &SpannedString, message: Option<String>| {
         found.extend(message.map(|message| (value.span().start, message)));
     };
     let files = [&written.data_dir, &written.tls_cert, &written.tls_key, &transfer.secret_file];
     for path in files.into_iter().flatten() {
         note(
             path,
-            paths::unexpanded(base, Path::new(path.get_ref()), env).map(|literal| literal.to_string()),
+            paths::explain_unexpanded(base, Path::new(path.get_ref()), env).map(|literal| literal.to_string()),
         );
     }
     for prefix in written.allow.iter().chain(&transfer.allow) {
-        note(prefix, network_without_length(prefix.get_ref()));
+        note(prefix, check_missing_prefix_length(prefix.get_ref()));
     }
     for domain in &written.allow_tld {
-        note(domain, top_level(domain.get_ref()));
+        note(domain, check_allowed_tld(domain.get_ref()));
     }
     let bootstrap = peers.dht_bootstrap.iter().flat_map(Spanned::get_ref);
     for host in peers.contact.iter().chain(bootstrap).chain(&peers.public_address) {
@@ -137,18 +137,18 @@ fn find(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<F
                 .parse::<Contact>()
                 .ok()
                 .as_ref()
-                .and_then(unusable_name)
+                .and_then(unresolvable_contact_name)
                 .map(|name| explain_unusable_host_name(name).to_string()),
         );
     }
     for page in written.public.keys() {
         let key = page.get_ref();
         let message = format!("`{key}` in [public] has no effect. Write the name of one page");
-        note(page, name_of(page).filter(|name| !is_ordinary(name)).map(|_| message));
+        note(page, parse_name(page).filter(|name| !is_ordinary_name(name)).map(|_| message));
     }
     for key in written.public.keys().chain(sections.rules.keys()).chain(sections.overrides.keys()) {
         let is_bare = text.get(key.span()) == Some(key.get_ref().as_str());
-        note(key, errors::setting_as_name(key.get_ref()).filter(|_| is_bare));
+        note(key, errors::describe_misplaced_setting(key.get_ref()).filter(|_| is_bare));
     }
     for (key, servers) in &sections.rules {
         let is_itself = servers
@@ -156,12 +156,12 @@ fn find(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<F
             .iter()
             .all(|server| system_dns::refusal(server.address, &config.dns) == Some(Reason::Itself));
         let message = "the resolver of this rule is djdns itself. Name another resolver";
-        note(key, localhost(key).or_else(|| is_itself.then(|| message.to_owned())));
+        note(key, check_localhost_name(key).or_else(|| is_itself.then(|| message.to_owned())));
     }
     for (key, addresses) in &sections.overrides {
         let is_other = |address: &Address| *address != Address::ONLY && !address.0.is_loopback();
-        note(key, localhost(key).filter(|_| addresses.0.iter().any(is_other)));
-        note(key, hidden_rule(key.get_ref(), config));
+        note(key, check_localhost_name(key).filter(|_| addresses.0.iter().any(is_other)));
+        note(key, check_shadowed_rule(key.get_ref(), config));
     }
     for (name, list, default) in [
         ("dns", &written.dns, "DNS is answered on localhost"),
@@ -177,12 +177,12 @@ fn find(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<F
     found
 }
 
-fn name_of(key: &Text) -> Option<Name> {
+fn parse_name(key: &SpannedString) -> Option<Name> {
     Domain::try_from(key.get_ref().clone()).ok().map(|domain| domain.0)
 }
 
 /// A rule for a domain below a wildcard override, which decides the addresses there.
-fn hidden_rule(key: &str, config: &Config) -> Option<String> {
+fn check_shadowed_rule(key: &str, config: &Config) -> Option<String> {
     let domain = Name::parse(key.trim_matches(|letter: char| !letter.is_alphanumeric())).ok()?;
     let is_wildcard = |name: &Name| name.wire().strip_prefix(b"\x01*") == Some(domain.wire());
     config.overrides.keys().find(|name| is_wildcard(&name.0))?;
@@ -195,8 +195,8 @@ fn hidden_rule(key: &str, config: &Config) -> Option<String> {
 }
 
 /// Names at and below `localhost` have fixed addresses (RFC 6761 section 6.3).
-fn localhost(key: &Text) -> Option<String> {
-    let is_fixed = name_of(key)?.labels().next_back()? == b"localhost";
+fn check_localhost_name(key: &SpannedString) -> Option<String> {
+    let is_fixed = parse_name(key)?.labels().next_back()? == b"localhost";
     is_fixed.then(|| {
         format!(
             "`{}` always has the addresses 127.0.0.1 and ::1. Choose another name",
@@ -206,7 +206,7 @@ fn localhost(key: &Text) -> Option<String> {
 }
 
 /// The address of a network matches no client without its prefix length.
-fn network_without_length(text: &str) -> Option<String> {
+fn check_missing_prefix_length(text: &str) -> Option<String> {
     let (network, single) = match text {
         "0.0.0.0" | "::" => {
             return Some(format!(
@@ -223,28 +223,28 @@ fn network_without_length(text: &str) -> Option<String> {
     ))
 }
 
-fn top_level(text: &str) -> Option<String> {
+fn check_allowed_tld(text: &str) -> Option<String> {
     let TopLevel(name) = TopLevel::try_from(text.to_owned()).ok()?;
-    (!is_ordinary(&name)).then(|| {
+    (!is_ordinary_name(&name)).then(|| {
         format!("`{text}` in `allow-tld` has no effect\nList each domain, as in [\"dev\", \"app\"]")
     })
 }
 
 /// The name of a contact, if no peer can ever be found by it.
-pub(crate) fn unusable_name(contact: &Contact) -> Option<&Name> {
+pub(crate) fn unresolvable_contact_name(contact: &Contact) -> Option<&Name> {
     let Contact::Host(name, _) = contact else { return None };
-    (!is_ordinary(name)).then_some(name)
+    (!is_ordinary_name(name)).then_some(name)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::line;
+    use crate::config::line_number_at;
 
     fn findings(text: &str) -> Vec<(usize, String)> {
         let config = Config::parse(text).expect("no unused setting prevents a start");
-        let found = find(text, &config, Path::new("/none"), &|_| None);
-        found.into_iter().map(|(at, message)| (line(text, at), message)).collect()
+        let found = check_settings_text(text, &config, Path::new("/none"), &|_| None);
+        found.into_iter().map(|(at, message)| (line_number_at(text, at), message)).collect()
     }
 
     #[test]
@@ -291,13 +291,13 @@ mod tests {
     fn a_misnamed_file_and_a_broken_link_are_named() {
         let dir = tempfile::tempdir().unwrap();
         let expected = dir.path().join("djdns.toml");
-        assert!(overlooked(&expected).is_empty());
+        assert!(find_misnamed_files(&expected).is_empty());
         fs::write(dir.path().join("config.toml"), "").unwrap();
-        assert!(overlooked(&expected)[0].to_string().contains("config.toml is not read"));
+        assert!(find_misnamed_files(&expected)[0].to_string().contains("config.toml is not read"));
         #[cfg(unix)]
         {
             std::os::unix::fs::symlink("/mnt/none", &expected).unwrap();
-            assert!(overlooked(&expected)[0].to_string().contains("a link to /mnt/none"));
+            assert!(find_misnamed_files(&expected)[0].to_string().contains("a link to /mnt/none"));
         }
     }
 }

@@ -11,7 +11,7 @@ pub(crate) const NAME: &str = "upstream-order";
 
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
-struct File {
+struct UpstreamOrderFile {
     upstream_order: Option<UpstreamOrder>,
 }
 
@@ -21,7 +21,7 @@ pub(crate) fn load(config: &Config) -> Result<Option<UpstreamOrder>, ConfigError
 }
 
 pub(super) fn parse(text: &str) -> Result<Option<UpstreamOrder>, toml::de::Error> {
-    toml::from_str::<File>(text).map(|file| file.upstream_order)
+    toml::from_str::<UpstreamOrderFile>(text).map(|file| file.upstream_order)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, door::HttpListen, source::Source};
+use super::{Config, ConfigError, door::HttpListen, source::ConfigSource};
 use crate::{api::problem::SettingProblem, dns::Access};
 
 /// The listeners that are no fields of the released [`Config`].
@@ -12,11 +12,11 @@ use crate::{api::problem::SettingProblem, dns::Access};
 #[serde(default)]
 struct OtherListeners {
     web: Option<HttpListen>,
-    gateway: Gateway,
+    gateway: GatewayListenSettings,
 }
 
 #[derive(Default, Deserialize)]
-struct Gateway {
+struct GatewayListenSettings {
     domain: Option<String>,
     listen: Option<HttpListen>,
 }
@@ -28,11 +28,11 @@ impl Config {
     /// # Errors
     /// [`ConfigError::Wrong`], with the line or variable that has the address.
     pub fn check_reach(&self) -> Result<(), ConfigError> {
-        self.check_reach_in(&Source::of(self)?)
+        self.check_exposure_in_source(&ConfigSource::for_config(self)?)
     }
 
     /// [`Config::check_reach`], for the source of these settings.
-    pub(super) fn check_reach_in(&self, source: &Source) -> Result<(), ConfigError> {
+    pub(super) fn check_exposure_in_source(&self, source: &ConfigSource) -> Result<(), ConfigError> {
         let OtherListeners { web, gateway } = source.parse(|text| toml::from_str(text))?;
         let http =
             |listen: Option<HttpListen>| Vec::from_iter(listen.and_then(HttpListen::address));
@@ -51,14 +51,14 @@ impl Config {
         for (setting, addresses) in listeners {
             access
                 .check(addresses)
-                .map_err(|fault| source.error_about(setting, fault.to_string()))?;
+                .map_err(|fault| source.error_for_setting(setting, fault.to_string()))?;
         }
 
         Ok(())
     }
 
     /// The problem if `allow` lets much of the internet query DNS on one of these addresses (RFC 5358).
-    pub(crate) fn open_resolver(&self, dns: &[SocketAddr]) -> Option<SettingProblem> {
+    pub(crate) fn check_open_resolver(&self, dns: &[SocketAddr]) -> Option<SettingProblem> {
         let address = *dns.iter().find(|address| !address.ip().to_canonical().is_loopback())?;
         let prefix = self.allow.iter().find(|prefix| prefix.is_too_broad())?;
         Some(SettingProblem::OpenResolver { prefix: prefix.to_string(), address })
@@ -76,7 +76,7 @@ mod tests {
         let check = |prefixes: &str, address: &str, expect: bool| {
             for prefix in prefixes.split(' ') {
                 let config = Config { allow: vec![prefix.parse().unwrap()], ..Config::default() };
-                let found = config.open_resolver(&[address.parse().unwrap()]);
+                let found = config.check_open_resolver(&[address.parse().unwrap()]);
                 assert_eq!(found.is_some(), expect, "{prefix}");
             }
         };

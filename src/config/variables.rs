@@ -7,12 +7,12 @@ use std::ffi::OsString;
 
 use toml::Value;
 
-use super::{ConfigError, Environment, errors, set};
+use super::{ConfigError, Environment, errors, non_empty_var};
 
 const PREFIX: &str = "DJDNS_";
 
 /// The settings that take a list.
-pub(super) const LISTS: [&str; 16] = [
+pub(super) const LIST_SETTINGS: [&str; 16] = [
     "dns",
     "dot",
     "doh",
@@ -32,13 +32,13 @@ pub(super) const LISTS: [&str; 16] = [
 ];
 
 /// The settings that take a number. Sizes and rates are text.
-const NUMBERS: [&str; 1] = ["peers.max-inbound"];
+const NUMBER_SETTINGS: [&str; 1] = ["peers.max-inbound"];
 
 /// The sections whose keys are domain names. One variable replaces the whole section.
-pub(super) const TABLES: [&str; 3] = ["public", "rules", "overrides"];
+pub(super) const TABLE_SETTINGS: [&str; 3] = ["public", "rules", "overrides"];
 
 /// A variable that is set.
-pub(super) struct Variable {
+pub(super) struct SettingVariable {
     pub name: String,
     /// The setting with its section, such as `peers.listen`.
     pub setting: String,
@@ -46,8 +46,8 @@ pub(super) struct Variable {
 }
 
 /// The settings that come from variables. `data-dir` is left out: the client reads `$DJDNS_DATA_DIR` before any configuration.
-pub(super) fn settings() -> impl Iterator<Item = String> {
-    let top = errors::SETTINGS.into_iter().filter(|name| *name != "data-dir").chain(TABLES);
+pub(super) fn setting_names() -> impl Iterator<Item = String> {
+    let top = errors::TOP_LEVEL_SETTINGS.into_iter().filter(|name| *name != "data-dir").chain(TABLE_SETTINGS);
     let in_sections = errors::section_settings().into_iter().flat_map(|(section, names)| {
         names.into_iter().map(move |name| format!("{section}.{name}"))
     });
@@ -55,60 +55,60 @@ pub(super) fn settings() -> impl Iterator<Item = String> {
     top.map(str::to_owned).chain(in_sections)
 }
 
-fn name_of(setting: &str) -> String {
+fn variable_name(setting: &str) -> String {
     format!("{PREFIX}{}", setting.to_ascii_uppercase().replace(['.', '-'], "_"))
 }
 
 /// The setting variables that are set and not empty, with their values. `$DJDNS_DATA_DIR` is not among them.
-pub(crate) fn list(env: Environment<'_>) -> Vec<(String, OsString)> {
-    let with_value = |name: String| set(env, &name).map(|value| (name, value));
+pub(crate) fn list_set_variables(env: Environment<'_>) -> Vec<(String, OsString)> {
+    let with_value = |name: String| non_empty_var(env, &name).map(|value| (name, value));
 
-    settings().map(|setting| name_of(&setting)).filter_map(with_value).collect()
+    setting_names().map(|setting| variable_name(&setting)).filter_map(with_value).collect()
 }
 
 /// The variable that sets this setting, such as `$DJDNS_PEERS_LISTEN`. An entry such as `rules."a"` has its section's variable.
-pub(crate) fn origin(setting: &str, env: Environment<'_>) -> Option<String> {
-    let table = TABLES.into_iter().find(|table| setting.split('.').next() == Some(*table));
-    let name = name_of(table.unwrap_or(setting));
+pub(crate) fn variable_for_setting(setting: &str, env: Environment<'_>) -> Option<String> {
+    let table = TABLE_SETTINGS.into_iter().find(|table| setting.split('.').next() == Some(*table));
+    let name = variable_name(table.unwrap_or(setting));
 
-    set(env, &name).map(|_| format!("${name}"))
+    non_empty_var(env, &name).map(|_| format!("${name}"))
 }
 
 /// The setting variable that was probably meant by an unknown name.
-pub(crate) fn suggestion(name: &str) -> Option<String> {
+pub(crate) fn suggest_variable_name(name: &str) -> Option<String> {
     // Short names differ by two letters from variables with other purposes, such as `DJDNS_LOG`.
     let distance_max = if name.strip_prefix(PREFIX)?.len() > 7 { 2 } else { 1 };
-    let known = settings().map(|setting| name_of(&setting));
-    let (distance, nearest) = known.map(|known| (errors::distance(name, &known), known)).min()?;
+    let known = setting_names().map(|setting| variable_name(&setting));
+    let (distance, nearest) = known.map(|known| (errors::edit_distance(name, &known), known)).min()?;
 
     (1..=distance_max).contains(&distance).then_some(nearest)
 }
 
 /// Reads the setting variables. The parsers of the settings check the values later.
-pub(super) fn read(env: Environment<'_>) -> Result<Vec<Variable>, ConfigError> {
+pub(super) fn read(env: Environment<'_>) -> Result<Vec<SettingVariable>, ConfigError> {
     let mut variables = Vec::new();
 
-    for setting in settings() {
-        let name = name_of(&setting);
-        let Some(text) = set(env, &name) else { continue };
+    for setting in setting_names() {
+        let name = variable_name(&setting);
+        let Some(text) = non_empty_var(env, &name) else { continue };
 
-        let text = text.to_str().ok_or_else(|| error(&name, "it is not UTF-8".to_owned()))?;
-        let value = parse(&setting, text.trim()).map_err(|message| error(&name, message))?;
-        variables.push(Variable { name, setting, value });
+        let text = text.to_str().ok_or_else(|| variable_error(&name, "it is not UTF-8".to_owned()))?;
+        let value = parse_value(&setting, text.trim()).map_err(|message| variable_error(&name, message))?;
+        variables.push(SettingVariable { name, setting, value });
     }
 
     Ok(variables)
 }
 
 /// The error about a variable. The released [`ConfigError`] has no variant for it, so line 0 marks it.
-pub(super) fn error(name: &str, message: String) -> ConfigError {
+pub(super) fn variable_error(name: &str, message: String) -> ConfigError {
     ConfigError::Wrong { file: format!("${name}").into(), line: 0, message }
 }
 
-pub(super) fn parse(setting: &str, text: &str) -> Result<Value, String> {
+pub(super) fn parse_value(setting: &str, text: &str) -> Result<Value, String> {
     let as_toml = text.parse::<Value>();
 
-    if TABLES.contains(&setting) {
+    if TABLE_SETTINGS.contains(&setting) {
         let example = match setting {
             "public" => r#"{ "example.org" = ["ns1.example.net"] }"#,
             _ => r#"{ "corp.example" = ["10.0.0.1"] }"#,
@@ -119,7 +119,7 @@ pub(super) fn parse(setting: &str, text: &str) -> Result<Value, String> {
 
     let value = match as_toml {
         Ok(value @ (Value::String(_) | Value::Boolean(_) | Value::Array(_))) => value,
-        Ok(number @ Value::Integer(_)) if NUMBERS.contains(&setting) => number,
+        Ok(number @ Value::Integer(_)) if NUMBER_SETTINGS.contains(&setting) => number,
         // An IPv6 address begins with a bracket too, but has no quotes.
         Err(error) if text.trim_start_matches(['[', ' ']).starts_with(['"', '\'']) => {
             return Err(format!("{}\nQuotes and brackets may be left out", error.message().trim()));
@@ -128,7 +128,7 @@ pub(super) fn parse(setting: &str, text: &str) -> Result<Value, String> {
     };
 
     Ok(match value {
-        Value::String(items) if LISTS.contains(&setting) => {
+        Value::String(items) if LIST_SETTINGS.contains(&setting) => {
             Value::Array(items.split(',').map(|item| Value::from(item.trim())).collect())
         }
         value => value,
@@ -143,7 +143,7 @@ mod tests {
     #[test]
     fn every_setting_of_the_example_has_a_variable() {
         let mut section = String::new();
-        let mut explained = TABLES.map(str::to_owned).to_vec();
+        let mut explained = TABLE_SETTINGS.map(str::to_owned).to_vec();
 
         for line in EXAMPLE.lines() {
             if let Some(name) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
@@ -154,13 +154,13 @@ mod tests {
             };
             if name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-') {
                 let setting = format!("{section}{name}");
-                assert_eq!(LISTS.contains(&&*setting), value.starts_with('['), "{setting}");
-                assert_eq!(NUMBERS.contains(&&*setting), value.parse::<i64>().is_ok(), "{setting}");
+                assert_eq!(LIST_SETTINGS.contains(&&*setting), value.starts_with('['), "{setting}");
+                assert_eq!(NUMBER_SETTINGS.contains(&&*setting), value.parse::<i64>().is_ok(), "{setting}");
                 explained.push(setting);
             }
         }
 
-        let mut known: Vec<String> = settings().chain(["data-dir".to_owned()]).collect();
+        let mut known: Vec<String> = setting_names().chain(["data-dir".to_owned()]).collect();
         known.sort();
         explained.sort();
         assert_eq!(known, explained);
@@ -179,11 +179,11 @@ mod tests {
             ("transfer.key", "'true'", r#""true""#),
             ("tls-key", r"D:\a,b", r"'D:\a,b'"),
         ] {
-            assert_eq!(parse(setting, text), Ok(expect.parse().unwrap()), "{text}");
+            assert_eq!(parse_value(setting, text), Ok(expect.parse().unwrap()), "{text}");
         }
 
-        assert!(parse("dns", "[\"127.0.0.1:53\"").is_err());
-        assert!(parse("rules", "a=10.0.0.1").is_err());
+        assert!(parse_value("dns", "[\"127.0.0.1:53\"").is_err());
+        assert!(parse_value("rules", "a=10.0.0.1").is_err());
     }
 
     #[test]
@@ -192,11 +192,11 @@ mod tests {
                       TITLE TEXT KIND CLUB ID LINK PORT";
 
         for other in others.split_whitespace().map(|name| format!("{PREFIX}{name}")) {
-            assert!(list(&|name| (name == other).then(|| "x".into())).is_empty(), "{other}");
-            assert_eq!(suggestion(&other), None);
+            assert!(list_set_variables(&|name| (name == other).then(|| "x".into())).is_empty(), "{other}");
+            assert_eq!(suggest_variable_name(&other), None);
         }
 
-        assert_eq!(suggestion("DJDNS_UPSTREAM").as_deref(), Some("DJDNS_UPSTREAMS"));
-        assert_eq!(suggestion("DJDNS_DOT"), None);
+        assert_eq!(suggest_variable_name("DJDNS_UPSTREAM").as_deref(), Some("DJDNS_UPSTREAMS"));
+        assert_eq!(suggest_variable_name("DJDNS_DOT"), None);
     }
 }

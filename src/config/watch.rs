@@ -17,7 +17,7 @@ use super::{system_dns, system_files};
 use crate::{
     clock,
     os::{change_notices::ChangeNotices, file_system::FileVersion, platform::Platform},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The polling interval (choice: a person hardly notices the delay on a new network).
@@ -25,19 +25,19 @@ pub const EVERY: Duration = Duration::from_secs(3);
 
 /// The polling interval where the system reports changes (choice). It reports none on network file systems, or for an
 /// intermediate symbolic link.
-const EVERY_WITH_NOTICES: Duration = Duration::from_secs(30);
+const FALLBACK_POLL_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The pause between a notice and the check (choice: the writer has finished, and few queries miss a new VPN).
-const SETTLE: Duration = Duration::from_millis(250);
+const DEBOUNCE_DELAY: Duration = Duration::from_millis(250);
 
 /// The least difference between wall clock and monotonic clock that counts as sleep.
 ///
 /// The monotonic clock stops during sleep (clock_gettime(2)). Choice: no clock drifts that far in one
 /// tick. Setting the clock looks like sleep, too, and only causes one more reading.
-const SLEPT_MIN: Duration = Duration::from_secs(5);
+const SLEEP_CLOCK_GAP_MIN: Duration = Duration::from_secs(5);
 
 /// The delay of a tick that counts as sleep on Windows (choice: longer than a busy machine holds up a check).
-const LATE_MIN: Duration = Duration::from_secs(15);
+const SLEEP_TICK_DELAY_MIN: Duration = Duration::from_secs(15);
 
 /// Watched files with their last metadata.
 #[derive(Clone, Debug)]
@@ -52,19 +52,19 @@ impl Watch {
     pub fn new(root: &Path, paths: impl IntoIterator<Item = PathBuf>) -> Watch {
         let mut watch =
             Watch { root: root.to_owned(), paths: paths.into_iter().collect(), seen: Vec::new() };
-        watch.seen = watch.look();
+        watch.seen = watch.read_file_versions();
         watch
     }
 
     /// Watches the files of [`system_dns`] and the hosts file.
     pub fn of_system(root: &Path) -> Watch {
-        let places = system_dns::places().chain([system_files::HOSTS]);
+        let places = system_dns::places().chain([system_files::HOSTS_FILE]);
         Watch::new(root, places.map(PathBuf::from))
     }
 
     /// Whether a file changed since the last call.
     pub fn changed(&mut self) -> bool {
-        let now = self.look();
+        let now = self.read_file_versions();
         let changed = now != self.seen;
         self.seen = now;
         changed
@@ -78,7 +78,7 @@ impl Watch {
         named.chain(found).all(|path| notices.add(&self.root, &path).is_ok())
     }
 
-    fn look(&self) -> Vec<(PathBuf, Option<FileVersion>)> {
+    fn read_file_versions(&self) -> Vec<(PathBuf, Option<FileVersion>)> {
         let mut seen = Vec::new();
         for path in &self.paths {
             let Some(at) = system_dns::place(&self.root, path) else { continue };
@@ -109,22 +109,22 @@ impl Ticks {
         let last = self.last.replace((monotonic, wall));
         last.is_some_and(|(before_monotonic, before_wall)| {
             let awake = monotonic.saturating_sub(before_monotonic);
-            wall.saturating_sub(before_wall) > awake + SLEPT_MIN
+            wall.saturating_sub(before_wall) > awake + SLEEP_CLOCK_GAP_MIN
         })
     }
 
     /// Whether this tick is so late that the machine has slept. On Windows the monotonic clock keeps running during sleep, and
     /// during modern standby every clock does. Files are polled there, so the ticks are regular.
-    fn is_late(&self, platform: Platform, monotonic: Duration) -> bool {
+    fn is_late_from_sleep(&self, platform: Platform, monotonic: Duration) -> bool {
         platform == Platform::Windows
-            && self.last.is_some_and(|(before, _)| monotonic > before + EVERY + LATE_MIN)
+            && self.last.is_some_and(|(before, _)| monotonic > before + EVERY + SLEEP_TICK_DELAY_MIN)
     }
 
     /// Whether the wall clock was set back since the last tick.
-    fn was_set_back(&self, monotonic: Duration, wall: Duration) -> bool {
+    fn was_clock_set_back(&self, monotonic: Duration, wall: Duration) -> bool {
         self.last.is_some_and(|(before_monotonic, before_wall)| {
             let awake = monotonic.saturating_sub(before_monotonic);
-            (before_wall + awake).saturating_sub(wall) > SLEPT_MIN
+            (before_wall + awake).saturating_sub(wall) > SLEEP_CLOCK_GAP_MIN
         })
     }
 }
@@ -139,7 +139,7 @@ pub struct Change {
 }
 
 /// Checks files, network adapters and the clock, and waits between the checks.
-pub(crate) struct Watcher {
+pub(crate) struct ConfigWatcher {
     watch: Watch,
     begin: Instant,
     ticks: Ticks,
@@ -149,34 +149,34 @@ pub(crate) struct Watcher {
     pause: Option<Duration>,
 }
 
-impl Watcher {
-    fn new(watch: Watch, notices: Option<ChangeNotices>) -> Watcher {
+impl ConfigWatcher {
+    fn new(watch: Watch, notices: Option<ChangeNotices>) -> ConfigWatcher {
         let begin = Instant::now();
-        let adapters = system_dns::adapters(&watch.root);
-        Watcher { watch, begin, ticks: Ticks::default(), adapters, notices, pause: None }
+        let adapters = system_dns::read_adapter_servers(&watch.root);
+        ConfigWatcher { watch, begin, ticks: Ticks::default(), adapters, notices, pause: None }
     }
 
     /// Uses the system's notices if it has any. Must be called within a runtime.
-    pub(crate) fn with_notices(watch: Watch) -> Watcher {
+    pub(crate) fn with_change_notifications(watch: Watch) -> ConfigWatcher {
         let notices = ChangeNotices::subscribe()
             .inspect_err(|error| tracing::debug!("the system's files are polled: {error}"));
-        Watcher::new(watch, notices.ok())
+        ConfigWatcher::new(watch, notices.ok())
     }
 
     /// Returns the change since the last check. It waits for the disk.
-    pub(crate) fn check(&mut self) -> Option<Change> {
-        let Watcher { watch, ticks, notices, .. } = self;
+    pub(crate) fn check_for_change(&mut self) -> Option<Change> {
+        let ConfigWatcher { watch, ticks, notices, .. } = self;
         notices.iter().for_each(ChangeNotices::clear);
         let monotonic = self.begin.elapsed();
         let wall = Duration::from_millis(clock::milliseconds());
-        let was_set_back = ticks.was_set_back(monotonic, wall);
-        let is_late = ticks.is_late(Platform::CURRENT, monotonic);
+        let was_set_back = ticks.was_clock_set_back(monotonic, wall);
+        let is_late = ticks.is_late_from_sleep(Platform::CURRENT, monotonic);
         let slept = ticks.slept(monotonic, wall) || was_set_back || is_late;
-        let previous = mem::replace(&mut self.adapters, system_dns::adapters(&watch.root));
+        let previous = mem::replace(&mut self.adapters, system_dns::read_adapter_servers(&watch.root));
         let files = watch.changed() || previous != self.adapters;
         self.pause = if notices.as_ref().is_some_and(|notices| watch.subscribe(notices)) {
             // A file may have changed before the subscription.
-            (watch.look() != watch.seen).then_some(SETTLE)
+            (watch.read_file_versions() != watch.seen).then_some(DEBOUNCE_DELAY)
         } else {
             Some(EVERY)
         };
@@ -188,17 +188,17 @@ impl Watcher {
         if let Some(pause) = self.pause {
             sleep(pause).await;
         } else if let Some(notices) = &self.notices
-            && timeout(EVERY_WITH_NOTICES, notices.next()).await.is_ok()
+            && timeout(FALLBACK_POLL_INTERVAL, notices.next()).await.is_ok()
         {
-            sleep(SETTLE).await;
+            sleep(DEBOUNCE_DELAY).await;
         }
     }
 }
 
 /// Polls, and calls `on_change` for every change until it returns false. Blocks the calling thread.
 pub fn run(watch: Watch, mut on_change: impl FnMut(Change) -> bool) {
-    let mut watcher = Watcher::new(watch, None);
-    while watcher.check().is_none_or(&mut on_change) {
+    let mut watcher = ConfigWatcher::new(watch, None);
+    while watcher.check_for_change().is_none_or(&mut on_change) {
         clock::pause(EVERY);
     }
 }
@@ -260,7 +260,7 @@ mod tests {
             assert!(watch.subscribe(&notices));
             notices.clear();
             change().unwrap();
-            let noticed = runtime.block_on(timeout(SETTLE, notices.next()));
+            let noticed = runtime.block_on(timeout(DEBOUNCE_DELAY, notices.next()));
             assert!(noticed.is_ok() && watch.changed(), "{what}");
         };
         check("a write", &|| fs::write(at("etc/hosts"), "127.0.0.1 localhost\n"));
@@ -277,9 +277,9 @@ mod tests {
     fn a_late_tick_means_sleep_on_windows() {
         let mut ticks = Ticks::default();
         let at = Duration::from_secs;
-        assert!(!ticks.is_late(Platform::Windows, at(100)));
+        assert!(!ticks.is_late_from_sleep(Platform::Windows, at(100)));
         ticks.slept(at(100), at(1000));
-        let late = |platform| [103, 118, 119].map(|now| ticks.is_late(platform, at(now)));
+        let late = |platform| [103, 118, 119].map(|now| ticks.is_late_from_sleep(platform, at(now)));
         assert_eq!(late(Platform::Windows), [false, false, true]);
         assert_eq!(late(Platform::Linux), [false; 3]);
     }
@@ -299,7 +299,7 @@ mod tests {
         check(300, 4885, false);
         check(303, 100, false);
         let was_set_back = |(monotonic, wall)| {
-            ticks.was_set_back(Duration::from_secs(monotonic), Duration::from_secs(wall))
+            ticks.was_clock_set_back(Duration::from_secs(monotonic), Duration::from_secs(wall))
         };
         let later = [(303, 94), (303, 99), (333, 120), (333, 129)];
         assert_eq!(later.map(was_set_back), [true, false, true, false]);

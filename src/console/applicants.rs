@@ -19,7 +19,7 @@ use crate::{
     key::PublicKey,
     limits::{REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
     text::{change::warn_of_duplicate_name, member_batch},
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 /// The most requests that get their own buttons (choice: a few screens). Anyone who has the invitation can send a request.
@@ -138,7 +138,7 @@ fn render_admit_all_button(
     }
 
     let (first, further) = ordinary.split_at(ordinary.len().min(REQUESTS_SHOWN));
-    let further = joined(further.iter().map(|request| key_word(&request.author)), " ");
+    let further = join_displayed(further.iter().map(|request| key_word(&request.author)), " ");
     html! {
         form .buttons method="post" action="do" {
             (hidden_field("page", page))

@@ -188,7 +188,7 @@ fn render_charts(day: &LastDayStats, stats: &Stats, now: Timestamp) -> Markup {
     };
     let started = Timestamp(stats.started);
     let since = if now.since(started).as_secs() < HOURS_SHOWN * HOUR {
-        format!("Counted since djdns started {}", started.ago(now))
+        format!("Counted since djdns started {}", started.format_ago(now))
     } else {
         "The last 24 hours".to_owned()
     };

@@ -74,7 +74,7 @@ pub(crate) fn render_invite_section(console: &mut Console<'_>, page: &PageSummar
 /// Lets friends find this machine. Returns the daemon's notice about the public DHT, if it sends one.
 fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<String>> {
     let now = console.now;
-    let is_recent = console.dht_entered_at.is_some_and(|at| now.distance(at) < DHT_RENEW_INTERVAL);
+    let is_recent = console.dht_entered_at.is_some_and(|at| now.abs_diff(at) < DHT_RENEW_INTERVAL);
     // Only a console with the user's keys acts for the user. Any program can request the daemon's read-only console.
     if console.keys.is_none() || is_recent {
         return Ok(None);

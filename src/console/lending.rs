@@ -22,7 +22,7 @@ use crate::{
         seats::{CONCENTRATION_EXPLANATION, SEAT_EXPLANATION},
     },
     time::Timestamp,
-    util::plural::percent,
+    util::plural::format_percent,
 };
 
 /// The names of the fields of each delegate and her percentage.
@@ -144,7 +144,7 @@ pub(crate) fn describe_loans(console: &Console<'_>, one: &Participant) -> Markup
     html! {
         @for (n, (to, share)) in one.away.iter().enumerate() {
             @if n > 0 { " and " }
-            @if *share < BASIS_POINTS { (percent(*share)) " of " }
+            @if *share < BASIS_POINTS { (format_percent(*share)) " of " }
             "the vote to " (render_untrusted_text(&console.people.name(to)))
         }
         @if let Some(until) = one.until { ", ending " (render_timestamp(Timestamp(until), console.now)) }

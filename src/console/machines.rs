@@ -22,7 +22,7 @@ use crate::{
     },
     text::{advice::Advice, sentence::words},
     time::Timestamp,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A machine that signed within this many seconds without being connected has only just left (choice: the daemon counts

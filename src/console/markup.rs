@@ -6,7 +6,7 @@ pub(crate) use crate::{client::text::abbreviate_id, text::plain_text::sanitize};
 use crate::{
     text::shell_word::shell_quote,
     time::{Timestamp, lasted},
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// Text of other people: in its own direction, without characters that steer others.
@@ -50,7 +50,7 @@ pub(crate) fn shell_quote_line<S: AsRef<str>>(words: &[S]) -> String {
 /// A point in time, with the time since then or until then.
 pub(crate) fn render_timestamp(at: Timestamp, now: Timestamp) -> Markup {
     let words =
-        if at <= now { at.ago(now) } else { format!("in {}", lasted(at.since(now).as_secs())) };
+        if at <= now { at.format_ago(now) } else { format!("in {}", lasted(at.since(now).as_secs())) };
     html! { time datetime=(at) title=(at) { (words) } }
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn format_number(number: impl TryInto<u64>) -> String {
 
 /// A number with a noun that has a regular plural.
 pub(crate) fn format_count(count: usize, noun: &str) -> String {
-    format!("{} {noun}{}", format_number(count), agree(count, "", "s"))
+    format!("{} {noun}{}", format_number(count), singular_or_plural(count, "", "s"))
 }
 
 /// A short word about a state, in its colour.

@@ -19,7 +19,7 @@ use crate::{
     console::{form::TextInput, membership, ui::avatar},
     key::PublicKey,
     limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
-    util::{plural::percent, sort::Order as _},
+    util::{plural::format_percent, sort::CompactSort as _},
 };
 
 pub(crate) fn render_member_list(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
@@ -139,7 +139,7 @@ fn machine_lines(states: &[MemberMachineStatus], member: &Participant) -> Markup
 fn format_vote_share(basis_points: u32) -> String {
     match basis_points {
         0 => "less than 0.01 %".to_owned(),
-        _ => percent(basis_points),
+        _ => format_percent(basis_points),
     }
 }
 

@@ -24,7 +24,7 @@ use crate::{
     sync::How,
     text::advice::Advice,
     time::lasted,
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 /// Connections that are listed (choice: a readable number).
@@ -94,7 +94,7 @@ fn render_own_reachability(console: &Console<'_>, peers: &PeerList) -> Markup {
     let facts = html! {
         dl .facts {
             dt { "From outside" } dd { (render_sentence(&reach.to_string())) }
-            dt { "Listens on" } dd { (joined(&network.listening, ", ")) }
+            dt { "Listens on" } dd { (join_displayed(&network.listening, ", ")) }
             @if let Some(router) = &network.router { dt { "Router" } dd { (render_sentence(&router.to_string())) } }
             @if let Some(dht) = &network.dht { dt { "DHT" } dd { (render_sentence(&dht.to_string())) } }
             dt { "Key of this machine" } dd { code { (peers.node.stub()) } }

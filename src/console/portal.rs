@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     api::{problem::Problem, public_names::PublicNamesProblem},
-    limits::PORTAL_DEFAULT,
+    limits::PORTAL_DURATION_DEFAULT,
     text::capitalize,
     time::lasted,
 };
@@ -29,7 +29,7 @@ pub(super) fn extract_portal_notices(console: &Console<'_>, problems: &mut Vec<P
 }
 
 fn render_portal_mode_offer(console: &Console<'_>) -> Markup {
-    let duration = lasted(PORTAL_DEFAULT.as_secs());
+    let duration = lasted(PORTAL_DURATION_DEFAULT.as_secs());
     let body = html! {
         p {
             "Hotels and trains often have one. It opens only if djdns trusts this network for a few minutes. "

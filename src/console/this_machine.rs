@@ -18,7 +18,7 @@ use crate::{
         capitalize,
         problem::{listed_problems, headline, find_worst_problem},
     },
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 /// The most warnings above the clubs on the home view (choice: half a screen of a phone). The card has the rest.
@@ -96,7 +96,7 @@ pub(crate) fn render_machine_card(console: &Console<'_>, report: &NodeStatus, ex
         @match &console.machine {
             Some(machine) => (render_system_dns_setup(machine, example)),
             None if report.daemon.is_none() => p .dim { "djdns starts when you found or join a club." },
-            None => p .dim { "djdns answers DNS queries at " (joined(&report.dns, " and ")) "." },
+            None => p .dim { "djdns answers DNS queries at " (join_displayed(&report.dns, " and ")) "." },
         }
         (super::autostart::render_notice_settings(console))
         (list(&rest, "notice"))

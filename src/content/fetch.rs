@@ -16,7 +16,7 @@ use crate::{
         CONTENT_ASKED_PER_PEER, CONTENT_FAST, CONTENT_LATE, CONTENT_PATIENCE, CONTENT_REST,
         CONTENT_RUN_MAX,
     },
-    time::{Tick, millis},
+    time::{Tick, to_millis},
     util::collect::CollectTree as _,
 };
 
@@ -168,7 +168,7 @@ impl Fetch {
         peer.asked = peer.asked.saturating_sub(1);
         match outcome {
             Outcome::Stored(stored) => {
-                let took = millis(now.since(begun)).max(1) / u64::from(stored.max(1));
+                let took = to_millis(now.since(begun)).max(1) / u64::from(stored.max(1));
                 peer.pace = if peer.pace == 0 { took.max(1) } else { (peer.pace * 3 + took) / 4 };
             }
             Outcome::False(_) => {
@@ -206,7 +206,7 @@ impl Fetch {
         }
         let ahead = self.open.range(self.reader..).chain(self.open.range(..self.reader));
         let first = *ahead.take(PIECES_SCANNED_MAX).find(|piece| peer.has.has(**piece))?;
-        let is_fast = (1..millis(CONTENT_FAST)).contains(&peer.pace);
+        let is_fast = (1..to_millis(CONTENT_FAST)).contains(&peer.pace);
         let most = if is_fast { CONTENT_RUN_MAX } else { 1 };
         let next = |piece: &u32| self.open.contains(piece) && peer.has.has(*piece);
         let count = (first..first.saturating_add(most)).take_while(next).count();

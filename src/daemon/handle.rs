@@ -49,7 +49,7 @@ use crate::{
     peers::{PeersService, handle::PeersHandle},
     runtime::Spawner,
     time::{Tick, Timestamp},
-    util::{mutex::lock, opaque::Opaque, plural::texts},
+    util::{mutex::lock, opaque::OpaqueBox, plural::to_strings},
 };
 
 mod home_network;
@@ -62,9 +62,9 @@ pub struct DaemonHandle {
     dns_runtime: Handle,
     /// The runtime of all other tasks.
     runtime: Spawner,
-    forward: Opaque<Forward>,
+    forward: OpaqueBox<Forward>,
     /// The upstream resolvers in force.
-    asked: Opaque<ArcSwap<UpstreamSettings>>,
+    asked: OpaqueBox<ArcSwap<UpstreamSettings>>,
     needs: Mutex<Option<ResolverRequirements>>,
     /// Counts all answers, and logs them if the query log is on.
     pub witness: QueryObserver,
@@ -77,15 +77,15 @@ pub struct DaemonHandle {
     /// The address for players.
     content: OnceLock<SocketAddr>,
     /// The certificate of the encrypted listeners, if there are any.
-    certificate: Opaque<Mutex<Option<Arc<Certificate>>>>,
+    certificate: OpaqueBox<Mutex<Option<Arc<Certificate>>>>,
     /// The sockets that could not be opened.
-    socket_problems: Opaque<Mutex<Vec<Problem>>>,
+    socket_problems: OpaqueBox<Mutex<Vec<Problem>>>,
     /// Sends NOTIFY to secondaries.
-    notifier: Opaque<OnceLock<Arc<Notifier>>>,
+    notifier: OpaqueBox<OnceLock<Arc<Notifier>>>,
     /// Why the last reload of the configuration failed.
-    refused: Opaque<Mutex<Option<Problem>>>,
+    refused: OpaqueBox<Mutex<Option<Problem>>>,
     /// Settings that have no effect.
-    pub(super) unused: Opaque<ArcSwap<UnusedSettings>>,
+    pub(super) unused: OpaqueBox<ArcSwap<UnusedSettings>>,
     pub recent: LogBuffer,
     /// The peers. Empty if no socket is open for them.
     peers: Arc<PeersHandle>,
@@ -131,19 +131,19 @@ impl DaemonHandle {
         DaemonHandle {
             dns_runtime: Handle::current(),
             runtime: Spawner::current(),
-            forward: Opaque::new(forward),
-            asked: Opaque::default(),
+            forward: OpaqueBox::new(forward),
+            asked: OpaqueBox::default(),
             witness: QueryObserver::new(clock::microseconds),
             hours: HourlyTotals::default(),
             dns,
             needs: Mutex::default(),
             http: Mutex::default(),
             content: OnceLock::new(),
-            certificate: Opaque::default(),
-            socket_problems: Opaque::default(),
-            notifier: Opaque::default(),
-            refused: Opaque::default(),
-            unused: Opaque::default(),
+            certificate: OpaqueBox::default(),
+            socket_problems: OpaqueBox::default(),
+            notifier: OpaqueBox::default(),
+            refused: OpaqueBox::default(),
+            unused: OpaqueBox::default(),
             recent,
             peers,
             features: Extensions::default(),
@@ -215,7 +215,7 @@ impl DaemonHandle {
         problems.extend(
             self.certificate()
                 .iter()
-                .flat_map(|certificate| certificate.problems(clock::timestamp()))
+                .flat_map(|certificate| certificate.problems(clock::wall_clock_now()))
                 .map(Problem::from),
         );
         let of_transfers = self.notifier().into_iter().flat_map(|notifier| notifier.problems());
@@ -306,9 +306,9 @@ impl DaemonHandle {
         let places = certificate.places();
         let shown = certificate.shown();
         Some(EncryptedDoors {
-            dot: texts(&places.dot),
+            dot: to_strings(&places.dot),
             doh: places.doh.iter().map(|place| format!("https://{place}{DOH_PATH}")).collect(),
-            doq: texts(&places.doq),
+            doq: to_strings(&places.doq),
             certificate: shown.file.display().to_string(),
             pin: shown.pin,
             own: shown.is_own,
@@ -377,7 +377,7 @@ impl DaemonHandle {
         UpstreamStatus {
             from: asked.from.clone(),
             all: self.forward.upstreams().iter().map(|server| report_upstream(server, clock)).collect(),
-            defaults: texts(&asked.defaults),
+            defaults: to_strings(&asked.defaults),
             rules: asked.rules.iter().map(report_forward_rule).collect(),
             left_out: asked.left_out.clone(),
         }
@@ -398,7 +398,7 @@ struct ClockReading {
 
 impl ClockReading {
     fn read() -> ClockReading {
-        ClockReading { now: clock::timestamp(), ticks: clock::tick() }
+        ClockReading { now: clock::wall_clock_now(), ticks: clock::monotonic_now() }
     }
 
     /// The date of one of the forwarder's ticks.
@@ -415,7 +415,7 @@ impl UpstreamSettings {
             from: settings.upstreams_from.to_string(),
             no_upstream: settings.nobody.as_ref().map(|nothing| nothing.left_out.clone()),
             left_out: settings.left_out.clone(),
-            files_left_out: settings.files_left_out(Path::new("/")),
+            files_left_out: settings.unreadable_file_problems(Path::new("/")),
             is_protected: settings.upstreams.uses_encryption_or_dnssec(),
             validates: settings.upstreams.validation.is_some(),
         }
@@ -478,7 +478,7 @@ fn report_upstream(server: &Server, clock: ClockReading) -> UpstreamReport {
 }
 
 fn report_forward_rule((domain, upstreams): &(Name, Vec<Upstream>)) -> Rule {
-    Rule { domain: domain.to_string(), upstreams: texts(upstreams) }
+    Rule { domain: domain.to_string(), upstreams: to_strings(upstreams) }
 }
 
 /// The problem if all resolvers of a rule fail.
@@ -552,7 +552,7 @@ mod tests {
         done(&mut pool);
         let problems = asked.problems(pool.servers(), CLOCK);
         let found = problems.iter().all(|problem| problem.severity < Severity::Error);
-        let troubles = texts(&problems);
+        let troubles = to_strings(&problems);
         assert_eq!((found, troubles.is_empty()), (works, expect.is_empty()), "{troubles:?}");
         for words in expect {
             assert!(

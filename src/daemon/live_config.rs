@@ -39,7 +39,7 @@ use crate::{
         system_dns, time_servers,
         transfer::TransferError,
         upstream_order,
-        watch::{Change, Watch, Watcher},
+        watch::{Change, Watch, ConfigWatcher},
     },
     dns::{
         Access, Forward, Overrides, Upstream,
@@ -50,7 +50,7 @@ use crate::{
     },
     hooks::Features,
     http::ProxyNames,
-    limits::HOSTS_BYTES_READ_FIRST,
+    limits::HOSTS_BLOCKING_READ_BYTES_MAX,
     node::{
         Node,
         hooks::{self, FeatureSettings, NodeHooks},
@@ -165,7 +165,7 @@ impl LiveConfig {
         let config = options.config.clone();
         let defers_hosts = config.hosts != Some(false)
             && fs::metadata(system_dns::hosts_file())
-                .is_ok_and(|file| file.len() > HOSTS_BYTES_READ_FIRST);
+                .is_ok_and(|file| file.len() > HOSTS_BLOCKING_READ_BYTES_MAX);
         let first = Config {
             hosts: if defers_hosts { Some(false) } else { config.hosts },
             ..config.clone()
@@ -174,7 +174,7 @@ impl LiveConfig {
             Settings::read(&first, &options.upstreams, Path::new("/"), dns_addresses);
         settings.upstreams.validation = dnssec::load(&config, &|name| env::var_os(name))?;
         let order = upstream_order::load(&config)?;
-        settings.set_order(order);
+        settings.set_upstream_order(order);
         settings.set_network_consent(home_network::load(&config)?);
         let access = build_access_list(&config, dns_addresses)?;
         let rules = config.transfer_rules()?;
@@ -226,7 +226,7 @@ impl LiveConfig {
     /// The configuration file, and the files with secrets that it names.
     pub(crate) fn secret_files(&self) -> Vec<std::path::PathBuf> {
         let config = &lock(&self.state).config;
-        let original = config.file.as_deref().map(fallback::original);
+        let original = config.file.as_deref().map(fallback::original_path);
         let files = [&original, &config.tls_key, &config.transfer.secret_file];
         files.into_iter().flatten().cloned().collect()
     }
@@ -250,7 +250,7 @@ impl LiveConfig {
         let consent = home_network::load(&config)?;
         let mut state = self.state();
         let mut settings = self.read_settings(&config, validation.as_ref(), consent);
-        settings.set_order(order);
+        settings.set_upstream_order(order);
         let access = build_access_list(&config, &self.dns_addresses)?;
         // The file of the secret may have new contents.
         let rules = config.transfer_rules()?;
@@ -297,7 +297,7 @@ impl LiveConfig {
             reloaded.changed.push("peers.public-address");
             state.public_address.configured = public_address;
             if let Some(peers) = self.running_peers() {
-                peers.set_public_address(state.public_address.get());
+                peers.set_public_address(state.public_address.effective_value());
             }
         }
         if self.node.set_light_copies_allowed(allows_light) {
@@ -329,9 +329,9 @@ impl LiveConfig {
 
     /// The problem that the file is refused for this cause.
     pub(super) fn rejected_config_problem(&self, cause: ConfigFault) -> Problem {
-        match fallback::fault(&self.state().config) {
+        match fallback::original_file_fault(&self.state().config) {
             Some(_) => InternalProblem::LastGoodSettings { cause }.into(),
-            None => DaemonProblem::NotReloaded { at: clock::timestamp(), cause }.into(),
+            None => DaemonProblem::NotReloaded { at: clock::wall_clock_now(), cause }.into(),
         }
     }
 
@@ -374,14 +374,14 @@ impl LiveConfig {
         let config = self.clone();
         let start = move || {
             config.read_deferred_hosts();
-            Watcher::with_notices(watch)
+            ConfigWatcher::with_change_notifications(watch)
         };
         runtime.spawn(async move {
             let Ok(mut watcher) = spawn_blocking(start).await else { return };
             loop {
                 let config = self.clone();
                 let check = move || {
-                    watcher.check().inspect(|change| config.on_system_change(change));
+                    watcher.check_for_change().inspect(|change| config.on_system_change(change));
                     config.bypass_forwarders();
                     watcher
                 };
@@ -490,7 +490,7 @@ impl LiveConfig {
         let mut settings = Settings::read(config, &self.upstreams, Path::new("/"), &own);
         settings.upstreams.validation = validation.cloned();
         settings.set_network_consent(consent);
-        settings.set_order(*lock(&self.upstream_order));
+        settings.set_upstream_order(*lock(&self.upstream_order));
 
         // After the VPN has ended, its address may be another server.
         forwarders.retain(|address| settings.left_out.iter().any(|left| left.address == *address));
@@ -529,7 +529,7 @@ impl LiveConfig {
         self.record_unused_settings(&state.config);
         self.publish_resolver_needs(&state);
 
-        if let Some(cause) = fallback::fault(&state.config) {
+        if let Some(cause) = fallback::original_file_fault(&state.config) {
             let problem = Problem::from(InternalProblem::LastGoodSettings { cause });
             tracing::error!("{problem}");
             daemon.set_reload_problem(Some(problem));
@@ -541,7 +541,7 @@ impl LiveConfig {
         running.set_resolver_needs(ResolverRequirements {
             is_protected: settings.upstreams.uses_encryption_or_dnssec(),
             is_encrypted: settings.upstreams.is_any_default_encrypted(),
-            wants_all_names: settings.concern_other_names(config),
+            wants_all_names: settings.affect_non_page_names(config),
         });
     }
 

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     api::problem::{Problem, ProblemKind},
-    limits::{OUTPUT_FLUSH_TIME, OUTPUT_QUEUE_BYTES_MAX, SERVICE_LOG_BYTES_MAX},
+    limits::{OUTPUT_FLUSH_TIMEOUT, OUTPUT_QUEUE_BYTES_MAX, SERVICE_LOG_BYTES_MAX},
     text::plain_text::join_lines,
 };
 
@@ -104,10 +104,10 @@ fn write_lines(lines: &[u8]) {
     }
 }
 
-/// Waits until the queued lines are written, at most for [`OUTPUT_FLUSH_TIME`].
+/// Waits until the queued lines are written, at most for [`OUTPUT_FLUSH_TIMEOUT`].
 pub(crate) fn flush() {
     if let Some(queue) = QUEUE.get() {
-        queue.flush(OUTPUT_FLUSH_TIME);
+        queue.flush(OUTPUT_FLUSH_TIMEOUT);
     }
 }
 

@@ -6,8 +6,8 @@ use tokio::time::sleep;
 
 use super::live_config::LiveConfig;
 use crate::{
-    config::home_network::Subnets,
-    limits::INTERFACES_SETTLE,
+    config::home_network::LocalIpv6Subnets,
+    limits::INTERFACES_SETTLE_DELAY,
     node::root_names,
     os::interfaces::{NetworkChanges, DefaultRoute, default_routes},
     runtime::{Spawner, spawn_blocking},
@@ -17,12 +17,12 @@ use crate::{
 #[derive(PartialEq, Eq)]
 struct NetworkAttachment {
     routes: [Option<DefaultRoute>; 2],
-    subnets: Subnets,
+    subnets: LocalIpv6Subnets,
 }
 
 impl NetworkAttachment {
     fn read() -> NetworkAttachment {
-        NetworkAttachment { routes: default_routes(), subnets: Subnets::of_this_machine() }
+        NetworkAttachment { routes: default_routes(), subnets: LocalIpv6Subnets::from_interfaces() }
     }
 
     /// A machine that gets no address by DHCP may give itself a link-local address and a route that leads nowhere.
@@ -40,7 +40,7 @@ pub(super) fn watch_routes(config: Arc<LiveConfig>, mut changes: NetworkChanges,
     runtime.spawn(async move {
         loop {
             changes.next().await;
-            sleep(INTERFACES_SETTLE).await;
+            sleep(INTERFACES_SETTLE_DELAY).await;
 
             let config = config.clone();
             let Ok(current) = spawn_blocking(move || apply_current_routes(&config, &last)).await else { return };

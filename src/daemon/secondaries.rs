@@ -19,7 +19,7 @@ use crate::{
     },
     governance::Governance,
     id::Id,
-    limits::{NOTIFY_FIRST_WAIT, PUBLIC_RETRY_MAX},
+    limits::{NOTIFY_FIRST_WAIT, PUBLIC_SUBPAGE_RETRY_MAX},
     node::{Node, transferred::IntendedPage},
     page::name::Name,
     runtime::{Spawner, spawn_blocking},
@@ -104,7 +104,7 @@ impl TransferService {
                 pause = NOTIFY_FIRST_WAIT;
                 woken.await;
             } else if timeout(pause, woken).await.is_err() {
-                pause = Backoff::new(NOTIFY_FIRST_WAIT, PUBLIC_RETRY_MAX).after(pause);
+                pause = Backoff::new(NOTIFY_FIRST_WAIT, PUBLIC_SUBPAGE_RETRY_MAX).next_delay(pause);
             }
             let changed = std::mem::take(&mut *lock(&self.pending.changed));
             let Some(rules) = self.notifier.transfers.rules() else {

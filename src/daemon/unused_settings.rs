@@ -47,7 +47,7 @@ impl StartupOptions {
         let http = [Some(options.http), options.config.content.door()];
         let http = http.into_iter().flatten().filter_map(HttpListen::address);
         let mut listeners = dns.iter().chain(web).copied().chain(http);
-        let peers = options.peers.iter().filter_map(unused::unusable_name).cloned();
+        let peers = options.peers.iter().filter_map(unused::unresolvable_contact_name).cloned();
         StartupOptions {
             config: options.config.clone(),
             features: hooks::Settings::load(&options.config).unwrap_or_default(),
@@ -66,7 +66,7 @@ impl StartupOptions {
             .map(|now| now.settings_needing_restart(&self.features))
             .unwrap_or_default();
         pending.extend(
-            ConnectionSettings::load(config).unwrap_or(self.connections).changes(self.connections),
+            ConnectionSettings::load(config).unwrap_or(self.connections).changed_settings(self.connections),
         );
         pending
     }
@@ -87,7 +87,7 @@ impl StartupOptions {
         if !config.allow.is_empty() && !self.is_reachable {
             problems.push(SettingProblem::AllowUnused);
         }
-        problems.extend(config.open_resolver(&self.dns));
+        problems.extend(config.check_open_resolver(&self.dns));
         if config.tls_cert.is_some() && !self.is_encrypted {
             problems.push(SettingProblem::CertificateUnused);
         }

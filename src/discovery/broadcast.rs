@@ -22,7 +22,7 @@ use crate::{
     os::{refused_sends::SendRefusal, sockets, udp},
     runtime,
     sync::How,
-    time::{Clock, Tick, Timestamp, millis},
+    time::{MonotonicClock, Tick, Timestamp, to_millis},
 };
 
 /// The link-local multicast group for IPv6 (RFC 4291 section 2.7, not a well-known one). It ends with the letters
@@ -46,7 +46,7 @@ struct BroadcastDriver {
     indices: Vec<u32>,
     looks_at: Tick,
     now: fn() -> u64,
-    clock: Clock,
+    clock: MonotonicClock,
     found: SightingCallback,
     refusal: watch::Sender<Option<SendRefusal>>,
 }
@@ -67,7 +67,7 @@ impl BroadcastHandle {
         let v6 = open_shared_socket(SocketAddr::from((Ipv6Addr::UNSPECIFIED, port))).inspect_err(|error| {
             tracing::debug!("discovery by broadcast works without IPv6: {error}");
         });
-        let clock = Clock(options.ticks);
+        let clock = MonotonicClock(options.ticks);
         let now = options.now;
         let (refused, refusal) = watch::channel(None);
         let driver = BroadcastDriver {
@@ -115,7 +115,7 @@ impl BroadcastDriver {
             if let Some(packet) = self.talk.take_due_datagram(ticks) {
                 let refusal = self.send_to_all_networks(&packet).await;
                 if refusal.is_some() {
-                    self.talk.schedule_send_within(LAN_REFUSED_RETRY, ticks);
+                    self.talk.schedule_send_within(LAN_REFUSED_RETRY_DELAY, ticks);
                 }
                 self.refusal.send_replace(refusal);
             }
@@ -139,7 +139,7 @@ impl BroadcastDriver {
             return;
         }
         // Other periodic tasks wake at the same time.
-        self.looks_at = Tick(ticks.next().0.next_multiple_of(millis(LAN_INTERFACES_INTERVAL)));
+        self.looks_at = Tick(ticks.next().0.next_multiple_of(to_millis(LAN_INTERFACES_INTERVAL)));
         let broadcasts = interfaces::broadcast_addresses();
         let indices = interfaces::multicast_indices();
         let new = |index: &&u32| !self.indices.contains(index);

@@ -15,9 +15,9 @@ use crate::{
     beacon::Beacon,
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::DOORBELL_NODES,
-    time::Clock,
-    util::{octets, sort::Order as _},
+    limits::DOORBELL_NODES_PER_POLL,
+    time::MonotonicClock,
+    util::{octets, sort::CompactSort as _},
 };
 
 pub mod agenda;
@@ -72,7 +72,7 @@ impl Dht {
         let keys = RandomState::new();
         let seed = Id::hash(&[&keys.hash_one(0).to_le_bytes(), &keys.hash_one(1).to_le_bytes()]);
         let role = if options.serves { DhtRole::Server } else { DhtRole::Client };
-        let dht = Dht::bind(options.address.into(), role, seed, Clock(options.ticks))?;
+        let dht = Dht::bind(options.address.into(), role, seed, MonotonicClock(options.ticks))?;
         dht.set_bootstrap_nodes(options.nodes.iter().copied().map(SocketAddr::V4).collect());
         dht.0.start_detached_job(|engine, now| {
             let own = engine.routing_table().own_id();
@@ -82,7 +82,7 @@ impl Dht {
     }
 
     /// Binds the socket. Nothing is sent before the first lookup. IPv6 has a DHT of its own (BEP 32).
-    pub(crate) fn bind(address: SocketAddr, role: DhtRole, seed: Id, clock: Clock) -> io::Result<Dht> {
+    pub(crate) fn bind(address: SocketAddr, role: DhtRole, seed: Id, clock: MonotonicClock) -> io::Result<Dht> {
         let engine = DhtEngine::new(role, seed, clock.now());
         Ok(Dht(Arc::new(EngineDriver::start(UdpSocket::bind(address)?, engine, clock)?)))
     }
@@ -158,9 +158,9 @@ impl Dht {
         let job = self.0.start_job(|engine, _| {
             let mut nodes = engine.recent_closest_nodes(&key);
             // Callers find the closest nodes most reliably.
-            nodes.truncate(2 * DOORBELL_NODES);
-            let first = turn.wrapping_mul(DOORBELL_NODES) % nodes.len().max(1);
-            let nodes = nodes.iter().cycle().skip(first).take(DOORBELL_NODES.min(nodes.len()));
+            nodes.truncate(2 * DOORBELL_NODES_PER_POLL);
+            let first = turn.wrapping_mul(DOORBELL_NODES_PER_POLL) % nodes.len().max(1);
+            let nodes = nodes.iter().cycle().skip(first).take(DOORBELL_NODES_PER_POLL.min(nodes.len()));
             let queries = nodes.map(|node| (node.address, KrpcQuery::GetPeers(key)));
             engine.start_query_batch(queries.collect(), JobPriority::Urgent)
         });
@@ -260,7 +260,7 @@ fn dedup_and_shuffle_peers(order: Id, mut found: impl FnMut(SocketAddr)) -> impl
     let mut seen = BTreeSet::new();
     move |body| {
         let mut new: Vec<SocketAddr> = body.peer_addresses().filter(|peer| seen.insert(*peer)).collect();
-        new.order_by_key(|peer| Id::hash(&[order.as_bytes(), &octets::of_socket(*peer)]));
+        new.order_by_key(|peer| Id::hash(&[order.as_bytes(), &octets::from_socket(*peer)]));
         new.into_iter().for_each(&mut found);
     }
 }
@@ -294,7 +294,7 @@ mod tests {
 
     #[test]
     fn sorted_results_are_shuffled() {
-        let peer = |n| octets::of_socket(SocketAddr::new([192, 0, 2, n].into(), 1)).into();
+        let peer = |n| octets::from_socket(SocketAddr::new([192, 0, 2, n].into(), 1)).into();
         let body = KrpcBody { values: Some((1..=100).map(peer).collect()), ..KrpcBody::default() };
         let mut found = Vec::new();
         let mut pass_on = dedup_and_shuffle_peers(Id::ZERO, |address| found.push(address));

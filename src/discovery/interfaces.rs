@@ -9,13 +9,13 @@ use crate::{
         Beacon,
         scope::{is_global, is_public},
     },
-    limits::{BEACON_ADDRESSES_MAX, BEACON_ADDRESSES_SURE},
+    limits::{BEACON_ADDRESSES_MAX, BEACON_ADDRESSES_ALWAYS_FITTING},
     os::{
         interfaces::{default_routes, ipv6_states},
         platform::Platform,
         port_helper::ADDRESS_LABEL,
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The interface addresses on which this node listens, for its beacon. The most useful address comes first.
@@ -185,8 +185,8 @@ fn order_beacon_addresses(
     };
     let lan = own.iter().min_by_key(|address| (link_of(address), address.is_ipv6()));
     let at = addresses.iter().position(|address| Some(address) == lan).unwrap_or_default();
-    if at >= BEACON_ADDRESSES_SURE {
-        addresses[BEACON_ADDRESSES_SURE - 1..=at].rotate_right(1);
+    if at >= BEACON_ADDRESSES_ALWAYS_FITTING {
+        addresses[BEACON_ADDRESSES_ALWAYS_FITTING - 1..=at].rotate_right(1);
     }
     addresses.truncate(BEACON_ADDRESSES_MAX);
     addresses
@@ -388,7 +388,7 @@ mod tests {
         assert_eq!(signed(&found).addresses()[..2], stated);
         assert!(signed(&found).addresses().contains(&"192.168.0.9:9".parse().unwrap()));
         found.retain(SocketAddr::is_ipv6);
-        assert!(signed(&found).addresses().len() >= BEACON_ADDRESSES_SURE);
+        assert!(signed(&found).addresses().len() >= BEACON_ADDRESSES_ALWAYS_FITTING);
     }
 
     #[test]

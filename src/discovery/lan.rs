@@ -29,7 +29,7 @@ use crate::{
     os::process,
     runtime,
     sync::How,
-    time::{Clock, Tick, Timestamp},
+    time::{MonotonicClock, Tick, Timestamp},
     util::mutex::lock,
 };
 
@@ -53,7 +53,7 @@ struct MdnsBrowser {
     state: Arc<Mutex<MdnsState>>,
     intake: BeaconIntake,
     now: fn() -> u64,
-    clock: Clock,
+    clock: MonotonicClock,
     found: SightingCallback,
 }
 
@@ -76,17 +76,17 @@ impl CacheCheckSchedule {
 
     /// Whether to measure at this look. `memory`: the resident bytes of the process, if they are known.
     fn is_due(&mut self, now: Tick, memory: Option<u64>) -> bool {
-        let has_grown = memory.is_none_or(|bytes| bytes >= self.memory + LAN_MEMORY_GROWTH);
+        let has_grown = memory.is_none_or(|bytes| bytes >= self.memory + LAN_MEMORY_GROWTH_BYTES);
         let is_due = has_grown || now >= self.measures_at;
         let memory = memory.unwrap_or(0);
         self.memory = if is_due { memory } else { memory.min(self.memory) };
-        self.looks_at = now + LAN_CALM_LOOK_INTERVAL;
+        self.looks_at = now + LAN_MEMORY_CHECK_INTERVAL;
         is_due
     }
 
     fn record_measurement(&mut self, now: Tick, count: i64) {
         let is_growing = count > std::mem::replace(&mut self.count, count);
-        let pause = if is_growing { LAN_LOOK_INTERVAL } else { LAN_MEASURED_EVERY };
+        let pause = if is_growing { LAN_LOOK_INTERVAL } else { LAN_CACHE_CHECK_INTERVAL_MAX };
         self.measures_at = now + pause;
         self.looks_at = self.looks_at.min(self.measures_at);
     }
@@ -107,7 +107,7 @@ impl MdnsDiscovery {
         let (daemon, events) = start_mdns(&beacon)?;
         let state = Arc::new(Mutex::new(MdnsState { beacon, daemon: Some(daemon), stopped: false }));
         let now = options.now;
-        let clock = Clock(options.ticks);
+        let clock = MonotonicClock(options.ticks);
         let browser = MdnsBrowser { state: state.clone(), intake, now, clock, found };
         let following = follow_network_changes(state.clone(), network);
         let tasks = [runtime::spawn(browser.run(events)), runtime::spawn(following)];

@@ -149,7 +149,7 @@ impl PortSearches {
         let search = self.running.get(&sender);
         let is_answer = search.is_some_and(|search| note.echo == Some(search.nonce));
         let age = note.date.since(own.date).max(own.date.since(note.date));
-        let is_fresh = is_answer || age <= SEARCH_NOTE_AGE && !self.seen.contains(&note.nonce);
+        let is_fresh = is_answer || age <= PORT_SEARCH_NOTE_SKEW_MAX && !self.seen.contains(&note.nonce);
         let is_proved = !is_guest || note.proof.is_some_and(is_invited);
         let place = search.map_or(own.place, |search| search.place);
         if !is_fresh || !is_proved || !can_connect(place, note.place) {
@@ -162,12 +162,12 @@ impl PortSearches {
             Some(_) => {}
             None if !self.has_budget(&sender, is_guest, own.now) => return false,
             None => {
-                self.spent.truncate(SEARCHES_MAX - 1);
+                self.spent.truncate(PORT_SEARCHES_MAX - 1);
                 self.spent.push_front(BudgetCharge { with: sender, is_guest, at: own.now });
             }
         }
         if !self.seen.contains(&note.nonce) {
-            self.seen.truncate(SEARCH_NONCES_MAX - 1);
+            self.seen.truncate(PORT_SEARCH_NONCES_MAX - 1);
             self.seen.push_front(note.nonce);
         }
         let search = self.running.entry(sender).or_insert_with(|| ActivePortSearch::new(ties, own));
@@ -191,7 +191,7 @@ impl PortSearches {
             return PortSearchStep::Prepare(address);
         }
         let is_probing = search.place.is_symmetric;
-        let (round, rounds) = if is_probing { (SEARCH_PROBES, 1) } else { (SEARCH_PORTS, 2) };
+        let (round, rounds) = if is_probing { (PORT_SEARCH_PROBES, 1) } else { (PORT_SEARCH_PORTS, 2) };
         if search.sent >= round * rounds {
             return PortSearchStep::Wait(search.ends_at);
         }
@@ -200,16 +200,16 @@ impl PortSearches {
             return PortSearchStep::Wait(search.due);
         }
         if is_pausing && is_probing {
-            search.due = now + SEARCH_READ_EVERY;
+            search.due = now + PORT_SEARCH_READ_INTERVAL;
             return PortSearchStep::Read(address);
         }
         if *self.turn.get_or_insert(*with) != *with {
-            return PortSearchStep::Wait(now + SEARCH_BATCH_EVERY);
+            return PortSearchStep::Wait(now + PORT_SEARCH_BATCH_INTERVAL);
         }
         if now < self.next_batch {
             return PortSearchStep::Wait(self.next_batch);
         }
-        self.next_batch = now + SEARCH_BATCH_EVERY;
+        self.next_batch = now + PORT_SEARCH_BATCH_INTERVAL;
         let step = if is_probing { search.probe_ports_step(address, now) } else { search.open_ports_step(address, now) };
         if search.sent.is_multiple_of(round) {
             self.turn = None;
@@ -225,10 +225,10 @@ impl PortSearches {
 
     /// Guests have a part of the budget, because an invitation may be handed on and keys cost nothing.
     fn has_budget(&self, with: &PublicKey, is_guest: bool, now: Tick) -> bool {
-        let recent = || self.spent.iter().filter(|spent| now < spent.at + SEARCH_BUDGET_PERIOD);
-        recent().count() < SEARCHES_MAX
-            && (!is_guest || recent().filter(|spent| spent.is_guest).count() < SEARCHES_OF_GUESTS_MAX)
-            && recent().filter(|spent| spent.with == *with).count() < SEARCHES_OF_NODE_MAX
+        let recent = || self.spent.iter().filter(|spent| now < spent.at + PORT_SEARCH_BUDGET_PERIOD);
+        recent().count() < PORT_SEARCHES_MAX
+            && (!is_guest || recent().filter(|spent| spent.is_guest).count() < PORT_SEARCHES_OF_GUESTS_MAX)
+            && recent().filter(|spent| spent.with == *with).count() < PORT_SEARCHES_PER_NODE_MAX
     }
 }
 
@@ -244,14 +244,14 @@ impl ActivePortSearch {
             must_prepare: !own.place.is_symmetric,
             sent: 0,
             due: own.now,
-            ends_at: own.now + MEETING_TIME,
+            ends_at: own.now + MEETING_PUNCH_DURATION,
         }
     }
 
     fn apply_note(&mut self, note: &SearchNote, is_answer: bool, now: Tick) {
         let before = self.other.take();
         if before.is_none() {
-            self.ends_at = now + SEARCH_TIME;
+            self.ends_at = now + PORT_SEARCH_TIMEOUT;
         }
         // Only the node that probes needs its nonce back.
         self.must_publish |= !self.place.is_symmetric
@@ -264,7 +264,7 @@ impl ActivePortSearch {
         let other = self.other.as_ref();
         let note = SearchNote {
             place: self.place,
-            is_open: self.sent >= SEARCH_PORTS,
+            is_open: self.sent >= PORT_SEARCH_PORTS,
             date,
             nonce: self.nonce,
             echo: other.map(|other| other.nonce),
@@ -277,22 +277,22 @@ impl ActivePortSearch {
     /// The probes follow the opening. A router without an input filter would remember an early probe, and change the port.
     fn open_ports_step(&mut self, other: SocketAddrV4, now: Tick) -> PortSearchStep {
         if self.sent == 0 {
-            self.due = now + SEARCH_REOPEN_AFTER;
+            self.due = now + PORT_SEARCH_REOPEN_AFTER;
         }
-        let numbers = (self.sent..).take(SEARCH_PORTS_BATCH).map(|n| n % SEARCH_PORTS);
+        let numbers = (self.sent..).take(PORT_SEARCH_PORTS_PER_BATCH).map(|n| n % PORT_SEARCH_PORTS);
         let addresses = numbers.map(|n| SocketAddrV4::new(*other.ip(), nth_random_port(&self.nonce, n)));
         let addresses = addresses.collect();
-        self.sent += SEARCH_PORTS_BATCH;
-        self.must_publish |= self.sent == SEARCH_PORTS;
+        self.sent += PORT_SEARCH_PORTS_PER_BATCH;
+        self.must_publish |= self.sent == PORT_SEARCH_PORTS;
         PortSearchStep::Open(addresses)
     }
 
     fn probe_ports_step(&mut self, to: SocketAddrV4, now: Tick) -> PortSearchStep {
-        self.sent += SEARCH_PROBES_BATCH;
-        if self.sent >= SEARCH_PROBES {
-            self.ends_at = now + SEARCH_PROBE_TIMEOUT;
+        self.sent += PORT_SEARCH_PROBES_PER_BATCH;
+        if self.sent >= PORT_SEARCH_PROBES {
+            self.ends_at = now + PORT_SEARCH_PROBE_TIMEOUT;
         }
-        PortSearchStep::Probe { to, count: SEARCH_PROBES_BATCH }
+        PortSearchStep::Probe { to, count: PORT_SEARCH_PROBES_PER_BATCH }
     }
 }
 

@@ -7,7 +7,7 @@ use std::{collections::HashMap, hash::BuildHasher, net::IpAddr};
 
 use foldhash::quality::RandomState;
 
-use crate::limits::OWN_ADDRESSES_MAX;
+use crate::limits::OVERRIDE_ADDRESSES_MAX;
 
 /// Addresses by name in lower-case wire form.
 #[derive(Clone, Debug, Default)]
@@ -45,13 +45,13 @@ impl AddressTable {
         (slot.name > 0).then(|| &self.lists[self.list_index_at(slot.name as usize)][..])
     }
 
-    /// Adds a name, and these addresses to the ones it has, up to [`OWN_ADDRESSES_MAX`].
+    /// Adds a name, and these addresses to the ones it has, up to [`OVERRIDE_ADDRESSES_MAX`].
     pub(crate) fn add(&mut self, name: &[u8], addresses: &[IpAddr]) {
         let Some(at) = self.find_or_insert(name) else { return };
         for address in addresses {
             let index = self.list_index_at(at);
             let list = &mut self.lists[index];
-            if list.len() >= OWN_ADDRESSES_MAX || list.contains(address) {
+            if list.len() >= OVERRIDE_ADDRESSES_MAX || list.contains(address) {
                 continue;
             }
             match list[..] {
@@ -219,6 +219,6 @@ mod tests {
         }
         assert_eq!((table.len(), table.lists.len()), (5000, 3));
         (0..1000).for_each(|n| table.add(b"many", &[ip(n)]));
-        assert_eq!(table.get(b"many").map(<[IpAddr]>::len), Some(OWN_ADDRESSES_MAX));
+        assert_eq!(table.get(b"many").map(<[IpAddr]>::len), Some(OVERRIDE_ADDRESSES_MAX));
     }
 }

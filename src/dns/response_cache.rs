@@ -88,7 +88,7 @@ impl ResponseCache {
         }
         for hash in hashes.into_iter().flatten() {
             if let Some(held) = &self.slots[self.find_slot(hash, |_| true)] {
-                octets::load_ends(&held.bytes);
+                octets::prefetch_first_and_last(&held.bytes);
             }
         }
     }
@@ -209,7 +209,7 @@ impl CachedResponse {
     #[inline]
     fn has_key(&self, key: &ResponseCacheKey<'_>) -> bool {
         let own = self.bytes[..self.key_len.into()].split_last_chunk();
-        own.is_some_and(|(name, rest)| *rest == key.rest && octets::equal(name, key.name))
+        own.is_some_and(|(name, rest)| *rest == key.rest && octets::bytes_equal(name, key.name))
     }
 
     #[inline]

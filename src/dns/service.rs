@@ -34,7 +34,7 @@ use super::{
 use crate::{
     hooks::Features,
     limits::{
-        HOSTS_PATIENCE, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
+        HOSTS_LOAD_TIMEOUT, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
         UDP_ANSWER_BYTES_MAX,
     },
 };
@@ -435,14 +435,14 @@ impl Service {
         }
     }
 
-    /// The first view with the hosts file, or the newest one after [`HOSTS_PATIENCE`].
+    /// The first view with the hosts file, or the newest one after [`HOSTS_LOAD_TIMEOUT`].
     async fn wait_for_hosts_file(&self) -> Arc<View> {
         let loaded = async {
             while self.0.views.load().is_hosts_file_pending() {
                 sleep(HOSTS_POLL_INTERVAL).await;
             }
         };
-        let _ = timeout(HOSTS_PATIENCE, loaded).await;
+        let _ = timeout(HOSTS_LOAD_TIMEOUT, loaded).await;
         self.0.views.load_full()
     }
 
@@ -691,7 +691,7 @@ mod tests {
         assert_eq!(service.reply(&blocked, client), Reply::Later);
         assert_eq!(service.outside(&blocked, client).await[3] & 0x0f, 2, "SERVFAIL in the end");
         let load = async {
-            sleep(HOSTS_PATIENCE / 2).await;
+            sleep(HOSTS_LOAD_TIMEOUT / 2).await;
             let mut hosts = Overrides::default();
             hosts.add(&name("ads.example"), [127, 0, 0, 9].into(), true);
             views.store(Arc::new(View::new().with_local_overrides(Arc::new(hosts))));

@@ -229,7 +229,7 @@ impl<'t> StagedLookup<'t> {
     /// Brings the tags and offsets of a typical bucket into the processor's cache.
     #[inline]
     pub(super) fn prefetch_bucket(&self) {
-        octets::load_ends(&self.bucket.0[..self.bucket.0.len().min(BUCKET_HEADER_BYTES + (1 + END_OFFSET_BYTES) * INITIAL_NAMES_PER_BUCKET)]);
+        octets::prefetch_first_and_last(&self.bucket.0[..self.bucket.0.len().min(BUCKET_HEADER_BYTES + (1 + END_OFFSET_BYTES) * INITIAL_NAMES_PER_BUCKET)]);
     }
 
     /// Chooses the candidate by its tag.
@@ -247,13 +247,13 @@ impl<'t> StagedLookup<'t> {
     /// Brings the candidate into the processor's cache.
     #[inline]
     pub(super) fn prefetch_candidate(&self) {
-        octets::load_ends(self.candidate.map_or(&[], |candidate| candidate.0));
+        octets::prefetch_first_and_last(self.candidate.map_or(&[], |candidate| candidate.0));
     }
 
     /// Ends the lookup, after [`StagedLookup::choose_candidate`].
     #[inline(always)]
     pub(super) fn finish(&self, owner: &[u8]) -> Option<PackedName<'t>> {
-        match octets::equal(self.candidate?.owner(), owner) {
+        match octets::bytes_equal(self.candidate?.owner(), owner) {
             true => self.candidate,
             false => self.bucket.find(self.tag, owner).map(|(_, node)| node),
         }

@@ -15,7 +15,7 @@ use serde::Deserialize;
 
 use super::{address_table::AddressTable, forward::dnssec::ValidationSettings};
 use crate::{
-    limits::OWN_REVERSE_NAMES_MAX,
+    limits::OVERRIDE_REVERSE_NAMES_MAX,
     page::{name::Name, record::RecordType},
     util::octets,
 };
@@ -445,7 +445,7 @@ impl Overrides {
     pub fn add(&mut self, name: &Name, address: IpAddr, pointed_at: bool) {
         Arc::make_mut(&mut self.addresses).add(name.wire(), &[address]);
         if !self.index_if_wildcard(name) && pointed_at && !address.is_unspecified() {
-            let most = if address.is_loopback() { 1 } else { OWN_REVERSE_NAMES_MAX };
+            let most = if address.is_loopback() { 1 } else { OVERRIDE_REVERSE_NAMES_MAX };
             let names = self.names.entry(reverse_name(address)).or_default();
             if names.len() < most && !names.contains(name) {
                 names.push(name.clone());
@@ -558,7 +558,7 @@ impl Overrides {
 }
 
 fn addresses_to_rdata(addresses: &[&IpAddr]) -> Vec<Vec<u8>> {
-    addresses.iter().map(|address| octets::of_ip(**address)).collect()
+    addresses.iter().map(|address| octets::from_ip(**address)).collect()
 }
 
 /// The reverse name of an address (RFC 1035 section 3.5, RFC 3596 section 2.5).

@@ -16,7 +16,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::CLOCK_SET_BACK_MIN,
     time::Timestamp,
-    util::{quota::Tally, retries::Retries},
+    util::{quota::QuotaUsage, retries::HostRetrySchedule},
 };
 
 pub mod api;
@@ -72,11 +72,11 @@ pub struct Agents {
     /// Messages that it keeps for agents of other nodes.
     held: OrdMap<Id, Arc<HeldMessage>>,
     held_places: usize,
-    held_from: Tally,
+    held_from: QuotaUsage,
     /// Messages for people.
     inbox: OrdMap<Id, Arc<Received>>,
     inbox_places: usize,
-    inbox_from: Tally,
+    inbox_from: QuotaUsage,
     /// Messages that have arrived, and until when they could be repeated.
     seen: OrdMap<Id, Timestamp>,
     /// Tasks that its agents have received.
@@ -88,7 +88,7 @@ pub struct Agents {
 
     // Not stored.
     /// Nodes that have not answered.
-    retries: Retries,
+    retries: HostRetrySchedule,
     handover: HostHandoverState,
     relays: BTreeMap<PublicKey, RelayState>,
     /// When a node that had no space for an agent's messages may get some again.

@@ -51,7 +51,7 @@ use crate::{
     },
     id::Id,
     page::{codec, rdata::SiteRecord},
-    util::plural::exact_size,
+    util::plural::format_exact_byte_size,
 };
 
 /// The version of the format.
@@ -63,9 +63,9 @@ const WELL_KNOWN: &str = ".well-known";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum SiteRefusal {
-    #[error("it has more than {SITE_FILES_MAX} files or {}", exact_size(SITE_BYTES_MAX))]
+    #[error("it has more than {SITE_FILES_MAX} files or {}", format_exact_byte_size(SITE_BYTES_MAX))]
     TooLarge,
-    #[error("its list of files is longer than {}", exact_size(SITE_INDEX_BYTES_MAX as u64))]
+    #[error("its list of files is longer than {}", format_exact_byte_size(SITE_INDEX_BYTES_MAX as u64))]
     IndexTooLarge,
     #[error("its manifest is malformed, or needs a newer version of djdns")]
     Manifest,

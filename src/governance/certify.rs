@@ -10,7 +10,7 @@ use super::{
 use crate::{
     key::{RawKey, Signature},
     page::entry::Rdata,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The bytes of a record besides its lists (choice: the seal, and the commits of nine thousand nodes).

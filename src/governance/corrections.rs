@@ -7,7 +7,7 @@ use super::{
     petition::citation::RequestCitation,
     *,
 };
-use crate::{limits::REASON_BYTES_MAX, page::record::RecordType, util::plural::joined};
+use crate::{limits::REASON_BYTES_MAX, page::record::RecordType, util::plural::join_displayed};
 
 /// The reason of the ballot by which an author replaces her own operations or batches.
 pub(crate) const REPLACED_REASON: &str = "replaced by a later change";
@@ -34,7 +34,7 @@ pub(crate) fn addition_reason(own: &str, types: &[RecordType]) -> String {
     if types.is_empty() {
         return own.to_owned();
     }
-    append_mark(own, &format!("{ADDITION_MARK_PREFIX}{})", joined(types, ", ")))
+    append_mark(own, &format!("{ADDITION_MARK_PREFIX}{})", join_displayed(types, ", ")))
 }
 
 /// The types in a reason that was made by [`addition_reason`].

@@ -15,7 +15,7 @@ use super::{
 use crate::{
     id::Id,
     key::{KnownKeys, RawKey},
-    limits::INCREMENT_BYTES_MAX,
+    limits::INCREMENTAL_BUNDLE_BYTES_MAX,
     page::{
         bundle::{self, BundleRefusal},
         codec::{self, CodecRefusal},
@@ -86,7 +86,7 @@ impl IncrementalBundle {
     pub(crate) fn decode(file: &[u8]) -> Result<IncrementalBundle, IncrementRefusal> {
         let mut records = bundle::verify_and_iter_records(file)?;
         match (records.next(), records.next()) {
-            (Some((RECORD_KIND, record)), None) => Ok(codec::decode(record, INCREMENT_BYTES_MAX)?),
+            (Some((RECORD_KIND, record)), None) => Ok(codec::decode(record, INCREMENTAL_BUNDLE_BYTES_MAX)?),
             _ => Err(IncrementRefusal::OtherRecords),
         }
     }
@@ -94,7 +94,7 @@ impl IncrementalBundle {
     /// The file. `None` if it would be too large.
     pub(crate) fn encode(&self) -> Option<Vec<u8>> {
         let record = codec::encode(self);
-        if record.len() > INCREMENT_BYTES_MAX {
+        if record.len() > INCREMENTAL_BUNDLE_BYTES_MAX {
             return None;
         }
         bundle::write([(RECORD_KIND, &record[..])]).ok()

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use super::{Governance, Proposal, agenda, rounds::progress::AwaitedEvent};
 use crate::{
     key::{PublicKey, RawKey},
-    limits::{FILE_VISIT_TIME, FILE_VISITS_MAX, ROUTE_STOPS_MAX},
+    limits::{FILE_VISIT_SIGNING_WINDOW, FILE_VISITS_MAX, ROUTE_STOPS_MAX},
     page::codec,
     time::Timestamp,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The last time that a node had a file, and its height then.
@@ -107,7 +107,7 @@ impl BundleVisitLog {
         // A false row must not outrank the true rows for long.
         for row in &mut self.rows {
             row.height = row.height.min(height);
-            row.time = row.time.min(now + FILE_VISIT_TIME);
+            row.time = row.time.min(now + FILE_VISIT_SIGNING_WINDOW);
         }
 
         let mut seen = BTreeSet::new();
@@ -128,7 +128,7 @@ impl BundleVisitLog {
     /// Whether the visit of that file still lasts. A member votes between reading a file and writing the next file.
     pub(crate) fn is_visit_ongoing(&self, page: &Governance, now: Timestamp) -> bool {
         self.read.first().is_some_and(|(height, time)| {
-            *height == page.page().height() && now.distance(*time) < FILE_VISIT_TIME
+            *height == page.page().height() && now.abs_diff(*time) < FILE_VISIT_SIGNING_WINDOW
         })
     }
 

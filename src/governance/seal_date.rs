@@ -50,7 +50,7 @@ impl Governance {
         let first_seen = self.newest_seal_arrival().min(clock);
         self.seal_arrival = Some(SealArrival { seal: self.page.seal(), clock: first_seen });
 
-        let is_old = |(base, _): &&(u64, Id)| clock.saturating_sub(*base) > BASE_AGE_MAX.as_secs();
+        let is_old = |(base, _): &&(u64, Id)| clock.saturating_sub(*base) > BASE_SEAL_AGE_MAX.as_secs();
 
         let mut arrivals = OrdMap::new();
         for (_, id) in self.by_base.iter().take_while(is_old) {

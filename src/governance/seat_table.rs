@@ -14,7 +14,7 @@ use crate::{
     key::{PublicKey, RawKey},
     page::genesis::Roster,
     time::Timestamp,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// What has been derived from the present seats of a page. Clones of the page share it.

@@ -16,7 +16,7 @@ use crate::{
     key::{KeyRefusal, KnownKeys, PublicKey, RawKey, SecretKey, SignerRefusal, WrongSignature},
     limits::*,
     page::codec::{self, CodecRefusal},
-    util::memo::Memo,
+    util::memo::PassedCheckCache,
 };
 
 /// Why bytes are not a statement.
@@ -156,7 +156,7 @@ impl Statement {
     /// The first [`StatementRefusal`] found.
     pub fn admit_by(known: &KnownKeys, bytes: &[u8]) -> Result<Statement, StatementRefusal> {
         // A presence comes again in certificates, proofs and states. Its id covers its signature, but not its page.
-        static SIGNED_PRESENCES: Memo = Memo::new();
+        static SIGNED_PRESENCES: PassedCheckCache = PassedCheckCache::new();
 
         let (body, envelope) = Statement::parse_unverified(bytes)?;
         let author = PublicKey::from_prevalidated(body.author());

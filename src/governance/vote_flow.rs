@@ -14,7 +14,7 @@ use crate::{
     key::PublicKey,
     limits::{BASIS_POINTS, POWER_UNITS},
     time::Timestamp,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The way of one lender's vote. Shares are basis points of that vote.

@@ -56,7 +56,7 @@ pub const CONTENT_CONNECTIONS_MAX: usize = 64;
 /// Silence after which the content server closes a connection (choice: a player that is paused opens another one).
 pub const CONTENT_IDLE: Duration = Duration::from_secs(120);
 /// Peers that are asked for the tree of a content at a time (choice: a few may be silent).
-pub(crate) const CONTENT_TREE_SOURCES: usize = 4;
+pub(crate) const CONTENT_TREE_PEERS_MAX: usize = 4;
 /// Added files that are synced together (choice: four for each of the store's 256 folders, which are synced too).
 pub(crate) const CONTENT_BATCH_FILES_MAX: usize = 1024;
 /// Bytes of added files that are synced together (choice: a few seconds of an SD card).

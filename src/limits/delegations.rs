@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 /// The longest time for all steps below a page's delegation (choice: less than the 5 s after which a stub resolver asks again).
-pub(crate) const DELEGATED_DEADLINE: Duration = Duration::from_secs(4);
+pub(crate) const DELEGATION_TOTAL_TIMEOUT: Duration = Duration::from_secs(4);
 /// The longest time for one query to the servers of a zone (choice: just below that deadline, so that their errors are reported).
-pub(crate) const DELEGATED_QUERY_LIFETIME: Duration = Duration::from_millis(3600);
+pub(crate) const DELEGATED_QUERY_TIMEOUT: Duration = Duration::from_millis(3600);
 /// Sends of one query to one delegated server (RFC 9520 section 3.1).
 pub(crate) const DELEGATED_SENDS_MAX: u32 = 3;
 /// Name servers of one zone that are used (choice: the largest public zones have 13).

@@ -51,8 +51,8 @@ pub const DHT_SERVED_PER_SECOND: u64 = 200;
 /// Ports of one IP address that are stored under one key (choice: the nodes of a household).
 pub(crate) const DHT_SERVED_PORTS_MAX: usize = 8;
 /// How long an announcement is stored (choice: two slots), and an item (BEP 44).
-pub(crate) const DHT_ANNOUNCEMENT_LIFE: Duration = Duration::from_secs(1800);
-pub(crate) const DHT_ITEM_LIFE: Duration = Duration::from_secs(7200);
+pub(crate) const DHT_ANNOUNCEMENT_LIFETIME: Duration = Duration::from_secs(1800);
+pub(crate) const DHT_ITEM_LIFETIME: Duration = Duration::from_secs(7200);
 /// Bytes of the value and of the salt of an item (BEP 44).
 pub(crate) const DHT_ITEM_BYTES_MAX: usize = 1000;
 pub(crate) const DHT_SALT_BYTES_MAX: usize = 64;
@@ -61,10 +61,10 @@ pub(crate) const DHT_TRANSACTION_BYTES_MAX: usize = 32;
 /// A token is valid in its period and in the next one (BEP 5).
 pub(crate) const DHT_TOKEN_PERIOD: Duration = Duration::from_secs(300);
 /// Interval at which a serving node pings one stale node of its routing table (choice).
-pub(crate) const DHT_CHECK_EVERY: Duration = Duration::from_secs(10);
+pub(crate) const DHT_PING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Nodes in a bucket of the routing table, and nodes that store one key (BEP 5).
-pub(crate) const DHT_BUCKET: usize = 8;
+pub(crate) const DHT_BUCKET_SIZE: usize = 8;
 /// Nodes at one IP address in the routing table and in a lookup (choice: ids cost nothing, addresses do).
 pub(crate) const DHT_NODES_PER_IP: usize = 2;
 /// Queries of one lookup at a time, and in all; and nodes that it remembers (choice: a lookup among ten million nodes
@@ -73,32 +73,32 @@ pub(crate) const DHT_LOOKUP_PARALLEL: usize = 4;
 pub(crate) const DHT_LOOKUP_QUERIES_MAX: usize = 120;
 pub(crate) const DHT_LOOKUP_CANDIDATES_MAX: usize = 200;
 /// The least time after which a lookup continues without a response, and the timeout of a query (choice).
-pub(crate) const DHT_OVERDUE: Duration = Duration::from_millis(500);
+pub(crate) const DHT_OVERDUE_AFTER_MIN: Duration = Duration::from_millis(500);
 pub(crate) const DHT_QUERY_TIMEOUT: Duration = Duration::from_secs(3);
 /// Resolution of these timers (choice).
-pub(crate) const DHT_TICK: Duration = Duration::from_millis(100);
+pub(crate) const DHT_TIMER_RESOLUTION: Duration = Duration::from_millis(100);
 /// Queries to one node in a burst, and the interval after that (libtorrent bans 50 packets in 10 s; these allow 40).
 pub(crate) const DHT_QUERY_BURST: u64 = 20;
-pub(crate) const DHT_QUERY_EVERY: Duration = Duration::from_millis(500);
+pub(crate) const DHT_QUERY_INTERVAL: Duration = Duration::from_millis(500);
 /// Lookup results and rate limits that are cached (choice: 300 KB).
 pub(crate) const DHT_CACHED_MAX: usize = 1024;
-/// Interval at which a node in a DHT of fewer than [`DHT_BUCKET`] nodes looks for more (choice).
-pub(crate) const DHT_REJOIN_EVERY: Duration = Duration::from_secs(300);
+/// Interval at which a node in a DHT of fewer than [`DHT_BUCKET_SIZE`] nodes looks for more (choice).
+pub(crate) const DHT_REJOIN_INTERVAL: Duration = Duration::from_secs(300);
 /// Interval at which a page is looked up that is not announced and lacks peers, and the number of such pages (choice: a
 /// member that comes online is met within a minute, for 10 MB a day and page).
-pub(crate) const DHT_WATCH_EVERY: Duration = Duration::from_secs(30);
+pub(crate) const DHT_WATCH_INTERVAL: Duration = Duration::from_secs(30);
 pub(crate) const DHT_WATCHED_PAGES_MAX: usize = 4;
 /// The longest time that the first attempt to join takes (choice: known nodes, the entries' names, and the entries).
-pub(crate) const DHT_ENTERING_TIME: Duration = Duration::from_secs(25);
+pub(crate) const DHT_BOOTSTRAP_TIMEOUT: Duration = Duration::from_secs(25);
 /// Slots after which items are published again (choice: they are stored for eight).
-pub(crate) const DHT_SLOTS_PER_ITEM: u64 = 3;
+pub(crate) const DHT_REPUBLISH_SLOTS: u64 = 3;
 /// Pause before a failed announcement is repeated (choice).
-pub(crate) const DHT_RETRY: Duration = Duration::from_secs(20);
+pub(crate) const DHT_ANNOUNCE_RETRY_DELAY: Duration = Duration::from_secs(20);
 /// How long a silent address from a slot is not probed again (choice).
-pub(crate) const DHT_SILENT_REMEMBERED: Duration = Duration::from_secs(3600);
+pub(crate) const DHT_SILENT_ADDRESS_BACKOFF: Duration = Duration::from_secs(3600);
 
 /// The public nodes through which the DHT is entered if too few known nodes respond. They are trusted for nothing.
-pub(crate) const DHT_ENTRIES: [(&str, u16); 4] = [
+pub(crate) const DHT_BOOTSTRAP_HOSTS: [(&str, u16); 4] = [
     ("dht.transmissionbt.com", 6881),
     ("dht.libtorrent.org", 25401),
     // qBittorrent ships the first three, and the crate `mainline` the first two and the last.
@@ -106,4 +106,4 @@ pub(crate) const DHT_ENTRIES: [(&str, u16); 4] = [
     ("relay.pkarr.org", 6881),
 ];
 /// Addresses of each of them that are used (choice).
-pub(crate) const DHT_ENTRY_ADDRESSES: usize = 2;
+pub(crate) const DHT_ADDRESSES_PER_BOOTSTRAP_HOST: usize = 2;

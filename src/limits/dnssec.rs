@@ -16,10 +16,10 @@ pub(crate) const DNSSEC_RSA_BYTES_MIN: usize = 128;
 pub(crate) const DNSSEC_SKEW_MIN: i64 = 3600;
 pub(crate) const DNSSEC_SKEW_MAX: i64 = 24 * 3600;
 /// Labels of one name whose keys are asked for at once (choice: only reverse names are deeper).
-pub(crate) const DNSSEC_LABELS_AT_ONCE: usize = 8;
+pub(crate) const DNSSEC_PARALLEL_LABELS_MAX: usize = 8;
 /// Record sets of one answer whose chains are fetched at once (choice: three aliases and an address. Their 64 queries at most
 /// fit into one encrypted connection).
-pub(crate) const DNSSEC_CHAINS_AT_ONCE: usize = 4;
+pub(crate) const DNSSEC_PARALLEL_CHAINS_MAX: usize = 4;
 /// How long a validation continues after its client's timeout (choice: six more round trips on a link that takes 2 s for each).
 pub(crate) const DNSSEC_BACKGROUND_TIMEOUT: Duration = Duration::from_secs(12);
 /// Validations that continue so at a time (choice: a browser that restores its tabs asks for some hundred names).
@@ -33,11 +33,11 @@ pub(crate) const DNSSEC_SETS_MAX: usize = 32;
 /// NSEC3 iterations above which a proof counts as unsigned (as in Unbound; RFC 9276 section 3.2).
 pub(crate) const DNSSEC_ITERATIONS_MAX: u16 = 150;
 /// Age from which the cached keys of a zone are fetched again for a signature by an unknown key (choice).
-pub(crate) const DNSSEC_KEYS_REFETCH: Duration = Duration::from_secs(1);
+pub(crate) const DNSSEC_KEYS_REFETCH_AGE: Duration = Duration::from_secs(1);
 /// Octets of a file with trust anchors (choice: the root's two keys take one kilobyte).
 pub(crate) const TRUST_ANCHOR_BYTES_MAX: u64 = 64 * 1024;
 /// Checks of a signature for one question (choice: a reverse name of IPv6 can take 140 with an empty cache).
-pub(crate) const DNSSEC_WORK_MAX: usize = 192;
+pub(crate) const DNSSEC_SIGNATURE_CHECKS_MAX: usize = 192;
 /// Rounds of an NSEC3 hash, and records of a signed set, that count as one more check (choice: about as much processor time).
 pub(crate) const DNSSEC_HASHES_PER_CHECK: usize = 1000;
 pub(crate) const DNSSEC_RECORDS_PER_CHECK: usize = 128;

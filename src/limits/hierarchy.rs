@@ -9,9 +9,9 @@ pub(crate) const LINK_HOSTS_MAX: usize = 4;
 /// The links for which a host remembers nodes (choice: several times the largest registry that was tried; at most 20 MB).
 pub(crate) const LINKS_REMEMBERED_MAX: usize = 16_384;
 /// After this long without contact, a remembered node gives way to another node of its rank (choice: a holiday).
-pub(crate) const LINK_HOST_ABSENCE: Duration = Duration::from_secs(14 * 86_400);
+pub(crate) const LINK_HOST_REPLACEABLE_AFTER: Duration = Duration::from_secs(14 * 86_400);
 /// How exact the time of that contact is (choice: the file is rarely written).
-pub(crate) const LINK_HOST_TIME_STEP: Duration = Duration::from_secs(86_400);
+pub(crate) const LINK_HOST_TIME_RESOLUTION: Duration = Duration::from_secs(86_400);
 /// The pages that one peer can claim to hold (choice: all that it lists when it connects, and as many later).
 pub(crate) const PAGE_CLAIMS_MAX: usize = 2 * PAGES_TOLD_MAX;
 /// The pause between two checks of one peer (choice: half of the requests that a peer accepts).
@@ -23,11 +23,11 @@ pub(crate) const CLAIM_CHECK_BYTES_MAX: usize = 4 * MIB;
 /// After this many failed checks, the other claims of a connection are ignored (choice: a page may just have been removed).
 pub(crate) const CLAIM_FAILURES_MAX: u32 = 8;
 /// The pause before a host searches again for a lost page, first and at most (choice: doubled each time).
-pub(crate) const LOST_SEARCH_PAUSE: Duration = Duration::from_secs(15);
-pub(crate) const LOST_SEARCH_PAUSE_MAX: Duration = Duration::from_secs(600);
+pub(crate) const LOST_PAGE_SEARCH_PAUSE: Duration = Duration::from_secs(15);
+pub(crate) const LOST_PAGE_SEARCH_PAUSE_MAX: Duration = Duration::from_secs(600);
 /// The searches for all lost pages, as a burst and then one in each period (choice: the DHT allows no more).
-pub(crate) const LOST_SEARCHES_BURST: u64 = 16;
-pub(crate) const LOST_SEARCHES_PERIOD: Duration = Duration::from_secs(2);
+pub(crate) const LOST_PAGE_SEARCHES_BURST: u64 = 16;
+pub(crate) const LOST_PAGE_SEARCHES_PERIOD: Duration = Duration::from_secs(2);
 
 /// The peers of the parent that one round of a search asks (choice: one of them may be old or dishonest).
 pub(crate) const HOST_SEARCH_PEERS: usize = 4;
@@ -46,7 +46,7 @@ pub(crate) const HOST_INTRODUCTION_AFTER: Duration = Duration::from_millis(250);
 /// With more outbound peers, a host of a page that the user did not choose is disconnected (choice: space for the next calls).
 pub(crate) const OUTBOUND_WITH_HOSTS_MAX: usize = NETWORK_OUTBOUND_MAX * 5 / 8;
 /// How long queries wait for the open statements of a page that has arrived (choice: the timeout of one request).
-pub(crate) const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const NEW_PAGE_HOLD_BACK_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before the parent of a page is reported to a peer again, first and at most (choice: doubled each time).
 pub(crate) const PARENT_REPORT_RETRY: Duration = Duration::from_secs(2);
 pub(crate) const PARENT_REPORT_RETRY_MAX: Duration = Duration::from_secs(3600);
@@ -64,12 +64,12 @@ pub(crate) const TREE_DOWNLOADS_MAX: usize = 4;
 /// After this long without a source, a page leaves its download's place to the next page (choice: some round trips).
 pub(crate) const TREE_SOURCE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause before a page of a tree is requested again, first and at most (choice: doubled each time).
-pub(crate) const TREE_RETRY: Duration = Duration::from_secs(15);
-pub(crate) const TREE_RETRY_MAX: Duration = Duration::from_secs(3600);
+pub(crate) const TREE_RETRY_DELAY: Duration = Duration::from_secs(15);
+pub(crate) const TREE_RETRY_DELAY_MAX: Duration = Duration::from_secs(3600);
 /// The least pause between two passes over the trees (choice: a small page arrives in that time).
 pub(crate) const TREE_PASS_PAUSE: Duration = Duration::from_millis(100);
 
 /// The least time for which queries wait for a host after a stranger has sent a small page (choice: a connection on a LAN).
-pub(crate) const HOST_AWAITED_MIN: Duration = Duration::from_millis(50);
+pub(crate) const HOST_WAIT_MIN: Duration = Duration::from_millis(50);
 /// Rounds of a search in which one source of a missing page is enough (choice: 7 s).
-pub(crate) const HOST_SEARCH_PATIENT_ROUNDS: u32 = 3;
+pub(crate) const HOST_SEARCH_ONE_SOURCE_ROUNDS: u32 = 3;

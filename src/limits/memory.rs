@@ -9,12 +9,12 @@ use super::MIB;
 pub(crate) const PAGES_MEMORY_MAX: Option<u64> =
     if usize::BITS < 64 { Some(768 * MIB as u64) } else { None };
 /// A page is small if it needs at most this part of that memory (choice: 12 MiB, some 30,000 names).
-pub(crate) const PAGES_MEMORY_SMALL_PARTS: u64 = 64;
+pub(crate) const PAGES_MEMORY_SMALL_DIVISOR: u64 = 64;
 /// This part of that memory is reserved for small pages that a user chose (choice: they still take votes when large
 /// pages, or pages that queries brought, have used up the rest).
-pub(crate) const PAGES_MEMORY_RESERVE_PARTS: u64 = 8;
+pub(crate) const PAGES_MEMORY_RESERVE_DIVISOR: u64 = 8;
 /// The status warns of a page that can grow by less than this part of its size (choice: time to act).
-pub(crate) const PAGES_MEMORY_WARNING_PARTS: u64 = 16;
+pub(crate) const PAGES_MEMORY_WARNING_DIVISOR: u64 = 16;
 
 // The estimate of a page's peak memory. It is calibrated on 64 bits, where pointers are larger.
 // The x86-64 program founded or imported each of these pages, and then served it:
@@ -34,10 +34,10 @@ pub(crate) const MEMORY_PER_LOG_BYTE: u64 = 2;
 pub(crate) const MEMORY_PER_PARTICIPANT: u64 = 1200;
 
 /// Bytes of a damaged log that can be repaired. A repair holds the log three times, and replays it.
-pub(crate) const SALVAGED_BYTES_MAX: u64 = match PAGES_MEMORY_MAX {
+pub(crate) const REPAIRABLE_LOG_BYTES_MAX: u64 = match PAGES_MEMORY_MAX {
     Some(max) => max / 6,
     None => u64::MAX,
 };
 
 /// The words by which every layer recognises a refusal for these limits.
-pub(crate) const TOO_LARGE: &str = "too large for a 32-bit machine";
+pub(crate) const TOO_LARGE_MESSAGE: &str = "too large for a 32-bit machine";

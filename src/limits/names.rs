@@ -13,13 +13,13 @@ pub(crate) const NAME_SEAL_INTERVAL_SECONDS: u32 = 1;
 /// The TTL of followed addresses, and of negative answers of a name key's page (choice: as at providers of dynamic DNS).
 pub(crate) const FOLLOW_TTL_SECONDS: u32 = 60;
 /// How long an address family is missing before its record is removed (choice: DHCP and router advertisements take seconds).
-pub(crate) const FOLLOW_ABSENCE: Duration = Duration::from_secs(30);
+pub(crate) const FOLLOW_REMOVAL_DELAY: Duration = Duration::from_secs(30);
 /// The pause before a failed change of a followed name is retried (choice).
-pub(crate) const FOLLOW_RETRY: Duration = Duration::from_secs(30);
+pub(crate) const FOLLOW_RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// Addresses that this machine has lost, and how long each is remembered (choice: a month of daily changes).
 pub(crate) const LOST_ADDRESSES_MAX: usize = 64;
-pub(crate) const LOST_ADDRESS_LIFE: Duration = Duration::from_secs(30 * 86_400);
+pub(crate) const LOST_ADDRESS_RETENTION: Duration = Duration::from_secs(30 * 86_400);
 /// Names with a lost address that the status lists (choice: a screen).
 pub(crate) const LOST_NAMES_LISTED: usize = 8;
 
@@ -41,9 +41,9 @@ pub(crate) const KEPT_SUBPAGE_BYTES_MIN: u64 = 768 * KIB as u64;
 /// The links of one page that are read for kept subpages and trees (choice: several times the largest registry that was tried).
 pub(crate) const SUBPAGE_LINKS_MAX: usize = 16_384;
 /// The pause before a subpage that was too large or invalid is requested again (choice).
-pub(crate) const SUBPAGE_RETRY: Duration = Duration::from_secs(3600);
+pub(crate) const SUBPAGE_RETRY_DELAY: Duration = Duration::from_secs(3600);
 /// The least time between two choices of kept subpages (choice: a busy page changes many times a second).
-pub(crate) const SUBPAGE_REST: Duration = Duration::from_secs(1);
+pub(crate) const SUBPAGE_SELECTION_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 const _: () =
     assert!(KEPT_SUBPAGE_LOGS_BYTES_MAX / KEPT_SUBPAGE_BYTES_MIN < ASKED_PAGES_MAX as u64);

@@ -52,7 +52,7 @@ pub const NETWORK_HANDSHAKE_TIME: Duration = Duration::from_secs(10);
 /// Addresses for which a socket remembers that the system refused a send (choice: enough for two peers).
 pub(crate) const REFUSED_ADDRESSES_MAX: usize = 16;
 /// How long it remembers them (choice: longer than the longest pause between calls of a peer).
-pub(crate) const REFUSED_REMEMBERED: Duration = Duration::from_secs(20 * 60);
+pub(crate) const REFUSED_ADDRESS_RETENTION: Duration = Duration::from_secs(20 * 60);
 /// Time before the next address of a peer is tried in parallel (RFC 8305 section 5).
 pub const NETWORK_NEXT_ADDRESS: Duration = Duration::from_millis(250);
 /// Addresses of one peer that are tried (as in a beacon).
@@ -64,12 +64,12 @@ pub const NETWORK_KEEP_ALIVE: Duration = Duration::from_secs(5);
 /// Silence after which a connection counts as lost (choice: three keep-alives missed).
 pub const NETWORK_IDLE: Duration = Duration::from_secs(15);
 /// Added to both times on a relaxed connection (choice: keep-alives still come within 30 s).
-pub(crate) const NETWORK_RELAXED_EXTRA: Duration = Duration::from_secs(20);
+pub(crate) const RELAXED_KEEP_ALIVE_EXTRA: Duration = Duration::from_secs(20);
 /// Two migrations so far apart show a router that has forgotten its mapping twice (choice: later than a repeated path
 /// challenge, and within two keep-alives). The addition then shrinks by a step (choice: the first step fits 20 s).
 pub(crate) const NETWORK_REBINDING_GAP: std::ops::Range<Duration> =
     Duration::from_secs(8)..Duration::from_secs(60);
-pub(crate) const NETWORK_RELAXED_STEP: Duration = Duration::from_secs(8);
+pub(crate) const RELAXED_KEEP_ALIVE_STEP: Duration = Duration::from_secs(8);
 /// Interval at which connections are checked for silence (choice).
 pub const NETWORK_HEARD_EVERY: Duration = Duration::from_secs(2);
 /// Silence after which a peer is shown as silent (choice: one keep-alive and one check missed).
@@ -108,7 +108,7 @@ pub const NETWORK_ANSWERS_BYTES: usize = 256 * MIB;
 /// The least rate of a connection on which a transfer continues (N6, choice: an eighth of a throttled mobile plan).
 pub(crate) const TRANSFER_BYTES_PER_SECOND_MIN: u64 = 1000;
 /// Interval at which a transfer measures its connection (choice).
-pub(crate) const TRANSFER_MEASURED_EVERY: Duration = Duration::from_secs(1);
+pub(crate) const TRANSFER_MEASURE_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest time without traffic while a request arrives (choice).
 pub const NETWORK_REQUEST_TIME: Duration = Duration::from_secs(20);
 /// The longest wait of a request before it is answered "busy" (choice).
@@ -167,7 +167,7 @@ pub const INTRODUCTION_TIME: Duration = Duration::from_secs(4);
 /// Time for a direct connection before peers are asked for an introduction (choice: a slow handshake).
 pub const INTRODUCTION_AFTER: Duration = Duration::from_secs(1);
 /// Time for both before the introducers of a node are looked up in the DHT (choice: most introductions have worked by then).
-pub(crate) const INTRODUCERS_ASKED_AFTER: Duration = Duration::from_secs(2);
+pub(crate) const INTRODUCER_LOOKUP_DELAY: Duration = Duration::from_secs(2);
 /// The longest wait for a peer that is asked for an introduction (choice: its sync engine may be busy for 2 s).
 pub const INTRODUCTION_PATIENCE: Duration = Duration::from_secs(3);
 /// Peers asked for one introduction at a time (choice: each that knows the node asks it to call).

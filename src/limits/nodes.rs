@@ -38,7 +38,7 @@ pub const PEERS_LOOK_PATIENCE: Duration = Duration::from_secs(2);
 pub const MACHINE_REST: Duration = Duration::from_secs(5);
 /// The longest pause of background work that has nothing to do, and is notified of new work (choice: a missed notification
 /// does not last).
-pub(crate) const IDLE_LOOK_INTERVAL: Duration = Duration::from_secs(300);
+pub(crate) const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(300);
 /// Worker threads of the shared runtime; one for each processor, if that is less (choice: a browser cannot keep more busy).
 pub(crate) const SHARED_WORKERS_MAX: usize = 4;
 /// Time after which an unused thread for blocking work ends (choice: sealing keeps its thread from one second to the next).
@@ -65,7 +65,7 @@ pub const JOIN_PATIENCE: Duration = Duration::from_secs(10);
 pub const JOIN_LOOKED_EVERY: Duration = Duration::from_millis(200);
 /// How long a page is searched and kept for a comparison with the page that it would replace (choice: a search in
 /// the DHT takes some minutes).
-pub(crate) const CANDIDATE_KEPT: Duration = Duration::from_secs(600);
+pub(crate) const CANDIDATE_PAGE_RETENTION: Duration = Duration::from_secs(600);
 /// Missing pages that queries asked for, searched and remembered (choice).
 pub const MISS_SOUGHT_MAX: usize = 64;
 pub const MISS_REMEMBERED_MAX: usize = 1024;
@@ -222,9 +222,9 @@ pub const ASK_BYTES_PER_SECOND_MIN: usize = MIB;
 /// Extra time before a request without any result is given up (choice).
 pub const ASK_GRACE: Duration = Duration::from_secs(5);
 /// Interval at which the sync engine learns how much of a response has arrived (choice: [`LATE_MIN`]).
-pub(crate) const ASK_PROGRESS_EVERY: Duration = Duration::from_millis(500);
+pub(crate) const REQUEST_PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 /// Time after such a report before the request is given up without another (choice: the engine's own thread may be busy).
-pub(crate) const ASK_PROGRESS_GRACE: Duration = Duration::from_secs(60);
+pub(crate) const REQUEST_PROGRESS_TIMEOUT: Duration = Duration::from_secs(60);
 /// A request is late after so many of the peer's typical response times, and is then sent to another
 /// peer as well (choice); with the least and the greatest delay, and that for a peer without any
 /// answer yet.
@@ -356,7 +356,7 @@ pub const LAN_ASKS: [Duration; 3] =
 /// Approximate interval of its later broadcasts (choice: 20 bytes in a second).
 pub const LAN_TELL_INTERVAL: Duration = Duration::from_secs(30);
 /// Pause after a broadcast that the system refused (choice: a user who has changed the setting waits).
-pub(crate) const LAN_REFUSED_RETRY: Duration = Duration::from_secs(5);
+pub(crate) const LAN_REFUSED_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// The least pause between two of its broadcasts (choice: endless questions get no more answers).
 pub const LAN_SPEAK_GAP: Duration = Duration::from_millis(400);
 /// The greatest extra delay of an answer for each known node, so that they do not all answer at
@@ -367,11 +367,11 @@ pub const LAN_ANSWER_SPREAD_MAX: Duration = Duration::from_millis(500);
 /// Interval at which the cache of multicast DNS is measured while it grows (choice).
 pub const LAN_LOOK_INTERVAL: Duration = Duration::from_secs(2);
 /// Otherwise only the memory of the process is read, at this interval (choice: that takes one wake-up instead of three).
-pub(crate) const LAN_CALM_LOOK_INTERVAL: Duration = Duration::from_secs(4);
+pub(crate) const LAN_MEMORY_CHECK_INTERVAL: Duration = Duration::from_secs(4);
 /// The cache is measured when the memory has grown by so many bytes (choice: a small part of a full cache).
-pub(crate) const LAN_MEMORY_GROWTH: u64 = 256 * 1024;
+pub(crate) const LAN_MEMORY_GROWTH_BYTES: u64 = 256 * 1024;
 /// The longest time without a measurement (choice: a flood may fill free memory of the process).
-pub(crate) const LAN_MEASURED_EVERY: Duration = Duration::from_secs(60);
+pub(crate) const LAN_CACHE_CHECK_INTERVAL_MAX: Duration = Duration::from_secs(60);
 /// Interval at which the interfaces are listed although the system has reported no change (choice: as for the beacon).
 pub(crate) const LAN_INTERFACES_INTERVAL: Duration = Duration::from_secs(30);
 /// Pause after an error of a socket (choice: a lasting one takes no processor time).
@@ -431,8 +431,8 @@ pub const BOOK_LASTED: Duration = Duration::from_secs(10);
 pub const BOOK_RETRY_MAX: Duration = Duration::from_secs(900);
 /// For a node that seals may wait for, the pause is at most this part of the outage so far, and at
 /// least this long (choice: 2 s after five minutes, 24 s after an hour, 10 min after a day).
-pub(crate) const NEEDED_RETRY_SHARE: u32 = 150;
-pub(crate) const NEEDED_RETRY_MIN: Duration = Duration::from_secs(1);
+pub(crate) const SIGNER_RETRY_OUTAGE_DIVISOR: u32 = 150;
+pub(crate) const SIGNER_RETRY_DELAY_MIN: Duration = Duration::from_secs(1);
 /// Forgotten nodes whose failed attempts are remembered (choice: several times those that are known).
 pub const BOOK_GIVEN_UP_MAX: usize = 1024;
 /// Bytes of the stored address book (choice: all of the above, each with the largest beacon).
@@ -454,7 +454,7 @@ pub const PETITION_HOSTS_MAX: usize = 8;
 /// (choice).
 pub const PETITIONS_SENT_MAX: usize = 2000;
 /// Requests that one host gets in a row (choice: a new petition waits for no more of them).
-pub(crate) const PETITION_ERRANDS_MAX: usize = 16;
+pub(crate) const PETITION_REQUESTS_IN_ROW_MAX: usize = 16;
 /// Pause after a host did not answer, at first and at most (choice): it doubles each time.
 pub const PETITION_RETRY: Duration = Duration::from_secs(60);
 pub const PETITION_RETRY_MAX: Duration = Duration::from_secs(3600);

@@ -11,7 +11,7 @@ pub(crate) const REVIEW_VALUES_MAX: usize = 6;
 /// Characters of one text in a sentence (choice: a DKIM key of 2048 bits fits).
 pub(crate) const REVIEW_TEXT_CHARS_MAX: usize = 450;
 /// Ended operations of one batch or seal that are read from the log to describe them (choice: some milliseconds).
-pub(crate) const REVIEW_ENDED_MAX: usize = 200;
+pub(crate) const REVIEW_ENDED_OPERATIONS_MAX: usize = 200;
 /// Requests of a batch whose authors and words are listed (choice: more than a batch has with the default slots).
 pub(crate) const REVIEW_REQUESTS_MAX: usize = 256;
 /// Voters on an operation whose ballots are searched for citations (choice: more moderators than a page has).

@@ -11,9 +11,9 @@ pub(crate) const STREAM_INBOX_PACKETS: usize = 256;
 /// The packets of a stream before it has a connection (choice: several handshakes).
 pub(crate) const STREAM_EARLY_PACKETS_MAX: usize = 64;
 /// Inbound streams without a connection (choice: two thirds of the inbound connections).
-pub(crate) const STREAMS_MAX: usize = 128;
+pub(crate) const UNCONNECTED_STREAMS_MAX: usize = 128;
 /// A stream ends if no packet is read or written for this long (choice: more than the longest pause between keep-alives).
-pub(crate) const STREAM_IDLE: Duration = Duration::from_secs(45);
+pub(crate) const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 /// The time for TCP, the proxy, TLS and the upgrade (choice: a web server may first get its certificate).
 pub(crate) const STREAM_OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 

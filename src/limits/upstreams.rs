@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{MISS_WAITING_MAX, SECURE_CONNECT};
 
 /// How long a query is sent again (choice: just below the 10 s that glibc waits).
-pub(crate) const QUERY_LIFETIME: Duration = Duration::from_millis(9500);
+pub(crate) const UPSTREAM_QUERY_TIMEOUT: Duration = Duration::from_millis(9500);
 /// The longest pause between two sends (choice: a person hardly notices that much after a gap).
 pub(crate) const RETRY_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// How long a server that has never answered a query with EDNS may take, before it is also asked without (choice: resolvers answer
@@ -43,9 +43,9 @@ pub(crate) const STALE_RECHECK_AFTER: Duration = Duration::from_secs(30);
 pub(crate) const OUTAGE_DOMAINS_MIN: usize = 3;
 
 /// How long a listed upstream has a query alone, before a spare gets it too (choice: resolvers answer within a second).
-pub(crate) const SPARE_AFTER: Duration = Duration::from_secs(1);
+pub(crate) const SPARE_UPSTREAM_DELAY: Duration = Duration::from_secs(1);
 /// Seconds for which a spare upstream's answer is cached (choice: the first upstream may block the name when it is back).
-pub(crate) const SPARE_TTL_MAX: u32 = 60;
+pub(crate) const SPARE_UPSTREAM_TTL_MAX: u32 = 60;
 
 /// Extended errors of one upstream response that are passed on (choice: resolvers send one or two).
 pub(crate) const UPSTREAM_ERRORS_MAX: usize = 3;

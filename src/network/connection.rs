@@ -36,7 +36,7 @@ use crate::{
         NETWORK_BUFFER_BYTES, NETWORK_CROSSING, NETWORK_HEARD_EVERY, NETWORK_NOT_UNDERSTOOD_MAX,
         NETWORK_NOTICE_BYTES_MAX, NETWORK_NOTICES_QUEUED_BYTES, NETWORK_NOTICES_QUEUED_MAX,
         NETWORK_NOTICES_TAKEN_BYTES, NETWORK_REQUEST_BYTES_MAX, NETWORK_REQUESTS_OVERDRAWN_MAX,
-        NETWORK_STREAM_WINDOW_BYTES, NETWORK_WORKED_ON_PER_PEER_MAX, RELAY_DRAIN,
+        NETWORK_STREAM_WINDOW_BYTES, NETWORK_WORKED_ON_PER_PEER_MAX, RELAY_DRAIN_TIMEOUT,
     },
     runtime::{self, spawn_blocking},
     time::Tick,
@@ -149,7 +149,7 @@ impl PeerConnection {
 
     /// Closes a relayed connection that a direct one has replaced, once its requests have had time to finish (N11).
     pub(super) async fn close_after_draining(self: Arc<PeerConnection>, direct: Connection) {
-        let _ = timeout(RELAY_DRAIN, direct.closed()).await;
+        let _ = timeout(RELAY_DRAIN_TIMEOUT, direct.closed()).await;
         self.close(CloseCode::Enough, fault::REPLACED_BY_DIRECT_REASON);
     }
 
@@ -391,7 +391,7 @@ impl PeerConnection {
 
     async fn accept_requests(self: Arc<PeerConnection>, shared: Arc<NetworkState>) {
         while let Ok((send, recv)) = self.connection.accept_bi().await {
-            let overdrawn = lock(&self.requests).overdraw(shared.clock.now());
+            let overdrawn = lock(&self.requests).take_with_debt(shared.clock.now());
             if overdrawn > NETWORK_REQUESTS_OVERDRAWN_MAX {
                 return self.report_misbehaviour(&shared, Misbehaviour::TooManyRequests(overdrawn));
             }

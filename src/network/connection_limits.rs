@@ -18,7 +18,7 @@ use crate::{
     limits::{
         NETWORK_ADDRESS_HANDSHAKE_BURST, NETWORK_ADDRESS_HANDSHAKE_RATE,
         NETWORK_ADDRESSES_COUNTED_MAX, NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE,
-        NETWORK_PER_ADDRESS_MAX, NETWORK_RESERVED_HALF_OPEN, NETWORK_RESERVED_PLACES,
+        NETWORK_PER_ADDRESS_MAX, NETWORK_RESERVED_HALF_OPEN, NETWORK_RESERVED_CONNECTIONS,
     },
     time::Tick,
     util::{
@@ -130,7 +130,7 @@ impl ConnectionLimits {
     pub(super) fn acquire_reserved_slot(&self, outbound: bool) -> Option<ConnectionPermit> {
         let mut taken = self.lock_used_slots();
         let count = taken.counter_mut(outbound, true);
-        if *count >= NETWORK_RESERVED_PLACES {
+        if *count >= NETWORK_RESERVED_CONNECTIONS {
             return None;
         }
         *count += 1;
@@ -345,7 +345,7 @@ mod tests {
         let places = places(0, 0);
         let reserved: Vec<ConnectionPermit> =
             (0..1000).map_while(|_| places.acquire_reserved_slot(false)).collect();
-        assert_eq!(reserved.len(), NETWORK_RESERVED_PLACES);
+        assert_eq!(reserved.len(), NETWORK_RESERVED_CONNECTIONS);
         assert!(places.acquire_reserved_slot(true).is_some(), "each direction has its own");
         drop(reserved);
         assert_eq!(places.in_use(), 0);

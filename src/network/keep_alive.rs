@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use crate::limits::{
-    NETWORK_HEARD_EVERY, NETWORK_KEEP_ALIVE, NETWORK_REBINDING_GAP, NETWORK_RELAXED_EXTRA,
-    NETWORK_RELAXED_STEP,
+    NETWORK_HEARD_EVERY, NETWORK_KEEP_ALIVE, NETWORK_REBINDING_GAP, RELAXED_KEEP_ALIVE_EXTRA,
+    RELAXED_KEEP_ALIVE_STEP,
 };
 
 /// The time without a packet of the peer.
@@ -37,7 +37,7 @@ impl KeepAliveTimer {
     pub(crate) fn on_migration(&mut self) {
         let previous = self.since_migration.replace(Duration::ZERO);
         if previous.is_some_and(|ago| NETWORK_REBINDING_GAP.contains(&ago)) {
-            self.shortened = NETWORK_RELAXED_EXTRA.min(self.shortened + NETWORK_RELAXED_STEP);
+            self.shortened = RELAXED_KEEP_ALIVE_EXTRA.min(self.shortened + RELAXED_KEEP_ALIVE_STEP);
         }
     }
 
@@ -52,7 +52,7 @@ impl KeepAliveTimer {
             return Liveness::Alive;
         }
 
-        let is_excused = self.excused + self.shortened < NETWORK_RELAXED_EXTRA;
+        let is_excused = self.excused + self.shortened < RELAXED_KEEP_ALIVE_EXTRA;
         if is_relaxed && self.counted.is_zero() && is_excused {
             self.excused += NETWORK_HEARD_EVERY;
             return Liveness::Alive;

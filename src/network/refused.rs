@@ -8,7 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use super::Network;
 use crate::{
     beacon::scope::is_global,
-    limits::{NETWORK_HANDSHAKE_TIME, REFUSED_ADDRESSES_MAX, REFUSED_REMEMBERED},
+    limits::{NETWORK_HANDSHAKE_TIME, REFUSED_ADDRESSES_MAX, REFUSED_ADDRESS_RETENTION},
     os::refused_sends::{SendRefusal, is_on_link},
     sync::introduction::ConnectionPath,
     time::Tick,
@@ -53,13 +53,13 @@ impl RefusedSends {
 
     /// Forgets an address, and all old refusals.
     pub(crate) fn forget(&mut self, to: SocketAddr, now: Tick) {
-        self.refused.retain(|(address, at)| *address != to && now.since(*at) < REFUSED_REMEMBERED);
+        self.refused.retain(|(address, at)| *address != to && now.since(*at) < REFUSED_ADDRESS_RETENTION);
     }
 
     /// The suspects, newest first.
     pub(crate) fn list(&self, now: Tick) -> Vec<RefusedDestination> {
         let recent =
-            self.refused.iter().rev().filter(|(_, at)| now.since(*at) < REFUSED_REMEMBERED);
+            self.refused.iter().rev().filter(|(_, at)| now.since(*at) < REFUSED_ADDRESS_RETENTION);
         let is_open =
             |at| self.sent_to_internet.is_some_and(|sent| at < sent + NETWORK_HANDSHAKE_TIME);
         recent.map(|&(address, at)| RefusedDestination { address, is_internet_open: is_open(at) }).collect()
@@ -106,8 +106,8 @@ mod tests {
         suspects.record_success(private(99), Tick(5));
         let list = suspects.list(Tick(5));
         assert_eq!((list.len(), list[0].address), (REFUSED_ADDRESSES_MAX - 1, private(98)));
-        assert_eq!(suspects.list(Tick(0) + REFUSED_REMEMBERED).len(), 1);
-        suspects.record_success(private(0), Tick(5) + REFUSED_REMEMBERED);
+        assert_eq!(suspects.list(Tick(0) + REFUSED_ADDRESS_RETENTION).len(), 1);
+        suspects.record_success(private(0), Tick(5) + REFUSED_ADDRESS_RETENTION);
         assert!(suspects.is_empty());
     }
 

@@ -17,8 +17,8 @@ use self::{connect::DialLocks, switch::RelaySwitch};
 use super::{Bounds, Network, NetworkError, quic, reset, build_transport_config};
 use crate::{
     key::{PublicKey, SecretKey},
-    limits::{RELAY_IDLE, RELAY_KEEP_ALIVE},
-    time::Clock,
+    limits::{RELAY_IDLE_TIMEOUT, RELAY_KEEP_ALIVE_INTERVAL},
+    time::MonotonicClock,
 };
 
 mod connect;
@@ -45,7 +45,7 @@ impl RelayTransport {
     pub(super) fn new(
         key: &SecretKey,
         bounds: &Bounds,
-        clock: Clock,
+        clock: MonotonicClock,
     ) -> Result<RelayTransport, NetworkError> {
         let (mut client, mut server) = quic(key, bounds)?;
         client.transport_config(relayed_transport_config(bounds, true));
@@ -61,12 +61,12 @@ impl RelayTransport {
 
 /// Only the caller sends keep-alives, and packets keep the size that every QUIC path carries.
 fn relayed_transport_config(bounds: &Bounds, is_caller: bool) -> Arc<TransportConfig> {
-    let idle = IdleTimeout::from(VarInt::from_u32(RELAY_IDLE.as_millis() as u32));
+    let idle = IdleTimeout::from(VarInt::from_u32(RELAY_IDLE_TIMEOUT.as_millis() as u32));
     let mut transport = build_transport_config(bounds);
     transport
         .mtu_discovery_config(None)
         .max_idle_timeout(Some(idle))
-        .keep_alive_interval(is_caller.then_some(RELAY_KEEP_ALIVE));
+        .keep_alive_interval(is_caller.then_some(RELAY_KEEP_ALIVE_INTERVAL));
     Arc::new(transport)
 }
 

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     key::{PublicKey, SecretKey},
-    limits::SEARCH_PROBE_TIMEOUT,
+    limits::PORT_SEARCH_PROBE_TIMEOUT,
     os::udp,
     runtime,
     util::mutex::lock,
@@ -88,7 +88,7 @@ impl Network {
             self.new_socket_for(to.into()).and_then(tokio::net::UdpSocket::from_std).ok()?;
         socket.send_to(SEARCH_PROBE, to).await.ok()?;
         let mut buffer = [0; 2 * SEARCH_RESPONSE.len()];
-        let response = timeout(SEARCH_PROBE_TIMEOUT, udp::next_datagram(&socket, &mut buffer));
+        let response = timeout(PORT_SEARCH_PROBE_TIMEOUT, udp::next_datagram(&socket, &mut buffer));
         let (length, from) = response.await.ok()?.ok()?;
         let is_response = from == SocketAddr::V4(to) && buffer[..length] == *SEARCH_RESPONSE;
         socket.into_std().ok().filter(|_| is_response)

@@ -32,7 +32,7 @@ use crate::{
         refused_sends::{SendRefusal, may_be_refusal},
         udp,
     },
-    time::Clock,
+    time::MonotonicClock,
     util::mutex::lock,
 };
 
@@ -57,11 +57,11 @@ pub(super) struct SharedSocket {
     has_suspects: AtomicBool,
     /// Notified of each refused send.
     refused: Notify,
-    clock: Clock,
+    clock: MonotonicClock,
 }
 
 impl SharedSocket {
-    pub(crate) fn new(socket: UdpSocket, clock: Clock) -> io::Result<SharedSocket> {
+    pub(crate) fn new(socket: UdpSocket, clock: MonotonicClock) -> io::Result<SharedSocket> {
         Ok(SharedSocket {
             quic: quic_socket::wrap(socket)?,
             awaited: Mutex::default(),

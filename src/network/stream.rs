@@ -201,7 +201,7 @@ async fn pump_packets(shared: Arc<NetworkState>, websocket: WebSocket, mut strea
     let unused = async {
         sleep(shared.bounds.handshake_time).await;
         while let Some(live) = find_connection_on_stream(&shared, address) {
-            let _ = timeout(STREAM_IDLE, live.connection.closed()).await;
+            let _ = timeout(STREAM_IDLE_TIMEOUT, live.connection.closed()).await;
             // The last packets tell the peer why the connection has ended.
             sleep(NETWORK_FAREWELL).await;
         }
@@ -229,7 +229,7 @@ async fn read_packets(
 ) -> Option<()> {
     let mut count = 0usize;
     loop {
-        let message = timeout(STREAM_IDLE, source.next()).await.ok()??.ok()?;
+        let message = timeout(STREAM_IDLE_TIMEOUT, source.next()).await.ok()??.ok()?;
         count = count.saturating_add(1);
         if count == STREAM_EARLY_PACKETS_MAX {
             find_connection_on_stream(shared, address)?;
@@ -258,7 +258,7 @@ async fn write_packets(
             }
             sink.flush().await
         };
-        timeout(STREAM_IDLE, batch).await.ok()?.ok()?;
+        timeout(STREAM_IDLE_TIMEOUT, batch).await.ok()?.ok()?;
     }
     Some(())
 }

@@ -5,7 +5,7 @@ use std::{pin::Pin, time::Duration};
 use quinn::Connection;
 use tokio::time::timeout;
 
-use crate::{limits::TRANSFER_MEASURED_EVERY, sync::transfer_timeout::TransferTimeout, time::Tick};
+use crate::{limits::TRANSFER_MEASURE_INTERVAL, sync::transfer_timeout::TransferTimeout, time::Tick};
 
 /// Waits for a transfer of at most `bytes_max`. `None`: it has timed out.
 pub(super) async fn run_with_min_rate<F: Future>(
@@ -20,7 +20,7 @@ pub(super) async fn run_with_min_rate<F: Future>(
     let mut counted = transferred_bytes(connection);
 
     loop {
-        let wait = rule.remaining(now).min(TRANSFER_MEASURED_EVERY);
+        let wait = rule.remaining(now).min(TRANSFER_MEASURE_INTERVAL);
         if let Ok(output) = timeout(wait, transfer.as_mut()).await {
             return Some(output);
         }

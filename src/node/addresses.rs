@@ -22,7 +22,7 @@ use crate::{
     beacon::scope::is_global,
     governance::Governance,
     id::Id,
-    limits::{LOST_ADDRESS_LIFE, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
+    limits::{LOST_ADDRESS_RETENTION, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
     page::{entry::RecordSets, name::Owner, record::RecordType},
     store::files,
     sync::NetworkGroup,
@@ -149,7 +149,7 @@ impl AddressHistory {
         let is_here =
             |ip: IpAddr| interfaces.contains(&ip) || present.iter().any(|row| row.ip == ip);
         self.0.retain(|row| {
-            row.lost_at.is_none_or(|at| !is_here(row.ip) && now < at + LOST_ADDRESS_LIFE)
+            row.lost_at.is_none_or(|at| !is_here(row.ip) && now < at + LOST_ADDRESS_RETENTION)
         });
         for new in &present {
             let is_replaced = |old: &&mut AddressHistoryRow| {
@@ -352,7 +352,7 @@ mod tests {
         check(&["10.0.0.2", "10.0.0.1"], 3, &[]);
         check(&["10.0.0.2"], 4, &[("10.0.0.1", 4, "10.0.0.2")]);
         check(&["10.0.0.1"], 5, &[("10.0.0.2", 5, "10.0.0.1")]);
-        check(&["10.0.0.1"], 5 + LOST_ADDRESS_LIFE.as_secs(), &[]);
+        check(&["10.0.0.1"], 5 + LOST_ADDRESS_RETENTION.as_secs(), &[]);
         for n in 0..200 {
             let evidence = machine(&[&format!("10.0.1.{n}")]);
             history.record_addresses(&evidence.best_addresses(), &evidence.interfaces, Timestamp(9));

@@ -1,7 +1,7 @@
 //! Sets the A and AAAA records of followed names to this machine's addresses (U1).
 //!
 //! An unknown address changes nothing, and neither does a machine without any address. The record of a missing address
-//! family is removed after [`FOLLOW_ABSENCE`].
+//! family is removed after [`FOLLOW_REMOVAL_DELAY`].
 
 use std::{
     collections::BTreeMap,
@@ -24,7 +24,7 @@ use super::{
 use crate::{
     api::{names::Scope, problem::NameProblem},
     hooks::Features,
-    limits::{FOLLOW_ABSENCE, FOLLOW_RETRY, FOLLOW_TTL_SECONDS},
+    limits::{FOLLOW_REMOVAL_DELAY, FOLLOW_RETRY_DELAY, FOLLOW_TTL_SECONDS},
     page::{change::RecordUpdate, entry::RecordSets, name::Name, record::RecordType},
     time::Tick,
     util::{mutex::lock, octets},
@@ -66,7 +66,7 @@ impl MissingAddressTimer {
         for (reading, since) in readings.iter_mut().zip(&mut self.0) {
             let is_absent = *reading == AddressReading::Absent;
             *since = (is_absent && has_address).then(|| since.unwrap_or(now));
-            let end = since.map(|since| since + FOLLOW_ABSENCE);
+            let end = since.map(|since| since + FOLLOW_REMOVAL_DELAY);
             if is_absent && end.is_none_or(|end| now < end) {
                 *reading = AddressReading::Unknown;
                 left = end.map(|end| end.since(now));
@@ -98,7 +98,7 @@ pub(crate) fn update_followed_names(node: &Node, gather: &dyn Fn() -> AddressEvi
             timers.extend(absence_left);
             let trouble = match publish_addresses(node, &key, name, readings) {
                 Err(why) => {
-                    timers.push(FOLLOW_RETRY);
+                    timers.push(FOLLOW_RETRY_DELAY);
                     Some(why)
                 }
                 Ok(()) => unknown_address_problem(*scope, present.for_scope(*scope)),
@@ -163,7 +163,7 @@ fn address_changes(name: &Name, present: &RecordSets, readings: [AddressReading;
         let rdata = match reading {
             AddressReading::Unknown => continue,
             AddressReading::Absent => None,
-            AddressReading::Known(ip) => Some(octets::of_ip(ip)),
+            AddressReading::Known(ip) => Some(octets::from_ip(ip)),
         };
         let is_right = match (present.get(rtype), &rdata) {
             (Some(set), Some(rdata)) => {

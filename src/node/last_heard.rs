@@ -5,7 +5,7 @@ use crate::{
     governance::attest::Attestation,
     id::Id,
     key::PublicKey,
-    limits::{HEARD_CONNECTED_MIN, HEARD_LISTENED_MIN},
+    limits::{LAST_SEEN_CONNECTED_TIME_MIN, LAST_SEEN_UPTIME_MIN},
     store::page_files::PageFile,
     sync::last_heard::{LastSeenTable, LastSeenRequest, read_response},
     time::Timestamp,
@@ -22,8 +22,8 @@ impl Node {
         let awake = self.clock_steady_for();
         let now = self.timestamp();
         let connected = self.lock_state().pages.get(id).map(|held| held.sealing.connected_for(now));
-        awake >= HEARD_LISTENED_MIN
-            || awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
+        awake >= LAST_SEEN_UPTIME_MIN
+            || awake.min(connected.unwrap_or_default()) >= LAST_SEEN_CONNECTED_TIME_MIN
     }
 
     /// The request for a peer that holds a page. None if all nodes of the page were heard of lately.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{Node, NodeState, sentence};
 use crate::{
-    id::Id, limits::HEARD_LISTENED_MIN, page::codec, store::page_files::PageFile, time::Timestamp,
+    id::Id, limits::LAST_SEEN_UPTIME_MIN, page::codec, store::page_files::PageFile, time::Timestamp,
 };
 
 const WEEK: usize = 7;
@@ -42,8 +42,8 @@ impl Node {
 
     /// Notes today for the pages in which this node is a member's machine. `previous` is the time of the last call.
     pub(super) fn record_listening_day(&self, state: &NodeState, previous: Timestamp, now: Timestamp) {
-        let period = |time: Timestamp| time.0 / HEARD_LISTENED_MIN.as_secs();
-        if period(previous) == period(now) || self.clock_steady_for() < HEARD_LISTENED_MIN {
+        let period = |time: Timestamp| time.0 / LAST_SEEN_UPTIME_MIN.as_secs();
+        if period(previous) == period(now) || self.clock_steady_for() < LAST_SEEN_UPTIME_MIN {
             return;
         }
 

@@ -122,9 +122,9 @@ impl MemoryBudget {
 
     /// Bytes that a page of this size may need when it arrives or grows.
     fn allowed_bytes(self, needed: u64) -> u64 {
-        let is_small = needed <= self.max / PAGES_MEMORY_SMALL_PARTS;
+        let is_small = needed <= self.max / PAGES_MEMORY_SMALL_DIVISOR;
         let reserve =
-            if is_small && self.is_chosen { 0 } else { self.max / PAGES_MEMORY_RESERVE_PARTS };
+            if is_small && self.is_chosen { 0 } else { self.max / PAGES_MEMORY_RESERVE_DIVISOR };
         self.free_bytes().saturating_sub(reserve)
     }
 
@@ -140,7 +140,7 @@ impl MemoryBudget {
     }
 
     fn others_are_large(self) -> bool {
-        self.taken > self.max / PAGES_MEMORY_SMALL_PARTS
+        self.taken > self.max / PAGES_MEMORY_SMALL_DIVISOR
     }
 }
 
@@ -164,7 +164,7 @@ impl PageTooLargeError {
 
 impl fmt::Display for PageTooLargeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the page is {TOO_LARGE}\n{}", self.memory_limit())
+        write!(f, "the page is {TOO_LARGE_MESSAGE}\n{}", self.memory_limit())
     }
 }
 
@@ -236,7 +236,7 @@ impl Node {
             let name = page.governance.as_ref()?.page().name();
             let needed = self.memory_needed(id, page);
             let budget = MemoryBudget { taken: all.taken.saturating_sub(needed), ..all };
-            let refusal = budget.check(needed + needed / PAGES_MEMORY_WARNING_PARTS).err()?;
+            let refusal = budget.check(needed + needed / PAGES_MEMORY_WARNING_DIVISOR).err()?;
             Some(Problem::new(ProblemKind::PageAlmostTooLarge {
                 page: name.clone(),
                 bytes: needed,

@@ -40,7 +40,7 @@ impl Node {
             let path = pages_towards(&state, below);
             path.contains(current) && path.last() == Some(&id)
         });
-        demo::has_page(current) && !is_linked_through_current
+        demo::is_demo_page(current) && !is_linked_through_current
     }
 
     /// Whether a page has records at or below a name, or covers it by a wildcard, delegation or DNAME.

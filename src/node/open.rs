@@ -20,7 +20,7 @@ use crate::{
     limits::{CHECKPOINT_BYTES_MAX, CHECKPOINT_GROWTH_BYTES, CHECKPOINT_RENEWED_LEAVES_MAX},
     page::{Founding, bundle, genesis::Genesis, name::Name},
     store::{Cursor, Mark, Record, StoreError},
-    util::{collect::CollectTree as _, mutex::lock, sort::Order as _},
+    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 /// Why a page cannot be read from its log.

@@ -25,7 +25,7 @@ use crate::{
     limits::*,
     page::{genesis::Genesis, name::Name},
     store::{PetitionBox, StoreError, page_files::PageFile},
-    util::{collect::CollectTree as _, mutex::lock, sort::Order as _},
+    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 pub(crate) mod choice;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     id::Id,
-    limits::{CLOCK_STEP, SEAL_CLOCK_GAP_MAX, SEAL_CLOCK_SAVED_EVERY},
+    limits::{CLOCK_STEP, SEAL_CLOCK_GAP_MAX, SEAL_CLOCK_SAVE_INTERVAL},
     page::codec::{self, CodecRefusal},
     util::collect::CollectTree as _,
 };
@@ -167,7 +167,7 @@ impl SealClock {
 
     /// The bytes to store, if that is due. Pages that are not held are forgotten.
     pub(crate) fn take_unsaved(&mut self, is_held: impl Fn(&Id) -> bool) -> Option<Vec<u8>> {
-        let is_old = self.wall.abs_diff(self.saved) >= SEAL_CLOCK_SAVED_EVERY.as_secs();
+        let is_old = self.wall.abs_diff(self.saved) >= SEAL_CLOCK_SAVE_INTERVAL.as_secs();
         if self.is_empty() || !self.is_changed && !is_old {
             return None;
         }

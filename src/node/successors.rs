@@ -17,7 +17,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::Page,
-    util::{collect::CollectTree as _, mutex::lock, sort::Order as _},
+    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 mod decisions;

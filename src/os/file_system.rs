@@ -41,7 +41,7 @@ pub(crate) use self::{
 #[cfg(windows)]
 use self::{windows as family, windows as system};
 use super::permissions::create_private;
-use crate::limits::{BUSY_FILE_PAUSE_MAX, BUSY_FILE_WAIT};
+use crate::limits::{BUSY_FILE_PAUSE_MAX, BUSY_FILE_TIMEOUT};
 
 /// The file in which Linux lists the mounts that this process sees (proc_pid_mountinfo(5)).
 pub(crate) const MOUNT_TABLE: &str = "/proc/self/mountinfo";
@@ -96,7 +96,7 @@ pub(crate) fn copy_access_list(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Runs an operation on the file at `path`, and repeats it for up to [`BUSY_FILE_WAIT`] while the file is in use.
+/// Runs an operation on the file at `path`, and repeats it for up to [`BUSY_FILE_TIMEOUT`] while the file is in use.
 ///
 /// # Errors
 /// `ResourceBusy` if the file stays in use, which happens only on Windows, or the operation's error.
@@ -117,7 +117,7 @@ fn retry<T>(
     loop {
         match operation() {
             Err(error) if is_busy(&error) => {
-                if waited >= BUSY_FILE_WAIT {
+                if waited >= BUSY_FILE_TIMEOUT {
                     let text = format!("it is in use or protected: {error}");
                     return Err(io::Error::new(ErrorKind::ResourceBusy, text));
                 }

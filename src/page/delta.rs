@@ -6,7 +6,7 @@ use super::{
     entry::{Rdata, RecordSet},
     record::RecordType,
 };
-use crate::util::sort::Order as _;
+use crate::util::sort::CompactSort as _;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct EntryDelta {

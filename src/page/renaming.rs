@@ -12,7 +12,7 @@ use super::{
     rdata,
     record::RecordType,
 };
-use crate::util::sort::Order as _;
+use crate::util::sort::CompactSort as _;
 
 /// The types whose data is text for programs, which may contain a name.
 const TEXT_TYPES: [RecordType; 5] =

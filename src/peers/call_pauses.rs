@@ -32,7 +32,7 @@ impl DialBackoffs {
         }
 
         let backoff = if is_likely || calls.has_worked { LIKELY_ADDRESS_BACKOFF } else { UNLIKELY_ADDRESS_BACKOFF };
-        calls.next = now + backoff.pause(calls.count);
+        calls.next = now + backoff.nth_delay(calls.count);
         calls.count += 1;
         true
     }

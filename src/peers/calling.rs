@@ -113,7 +113,7 @@ impl PeersContext {
             || source != network.source_address_for(DEFAULT_ROUTE_PROBE_ADDRESS)
             || reverse_name::AddressPrefix::new(address.ip(), 128).is_within(&local_networks());
         is_likely && !self.dht.is_findable()
-            || lock(&self.call_pauses).try_start_dial(address, is_likely, clock::tick())
+            || lock(&self.call_pauses).try_start_dial(address, is_likely, clock::monotonic_now())
     }
 
     /// Ends all pauses and rings the members' nodes, because this machine has woken up, moved, or got its network back.

@@ -54,7 +54,7 @@ impl ConnectionHandler for PeerConnectionHandler {
         // Only the first peer counts for the time of discovery.
         let discovery = &self.0.transfers.counts.discovery;
         let _ = discovery.compare_exchange(0, elapsed, Ordering::Relaxed, Ordering::Relaxed);
-        let warning = lock(&self.0.duplicates).on_peer_connected(&peer, address, clock::tick());
+        let warning = lock(&self.0.duplicates).on_peer_connected(&peer, address, clock::monotonic_now());
         if let Some(warning) = warning {
             tracing::warn!("{warning}");
         }
@@ -88,7 +88,7 @@ impl ConnectionHandler for PeerConnectionHandler {
 
         lock(&self.0.duplicates).on_peer_disconnected(key, *why == CloseReason::Replaced);
         if *why == CloseReason::PushedOff {
-            let warning = lock(&self.0.duplicates).on_connection_replaced(clock::tick());
+            let warning = lock(&self.0.duplicates).on_connection_replaced(clock::monotonic_now());
             if let Some(warning) = warning {
                 tracing::warn!("{warning}");
             }

@@ -11,7 +11,7 @@ use crate::{
     clock,
     config::peers::Contact,
     key::PublicKey,
-    limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_AWAITED, NETWORK_HANDSHAKE_TIME},
+    limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_CALLBACK_TIMEOUT, NETWORK_HANDSHAKE_TIME},
     network::{ConnectError, Peer},
     page::name::Name,
     sync::{How, Input, introduction::IntroductionTarget},
@@ -87,7 +87,7 @@ impl PeersContext {
         }
         match self.dial(&callee.addresses, callee.key, 0).await {
             Err(error @ ConnectError::TimedOut { .. }) if is_rung && self.dht.is_joined() => {
-                let patience = MEETING_AWAITED - NETWORK_HANDSHAKE_TIME;
+                let patience = MEETING_CALLBACK_TIMEOUT - NETWORK_HANDSHAKE_TIME;
                 self.wait_for_peer(|peer| callee.matches_peer(peer), patience).await.ok_or(error)
             }
             result => result,
@@ -211,7 +211,7 @@ impl PeersContext {
         if lock(&self.discovery).is_none() {
             return Err(PeerError::DiscoveryOff { node: *short, dht: self.dht.report() }.into());
         }
-        let begun = clock::tick();
+        let begun = clock::monotonic_now();
         loop {
             let seen = lock(&self.sightings).matching_short_beacon(short);
             if !seen.is_empty() {
@@ -221,7 +221,7 @@ impl PeersContext {
                 };
                 return Ok(seen.iter().map(target).collect());
             }
-            let waited = clock::tick().since(begun);
+            let waited = clock::monotonic_now().since(begun);
             let left = CONNECT_LOOKED_FOR.saturating_sub(waited);
             if left.is_zero() {
                 let error = PeerError::NotFound { node: *short };

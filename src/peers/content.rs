@@ -41,7 +41,7 @@ use crate::{
     page::{codec, entry::Rdata, rdata::Track},
     runtime::spawn_blocking,
     store::content::{ContentStore, DamagedContent, Partial, Pin},
-    time::{Tick, millis},
+    time::{Tick, to_millis},
 };
 
 /// Contents that are being fetched, and what is sent and received.
@@ -216,7 +216,7 @@ impl PeersService {
 impl PeersContext {
     /// Fetches a content.
     async fn run_content_fetch(self: &Arc<Self>, transfer: &Arc<ContentTransfer>) -> Result<(), String> {
-        let begun = clock::tick();
+        let begun = clock::monotonic_now();
         let tree = self.obtain_hash_tree(transfer).await?;
         transfer.record_source_seen();
         let shared = self.clone();
@@ -240,7 +240,7 @@ impl PeersContext {
         let mut requests: JoinSet<()> = JoinSet::new();
         let mut place = None;
         while !partial.pieces().is_whole() {
-            let now = clock::tick();
+            let now = clock::monotonic_now();
             if asked_at.is_none_or(|at| now >= at + CONTENT_ASKED_EVERY) {
                 asked_at = Some(now);
                 self.request_piece_availability(transfer, &mut tasks);
@@ -322,7 +322,7 @@ impl PeersContext {
                 self.runtime.spawn(async move { shared.send_content_request(&peer, &request).await })
             };
             let mut answers =
-                stream::iter(peers.clone()).map(ask).buffer_unordered(CONTENT_TREE_SOURCES);
+                stream::iter(peers.clone()).map(ask).buffer_unordered(CONTENT_TREE_PEERS_MAX);
             while let Some(answer) = answers.next().await {
                 let answer = answer.ok().flatten();
                 let holding =
@@ -370,7 +370,7 @@ impl PeersContext {
     }
 
     async fn fetch_piece(self: Arc<Self>, transfer: &Arc<ContentTransfer>, ask: Ask, begun: Tick) {
-        let wait = self.transfers.download_throttle_delay(CONTENT_PIECE_BYTES as u64, clock::tick());
+        let wait = self.transfers.download_throttle_delay(CONTENT_PIECE_BYTES as u64, clock::monotonic_now());
         // Even a sleep without length lasts until the timer's next millisecond.
         if !wait.is_zero() {
             sleep(wait).await;
@@ -381,7 +381,7 @@ impl PeersContext {
             count: ask.count,
         });
         // On a slow line a piece takes longer than a reader waits without news.
-        let on_progress = |_| lock(&transfer.activity).advanced_at = clock::tick();
+        let on_progress = |_| lock(&transfer.activity).advanced_at = clock::monotonic_now();
         let answer = self
             .request_if_supported_with_progress(
                 &ask.peer,
@@ -429,7 +429,7 @@ impl PeersContext {
                 }
             }
         };
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         let held = lock(&transfer.plan).as_mut().map(|plan| {
             plan.ended(ask, outcome, now.0);
             plan.have().held()
@@ -439,7 +439,7 @@ impl PeersContext {
                 lock(&transfer.activity).advanced_at = now;
             }
             if held == Some(stored) {
-                self.transfers.counts.retrieval.store(millis(now.since(begun)), Ordering::Relaxed);
+                self.transfers.counts.retrieval.store(to_millis(now.since(begun)), Ordering::Relaxed);
             }
             transfer.set_status(ContentFetchStatus::Fetching(held.unwrap_or_default()));
         }

@@ -40,7 +40,7 @@ use crate::{
     node::dht_memory::DhtMemory,
     random,
     runtime::spawn_blocking,
-    time::{Clock, Tick},
+    time::{MonotonicClock, Tick},
     util::backoff::Backoff,
 };
 
@@ -175,7 +175,7 @@ impl DhtService {
     ) {
         let mut state = lock(&self.state);
         state.hinted = nodes;
-        state.last_invited = Some((page, clock::tick()));
+        state.last_invited = Some((page, clock::monotonic_now()));
         if let Some(row) = inviter.map(|inviter| (page, inviter)) {
             state.inviters.retain(|known| *known != row);
             state.inviters.push_front(row);
@@ -186,8 +186,8 @@ impl DhtService {
     /// Whether an invitation to a page has just been accepted. The page may have to arrive before the user can trust it.
     pub(super) fn has_recent_invitation(&self, page: &Id) -> bool {
         let last = lock(&self.state).last_invited;
-        let now = clock::tick();
-        last.is_some_and(|(id, at)| id == *page && now < at + MEETING_TIME + SEARCH_TIME)
+        let now = clock::monotonic_now();
+        last.is_some_and(|(id, at)| id == *page && now < at + MEETING_PUNCH_DURATION + PORT_SEARCH_TIMEOUT)
     }
 
     fn state(&self) -> DhtServiceState {
@@ -207,7 +207,7 @@ impl DhtService {
     /// Whether the first attempt to join began less than `span` ago, and has not failed.
     pub(super) fn is_bootstrapping(&self, span: Duration) -> bool {
         let state = lock(&self.state);
-        let is_recent = |since| clock::tick() < since + span;
+        let is_recent = |since| clock::monotonic_now() < since + span;
         self.settings.is_some()
             && state.trouble.is_none()
             && state.entering_since.is_some_and(is_recent)
@@ -215,7 +215,7 @@ impl DhtService {
 
     /// Whether doorbells work, or are about to (D8).
     pub(super) fn is_usable(&self) -> bool {
-        self.is_joined() || self.is_bootstrapping(DHT_ENTERING_TIME)
+        self.is_joined() || self.is_bootstrapping(DHT_BOOTSTRAP_TIMEOUT)
     }
 
     /// The peer whose beacon has this public address.
@@ -274,7 +274,7 @@ impl PeersContext {
     pub(super) fn start_dht(self: &Arc<Self>) {
         let Some(settings) = &self.dht.settings else { return };
         if self.may_use_dht(settings) {
-            lock(&self.dht.state).entering_since = Some(clock::tick());
+            lock(&self.dht.state).entering_since = Some(clock::monotonic_now());
             self.load_stored_public_address();
             let invitations = self.node.dht_memory().invitations;
             lock(&self.dht.state).inviters =
@@ -303,7 +303,7 @@ impl PeersContext {
                 bound = self.bind_dht(settings, role).await.map(|dht| (dht, role));
             }
             if let Some((dht, _)) = bound.as_ref().filter(|_| may_use) {
-                lock(&self.dht.state).entering_since.get_or_insert_with(clock::tick);
+                lock(&self.dht.state).entering_since.get_or_insert_with(clock::monotonic_now);
                 if self.join_dht_via_known_nodes(settings, dht).await
                     || self.join_dht_via_bootstrap_hosts(settings, dht).await
                 {
@@ -318,14 +318,14 @@ impl PeersContext {
             }
             sleep(DHT_LOOK_LEAST).await;
             let _ = timeout(rest, self.dht.wake.notified()).await;
-            rest = Backoff::new(DHT_REST, DHT_REST_MAX).after(rest);
+            rest = Backoff::new(DHT_REST, DHT_REST_MAX).next_delay(rest);
         }
     }
 
     /// Binds the DHT's socket. If the default port is taken, it gets another port.
     async fn bind_dht(&self, settings: &DhtSettings, role: DhtRole) -> Option<Dht> {
         let bind = |address: SocketAddrV4| {
-            Dht::bind(address.into(), role, Id::from_bytes(random::bytes()), Clock(clock::ticks))
+            Dht::bind(address.into(), role, Id::from_bytes(random::bytes()), MonotonicClock(clock::ticks))
         };
         let bound = match bind(settings.address) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && !settings.is_chosen => {
@@ -427,13 +427,13 @@ impl PeersContext {
         let mut searches_at = Tick::START;
         let mut permission = self.node.dht_memory().permission;
         loop {
-            let now = clock::tick();
+            let now = clock::monotonic_now();
             let nodes = dht.nodes().await;
             let count = nodes.len();
             let is_small = is_private_dht(&nodes);
             let before = std::mem::replace(&mut permission, self.node.dht_memory().permission);
             if is_small && (now >= searches_at || before != permission) {
-                searches_at = now + DHT_REJOIN_EVERY;
+                searches_at = now + DHT_REJOIN_INTERVAL;
                 self.join_dht_via_known_nodes(settings, dht).await;
                 if is_private_dht(&dht.nodes().await) {
                     self.join_dht_via_bootstrap_hosts(settings, dht).await;
@@ -478,7 +478,7 @@ impl PeersContext {
 
 /// Whether the known nodes are few, or djdns nodes only.
 fn is_private_dht(nodes: &[SocketAddrV4]) -> bool {
-    nodes.len() < DHT_BUCKET || nodes.iter().all(|node| node.port() == DHT_PORT)
+    nodes.len() < DHT_BUCKET_SIZE || nodes.iter().all(|node| node.port() == DHT_PORT)
 }
 
 /// A node answers queries at an address that a person chose, or at a public address.

@@ -92,7 +92,7 @@ impl DialTarget {
 impl DoorbellState {
     /// Polls more often for a while.
     pub(crate) fn expect_callers(&self) {
-        *lock(&self.eager_until) = clock::tick() + DOORBELL_EAGER_TIME;
+        *lock(&self.eager_until) = clock::monotonic_now() + DOORBELL_EAGER_TIME;
         self.wake.notify_one();
     }
 
@@ -133,7 +133,7 @@ impl DoorbellState {
     fn has_failed_lately(&self, address: SocketAddrV4, now: Tick) -> bool {
         lock(&self.meetings).get(&address).is_some_and(|meeting| {
             let pause =
-                if meeting.first_at == meeting.last_at { MEETING_CALL_UNREACHED } else { DHT_SLOT };
+                if meeting.first_at == meeting.last_at { MEETING_CALL_AFTER_UNREACHABLE } else { DHT_SLOT };
             !meeting.is_running && now < meeting.last_at + pause
         })
     }
@@ -160,7 +160,7 @@ impl DoorbellState {
     /// Addresses that keep ringing without answering are called less often, and leave half of the limit to new callers.
     fn try_start_callback(&self, caller: SocketAddrV4, own: &PublicKey, now: Tick) -> Option<bool> {
         // A ring stays in the DHT for minutes. If its caller leaves meanwhile, this node rings, and the caller calls back.
-        if lock(&self.served).iter().any(|(to, at)| *to == caller && now < *at + MEETING_TIME) {
+        if lock(&self.served).iter().any(|(to, at)| *to == caller && now < *at + MEETING_PUNCH_DURATION) {
             return None;
         }
 
@@ -169,7 +169,7 @@ impl DoorbellState {
         let earlier: Vec<Tick> =
             calls.iter().filter(|(to, _)| *to == caller).map(|(_, at)| *at).collect();
         let pause =
-            if earlier.len() < CALLS_BACK_QUICK { NETWORK_HANDSHAKE_TIME } else { DHT_SLOT };
+            if earlier.len() < CALLBACKS_BEFORE_BACKOFF { NETWORK_HANDSHAKE_TIME } else { DHT_SLOT };
         let kept = if earlier.is_empty() { 0 } else { INTRODUCTIONS_KEPT };
         let is_due = earlier.last().is_none_or(|at| now >= *at + pause);
         (is_due && lock(&self.calls_back).try_acquire(own, kept, now)).then(|| {
@@ -180,7 +180,7 @@ impl DoorbellState {
 
     fn record_caller_served(&self, caller: SocketAddrV4, now: Tick) {
         let mut served = lock(&self.served);
-        served.retain(|(to, at)| *to != caller && now < *at + MEETING_TIME);
+        served.retain(|(to, at)| *to != caller && now < *at + MEETING_PUNCH_DURATION);
         served.push((caller, now));
     }
 
@@ -219,7 +219,7 @@ impl PeersContext {
         if is_own || address.port() < INTRODUCTION_PORT_MIN || self.is_target_connected(&callee) {
             return;
         }
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         if !is_urgent && self.dht.is_findable() && self.doorbell.has_failed_lately(address, now) {
             return;
         }
@@ -227,16 +227,16 @@ impl PeersContext {
         // The meeting that rings may have begun earlier, with an announced address and without the key.
         if let Some(key) = callee.key.filter(|_| self.doorbell.is_ringing(address)) {
             let offer = shared.clone().offer_port_search(key);
-            self.runtime.spawn(async move { timeout(MEETING_TIME, offer).await });
+            self.runtime.spawn(async move { timeout(MEETING_PUNCH_DURATION, offer).await });
         }
         let Some(first_at) = first_at else { return };
         // A node that was not reached before is probably off, and each lookup costs several kB.
         let lookup_pause = match (is_urgent, first_at == now) {
-            (true, _) => DOORBELL_POLL,
+            (true, _) => DOORBELL_POLL_INTERVAL,
             (false, true) => MEETING_CALL_AFTER,
-            (false, false) => MEETING_TIME,
+            (false, false) => MEETING_PUNCH_DURATION,
         };
-        let may_call = is_urgent || now >= first_at + MEETING_CALL_UNREACHED;
+        let may_call = is_urgent || now >= first_at + MEETING_CALL_AFTER_UNREACHABLE;
         self.runtime.spawn(async move {
             let has_met = tokio::select! {
                 () = shared.dial_until_connected(&callee, is_urgent) => true,
@@ -265,7 +265,7 @@ impl PeersContext {
     async fn dial_until_connected(&self, callee: &DialTarget, is_urgent: bool) {
         let kept = if is_urgent { 0 } else { INTRODUCTIONS_KEPT };
         while !self.is_target_connected(callee) {
-            let pause = sleep(MEETING_PUNCH_EVERY);
+            let pause = sleep(MEETING_PUNCH_INTERVAL);
             if self.dial(&callee.addresses, callee.key, kept).await.is_ok() {
                 return;
             }
@@ -301,7 +301,7 @@ impl PeersContext {
                     result.map(|()| (key, own))
                 });
                 rung.extend(join_all(rings).await.into_iter().flatten());
-                sleep(DOORBELL_POLL_EAGER).await;
+                sleep(DOORBELL_EAGER_POLL_INTERVAL).await;
             }
         };
         let ask_around = async {
@@ -322,7 +322,7 @@ impl PeersContext {
                 self.runtime.spawn(async move { network.connect(&[address.into()], key).await });
             }
         };
-        let _: Result<((), (), ()), _> = timeout(MEETING_TIME, join3(ring, ask_around, call)).await;
+        let _: Result<((), (), ()), _> = timeout(MEETING_PUNCH_DURATION, join3(ring, ask_around, call)).await;
     }
 
     /// Connects to a reader through the peers that it has published. Two readers may have no peer in common (N19).
@@ -331,7 +331,7 @@ impl PeersContext {
         if !lock(&self.doorbell.calls_to_introducers).try_acquire(
             &self.node.key(),
             INTRODUCTIONS_KEPT,
-            clock::tick(),
+            clock::monotonic_now(),
         ) {
             return None;
         }
@@ -352,7 +352,7 @@ impl PeersContext {
             let is_connected =
                 || self.wait_for_peer(|peer| peer.address == address, Duration::ZERO);
             let limits = &self.doorbell.calls_to_introducers;
-            let may_call = || lock(limits).try_acquire(&self.node.key(), 0, clock::tick());
+            let may_call = || lock(limits).try_acquire(&self.node.key(), 0, clock::monotonic_now());
             if is_callable && is_connected().await.is_none() && may_call() {
                 self.offer_address_to_engine(address);
                 let _ = self.dial(&[address], None, INTRODUCTIONS_PER_PEER).await;
@@ -391,10 +391,10 @@ impl PeersContext {
         // The key of the last lookup, and when the lookup is repeated.
         let mut looked_up: Option<(DhtKey, Tick)> = None;
         for turn in 0.. {
-            let is_eager = clock::tick() < *lock(&self.doorbell.eager_until);
-            let pause = if is_eager { DOORBELL_POLL_EAGER } else { DOORBELL_POLL };
+            let is_eager = clock::monotonic_now() < *lock(&self.doorbell.eager_until);
+            let pause = if is_eager { DOORBELL_EAGER_POLL_INTERVAL } else { DOORBELL_POLL_INTERVAL };
             let _ = timeout(pause, self.doorbell.wake.notified()).await;
-            if self.dht.is_passive() && clock::tick() >= *lock(&self.doorbell.eager_until) {
+            if self.dht.is_passive() && clock::monotonic_now() >= *lock(&self.doorbell.eager_until) {
                 continue;
             }
 
@@ -407,7 +407,7 @@ impl PeersContext {
                 continue;
             }
             let key = doorbell::key_to_poll(*own.ip(), clock::now());
-            let now = clock::tick();
+            let now = clock::monotonic_now();
             let is_known =
                 looked_up.is_some_and(|(last, until)| last[..19] == key[..19] && now < until);
             let call_back = |caller| self.call_back(caller, own);
@@ -425,9 +425,9 @@ impl PeersContext {
             return;
         }
         if self.has_peer_at(&address) {
-            return self.doorbell.record_caller_served(caller, clock::tick());
+            return self.doorbell.record_caller_served(caller, clock::monotonic_now());
         }
-        let taken = self.doorbell.try_start_callback(caller, &self.node.key(), clock::tick());
+        let taken = self.doorbell.try_start_callback(caller, &self.node.key(), clock::monotonic_now());
         let Some(is_first) = taken else { return };
         tracing::debug!(%caller, "calling back");
         if is_first {
@@ -439,12 +439,12 @@ impl PeersContext {
             let call = async {
                 if network.connect(&[address], None).await.is_ok() {
                     shared.doorbell.on_caller_connected(caller);
-                    shared.doorbell.record_caller_served(caller, clock::tick());
+                    shared.doorbell.record_caller_served(caller, clock::monotonic_now());
                 }
             };
             // A symmetric router on either side keeps the call out (D10).
             let search = async {
-                sleep(SEARCH_READ_EVERY).await;
+                sleep(PORT_SEARCH_READ_INTERVAL).await;
                 if !shared.has_peer_at(&address) {
                     shared.read_search_note(caller).await;
                 }
@@ -455,7 +455,7 @@ impl PeersContext {
 
     /// A node that was found and not reached, while a page has no peer.
     pub(super) fn unreachable_node_problem(&self) -> Option<PeerProblem> {
-        let failed = self.doorbell.last_failed_address(clock::tick()).filter(|_| self.dht.has_page_without_peers());
+        let failed = self.doorbell.last_failed_address(clock::monotonic_now()).filter(|_| self.dht.has_page_without_peers());
         failed.map(|address| diagnose_unreachable_node(address, &self.reachability()))
     }
 }
@@ -544,7 +544,7 @@ mod tests {
             );
             doorbell.end_rendezvous(at(0), false);
         }
-        assert!(calls <= 6 * (CALLS_BACK_QUICK + 4) && meetings <= 20, "{calls} {meetings}");
+        assert!(calls <= 6 * (CALLBACKS_BEFORE_BACKOFF + 4) && meetings <= 20, "{calls} {meetings}");
         let now = 6 * 3_600_000;
         assert!(doorbell.begin_rendezvous(at(0), true, true, Tick(now)).is_some(), "a person does not wait");
         let flood =

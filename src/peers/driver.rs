@@ -27,7 +27,7 @@ use crate::{
     dns::Lacking,
     id::Id,
     limits::{
-        BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_LOOK_INTERVAL, INTRODUCTION_AFTER,
+        BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_POLL_INTERVAL, INTRODUCTION_AFTER,
         INTRODUCTIONS_KEPT, MACHINE_REST,
     },
     runtime::panic_message,
@@ -71,7 +71,7 @@ impl SyncDriver {
         SyncDriver {
             engine,
             shared: shared.clone(),
-            saved: clock::tick(),
+            saved: clock::monotonic_now(),
             is_saved: false,
             written: None,
             arriving: BTreeSet::new(),
@@ -101,7 +101,7 @@ impl SyncDriver {
 
     /// The time until the next timer is due.
     fn time_until_next_timer(&self) -> Duration {
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         let missing = self.shared.lock_wanted_pages().next_step_at();
         let due = [self.engine.wake_at().map(Tick), missing, Some(self.observer.due_at)]
             .into_iter()
@@ -109,7 +109,7 @@ impl SyncDriver {
             .min();
 
         let is_idle = self.is_saved && self.shared.has_no_peers();
-        let longest = if is_idle { IDLE_LOOK_INTERVAL } else { MACHINE_REST };
+        let longest = if is_idle { IDLE_POLL_INTERVAL } else { MACHINE_REST };
         due.map_or(longest, |due| due.since(now)).min(longest)
     }
 
@@ -163,7 +163,7 @@ impl SyncDriver {
             Some(EngineJob::Stop) | None => {}
         }
 
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         self.update_lookups(now);
         if self.observer.due_at <= now {
             self.engine.set_now(current_moment());
@@ -282,7 +282,7 @@ impl SyncDriver {
     }
 
     fn save_address_book(&mut self) {
-        self.saved = clock::tick();
+        self.saved = clock::monotonic_now();
         self.is_saved = true;
 
         self.written = self.shared.save_address_book(&self.engine, self.written);

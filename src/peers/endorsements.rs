@@ -97,7 +97,7 @@ impl PeersService {
 
     /// Some peers of a page, for a light copy first its signers. Empty if the last round is too recent.
     fn peers_for_round(&self, round: (Id, bool), pause: Duration) -> Vec<PublicKey> {
-        if !self.shared.endorsement_rounds.try_start_round(round, pause, clock::tick()) {
+        if !self.shared.endorsement_rounds.try_start_round(round, pause, clock::monotonic_now()) {
             return Vec::new();
         }
 
@@ -122,8 +122,8 @@ impl PeersService {
             return;
         }
 
-        let deadline = clock::tick() + USER_WAIT_TIMEOUT;
-        while !is_here() && clock::tick() < deadline {
+        let deadline = clock::monotonic_now() + USER_WAIT_TIMEOUT;
+        while !is_here() && clock::monotonic_now() < deadline {
             self.shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
     }

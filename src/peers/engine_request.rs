@@ -9,7 +9,7 @@ use crate::{
     clock,
     id::Id,
     key::PublicKey,
-    limits::{ASK_PATIENCE, ASK_PROGRESS_EVERY},
+    limits::{ASK_PATIENCE, REQUEST_PROGRESS_INTERVAL},
     network::{AskError, Network, ProgressCallback},
     sync::{
         AskFailed, AskId, Input, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX,
@@ -124,7 +124,7 @@ impl EngineRequest {
 /// Reports to the engine until it cancels the request. Each report waits for its verdict, so a busy engine gets no pile of them.
 async fn report_progress(shared: &PeersContext, ask: AskId, progress: &Mutex<ResponseProgress>) {
     loop {
-        sleep(ASK_PROGRESS_EVERY).await;
+        sleep(REQUEST_PROGRESS_INTERVAL).await;
 
         let progress = *lock(progress);
         let (sender, goes_on) = oneshot::channel();

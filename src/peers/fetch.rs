@@ -73,7 +73,7 @@ impl PeersService {
         limit: Duration,
         next: &dyn Fn(&View) -> Option<Lacking>,
     ) -> Option<Lacking> {
-        let deadline = clock::tick() + limit;
+        let deadline = clock::monotonic_now() + limit;
         for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
             let lacking = next(&self.shared.view.load())?;
             if self.shared.view.load().page(&lacking.page).is_none() {
@@ -81,7 +81,7 @@ impl PeersService {
                 self.shared.request_page_urgently(FetchReason::Query, lacking.clone());
             }
 
-            if !self.fetch_page_with_timeout(&lacking, deadline.since(clock::tick())) {
+            if !self.fetch_page_with_timeout(&lacking, deadline.since(clock::monotonic_now())) {
                 break;
             }
         }
@@ -122,12 +122,12 @@ impl PeersService {
         let shared = &self.shared;
         let demand =
             selection::successor_demand(old, successor).with_size_limit(successor_size_limit(old).max(ASKED_PAGE_BYTES_MAX));
-        shared.update_wanted_pages(|wanted| wanted.request_urgently(FetchReason::Comparison, demand, clock::tick()));
+        shared.update_wanted_pages(|wanted| wanted.request_urgently(FetchReason::Comparison, demand, clock::monotonic_now()));
 
-        let deadline = clock::tick() + JOIN_PATIENCE;
+        let deadline = clock::monotonic_now() + JOIN_PATIENCE;
         let is_stored = || shared.node.page(&successor).is_some();
         let is_complete = || is_stored() && !shared.view.load().is_page_held_back(&successor);
-        while !is_complete() && clock::tick() < deadline {
+        while !is_complete() && clock::monotonic_now() < deadline {
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
         is_stored()
@@ -148,8 +148,8 @@ impl PeersService {
         shared.clear_fetch_failure(&lacking.page);
         shared.request_page_urgently(reason, lacking.clone());
 
-        let begun = clock::tick();
-        while clock::tick().since(begun) < JOIN_PATIENCE {
+        let begun = clock::monotonic_now();
+        while clock::monotonic_now().since(begun) < JOIN_PATIENCE {
             if shared.node.page(&lacking.page).is_some() {
                 return Ok(self.wait_for_open_proposals(lacking, begun));
             }
@@ -181,7 +181,7 @@ impl PeersService {
         let is_in_step =
             || self.progress(&lacking.page).is_some_and(|progress| progress.is_in_step);
         while !is_in_step() {
-            if clock::tick().since(begun) >= JOIN_PATIENCE {
+            if clock::monotonic_now().since(begun) >= JOIN_PATIENCE {
                 return JoinProgress::Fetched { is_in_sync: false };
             }
             self.shared.wait_for_change(JOIN_LOOKED_EVERY);
@@ -263,7 +263,7 @@ impl PeersService {
 impl PeersContext {
     /// Requests a missing page as a query does. Returns whether it can be expected soon.
     pub(super) fn request_missing_page(&self, lacking: &Lacking) -> bool {
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         let demand = FetchReason::Query.demand_for_page(lacking.clone());
         let (is_new, may_wait) = self.update_wanted_pages(|wanted| {
             (wanted.request_for_query(demand, now), wanted.may_query_wait(&lacking.page, now))

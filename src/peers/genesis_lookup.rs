@@ -92,7 +92,7 @@ impl PeersService {
 
     /// Looks up the names of the first linked pages, and waits a moment for the results.
     pub(crate) fn look_up_page_names(&self, links: Vec<PageLink>, purpose: LookupPurpose) {
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         let is_due =
             |link: &PageLink| lock(&self.shared.genesis_lookups).try_start_lookup(link.page, purpose, now);
         // The channel closes when the last lookup ends.

@@ -46,7 +46,7 @@ impl PeersContext {
             } else if !self.dial_more_holders(content, &mut called).await {
                 // All have been called. The next round begins later.
                 called.clear();
-                pause = Backoff::new(CONTENT_ASKED_EVERY, HOLDERS_PAUSE_MAX).after(pause);
+                pause = Backoff::new(CONTENT_ASKED_EVERY, HOLDER_SEARCH_PAUSE_MAX).next_delay(pause);
                 sleep(pause).await;
             }
             sleep(CONTENT_ASKED_EVERY).await;
@@ -67,7 +67,7 @@ impl PeersContext {
         };
         let count = called.len();
         let new = holders.into_iter().filter(|(key, _)| is_worth(key) && called.insert(*key));
-        for (key, beacon) in new.take(HOLDERS_CALLED) {
+        for (key, beacon) in new.take(HOLDER_PARALLEL_CALLS) {
             self.runtime.spawn(self.clone().connect_by_key(key, beacon, 0));
         }
         called.len() > count && called.len() < BOOK_HEARD_MAX
@@ -79,13 +79,13 @@ impl PeersContext {
         let reports = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let mut holders = Vec::new();
         let mut sources = Vec::new();
-        for held in pages.iter().take(HOLDERS_SOURCES) {
+        for held in pages.iter().take(HOLDER_SEARCH_SOURCES) {
             let id = held.page().id();
             let beacons = Replica::beacons(&*self.node, &id).into_iter();
             let mut beacons: BTreeMap<_, _> = beacons.map(|beacon| (beacon.key(), beacon)).collect_tree();
             holders.extend(hosts(held).into_iter().map(|key| (key, beacons.remove(&key))));
             let following = reports.iter().flatten().filter(|report| report.pages.contains(&id));
-            sources.extend(following.take(HOLDERS_SOURCES).map(|report| (report.key, id)));
+            sources.extend(following.take(HOLDER_SEARCH_SOURCES).map(|report| (report.key, id)));
         }
         (holders, sources)
     }

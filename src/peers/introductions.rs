@@ -147,7 +147,7 @@ impl PeersContext {
 
     /// Counts an introduction that this node asks for.
     fn take_introduction_permit(&self, kept: u64) -> bool {
-        lock(&self.introductions.wanted).try_acquire(&self.node.key(), kept, clock::tick())
+        lock(&self.introductions.wanted).try_acquire(&self.node.key(), kept, clock::monotonic_now())
     }
 
     /// The peers that may make introductions. A relayed peer does not see the address of this node.
@@ -225,13 +225,13 @@ impl PeersContext {
         }
         let mut joined = self.introductions.joined.subscribe();
         let mut has_called = false;
-        let mut calls = lock(&self.introductions.wanted).start_dialling(&key, clock::tick());
+        let mut calls = lock(&self.introductions.wanted).start_dialling(&key, clock::monotonic_now());
         loop {
             joined.borrow_and_update();
             if let Some(peer) = self.find_direct_peer(&IntroductionTarget::Key(key)) {
                 return Some(peer);
             }
-            match calls.next_step(clock::tick()) {
+            match calls.next_step(clock::monotonic_now()) {
                 // A relayed peer is in no hurry, and QUIC repeats the first call's packets.
                 DialStep::Call if has_called && self.find_direct_or_relayed_peer(&IntroductionTarget::Key(key)).is_some() => {}
                 DialStep::Call => {
@@ -276,7 +276,7 @@ impl PeersContext {
 
     /// Introduces two connected peers to each other.
     fn make_introduction(&self, asking: &PublicKey, who: &IntroductionTarget) -> Option<IntroducedNode> {
-        if !lock(&self.introductions.made).try_acquire(asking, 0, clock::tick()) {
+        if !lock(&self.introductions.made).try_acquire(asking, 0, clock::monotonic_now()) {
             return None;
         }
         let able = self.peers_supporting(RequestFamily::Meeting);
@@ -310,7 +310,7 @@ impl PeersContext {
     /// Calls a node that a neighbour has introduced, at the same time as that node calls this one.
     fn receive_introduction(&self, neighbour: &PublicKey, node: IntroducedNode) {
         let Some(neighbour) = self.find_direct_peer_matching(|look| look.key == *neighbour) else { return };
-        let may_take = || lock(&self.introductions.received).try_acquire(&neighbour.key, 0, clock::tick());
+        let may_take = || lock(&self.introductions.received).try_acquire(&neighbour.key, 0, clock::monotonic_now());
         if let Some(shared) = self.me.upgrade()
             && self.may_dial_introduced_node(&neighbour, &node)
             && may_take()

@@ -5,7 +5,7 @@ use crate::{
     beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::InvitationTicket},
     clock,
     id::Id,
-    limits::{INTRODUCERS_PATIENCE, INVITATION_PATIENCE, JOIN_LOOKED_EVERY, MEETINGS_MAX},
+    limits::{INVITATION_INTRODUCER_TIMEOUT, INVITATION_ADDRESS_TIMEOUT, JOIN_LOOKED_EVERY, MEETINGS_MAX},
     node::dht_memory::AcceptedInvitation,
     sync::{How, Input},
     time::Timestamp,
@@ -18,7 +18,7 @@ impl PeersService {
         let is_reachable = || shared.reachability().is_reachable == Some(true);
         // Introducers are found a moment after the DHT is joined, if there are any.
         let patience =
-            || if shared.dht.is_joined() { INTRODUCERS_PATIENCE } else { INVITATION_PATIENCE };
+            || if shared.dht.is_joined() { INVITATION_INTRODUCER_TIMEOUT } else { INVITATION_ADDRESS_TIMEOUT };
         let is_waiting = || shared.dht.is_bootstrapping(patience()) || shared.is_bootstrapping_ipv6();
         while is_waiting() && !is_reachable() && shared.introducers().is_empty() {
             shared.wait_for_change(JOIN_LOOKED_EVERY);

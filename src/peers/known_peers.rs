@@ -30,7 +30,7 @@ impl PeersContext {
         engine.enable_light_copies();
         engine.enable_ladder_parts();
         engine.enable_dial_actions();
-        engine.set_inbound_capacity(self.settings.places());
+        engine.set_inbound_capacity(self.settings.inbound_limit());
 
         *engine.web_addresses_mut() = WebAddressBook::decode(&self.node.store.load(files::WEB_ADDRESSES));
         for address in self.web.configured_addresses() {

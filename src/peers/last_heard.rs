@@ -15,7 +15,7 @@ use crate::{
 /// Asks the connected peers at long intervals. New peers are asked when they connect.
 pub(super) async fn poll_last_seen_periodically(shared: Weak<PeersContext>) {
     loop {
-        sleep(HEARD_ASKED_EVERY).await;
+        sleep(LAST_SEEN_REQUEST_INTERVAL).await;
         let Some(shared) = shared.upgrade() else { return };
         for peer in shared.peers_supporting(RequestFamily::LastHeard) {
             shared.request_last_seen(peer).await;
@@ -27,7 +27,7 @@ pub(super) async fn poll_last_seen_periodically(shared: Weak<PeersContext>) {
 impl PeersContext {
     /// Asks a peer that has just connected, once it has said which pages it holds.
     pub(super) async fn request_last_seen_from_new_peer(self: Arc<Self>, peer: PublicKey) {
-        sleep(HEARD_ASKED_AFTER).await;
+        sleep(LAST_SEEN_REQUEST_DELAY).await;
         self.request_last_seen(peer).await;
         self.request_light_copy_endorsements(peer).await;
     }
@@ -54,7 +54,7 @@ impl PeersContext {
         let pages = pages.flatten().into_iter().flatten();
         pages
             .filter_map(|page| self.node.build_last_seen_request(&page, &peer))
-            .take(HEARD_ASKED_MAX)
+            .take(LAST_SEEN_REQUEST_ITEMS_MAX)
             .collect()
     }
 }

@@ -15,7 +15,7 @@ use crate::{
     dns::{Lacking, PageView, View},
     id::Id,
     limits::{
-        JOIN_PATIENCE, LIGHT_WANTED_MAX, MISS_HOPE, MISS_PATIENCE, MISS_SOUGHT, MISS_WAITING_MAX,
+        JOIN_PATIENCE, LIGHT_PENDING_NAMES_MAX, MISS_HOPE, MISS_PATIENCE, MISS_SOUGHT, MISS_WAITING_MAX,
     },
     page::entry_key,
     sync::Pace,
@@ -83,7 +83,7 @@ impl PeersContext {
 
     /// Whether a peer can send buckets of a page. A node that has just started is still finding its peers.
     fn can_fetch_buckets(&self, page: &Id) -> bool {
-        lock(&self.buckets.served).contains(page) || clock::tick() < self.node.opened_at + MISS_HOPE
+        lock(&self.buckets.served).contains(page) || clock::monotonic_now() < self.node.opened_at + MISS_HOPE
     }
 
     async fn wait_for_bucket_of_key(&self, page: &Id, key: &Id) {
@@ -101,7 +101,7 @@ impl PeersContext {
     /// Requests the bucket of a name. Returns whether it can be expected soon.
     pub(super) fn request_bucket(&self, lacking: &Lacking) -> bool {
         let view = self.view.load();
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         let page = lacking.page;
         let Some(key) = missing_entry_key(&view, lacking) else {
             // The bucket may have arrived since the query was looked up.
@@ -117,7 +117,7 @@ impl PeersContext {
             requested.retain(|(page, key), request| {
                 is_within(request.first, MISS_SOUGHT) && is_bucket_missing(&view, page, key)
             });
-            if requested.len() >= LIGHT_WANTED_MAX {
+            if requested.len() >= LIGHT_PENDING_NAMES_MAX {
                 return false;
             }
         }

@@ -42,7 +42,7 @@ impl PeersContext {
     /// Searches for a linked page if a peer requests its hosts, and none is connected.
     pub(super) fn on_hosts_request(self: &Arc<Self>, request: &[u8]) {
         if let Some(page) = Request::peek_peers_request_page(request) {
-            self.handed.load().link_hosts().on_page_wanted(&page, clock::tick());
+            self.handed.load().link_hosts().on_page_wanted(&page, clock::monotonic_now());
             self.run_link_tasks();
         }
     }
@@ -61,7 +61,7 @@ impl PeersContext {
     async fn check_hosting_claims(self: Arc<Self>, peer: PublicKey) {
         let handed = self.handed.load_full();
         loop {
-            let Some(page) = handed.link_hosts().next_check(&peer, clock::tick()) else { return };
+            let Some(page) = handed.link_hosts().next_check(&peer, clock::monotonic_now()) else { return };
             let seal = self.check_hosting_claim(peer, page).await;
             tracing::debug!(%peer, page = %page.short(), has_served = seal.is_some(), "checked a claim to hold a linked page");
 

@@ -99,7 +99,7 @@ impl PeersContext {
     /// beacon, once, so that the other node notices the duplicate too.
     fn check_for_duplicate_key(&self, beacon: &Beacon) {
         let now = clock::now();
-        let warning = lock(&self.duplicates).on_own_key_beacon_received(beacon, Timestamp(now), clock::tick());
+        let warning = lock(&self.duplicates).on_own_key_beacon_received(beacon, Timestamp(now), clock::monotonic_now());
         let Some(warning) = warning else { return };
         tracing::warn!("{warning}");
         let expires = (now + BEACON_LIFE.as_secs()).max(beacon.expires() + 1);
@@ -132,7 +132,7 @@ impl PeersContext {
                 () = port_mapping::wait_for_mapping_change(&mut router) => self.public_address.due.notify_one(),
                 () = network.changes.next() => {}
                 () = self.beacon_due.notified() => {}
-                () = sleep(clock::until_next(BEACON_LOOKED_EVERY)) => {}
+                () = sleep(clock::time_until_next_multiple(BEACON_LOOKED_EVERY)) => {}
             }
             // The timer stands still while the machine sleeps, and the router's lease does not.
             let has_slept = clock::now().saturating_sub(before) > 2 * BEACON_LOOKED_EVERY.as_secs();
@@ -234,7 +234,7 @@ impl PeersContext {
 
     /// Warnings about duplicate keys.
     pub(crate) fn duplicate_key_warnings(&self) -> Vec<PeerProblem> {
-        lock(&self.duplicates).warnings(clock::tick())
+        lock(&self.duplicates).warnings(clock::monotonic_now())
     }
 
     fn set_beacon(&self, beacon: Beacon) {

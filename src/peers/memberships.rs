@@ -119,7 +119,7 @@ impl PeersContext {
     /// Answers a question. `None` if it is malformed.
     pub(super) fn answer_membership_query(&self, peer: &PublicKey, question: &[u8]) -> Option<Vec<u8>> {
         let question = MembershipQuery::decode(question)?;
-        if !lock(&self.memberships.0).try_acquire(peer, 0, clock::tick()) {
+        if !lock(&self.memberships.0).try_acquire(peer, 0, clock::monotonic_now()) {
             return Some(membership::encode_response(&[]));
         }
         let pages = self.node.pages();

@@ -116,7 +116,7 @@ impl PeersContext {
             }
 
             sleep(pause).await;
-            pause = Backoff::new(PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX).after(pause);
+            pause = Backoff::new(PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX).next_delay(pause);
         }
     }
 

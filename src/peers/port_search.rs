@@ -26,7 +26,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    limits::{DHT_LOOK_LEAST, DHT_TASK_TIME, PROBE_TIMEOUT, SEARCH_READ_EVERY},
+    limits::{DHT_LOOK_LEAST, DHT_TASK_TIME, PROBE_TIMEOUT, PORT_SEARCH_READ_INTERVAL},
     network::Network,
     random,
     runtime::spawn_blocking,
@@ -70,7 +70,7 @@ impl PeersContext {
         let reader = shared.clone();
         let Ok(ties) = spawn_blocking(move || reader.relation_with_node(&with)).await else { return };
         let date = Timestamp(clock::now());
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         let own = OwnSearchContext { key: &self.node.key, place, nonce: random::bytes(), date, now };
         if decide(&mut lock(&self.searches), &ties, own) {
             shared.spawn_port_search(with);
@@ -127,7 +127,7 @@ impl PeersContext {
         let mut ttl = None;
         let mut doorbell = None;
         while !self.is_connected_with(&with) {
-            let step = lock(&self.searches).next_step(&with, Timestamp(clock::now()), clock::tick());
+            let step = lock(&self.searches).next_step(&with, Timestamp(clock::now()), clock::monotonic_now());
             match step {
                 PortSearchStep::Publish { note, ring } => {
                     tracing::debug!(node = %with, note.is_open, ?ring, "a port search leaves a note");
@@ -149,7 +149,7 @@ impl PeersContext {
                     }
                 }
                 // A note or a connection may arrive meanwhile.
-                PortSearchStep::Wait(until) => sleep(until.since(clock::tick()).min(DHT_LOOK_LEAST)).await,
+                PortSearchStep::Wait(until) => sleep(until.since(clock::monotonic_now()).min(DHT_LOOK_LEAST)).await,
                 PortSearchStep::End => break,
             }
             let mut ended = std::iter::from_fn(|| probes.try_join_next());
@@ -181,7 +181,7 @@ impl PeersContext {
             let (stored, rung) = tokio::join!(put, rings);
             has_rung |= rung.iter().any(Result::is_ok);
             if stored.is_err() {
-                sleep(SEARCH_READ_EVERY).await;
+                sleep(PORT_SEARCH_READ_INTERVAL).await;
                 notes.mark_changed();
             }
         }

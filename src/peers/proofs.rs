@@ -70,12 +70,12 @@ pub(super) async fn run_proof_scheduler(shared: Arc<PeersContext>) {
     let mut scan_at = Tick::START;
     loop {
         // A change of a parent can change the known seal of any other page, so all pages are checked from time to time.
-        let started = clock::tick();
+        let started = clock::monotonic_now();
         let scans_all = started >= scan_at;
         let scanning = shared.clone();
         let _ = spawn_blocking(move || start_tasks(&scanning, scans_all)).await;
         if scans_all {
-            scan_at = started + clock::tick().since(started) * SCAN_PAUSE_FACTOR;
+            scan_at = started + clock::monotonic_now().since(started) * SCAN_PAUSE_FACTOR;
         }
 
         sleep(ATTEMPT_DELAY).await;
@@ -83,7 +83,7 @@ pub(super) async fn run_proof_scheduler(shared: Arc<PeersContext>) {
         if scans_all {
             changed.await;
         } else {
-            let _ = timeout(scan_at.since(clock::tick()), changed).await;
+            let _ = timeout(scan_at.since(clock::monotonic_now()), changed).await;
         }
     }
 }
@@ -118,7 +118,7 @@ async fn retry_until_done(shared: Arc<PeersContext>, page: Id, wake: Arc<Notify>
         let workers = if is_chosen { &tasks.for_chosen } else { &tasks.for_strangers };
         let permit = workers.acquire().await;
 
-        let started = clock::tick();
+        let started = clock::monotonic_now();
         let (sender, result) = oneshot::channel();
         let working = shared.clone();
         // If no thread starts, the sender is dropped, and the attempt counts as failed.
@@ -130,8 +130,8 @@ async fn retry_until_done(shared: Arc<PeersContext>, page: Id, wake: Arc<Notify>
         }
         drop(permit);
 
-        let pause = RETRY_BACKOFF.pause(failures);
-        sleep(pause.min(clock::tick().since(started) * MIN_PAUSE_FACTOR)).await;
+        let pause = RETRY_BACKOFF.nth_delay(failures);
+        sleep(pause.min(clock::monotonic_now().since(started) * MIN_PAUSE_FACTOR)).await;
         let _ = timeout(pause, wake.notified()).await;
     }
 

@@ -12,9 +12,9 @@ use super::{PeersService, PeersContext, lock};
 use crate::{
     api::problem::PeerProblem,
     beacon::Beacon,
-    config::public_address::{Host, PublicAddress, is_remote},
+    config::public_address::{PublicAddressHost, PublicAddress, is_usable_by_others},
     governance::host_addresses::HOST_ENTRY_PREFIX,
-    limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY},
+    limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY_DELAY_MAX},
     page::name::Name,
     util::backoff::Backoff,
 };
@@ -52,7 +52,7 @@ impl PeersService {
             return;
         }
         let ips = match &setting {
-            Some(PublicAddress { host: Host::Ip(ip), .. }) => vec![*ip],
+            Some(PublicAddress { host: PublicAddressHost::Ip(ip), .. }) => vec![*ip],
             _ => Vec::new(),
         };
         *state = PublicAddressState { setting, ips, failure: None };
@@ -68,7 +68,7 @@ impl PeersContext {
         let addresses = self.configured_addresses();
 
         // The address behind a name is often that of a home, and changes.
-        if let Host::Name(name) = &setting.host {
+        if let PublicAddressHost::Name(name) = &setting.host {
             let port = setting
                 .port
                 .or_else(|| Some(addresses.first().or(self.listen_addresses().first())?.port()))?;
@@ -99,7 +99,7 @@ impl PeersContext {
     /// The setting `public-address`, if it is an IP address.
     pub(super) fn configured_ip(&self) -> Option<IpAddr> {
         match lock(&self.public_address.state).setting {
-            Some(PublicAddress { host: Host::Ip(ip), .. }) => Some(ip),
+            Some(PublicAddress { host: PublicAddressHost::Ip(ip), .. }) => Some(ip),
             _ => None,
         }
     }
@@ -115,13 +115,13 @@ impl PeersContext {
         loop {
             let setting = lock(&self.public_address.state).setting.clone();
             let mut pause = CONTACTS_NAMED_EVERY;
-            if let Some(PublicAddress { host: Host::Name(name), .. }) = &setting {
+            if let Some(PublicAddress { host: PublicAddressHost::Name(name), .. }) = &setting {
                 let found = self.resolve_host_addresses(name, PEERS_PORT).await.unwrap_or_default();
                 let mut state = lock(&self.public_address.state);
                 if state.setting == setting && !state.record_lookup_result(name, &found) {
                     // The resolver may be this daemon, which starts to answer a moment later.
                     pause = retry;
-                    retry = Backoff::new(Duration::from_secs(1), PUBLIC_ADDRESS_RETRY).after(retry);
+                    retry = Backoff::new(Duration::from_secs(1), PUBLIC_ADDRESS_RETRY_DELAY_MAX).next_delay(retry);
                 }
                 self.beacon_due.notify_one();
             }
@@ -136,7 +136,7 @@ impl PublicAddressState {
     /// Records the result of a lookup. Returns whether it has a usable address.
     fn record_lookup_result(&mut self, name: &Name, found: &[SocketAddr]) -> bool {
         let usable =
-            || found.iter().map(|found| found.ip().to_canonical()).filter(|ip| is_remote(*ip));
+            || found.iter().map(|found| found.ip().to_canonical()).filter(|ip| is_usable_by_others(*ip));
         // The lowest address, since resolvers rotate the records.
         let lowest =
             [usable().filter(IpAddr::is_ipv4).min(), usable().filter(IpAddr::is_ipv6).min()];

@@ -9,7 +9,7 @@ use super::{PeersContext, lock};
 use crate::{
     beacon::Beacon,
     key::PublicKey,
-    limits::{INTRODUCERS_ASKED_AFTER, INTRODUCTIONS_KEPT, PEERS_LOOK_PATIENCE},
+    limits::{INTRODUCER_LOOKUP_DELAY, INTRODUCTIONS_KEPT, PEERS_LOOK_PATIENCE},
     network::Peer,
     runtime::spawn_blocking,
     sync::{Known, introduction::IntroductionTarget},
@@ -63,7 +63,7 @@ impl PeersContext {
         }
 
         // Two readers may have no peer in common. But a lookup in the DHT costs more than a call, so it waits a moment.
-        match timeout(INTRODUCERS_ASKED_AFTER, &mut dialled).await {
+        match timeout(INTRODUCER_LOOKUP_DELAY, &mut dialled).await {
             Ok(Some(peer)) => Some(peer),
             Ok(None) => self.connect_via_published_introducers(key).await,
             Err(_) => match select(dialled, Box::pin(self.connect_via_published_introducers(key))).await {

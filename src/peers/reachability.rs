@@ -171,21 +171,21 @@ impl PeersContext {
         let mut addresses = self.own_beacon().map(|own| own.addresses().to_vec());
         for turn in 0.. {
             let before = clock::now();
-            sleep(ADDRESS_TIMEOUT).await;
+            sleep(ADDRESS_CHECK_TIMEOUT).await;
             // The monotonic clock stops while the machine sleeps.
             let now = clock::now();
-            let has_slept = now.abs_diff(before) > ADDRESS_CHECK_EVERY.as_secs();
+            let has_slept = now.abs_diff(before) > ADDRESS_CHECK_INTERVAL.as_secs();
             let current = self.own_beacon().map(|own| own.addresses().to_vec());
             let has_moved = std::mem::replace(&mut addresses, current.clone()) != current;
             // A name that follows this machine's address has to change soon.
             let can_wait = self.dht.is_passive() && self.node.follower.is_idle();
-            let interval = if can_wait { DHT_SLOT } else { ADDRESS_CHECK_EVERY };
+            let interval = if can_wait { DHT_SLOT } else { ADDRESS_CHECK_INTERVAL };
             if now < checked_at + interval.as_secs() && !has_slept && !has_moved {
                 continue;
             }
             checked_at = now;
             let nodes = dht.nodes().await;
-            let witness = nodes.get(turn % nodes.len().clamp(1, ADDRESS_WITNESSES));
+            let witness = nodes.get(turn % nodes.len().clamp(1, ADDRESS_CHECK_NODES));
             let reported = self.query_observed_address(witness.copied()).await;
             let seen = lock(&self.outside.state).seen;
             let is_same = |(seen, at): (ObservedAddress, SocketAddrV4)| {
@@ -210,10 +210,10 @@ impl PeersContext {
         let mut nodes = dht.nodes().await;
         let mut ips = BTreeSet::new();
         nodes.retain(|node| ips.insert(*node.ip()));
-        nodes.truncate(ADDRESS_WITNESSES);
+        nodes.truncate(ADDRESS_CHECK_NODES);
         let asked = nodes.iter().map(|node| self.query_observed_address(Some(*node)));
         let reported: Vec<SocketAddrV4> = join_all(asked).await.into_iter().flatten().collect();
-        let confirmed = find_consensus_address(&reported, ADDRESS_WITNESSES).map(|seen| seen.ip);
+        let confirmed = find_consensus_address(&reported, ADDRESS_CHECK_NODES).map(|seen| seen.ip);
         if std::mem::replace(&mut lock(&self.outside.state).confirmed, confirmed) != confirmed {
             self.node.follower.due.notify_one();
         }
@@ -236,7 +236,7 @@ impl PeersContext {
     async fn query_observed_address(&self, node: Option<SocketAddrV4>) -> Option<SocketAddrV4> {
         let transaction: [u8; 4] = random::bytes();
         let ping = KrpcQuery::Ping.encode(&transaction, random::bytes(), true);
-        let response = self.network()?.query_dht_node(node?, &ping, ADDRESS_TIMEOUT).await?;
+        let response = self.network()?.query_dht_node(node?, &ping, ADDRESS_CHECK_TIMEOUT).await?;
         discovery::dht::as_ipv4(
             KrpcMessage::decode(&response).filter(|message| message.t == transaction)?.observed_address()?,
         )
@@ -295,7 +295,7 @@ impl PeersContext {
     /// Finds out which peers can be reached, and lets them test this node.
     pub(super) async fn test_reachability(self: Arc<Self>) {
         loop {
-            let _ = timeout(REACHABILITY_CHECK_EVERY, self.outside.changed.notified()).await;
+            let _ = timeout(REACHABILITY_CHECK_INTERVAL, self.outside.changed.notified()).await;
             self.find_introducers().await;
             self.request_reachability_probes().await;
             sleep(DHT_LOOK_LEAST).await;
@@ -333,7 +333,7 @@ impl PeersContext {
         let Reachability { address: Some(address), is_reachable, .. } = self.reachability() else {
             return;
         };
-        if is_reachable.is_some() && clock::tick() < lock(&self.outside.state).tests_at {
+        if is_reachable.is_some() && clock::monotonic_now() < lock(&self.outside.state).tests_at {
             return;
         }
         // Peers probe the IP address of the connection, which says nothing about another address.
@@ -354,7 +354,7 @@ impl PeersContext {
         {
             let mut state = lock(&self.outside.state);
             state.tested = Some((address, result));
-            state.tests_at = clock::tick() + REACHABILITY_CHECK_EVERY;
+            state.tests_at = clock::monotonic_now() + REACHABILITY_CHECK_INTERVAL;
         }
         self.save_public_address();
         self.dht.wake();
@@ -375,7 +375,7 @@ impl PeersContext {
         let Request::Probe(port) = codec::decode(request, request.len()).ok()?;
         let asking = self.public_peers().into_iter().find(|known| known.key == *peer);
         let may_probe = port >= INTRODUCTION_PORT_MIN
-            && lock(&self.outside.probes).try_acquire(peer, 0, clock::tick());
+            && lock(&self.outside.probes).try_acquire(peer, 0, clock::monotonic_now());
         let probe = |(network, asking): (&Network, Peer)| {
             let address = SocketAddr::new(asking.address.ip(), port);
             u8::from(self.runtime.block_on(network.probe_reachability(address, random::bytes())))

@@ -39,9 +39,9 @@ impl PeersContext {
             // The node may be busy.
             let _ = spawn_blocking(move || shared.refresh_own_nodes()).await;
             let was_alone = self.has_no_peers();
-            sleep(RELAY_REFRESHED_EVERY).await;
+            sleep(RELAY_REFRESH_INTERVAL).await;
             if was_alone && self.has_no_peers() {
-                let _ = timeout(IDLE_LOOK_INTERVAL, self.peer_joined.notified()).await;
+                let _ = timeout(IDLE_POLL_INTERVAL, self.peer_joined.notified()).await;
             }
         }
     }

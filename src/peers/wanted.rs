@@ -13,7 +13,7 @@ mod tests;
 use std::collections::HashMap;
 
 pub(super) use self::reason::{PageDemand, FetchReason};
-use crate::{id::Id, limits::*, page::name::Name, sync::LookupTerms, time::Tick, util::sort::Order as _};
+use crate::{id::Id, limits::*, page::name::Name, sync::LookupTerms, time::Tick, util::sort::CompactSort as _};
 
 #[derive(Default)]
 pub(super) struct WantedPages {
@@ -64,7 +64,7 @@ impl FetchRequest {
     }
 
     fn record_failure(&mut self, now: Tick) {
-        self.state = FetchRequestState::Resting(now + self.reason.backoff().pause(self.failures));
+        self.state = FetchRequestState::Resting(now + self.reason.backoff().nth_delay(self.failures));
         self.failures = self.failures.saturating_add(1);
     }
 
@@ -102,7 +102,7 @@ impl WantedPages {
     /// Wants a page for a person, who does not wait for the end of a pause.
     pub(crate) fn request_urgently(&mut self, reason: FetchReason, demand: PageDemand, now: Tick) {
         if reason == FetchReason::Comparison {
-            self.compared.insert(demand.page, now + CANDIDATE_KEPT);
+            self.compared.insert(demand.page, now + CANDIDATE_PAGE_RETENTION);
         }
         if reason == FetchReason::Query {
             self.make_room_for_search(&demand.terms.name, now);

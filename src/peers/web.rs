@@ -15,7 +15,7 @@ use super::{PeersService, PeersContext, hooks::PeerHooks as _};
 use crate::{
     api::{problem::PeerProblem, report::peers::Connected, request::Failure},
     beacon::{web_address::WebAddress, find_web_addresses},
-    config::streams::{OwnAddress, StreamSettings},
+    config::streams::{StreamEndpointSetting, StreamSettings},
     governance::Governance,
     hooks::Features,
     http::Serving,
@@ -82,10 +82,10 @@ impl PeersService {
             entries.reset_backoffs();
         });
 
-        if (new.listener() != old.listener() || shared.web.problem().is_some())
+        if (new.listen_address() != old.listen_address() || shared.web.problem().is_some())
             && let Some(network) = shared.network()
         {
-            *lock(&shared.web.listener) = new.listener().map(|address| {
+            *lock(&shared.web.listener) = new.listen_address().map(|address| {
                 let started = listener::start(&shared.runtime, network.clone(), address);
                 started.map_err(|error| PeerProblem::WebListenerUnbound {
                     address,
@@ -107,7 +107,7 @@ impl PeersService {
     pub(crate) fn network_if_streams_enabled(&self) -> Option<&Network> {
         self.shared
             .network()
-            .filter(|_| lock(&self.shared.web.settings).web_address != OwnAddress::Off)
+            .filter(|_| lock(&self.shared.web.settings).web_address != StreamEndpointSetting::Off)
     }
 
     /// Connects to the node at a web address now. Must not be called on a thread of a runtime.
@@ -148,9 +148,9 @@ impl PeersService {
 
 pub(super) fn own_web_address(shared: &PeersContext) -> Option<WebAddress> {
     match &lock(&shared.web.settings).web_address {
-        OwnAddress::Gateway => Features::web_address(&shared.node),
-        OwnAddress::Off => None,
-        OwnAddress::At(address) => Some(address.clone()),
+        StreamEndpointSetting::Gateway => Features::web_address(&shared.node),
+        StreamEndpointSetting::Off => None,
+        StreamEndpointSetting::At(address) => Some(address.clone()),
     }
 }
 

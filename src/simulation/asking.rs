@@ -1,8 +1,8 @@
 //! DNS queries to simulated nodes, and the page requests that they cause.
 
 use super::{
-    World,
-    invariants::{invariant_answer_was_signed, invariants, query},
+    ScenarioWorld,
+    invariants::{invariant_answer_was_signed, check_page_invariants, build_address_query},
     people,
 };
 use crate::{
@@ -12,24 +12,24 @@ use crate::{
     sync::{Input, Want},
 };
 
-impl World<'_> {
+impl ScenarioWorld<'_> {
     /// Queries every honest node for an address. The answer has to follow from signed statements. A missing
     /// page is requested, as it is for a real query.
-    pub(super) fn asks(&mut self, page: &str, owner: &str) -> Result<(), String> {
+    pub(super) fn query_all_honest_nodes(&mut self, page: &str, owner: &str) -> Result<(), String> {
         for n in 0..self.members.len() {
             if self.members[n].is_honest && self.members[n].node.is_some() {
-                self.question(n, page, owner)?;
+                self.query_node(n, page, owner)?;
             }
         }
         Ok(())
     }
 
-    fn question(&mut self, n: usize, page: &str, owner: &str) -> Result<(), String> {
+    fn query_node(&mut self, n: usize, page: &str, owner: &str) -> Result<(), String> {
         let plan = &self.scenario.pages[page];
         let name = Name::parse(&format!("{owner}.{}", plan.name));
         let name = name.map_err(|refusal| refusal.to_string())?;
-        let view = self.trusting(n);
-        let question = query(name.wire());
+        let view = self.dns_view_with_anchors(n);
+        let question = build_address_query(name.wire());
         let Some(asked) = Query::read(&question) else { return Ok(()) };
         let answer = Answer::of(&view, &asked);
         let has_records = !answer.answer.is_empty();
@@ -37,8 +37,8 @@ impl World<'_> {
         self.answered += u64::from(has_records);
         let lacking = answer.lacking.map(|lacking| lacking.page);
         let known = self.pages.get(page).copied();
-        if let Some(id) = known.filter(|id| self.has(n, id)) {
-            invariants(&mut self.members[n], &id, &mut self.seals)?;
+        if let Some(id) = known.filter(|id| self.node_has_page(n, id)) {
+            check_page_invariants(&mut self.members[n], &id, &mut self.seals)?;
             invariant_answer_was_signed(&self.members[n], &id, &view, &question)?;
         } else if has_records {
             let node = &self.members[n].name;
@@ -48,13 +48,13 @@ impl World<'_> {
         }
         let named = self.pages.iter().find(|(_, id)| Some(**id) == lacking);
         if let Some(page) = named.map(|(page, _)| page.clone()) {
-            self.want(n, &page, Want::Resolve);
+            self.request_page(n, &page, Want::Resolve);
         }
         Ok(())
     }
 
     /// The node's DNS view, with all pages without a parent as anchors.
-    fn trusting(&self, n: usize) -> View {
+    fn dns_view_with_anchors(&self, n: usize) -> View {
         let view = self.members[n].node.as_ref().map(|node| View::clone(&node.view().load()));
         let trusted = self.pages.iter().filter(|(name, _)| {
             self.scenario.pages.get(*name).is_some_and(|plan| plan.above.is_none())
@@ -67,34 +67,34 @@ impl World<'_> {
         })
     }
 
-    fn has(&self, n: usize, id: &crate::id::Id) -> bool {
+    fn node_has_page(&self, n: usize, id: &crate::id::Id) -> bool {
         self.members[n].node.as_ref().is_some_and(|node| node.page(id).is_some())
     }
 
     /// Makes a node request a page, with the beacons that the page above has.
-    pub(super) fn want(&mut self, n: usize, page: &str, why: Want) {
+    pub(super) fn request_page(&mut self, n: usize, page: &str, why: Want) {
         let plan = &self.scenario.pages[page];
         let (Some(id), Ok(name)) = (self.pages.get(page).copied(), Name::parse(&plan.name)) else {
             return;
         };
-        let above = plan.above.as_ref().and_then(|above| self.page_at(n, above));
+        let above = plan.above.as_ref().and_then(|above| self.page_on_node(n, above));
         let label = plan.name.split('.').next().unwrap_or_default();
         let beacons = above.map_or_else(Vec::new, |above| {
-            let link = people::owner(&above, label).ok();
+            let link = people::parse_owner(&above, label).ok();
             let link = link.and_then(|owner| above.ratified(&owner).0.page_link());
             let verified = &mut Verified::default();
             let mut beacons = link.map_or_else(Vec::new, |link| beacons_of_link(&link, verified));
             beacons.extend(beacons_of(&above, verified));
             beacons
         });
-        self.input_now(n, Input::Want { page: id, name, beacons, why });
+        self.deliver_input(n, Input::Want { page: id, name, beacons, why });
     }
 
     /// Repeats the page requests of a node after its restart.
-    pub(super) fn want_again(&mut self, n: usize) {
+    pub(super) fn repeat_page_requests(&mut self, n: usize) {
         let wanted = self.wanted.iter().filter(|(node, _)| *node == n);
         for page in wanted.map(|(_, page)| page.clone()).collect::<Vec<_>>() {
-            self.want(n, &page, Want::Anchor);
+            self.request_page(n, &page, Want::Anchor);
         }
     }
 }

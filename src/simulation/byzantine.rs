@@ -9,7 +9,7 @@ use std::{
     sync::Arc,
 };
 
-use super::{people, rng::Chance, scenario::Lie};
+use super::{people, rng::SeededRng, scenario::Lie};
 use crate::{
     beacon::Beacon,
     governance::{
@@ -30,50 +30,50 @@ use crate::{
 };
 
 /// Pieces out of ten thousand that a withholding node keeps back (choice).
-const PIECES_KEPT: u64 = 7_500;
+const WITHHELD_PIECES_PER_10000: u64 = 7_500;
 
 /// The false data of a node.
 #[derive(Clone, Default)]
-pub(crate) struct Deception {
+pub(crate) struct ByzantineBehaviour {
     pub lies: Vec<Lie>,
     /// The node's key, for votes that contradict each other.
     pub key: Option<Arc<SecretKey>>,
     /// Statements by page and id that the node's own page rejects.
     pub more: BTreeMap<Id, BTreeMap<Id, Vec<u8>>>,
     /// The nodes from which ballots are withheld, if any.
-    pub kept: Option<KeptFrom>,
+    pub kept: Option<WithholdingTargets>,
     /// The first reported state of each page.
     first: RefCell<BTreeMap<Id, LocalPage>>,
     /// The last reported open sets, with the roots of the true ones.
-    open_sets: RefCell<BTreeMap<(Id, bool), Open>>,
+    open_sets: RefCell<BTreeMap<(Id, bool), FalsifiedOpenSet>>,
 }
 
 /// The nodes from which ballots are withheld.
 #[derive(Clone)]
-pub(crate) enum KeptFrom {
+pub(crate) enum WithholdingTargets {
     All,
     These(BTreeSet<PublicKey>),
 }
 
 /// A falsified open set: the root of the true one, the number of added statements, and the set.
-type Open = (Id, usize, Arc<Trie>);
+type FalsifiedOpenSet = (Id, usize, Arc<Trie>);
 
 /// A node's replica with its false data.
 pub(crate) struct LyingReplica<'a> {
     pub node: &'a dyn Replica,
-    pub deception: &'a Deception,
+    pub deception: &'a ByzantineBehaviour,
     /// The receiver of the data, or `None` for all.
     pub to: Option<&'a PublicKey>,
 }
 
-impl Deception {
+impl ByzantineBehaviour {
     /// A node with this key that does not lie.
-    pub(crate) fn of(key: Arc<SecretKey>) -> Deception {
-        Deception { key: Some(key), ..Deception::default() }
+    pub(crate) fn new_honest(key: Arc<SecretKey>) -> ByzantineBehaviour {
+        ByzantineBehaviour { key: Some(key), ..ByzantineBehaviour::default() }
     }
 
     /// Adds statements to an open set, and removes ballots if they are withheld.
-    fn open(&self, page: &Id, open: &Arc<Trie>, kept: Option<&dyn Replica>) -> Arc<Trie> {
+    fn falsify_open_set(&self, page: &Id, open: &Arc<Trie>, kept: Option<&dyn Replica>) -> Arc<Trie> {
         let more = self.more.get(page);
         let root = open.root();
         let count = more.map_or(0, BTreeMap::len);
@@ -98,30 +98,30 @@ impl Deception {
     }
 
     /// Whether ballots are withheld from this node, or from all nodes if `from` is `None`.
-    fn keeps_ballots(&self, from: Option<&PublicKey>) -> bool {
+    fn withholds_ballots(&self, from: Option<&PublicKey>) -> bool {
         match (&self.kept, from) {
-            (None, _) | (Some(KeptFrom::These(_)), None) => false,
-            (Some(KeptFrom::All), _) => true,
-            (Some(KeptFrom::These(these)), Some(key)) => these.contains(key),
+            (None, _) | (Some(WithholdingTargets::These(_)), None) => false,
+            (Some(WithholdingTargets::All), _) => true,
+            (Some(WithholdingTargets::These(these)), Some(key)) => these.contains(key),
         }
     }
 
     /// Whether a notice is withheld from this node.
-    pub(crate) fn keeps(&self, notice: &[u8], to: &PublicKey) -> bool {
-        let is_of_some = matches!(self.kept, Some(KeptFrom::These(_)));
+    pub(crate) fn withholds_notice(&self, notice: &[u8], to: &PublicKey) -> bool {
+        let is_of_some = matches!(self.kept, Some(WithholdingTargets::These(_)));
         is_of_some
-            && self.keeps_ballots(Some(to))
+            && self.withholds_ballots(Some(to))
             && matches!(Notice::decode(notice), Ok(Notice::News(_)))
     }
 
-    fn has(&self, lie: Lie) -> bool {
+    fn tells_lie(&self, lie: Lie) -> bool {
         self.lies.contains(&lie)
     }
 
     /// Changes an answer in transit. Returns whether every receiver can prove that it is false.
-    pub(crate) fn change(&self, request: &[u8], answer: &mut Vec<u8>, chance: &mut Chance) -> bool {
-        let is_false = self.change_items(request, answer, chance).unwrap_or(false);
-        if self.has(Lie::Garbled) && !answer.is_empty() {
+    pub(crate) fn tamper_with_response(&self, request: &[u8], answer: &mut Vec<u8>, chance: &mut SeededRng) -> bool {
+        let is_false = self.tamper_with_items(request, answer, chance).unwrap_or(false);
+        if self.tells_lie(Lie::Garbled) && !answer.is_empty() {
             garble(answer, chance);
             return false;
         }
@@ -129,11 +129,11 @@ impl Deception {
     }
 
     /// Changes the items of an answer.
-    fn change_items(
+    fn tamper_with_items(
         &self,
         request: &[u8],
         answer: &mut Vec<u8>,
-        chance: &mut Chance,
+        chance: &mut SeededRng,
     ) -> Option<bool> {
         let asked = Request::decode(request).ok()?;
         let packed = match &asked {
@@ -145,20 +145,20 @@ impl Deception {
             None => asked.read_items(answer).ok()?,
         };
         let is_piece = matches!(asked, Request::Subtrees(_));
-        let is_spoiled = [Lie::Corrupt, Lie::Forged, Lie::OtherPage].iter().any(|l| self.has(*l));
-        if self.has(Lie::Withholds) {
+        let is_spoiled = [Lie::Corrupt, Lie::Forged, Lie::OtherPage].iter().any(|l| self.tells_lie(*l));
+        if self.tells_lie(Lie::Withholds) {
             match asked {
                 Request::Subtrees(_) => {
-                    let kept = items.iter_mut().filter(|_| chance.happens(PIECES_KEPT));
+                    let kept = items.iter_mut().filter(|_| chance.happens_with_basis_points(WITHHELD_PIECES_PER_10000));
                     kept.for_each(|item| *item = Rdata(Box::default()));
                 }
                 Request::Statements(_) | Request::Window(_) | Request::Chain(_) => {
-                    items.retain(|_| !chance.happens(PIECES_KEPT));
+                    items.retain(|_| !chance.happens_with_basis_points(WITHHELD_PIECES_PER_10000));
                 }
                 _ => {}
             }
         }
-        if is_piece && self.has(Lie::Corrupt) {
+        if is_piece && self.tells_lie(Lie::Corrupt) {
             for last in items.iter_mut().filter_map(|item| item.0.last_mut()) {
                 *last ^= 1;
             }
@@ -171,7 +171,7 @@ impl Deception {
         };
         let is_shown = items.iter().any(|item| !item.0.is_empty());
         let is_read = match asked {
-            Request::Subtrees(_) => self.has(Lie::Corrupt),
+            Request::Subtrees(_) => self.tells_lie(Lie::Corrupt),
             Request::Statements(_) => is_spoiled,
             _ => false,
         };
@@ -179,13 +179,13 @@ impl Deception {
     }
 
     /// Whether all notices are sent twice.
-    pub(crate) fn repeats(&self) -> bool {
-        self.has(Lie::Repeats)
+    pub(crate) fn duplicates_notices(&self) -> bool {
+        self.tells_lie(Lie::Repeats)
     }
 
     /// Sends half of the nodes the contrary of its votes.
-    fn contradict(&self, messages: &mut RoundMessages, to: &PublicKey) {
-        let key = self.key.as_ref().filter(|_| self.has(Lie::TwoFaced) && to.raw().0[0] & 1 == 1);
+    fn equivocate_votes(&self, messages: &mut RoundMessages, to: &PublicKey) {
+        let key = self.key.as_ref().filter(|_| self.tells_lie(Lie::TwoFaced) && to.raw().0[0] & 1 == 1);
         let Some(key) = key else { return };
         let place = messages.place;
         let me = key.public().raw();
@@ -197,22 +197,22 @@ impl Deception {
         }
     }
 
-    fn spoil(&self, page: &Id, mut bytes: Vec<u8>) -> Vec<u8> {
+    fn corrupt_data(&self, page: &Id, mut bytes: Vec<u8>) -> Vec<u8> {
         let middle = bytes.len() / 2;
-        if self.has(Lie::Corrupt)
+        if self.tells_lie(Lie::Corrupt)
             && let Some(last) = bytes.last_mut()
         {
             *last ^= 1;
         }
-        if self.has(Lie::Forged)
+        if self.tells_lie(Lie::Forged)
             && let Some(byte) = bytes.get_mut(middle)
         {
             *byte ^= 0x10;
         }
-        if self.has(Lie::OtherPage) {
-            let key = people::key("stranger");
+        if self.tells_lie(Lie::OtherPage) {
+            let key = people::participant_secret_key("stranger");
             let other = Id::hash(&[b"another page than", page.as_bytes()]);
-            let ballot = people::ballot(&key, 1, vec![(*page, Choice::Approve)]);
+            let ballot = people::build_ballot(&key, 1, vec![(*page, Choice::Approve)]);
             bytes = people::sign_unchecked(&other, &ballot, &key).1;
         }
         bytes
@@ -230,13 +230,13 @@ impl Replica for LyingReplica<'_> {
 
     fn held(&self, page: &Id) -> Option<LocalPage> {
         let mut held = self.node.held(page)?;
-        if self.deception.has(Lie::Old) {
+        if self.deception.tells_lie(Lie::Old) {
             let mut first = self.deception.first.borrow_mut();
             held = first.entry(*page).or_insert(held).clone();
         }
-        let is_kept = self.deception.keeps_ballots(self.to);
+        let is_kept = self.deception.withholds_ballots(self.to);
         if is_kept || self.deception.more.contains_key(page) {
-            held.open = self.deception.open(page, &held.open, is_kept.then_some(self.node));
+            held.open = self.deception.falsify_open_set(page, &held.open, is_kept.then_some(self.node));
         }
         Some(held)
     }
@@ -250,10 +250,10 @@ impl Replica for LyingReplica<'_> {
             return Some(bytes.clone());
         }
         let bytes = self.node.stored(page, id)?;
-        if self.to.is_some() && self.deception.keeps_ballots(self.to) && is_ballot(&bytes) {
+        if self.to.is_some() && self.deception.withholds_ballots(self.to) && is_ballot(&bytes) {
             return None;
         }
-        Some(self.deception.spoil(page, bytes))
+        Some(self.deception.corrupt_data(page, bytes))
     }
 
     fn window(&self, page: &Id) -> Option<Window> {
@@ -315,7 +315,7 @@ impl Replica for LyingReplica<'_> {
 
     fn round_request(&self, page: &Id, peer: &PublicKey) -> Option<RoundMessages> {
         let mut messages = self.node.round_request(page, peer)?;
-        self.deception.contradict(&mut messages, peer);
+        self.deception.equivocate_votes(&mut messages, peer);
         Some(messages)
     }
 
@@ -338,9 +338,9 @@ impl Replica for LyingReplica<'_> {
         // Its own node must not notice that it contradicts itself.
         messages
             .votes
-            .retain(|vote| !self.deception.has(Lie::TwoFaced) || vote.node != self.me().raw());
+            .retain(|vote| !self.deception.tells_lie(Lie::TwoFaced) || vote.node != self.me().raw());
         let mut answer = self.node.take_round_messages(page, peer, &messages, is_answer)?;
-        answer.iter_mut().for_each(|answer| self.deception.contradict(answer, peer));
+        answer.iter_mut().for_each(|answer| self.deception.equivocate_votes(answer, peer));
         Ok(answer)
     }
 }
@@ -351,11 +351,11 @@ fn is_ballot(bytes: &[u8]) -> bool {
 }
 
 /// Truncates an answer, flips a bit, or repeats a part.
-fn garble(answer: &mut Vec<u8>, chance: &mut Chance) {
-    let at = chance.below(answer.len() as u64) as usize;
-    match chance.below(3) {
+fn garble(answer: &mut Vec<u8>, chance: &mut SeededRng) {
+    let at = chance.next_below(answer.len() as u64) as usize;
+    match chance.next_below(3) {
         0 => answer.truncate(at),
-        1 => answer[at] ^= 1 << chance.below(8),
+        1 => answer[at] ^= 1 << chance.next_below(8),
         _ => answer.extend_from_within(at..),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::member::{Member, invariant_steps_keep_the_rules};
+use super::member::{SimulatedNode, invariant_steps_keep_the_rules};
 use crate::{
     dns::{Transport, View, respond},
     governance::{Governance, seal::SealRecord, statement::Statement},
@@ -20,13 +20,13 @@ use crate::{
 };
 
 /// The seals of honest nodes by page and height.
-pub(crate) type Seals = BTreeMap<(Id, u64), (Id, String)>;
+pub(crate) type SealsByHeight = BTreeMap<(Id, u64), (Id, String)>;
 
 /// Checks one page of a node.
 ///
 /// # Errors
 /// The violated invariant.
-pub(crate) fn invariants(member: &mut Member, id: &Id, seals: &mut Seals) -> Result<(), String> {
+pub(crate) fn check_page_invariants(member: &mut SimulatedNode, id: &Id, seals: &mut SealsByHeight) -> Result<(), String> {
     let Some(node) = member.node.clone() else { return Ok(()) };
     let Some(page) = node.page(id) else { return Ok(()) };
     invariant_steps_keep_the_rules(member)?;
@@ -38,7 +38,7 @@ pub(crate) fn invariants(member: &mut Member, id: &Id, seals: &mut Seals) -> Res
 }
 
 /// T3: a node never returns to a lower height.
-fn invariant_height_never_goes_back(member: &mut Member, page: &Governance) -> Result<(), String> {
+fn invariant_height_never_goes_back(member: &mut SimulatedNode, page: &Governance) -> Result<(), String> {
     let height = page.page().height();
     let highest = member.highest.entry(page.page().id()).or_insert(height);
     if height < *highest {
@@ -50,9 +50,9 @@ fn invariant_height_never_goes_back(member: &mut Member, page: &Governance) -> R
 
 /// Honest nodes have the same seal at each height.
 fn invariant_one_seal_at_each_height(
-    member: &Member,
+    member: &SimulatedNode,
     page: &Governance,
-    seals: &mut Seals,
+    seals: &mut SealsByHeight,
 ) -> Result<(), String> {
     let head = page.page().head();
     let here = (head.seal, member.name.clone());
@@ -115,7 +115,7 @@ fn invariant_answers_are_the_state(node: &Node, page: &Governance) -> Result<(),
     let fresh = with_page(&served, built(page), page).with_fresh(&id, is_fresh);
     let owners: BTreeSet<&Owner> = page.soft_owners().take(8).collect_tree();
     for owner in owners {
-        let query = query(&[owner.wire(), name.wire()].concat());
+        let query = build_address_query(&[owner.wire(), name.wire()].concat());
         let is = respond(&served, &query, Transport::Udp);
         let should = respond(&fresh, &query, Transport::Udp);
         if is != should {
@@ -126,7 +126,7 @@ fn invariant_answers_are_the_state(node: &Node, page: &Governance) -> Result<(),
 }
 
 /// Builds a query for the address of a name in wire form.
-pub(crate) fn query(name: &[u8]) -> Vec<u8> {
+pub(crate) fn build_address_query(name: &[u8]) -> Vec<u8> {
     let head = [0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
     [&head[..], name, &[0, 1, 0, 1]].concat()
 }
@@ -135,7 +135,7 @@ pub(crate) fn query(name: &[u8]) -> Vec<u8> {
 ///
 /// # Errors
 /// The node and the fault of its page.
-pub(crate) fn invariant_what_is_served_was_signed(member: &Member) -> Result<(), String> {
+pub(crate) fn invariant_what_is_served_was_signed(member: &SimulatedNode) -> Result<(), String> {
     let Some(node) = &member.node else { return Ok(()) };
     node.pages().iter().try_for_each(|page| {
         let verified = verify_page(node, page, true, &mut |_, _, _| {});
@@ -147,8 +147,8 @@ pub(crate) fn invariant_what_is_served_was_signed(member: &Member) -> Result<(),
 ///
 /// # Errors
 /// The node whose state differs.
-pub(crate) fn invariant_a_restart_changes_nothing(member: &Member) -> Result<(), String> {
-    let restarted = member.restarted()?;
+pub(crate) fn invariant_a_restart_changes_nothing(member: &SimulatedNode) -> Result<(), String> {
+    let restarted = member.open_from_disk_copy()?;
     let states = |node: &Node| -> Vec<_> {
         node.pages().iter().map(|page| (page.page().head(), page.contents())).collect()
     };
@@ -163,13 +163,13 @@ pub(crate) fn invariant_a_restart_changes_nothing(member: &Member) -> Result<(),
 /// # Errors
 /// The node whose answer differs.
 pub(crate) fn invariant_answer_was_signed(
-    member: &Member,
+    member: &SimulatedNode,
     id: &Id,
     served: &View,
     question: &[u8],
 ) -> Result<(), String> {
     let Some(node) = &member.node else { return Ok(()) };
-    let replayed = replayed(member, node, id)?;
+    let replayed = replay_page_log(member, node, id)?;
     let is_fresh = served.page(id).is_none_or(|page| page.meta().fresh);
     let signed = with_page(served, built(&replayed), &replayed).with_fresh(id, is_fresh);
     let answer = |view: &View| respond(view, question, Transport::Udp);
@@ -183,7 +183,7 @@ pub(crate) fn invariant_answer_was_signed(
 }
 
 /// Replays the log of a page with every signature checked.
-fn replayed(member: &Member, node: &Node, id: &Id) -> Result<Governance, String> {
+fn replay_page_log(member: &SimulatedNode, node: &Node, id: &Id) -> Result<Governance, String> {
     let with_name = |why: String| format!("{}: {why}", member.name);
     let whole = node.read_whole(id).map_err(|error| with_name(error.to_string()))?;
     let start = whole.start(Check::Full, &mut |_, _, _| {});
@@ -196,8 +196,8 @@ fn replayed(member: &Member, node: &Node, id: &Id) -> Result<Governance, String>
 ///
 /// # Errors
 /// The nodes that differ.
-pub(crate) fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(), String> {
-    let mut first: BTreeMap<Id, (&Member, Governance)> = BTreeMap::new();
+pub(crate) fn invariant_honest_nodes_converge(members: &[&SimulatedNode]) -> Result<(), String> {
+    let mut first: BTreeMap<Id, (&SimulatedNode, Governance)> = BTreeMap::new();
     for member in members {
         for page in member.node.iter().flat_map(|node| node.pages()) {
             let id = page.page().id();
@@ -235,7 +235,7 @@ pub(crate) fn invariant_honest_nodes_converge(members: &[&Member]) -> Result<(),
 }
 
 /// Number of changes in the seals of a node's log.
-pub(crate) fn sealed(node: &Node, id: &Id) -> u64 {
+pub(crate) fn count_sealed_changes(node: &Node, id: &Id) -> u64 {
     let whole = node.read_whole(id).unwrap_or_default();
     let seals = whole.said.iter().filter(|(kind, _)| *kind == Kind::Seal);
     let seals = seals.filter_map(|(_, bytes)| SealRecord::decode(bytes).ok());
@@ -243,7 +243,7 @@ pub(crate) fn sealed(node: &Node, id: &Id) -> u64 {
 }
 
 /// How often a node fetched a page by state transfer, according to its logs.
-pub(crate) fn taken_over(node: &Node) -> u64 {
+pub(crate) fn count_state_transfers(node: &Node) -> u64 {
     let wholes = Replica::pages(node).into_iter().filter_map(|id| node.read_whole(&id).ok());
     wholes.map(|whole| whole.jumps.len() as u64).sum()
 }

@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, thread};
 
 use serde::Serialize;
 
-use super::rng::Chance;
+use super::rng::SeededRng;
 use crate::{
     governance::{
         rounds::{Electorate, waiting::OnlineNodes},
@@ -21,7 +21,7 @@ use crate::{
 
 mod machine;
 
-use machine::{Machine, Message};
+use machine::{SimulatedLaptop, ConsensusMessage};
 
 /// The numbers of participants that can be simulated.
 pub(crate) const PARTICIPANTS_MIN: u32 = 2;
@@ -37,7 +37,7 @@ const DAY: u64 = 24 * HOUR;
 
 /// The rules that the nodes follow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(crate) enum Rule {
+pub(crate) enum SealingRuleVersion {
     #[serde(rename = "current")]
     Current,
     /// Short timers only, and votes of other nodes are lost at a shutdown.
@@ -47,7 +47,7 @@ pub(crate) enum Rule {
 
 /// The setting of the simulation.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub(crate) struct Setting {
+pub(crate) struct LaptopSimConfig {
     pub participants: u32,
     /// Whether a follower without power is always on.
     pub mailbox: bool,
@@ -55,14 +55,14 @@ pub(crate) struct Setting {
     pub liars: u32,
     /// Participants whose laptops are never on.
     pub lost: u32,
-    pub rule: Rule,
+    pub rule: SealingRuleVersion,
 }
 
 /// The results of all seeds of one setting.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Report {
+pub(crate) struct LaptopSimReport {
     #[serde(flatten)]
-    pub setting: Setting,
+    pub setting: LaptopSimConfig,
     pub seeds: u64,
     /// The seeds that led to two seals.
     pub forks: Vec<u64>,
@@ -74,29 +74,29 @@ pub(crate) struct Report {
 }
 
 /// The settings that are compared for a number of participants. A fifth of them lie or are lost.
-pub(crate) fn settings(participants: u32) -> Vec<Setting> {
+pub(crate) fn configs_to_compare(participants: u32) -> Vec<LaptopSimConfig> {
     let fifth = participants / 5;
     let troubles: &[(u32, u32)] =
         if fifth == 0 { &[(0, 0)] } else { &[(0, 0), (fifth, 0), (0, fifth)] };
     let mut settings = Vec::new();
     for mailbox in [false, true] {
         for &(liars, lost) in troubles {
-            let setting = |rule| Setting { participants, mailbox, liars, lost, rule };
-            settings.extend([Rule::Current, Rule::Released].map(setting));
+            let setting = |rule| LaptopSimConfig { participants, mailbox, liars, lost, rule };
+            settings.extend([SealingRuleVersion::Current, SealingRuleVersion::Released].map(setting));
         }
     }
     settings
 }
 
 /// Runs consecutive seeds on all cores.
-pub(crate) fn run(setting: Setting, first: u64, seeds: u64) -> Report {
-    let seeds = if setting.rule == Rule::Released { seeds.min(RELEASED_SEEDS_MAX) } else { seeds };
+pub(crate) fn run_seeds(setting: LaptopSimConfig, first: u64, seeds: u64) -> LaptopSimReport {
+    let seeds = if setting.rule == SealingRuleVersion::Released { seeds.min(RELEASED_SEEDS_MAX) } else { seeds };
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let mut runs: Vec<(Option<u64>, bool, u64)> = thread::scope(|scope| {
         let share = |core: usize| {
             scope.spawn(move || {
                 let seeds = (0..seeds).skip(core).step_by(cores).map(|n| first.wrapping_add(n));
-                seeds.map(|seed| World::new(setting, seed).live()).collect::<Vec<_>>()
+                seeds.map(|seed| LaptopWorld::new(setting, seed).run_until_sealed()).collect::<Vec<_>>()
             })
         };
         let threads: Vec<_> = (0..cores).map(share).collect();
@@ -107,7 +107,7 @@ pub(crate) fn run(setting: Setting, first: u64, seeds: u64) -> Report {
     });
     runs.sort_unstable_by_key(|(sealed_at, _, seed)| (sealed_at.unwrap_or(u64::MAX), *seed));
     let days = |run: Option<&(Option<u64>, bool, u64)>| Some(run?.0? as f64 / DAY as f64);
-    Report {
+    LaptopSimReport {
         setting,
         seeds,
         forks: runs.iter().filter(|(_, is_fork, _)| *is_fork).map(|(.., seed)| *seed).collect(),
@@ -118,11 +118,11 @@ pub(crate) fn run(setting: Setting, first: u64, seeds: u64) -> Report {
 }
 
 /// One run. Honest laptops come first, then liars and lost laptops. The mailbox is last.
-struct World {
-    setting: Setting,
+struct LaptopWorld {
+    setting: LaptopSimConfig,
     seed: u64,
     electorate: Electorate,
-    machines: Vec<Machine>,
+    machines: Vec<SimulatedLaptop>,
     /// The machines that are on.
     on: BTreeSet<usize>,
     /// Every seal that an honest node has decided, and when the first was decided.
@@ -130,40 +130,40 @@ struct World {
     sealed_at: Option<u64>,
 }
 
-fn key(n: usize) -> RawKey {
+fn machine_key(n: usize) -> RawKey {
     RawKey([n as u8; 32])
 }
 
-impl World {
-    fn new(setting: Setting, seed: u64) -> World {
+impl LaptopWorld {
+    fn new(setting: LaptopSimConfig, seed: u64) -> LaptopWorld {
         let count = setting.participants as usize;
         let total = u64::from(setting.participants);
         let electorate = Electorate {
             page: Id::hash(&[&seed.to_be_bytes()]),
             height: 1,
-            power: (0..count).map(|n| (key(n), 1)).collect_tree(),
+            power: (0..count).map(|n| (machine_key(n), 1)).collect_tree(),
             total,
             quorum: quorum(7000, total),
-            turns: (1..).zip((0..count).map(|n| Some(key(n)))).collect(),
+            turns: (1..).zip((0..count).map(|n| Some(machine_key(n)))).collect(),
         };
-        let machines = (0..=count).map(|n| Machine::new(key(n), setting.rule, n < 2)).collect();
+        let machines = (0..=count).map(|n| SimulatedLaptop::new(machine_key(n), setting.rule, n < 2)).collect();
         let on = setting.mailbox.then_some(count).into_iter().collect_tree();
-        World { setting, seed, electorate, machines, on, seals: BTreeSet::new(), sealed_at: None }
+        LaptopWorld { setting, seed, electorate, machines, on, seals: BTreeSet::new(), sealed_at: None }
     }
 
-    fn honest(&self) -> usize {
+    fn honest_count(&self) -> usize {
         (self.setting.participants - self.setting.liars - self.setting.lost) as usize
     }
 
     /// Returns when the seal was decided, whether there are two, and the seed.
-    fn live(mut self) -> (Option<u64>, bool, u64) {
-        let mut chance = Chance::new(self.seed);
+    fn run_until_sealed(mut self) -> (Option<u64>, bool, u64) {
+        let mut chance = SeededRng::new(self.seed);
         let mut events: BTreeSet<(u64, usize, bool)> = BTreeSet::new();
         let mut off_at = vec![0; (self.setting.participants - self.setting.lost) as usize];
         let mut now = 0;
         for day in 0..DAYS_MAX {
             for (n, off_at) in off_at.iter_mut().enumerate() {
-                let begin = (day * DAY + chance.below(DAY)).max(*off_at + 1);
+                let begin = (day * DAY + chance.next_below(DAY)).max(*off_at + 1);
                 *off_at = begin + 2 * HOUR;
                 events.extend([(begin, n, true), (*off_at, n, false)]);
             }
@@ -171,7 +171,7 @@ impl World {
                 events.first().filter(|(at, ..)| *at < (day + 1) * DAY)
             {
                 events.pop_first();
-                self.meet(now, at);
+                self.run_meeting(now, at);
                 now = now.max(at);
                 if is_on {
                     self.on.insert(n);
@@ -180,7 +180,7 @@ impl World {
                     self.machines[n].shut_down();
                 }
             }
-            if self.machines[..self.honest()].iter().all(|machine| machine.has_seal) {
+            if self.machines[..self.honest_count()].iter().all(|machine| machine.has_seal) {
                 break;
             }
         }
@@ -188,11 +188,11 @@ impl World {
     }
 
     /// Lets the machines that are on talk from `now` until `end`.
-    fn meet(&mut self, mut now: u64, end: u64) {
+    fn run_meeting(&mut self, mut now: u64, end: u64) {
         if self.on.len() < 2 {
             return;
         }
-        let is_liar = |n: &usize| (self.honest()..self.setting.participants as usize).contains(n);
+        let is_liar = |n: &usize| (self.honest_count()..self.setting.participants as usize).contains(n);
         let (liars, honest): (Vec<usize>, Vec<usize>) = self.on.iter().copied().partition(is_liar);
         let has_seal = honest.iter().any(|n| self.machines[*n].has_seal);
         let has_change = honest.iter().any(|n| self.machines[*n].has_change);
@@ -203,27 +203,27 @@ impl World {
             return;
         }
         let mut online =
-            OnlineNodes { nodes: self.on.iter().copied().map(key).collect_tree(), ..OnlineNodes::default() };
-        self.talk(&honest, &liars, &online, now);
+            OnlineNodes { nodes: self.on.iter().copied().map(machine_key).collect_tree(), ..OnlineNodes::default() };
+        self.exchange_messages(&honest, &liars, &online, now);
         online.is_settled = true;
         while now < end && !honest.iter().any(|n| self.machines[*n].has_seal) {
-            self.talk(&honest, &liars, &online, now);
+            self.exchange_messages(&honest, &liars, &online, now);
             let due = honest.iter().filter_map(|n| self.machines[*n].wake_at()).min();
             now = due.map_or(end, |due| due.max(now + 1));
         }
     }
 
     /// Exchanges messages until no machine has news.
-    fn talk(&mut self, honest: &[usize], liars: &[usize], online: &OnlineNodes, now: u64) {
+    fn exchange_messages(&mut self, honest: &[usize], liars: &[usize], online: &OnlineNodes, now: u64) {
         let mut has_news = true;
         while std::mem::take(&mut has_news) {
-            let all: BTreeSet<Message> =
+            let all: BTreeSet<ConsensusMessage> =
                 honest.iter().flat_map(|n| self.machines[*n].messages()).collect_tree();
             for &n in honest {
-                let lies = self.lies(liars, n);
+                let lies = self.build_liar_messages(liars, n);
                 let machine = &mut self.machines[n];
                 let (is_changed, decided) =
-                    machine.step(all.iter().chain(&lies), online, now, &self.electorate);
+                    machine.process_messages(all.iter().chain(&lies), online, now, &self.electorate);
                 has_news |= is_changed;
                 if let Some(seal) = decided {
                     self.seals.insert(seal);
@@ -234,21 +234,21 @@ impl World {
     }
 
     /// The messages that the liars send to one machine in its round: they agree with it, vote for no seal, or say nothing.
-    fn lies(&self, liars: &[usize], to: usize) -> Vec<Message> {
+    fn build_liar_messages(&self, liars: &[usize], to: usize) -> Vec<ConsensusMessage> {
         let (round, proposed) = self.machines[to].round_and_proposal();
-        let mut chance = Chance::new(self.seed ^ ((to as u64) << 32) ^ (u64::from(round) << 40));
-        let tactic = chance.below(3);
-        let own = Id::from_bytes([200 + chance.below(2) as u8; 32]);
+        let mut chance = SeededRng::new(self.seed ^ ((to as u64) << 32) ^ (u64::from(round) << 40));
+        let tactic = chance.next_below(3);
+        let own = Id::from_bytes([200 + chance.next_below(2) as u8; 32]);
         let mut lies = Vec::new();
-        for liar in liars.iter().copied().map(key).filter(|_| tactic < 2) {
+        for liar in liars.iter().copied().map(machine_key).filter(|_| tactic < 2) {
             if self.electorate.proposer(round) == Some(liar) {
-                lies.push(Message::Proposal { node: liar, round, valid_round: None, seal: own });
+                lies.push(ConsensusMessage::Proposal { node: liar, round, valid_round: None, seal: own });
             }
             match tactic {
                 0 => lies.extend(
-                    proposed.into_iter().flat_map(|seal| Message::votes(liar, round, Some(seal))),
+                    proposed.into_iter().flat_map(|seal| ConsensusMessage::prevote_and_precommit(liar, round, Some(seal))),
                 ),
-                _ => lies.extend(Message::votes(liar, round, None)),
+                _ => lies.extend(ConsensusMessage::prevote_and_precommit(liar, round, None)),
             }
         }
         lies
@@ -266,9 +266,9 @@ mod tests {
     fn laptops_decide_every_height_once() {
         let is_full = std::env::var_os("DJDNS_FULL").is_some();
         for (participants, seeds) in [(5, 40), (20, 3)] {
-            for setting in settings(participants).into_iter().filter(|setting| setting.rule == Rule::Current)
+            for setting in configs_to_compare(participants).into_iter().filter(|setting| setting.rule == SealingRuleVersion::Current)
             {
-                let report = run(setting, 1, if is_full { 10_000 } else { seeds });
+                let report = run_seeds(setting, 1, if is_full { 10_000 } else { seeds });
                 assert!(report.forks.is_empty() && report.undecided == 0, "{report:?}");
             }
         }
@@ -278,17 +278,17 @@ mod tests {
     #[ignore = "takes minutes: tests/run slow"]
     fn too_many_liars_cause_a_fork() {
         let setting =
-            Setting { participants: 5, mailbox: false, liars: 3, lost: 0, rule: Rule::Current };
-        assert!(!run(setting, 1, 500).forks.is_empty());
+            LaptopSimConfig { participants: 5, mailbox: false, liars: 3, lost: 0, rule: SealingRuleVersion::Current };
+        assert!(!run_seeds(setting, 1, 500).forks.is_empty());
     }
 
     #[test]
     #[ignore = "takes minutes: tests/run slow"]
     fn the_released_rule_takes_much_longer() {
         let median = |rule| {
-            let setting = Setting { participants: 5, mailbox: false, liars: 0, lost: 0, rule };
-            run(setting, 1, 20).median_days.unwrap_or(DAYS_MAX as f64)
+            let setting = LaptopSimConfig { participants: 5, mailbox: false, liars: 0, lost: 0, rule };
+            run_seeds(setting, 1, 20).median_days.unwrap_or(DAYS_MAX as f64)
         };
-        assert!(median(Rule::Released) > 3.0 * median(Rule::Current));
+        assert!(median(SealingRuleVersion::Released) > 3.0 * median(SealingRuleVersion::Current));
     }
 }

@@ -21,11 +21,11 @@ use std::{
 use serde::Serialize;
 
 use super::{
-    Crowd, Outcome, World,
-    actions::kept,
+    Crowd, Outcome, ScenarioWorld,
+    actions::clean_shutdown_disk_state,
     member::{
         invariant_steps_keep_the_rules,
-        watch::{open_height, states::RareState},
+        watch::{read_open_height, states::RareState},
     },
     scenario::{NodePlan, PagePlan, Scenario, Weather},
 };
@@ -34,41 +34,41 @@ use crate::{
     id::Id,
     node::Node,
     store::fake::FakeDisk,
-    time::millis,
+    time::to_millis,
 };
 
 /// The scenario's name in `djdns simulate`.
-pub(crate) const NAME: &str = "life";
-pub(crate) const ABOUT: &str =
+pub(crate) const SCENARIO_NAME: &str = "life";
+pub(crate) const SCENARIO_DESCRIPTION: &str =
     "a club's machines are lost, restored and copied at random: a quorum still makes changes final";
 
-const PAGE: &str = "club";
+const PAGE_NAME: &str = "club";
 /// The plan of all machines, which know each other's addresses.
-const PLAN: &str = "laptop";
+const NODE_PLAN_NAME: &str = "laptop";
 /// The founders of the largest club, and one newcomer.
-const NAMES: [&str; 8] = ["ann", "ben", "cleo", "dan", "eve", "finn", "gus", "hana"];
+const PERSON_NAMES: [&str; 8] = ["ann", "ben", "cleo", "dan", "eve", "finn", "gus", "hana"];
 const FOUNDERS_MIN: usize = 3;
 /// How long the first seal may take (choice: the page's interval, and some rounds).
-const FOUNDING_TIME: Duration = Duration::from_secs(180);
+const FOUNDING_TIMEOUT: Duration = Duration::from_secs(180);
 /// The time in which machines that have just started connect and sync (choice).
 const CONNECT_TIME: Duration = Duration::from_secs(4);
 
 /// At how many heights a run has reached each rare state, by the state's name.
-pub(crate) type Reached = BTreeMap<&'static str, u64>;
+pub(crate) type RareStateCounts = BTreeMap<&'static str, u64>;
 
 /// The result of a life.
 #[derive(Serialize)]
 pub(crate) struct LifeOutcome {
     #[serde(flatten)]
     pub outcome: Outcome,
-    pub reached: Reached,
+    pub reached: RareStateCounts,
 }
 
 /// Why a run has failed, as [`Outcome::failure`] reports it.
-type Failure = String;
+type RunFailure = String;
 
 /// A member, a former member, or a newcomer.
-struct Person {
+struct SimulatedPerson {
     name: &'static str,
     /// The machine that she uses, as an index into the world's members.
     machine: usize,
@@ -84,11 +84,11 @@ struct Person {
     faulty_since: Option<u64>,
 }
 
-struct Life<'s> {
-    world: World<'s>,
+struct ClubSimulation<'s> {
+    world: ScenarioWorld<'s>,
     seed: u64,
     page: Id,
-    people: Vec<Person>,
+    people: Vec<SimulatedPerson>,
     /// What has happened, for the report of a failure.
     story: Vec<String>,
     /// The rare states that no watch sees, each with the seal below its height.
@@ -96,12 +96,12 @@ struct Life<'s> {
 }
 
 /// Runs the life that a seed draws.
-pub(crate) fn run(seed: u64) -> LifeOutcome {
-    let founders = FOUNDERS_MIN + (seed % (NAMES.len() - FOUNDERS_MIN) as u64) as usize;
-    let scenario = empty_world(&NAMES[..founders]);
-    let world = World::new(&scenario, seed, Crowd::default());
+pub(crate) fn run_seed(seed: u64) -> LifeOutcome {
+    let founders = FOUNDERS_MIN + (seed % (PERSON_NAMES.len() - FOUNDERS_MIN) as u64) as usize;
+    let scenario = empty_scenario(&PERSON_NAMES[..founders]);
+    let world = ScenarioWorld::new(&scenario, seed, Crowd::default());
 
-    let mut life = Life {
+    let mut life = ClubSimulation {
         world,
         seed,
         page: Id::ZERO,
@@ -109,18 +109,18 @@ pub(crate) fn run(seed: u64) -> LifeOutcome {
         story: Vec::new(),
         reached: BTreeSet::new(),
     };
-    let result = life.live(founders).map_err(|failure| life.report(&failure));
-    LifeOutcome { outcome: life.world.outcome(NAME, seed, result), reached: life.count_reached() }
+    let result = life.run_club_life(founders).map_err(|failure| life.build_failure_report(&failure));
+    LifeOutcome { outcome: life.world.build_outcome(SCENARIO_NAME, seed, result), reached: life.count_rare_states() }
 }
 
 /// A scenario with the club's page, and neither machines nor events.
-fn empty_world(founders: &[&str]) -> Scenario {
+fn empty_scenario(founders: &[&str]) -> Scenario {
     let mut power = BTreeMap::new();
     for founder in founders {
         power.insert((*founder).to_owned(), 1);
     }
     let page = PagePlan {
-        name: PAGE.to_owned(),
+        name: PAGE_NAME.to_owned(),
         power,
         keys_of: BTreeMap::new(),
         sealed_by: None,
@@ -132,7 +132,7 @@ fn empty_world(founders: &[&str]) -> Scenario {
 
     let laptops = NodePlan { count: Some(0), ..NodePlan::default() };
     let mut scenario = Scenario {
-        about: ABOUT.to_owned(),
+        about: SCENARIO_DESCRIPTION.to_owned(),
         seconds: 0,
         network: Weather::default(),
         pages: BTreeMap::new(),
@@ -141,30 +141,30 @@ fn empty_world(founders: &[&str]) -> Scenario {
         survival: None,
         expect: Vec::new(),
     };
-    scenario.pages.insert(PAGE.to_owned(), page);
-    scenario.nodes.insert(PLAN.to_owned(), laptops);
+    scenario.pages.insert(PAGE_NAME.to_owned(), page);
+    scenario.nodes.insert(NODE_PLAN_NAME.to_owned(), laptops);
     scenario
 }
 
-impl Life<'_> {
-    fn live(&mut self, founders: usize) -> Result<(), Failure> {
-        self.found(founders)?;
-        if self.happens(30) {
-            self.lose_large_share()?;
+impl ClubSimulation<'_> {
+    fn run_club_life(&mut self, founders: usize) -> Result<(), RunFailure> {
+        self.found_club(founders)?;
+        if self.happens_with_percent(30) {
+            self.simulate_large_share_loss()?;
         }
-        for _ in 0..self.world.chance.between(2, 7) {
-            self.episode()?;
+        for _ in 0..self.world.chance.next_between(2, 7) {
+            self.run_episode()?;
         }
         self.check_progress()
     }
 
-    fn count_reached(&self) -> Reached {
+    fn count_rare_states(&self) -> RareStateCounts {
         let mut reached = self.reached.clone();
         for member in &self.world.members {
-            reached.extend(member.watch.borrow().reached());
+            reached.extend(member.watch.borrow().reached_rare_states());
         }
 
-        let mut counts = Reached::new();
+        let mut counts = RareStateCounts::new();
         for state in RareState::ALL {
             let heights = reached.iter().filter(|(other, _)| *other == state);
             counts.insert(state.name(), heights.count() as u64);
@@ -173,34 +173,34 @@ impl Life<'_> {
     }
 
     /// Founds the club, and waits for the seal that names each founder's machine.
-    fn found(&mut self, founders: usize) -> Result<(), Failure> {
-        for name in &NAMES[..founders] {
+    fn found_club(&mut self, founders: usize) -> Result<(), RunFailure> {
+        for name in &PERSON_NAMES[..founders] {
             self.add_person(name);
         }
-        self.world.begin()?;
-        self.page = self.world.pages[PAGE];
+        self.world.set_up_scenario()?;
+        self.page = self.world.pages[PAGE_NAME];
 
         for person in 0..founders {
-            self.host(person, false)?;
+            self.run_host_command(person, false)?;
         }
-        let is_sealed = |life: &Life<'_>| {
+        let is_sealed = |life: &ClubSimulation<'_>| {
             let is_sealed = |page: Governance| page.speakers().all(|speaker| speaker.unsealed.is_none());
             (0..founders).all(|person| life.page_of(person).is_some_and(is_sealed))
         };
-        if !self.run_until(FOUNDING_TIME, &is_sealed)? {
+        if !self.run_until(FOUNDING_TIMEOUT, &is_sealed)? {
             return Err("the founding is not sealed".to_owned());
         }
 
         for person in 0..founders {
             self.back_up(person);
         }
-        self.tell(format!("{founders} members found the club, and make backups"));
+        self.log_story_line(format!("{founders} members found the club, and make backups"));
         Ok(())
     }
 
     fn add_person(&mut self, name: &'static str) -> usize {
         let machine = self.add_machine(name);
-        self.people.push(Person {
+        self.people.push(SimulatedPerson {
             name,
             machine,
             backup: FakeDisk::new(),
@@ -217,8 +217,8 @@ impl Life<'_> {
         let index = self.world.members.len();
         let name = format!("{owner}-{index}");
         let mut member =
-            super::Member::new(&name, index as u32 + 1, &self.world.ticks, 0, self.seed);
-        PLAN.clone_into(&mut member.plan);
+            super::SimulatedNode::new(&name, index as u32 + 1, &self.world.ticks, 0, self.seed);
+        NODE_PLAN_NAME.clone_into(&mut member.plan);
 
         self.world.keys.insert(member.key, index);
         self.world.connectivity.group.push(0);
@@ -226,30 +226,30 @@ impl Life<'_> {
         index
     }
 
-    fn tell(&mut self, line: String) {
+    fn log_story_line(&mut self, line: String) {
         self.story.push(format!("{:>8} s  {line}", self.world.now() / 1000));
     }
 
-    fn pick(&mut self, count: usize) -> usize {
-        self.world.chance.below(count as u64) as usize
+    fn random_index(&mut self, count: usize) -> usize {
+        self.world.chance.next_below(count as u64) as usize
     }
 
     /// Returns true in so many of a hundred cases.
-    fn happens(&mut self, percent: u64) -> bool {
-        self.world.chance.happens(percent * 100)
+    fn happens_with_percent(&mut self, percent: u64) -> bool {
+        self.world.chance.happens_with_basis_points(percent * 100)
     }
 
     /// All people, in a random order.
-    fn shuffled(&mut self) -> Vec<usize> {
+    fn shuffled_people(&mut self) -> Vec<usize> {
         let mut people: Vec<usize> = (0..self.people.len()).collect();
         for last in 1..people.len() {
-            let other = self.pick(last + 1);
+            let other = self.random_index(last + 1);
             people.swap(last, other);
         }
         people
     }
 
-    fn names(&self, people: &[usize]) -> String {
+    fn format_names(&self, people: &[usize]) -> String {
         let names: Vec<&str> = people.iter().map(|person| self.people[*person].name).collect();
         names.join(", ")
     }
@@ -264,7 +264,7 @@ impl Life<'_> {
     }
 
     /// The people whose machines are on.
-    fn present(&self) -> Vec<usize> {
+    fn online_people(&self) -> Vec<usize> {
         (0..self.people.len()).filter(|person| self.node_of(*person).is_some()).collect()
     }
 
@@ -273,15 +273,15 @@ impl Life<'_> {
         self.world.seals.keys().next_back().map_or(0, |(_, height)| *height)
     }
 
-    fn switch_on(&mut self, machine: usize) -> Result<(), Failure> {
+    fn switch_on(&mut self, machine: usize) -> Result<(), RunFailure> {
         if self.world.members[machine].node.is_none() {
-            self.world.restart(machine)?;
+            self.world.restart_node(machine)?;
         }
         Ok(())
     }
 
     /// Switches on the machines of these people, and switches off all other machines.
-    fn switch_on_only(&mut self, people: &[usize]) -> Result<(), Failure> {
+    fn switch_on_only(&mut self, people: &[usize]) -> Result<(), RunFailure> {
         for machine in 0..self.world.members.len() {
             if people.iter().any(|person| self.people[*person].machine == machine) {
                 self.switch_on(machine)?;
@@ -296,7 +296,7 @@ impl Life<'_> {
     fn switch_off(&mut self, machine: usize) {
         if let Some(node) = self.world.members[machine].node.clone() {
             node.flush_round_messages();
-            self.world.halt(machine, Some(kept()));
+            self.world.stop_node(machine, Some(clean_shutdown_disk_state()));
         }
     }
 
@@ -304,10 +304,10 @@ impl Life<'_> {
     fn run_until(
         &mut self,
         time: Duration,
-        is_done: &dyn Fn(&Life<'_>) -> bool,
-    ) -> Result<bool, Failure> {
-        let end = self.world.now() + millis(time);
-        while self.world.next_event(end)? {
+        is_done: &dyn Fn(&ClubSimulation<'_>) -> bool,
+    ) -> Result<bool, RunFailure> {
+        let end = self.world.now() + to_millis(time);
+        while self.world.run_next_event(end)? {
             self.world.members.iter().try_for_each(invariant_steps_keep_the_rules)?;
             if is_done(self) {
                 return Ok(true);
@@ -317,12 +317,12 @@ impl Life<'_> {
         Ok(false)
     }
 
-    fn run_for(&mut self, time: Duration) -> Result<(), Failure> {
+    fn run_for(&mut self, time: Duration) -> Result<(), RunFailure> {
         self.run_until(time, &|_| false).map(drop)
     }
 
     /// Runs until the machines have cast so many votes on seals, or have been quiet for `timeout`.
-    fn run_steps(&mut self, steps: u64, timeout: Duration) -> Result<(), Failure> {
+    fn run_for_seal_votes(&mut self, steps: u64, timeout: Duration) -> Result<(), RunFailure> {
         for _ in 0..steps {
             let before = self.newest_votes();
             if !self.run_until(timeout, &|life| life.newest_votes() != before)? {
@@ -335,7 +335,7 @@ impl Life<'_> {
     /// The newest vote of each person's machine at its open height.
     fn newest_votes(&self) -> Vec<Option<Vote>> {
         let newest_vote = |person: usize| {
-            open_height(&*self.node_of(person)?, &self.page, &OpenHeight::last_own_vote).flatten()
+            read_open_height(&*self.node_of(person)?, &self.page, &OpenHeight::last_own_vote).flatten()
         };
         (0..self.people.len()).map(newest_vote).collect()
     }

@@ -5,58 +5,58 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use super::{Happening, World};
+use super::{ScheduledEvent, ScenarioWorld};
 use crate::{
-    limits::ASK_PROGRESS_EVERY,
+    limits::REQUEST_PROGRESS_INTERVAL,
     sync::{AskFailed, AskId, Input, Moment, ResponseProgress, transfer_timeout::TransferTimeout},
     time::Tick,
 };
 
 /// Interval at which bytes move, in ms (choice: about a round trip).
-const STEP: u64 = 50;
+const STEP_INTERVAL_MS: u64 = 50;
 
 /// The slow lines, and the transfers on them.
 #[derive(Default)]
-pub(crate) struct Lines {
+pub(crate) struct SlowLinks {
     /// The bytes a second of a node's line, in each direction. Other nodes have no limit.
     pub rates: BTreeMap<usize, u64>,
     /// By the asking node and its request.
-    transfers: BTreeMap<(usize, AskId), Transfer>,
+    transfers: BTreeMap<(usize, AskId), SlowLinkTransfer>,
     is_step_scheduled: bool,
 }
 
 /// A request with its response.
-struct Transfer {
+struct SlowLinkTransfer {
     server: usize,
     /// `None` between the request and the response, or if one of them was lost.
-    message: Option<Message>,
+    message: Option<InFlightMessage>,
     timeout: TransferTimeout,
     report_at: Tick,
 }
 
 /// A message on its way.
-struct Message {
+struct InFlightMessage {
     from: usize,
     to: usize,
     bytes: Vec<u8>,
     arrived: u64,
 }
 
-impl Lines {
+impl SlowLinks {
     pub(crate) fn is_slow(&self, a: usize, b: usize) -> bool {
         self.rates.contains_key(&a) || self.rates.contains_key(&b)
     }
 
     /// Whether this request travels on a slow line.
-    pub(crate) fn carries(&self, asker: usize, ask: AskId) -> bool {
+    pub(crate) fn carries_request(&self, asker: usize, ask: AskId) -> bool {
         self.transfers.contains_key(&(asker, ask))
     }
 
     /// Begins the response to a request on a slow line.
-    pub(crate) fn respond(&mut self, asker: usize, ask: AskId, bytes: Vec<u8>) {
+    pub(crate) fn begin_response(&mut self, asker: usize, ask: AskId, bytes: Vec<u8>) {
         if let Some(transfer) = self.transfers.get_mut(&(asker, ask)) {
             transfer.message =
-                Some(Message { from: transfer.server, to: asker, bytes, arrived: 0 });
+                Some(InFlightMessage { from: transfer.server, to: asker, bytes, arrived: 0 });
         }
     }
 
@@ -69,12 +69,12 @@ impl Lines {
     /// Moves the bytes of one step. Messages share a line equally. Returns the bytes from each node to each other node.
     fn advance(&mut self, reaches: impl Fn(usize, usize) -> bool) -> BTreeMap<(usize, usize), u64> {
         let messages = self.transfers.values_mut().filter_map(|transfer| transfer.message.as_mut());
-        let messages: Vec<&mut Message> =
+        let messages: Vec<&mut InFlightMessage> =
             messages.filter(|message| reaches(message.from, message.to)).collect();
         let ways: Vec<(usize, usize)> =
             messages.iter().map(|message| (message.from, message.to)).collect();
         let share = |node: usize, sharers: usize| {
-            self.rates.get(&node).map_or(u64::MAX, |rate| rate * STEP / 1000 / sharers as u64)
+            self.rates.get(&node).map_or(u64::MAX, |rate| rate * STEP_INTERVAL_MS / 1000 / sharers as u64)
         };
 
         let mut carried = BTreeMap::new();
@@ -91,7 +91,7 @@ impl Lines {
     }
 }
 
-impl World<'_> {
+impl ScenarioWorld<'_> {
     /// Sends a request on a slow line.
     pub(super) fn begin_transfer(
         &mut self,
@@ -103,25 +103,25 @@ impl World<'_> {
     ) {
         let now = Tick(self.now());
         let timeout = TransferTimeout::new(patience, request.len() + answer_bytes_max, now);
-        let message = Message { from: asker, to: server, bytes: request, arrived: 0 };
-        let message = (!self.is_lost(asker, server)).then_some(message);
+        let message = InFlightMessage { from: asker, to: server, bytes: request, arrived: 0 };
+        let message = (!self.is_message_lost(asker, server)).then_some(message);
 
-        let transfer = Transfer { server, message, timeout, report_at: now + ASK_PROGRESS_EVERY };
+        let transfer = SlowLinkTransfer { server, message, timeout, report_at: now + REQUEST_PROGRESS_INTERVAL };
         self.lines.transfers.insert((asker, ask), transfer);
-        self.schedule_step();
+        self.schedule_link_step();
     }
 
-    fn schedule_step(&mut self) {
+    fn schedule_link_step(&mut self) {
         if !self.lines.is_step_scheduled && !self.lines.transfers.is_empty() {
             self.lines.is_step_scheduled = true;
-            self.later(STEP, Happening::LineStep);
+            self.schedule_event(STEP_INTERVAL_MS, ScheduledEvent::LineStep);
         }
     }
 
     /// Moves the bytes of one step, and tells the nodes what has arrived.
-    pub(super) fn step_lines(&mut self) {
+    pub(super) fn advance_slow_links(&mut self) {
         let connectivity = &self.connectivity;
-        let carried = self.lines.advance(|from, to| connectivity.reaches(from, to));
+        let carried = self.lines.advance(|from, to| connectivity.can_reach(from, to));
 
         let now = Tick(self.now());
         for ((asker, _), transfer) in &mut self.lines.transfers {
@@ -131,20 +131,20 @@ impl World<'_> {
 
         let asks: Vec<(usize, AskId)> = self.lines.transfers.keys().copied().collect();
         for (asker, ask) in asks {
-            self.step_transfer(asker, ask);
+            self.advance_transfer(asker, ask);
         }
 
         self.lines.is_step_scheduled = false;
-        self.schedule_step();
+        self.schedule_link_step();
     }
 
-    fn step_transfer(&mut self, asker: usize, ask: AskId) {
+    fn advance_transfer(&mut self, asker: usize, ask: AskId) {
         let now = Tick(self.now());
         let Some(transfer) = self.lines.transfers.get_mut(&(asker, ask)) else { return };
 
-        let is_complete = |message: &mut Message| message.arrived == message.bytes.len() as u64;
+        let is_complete = |message: &mut InFlightMessage| message.arrived == message.bytes.len() as u64;
         if let Some(message) = transfer.message.take_if(is_complete) {
-            return self.deliver(asker, ask, message);
+            return self.deliver_message(asker, ask, message);
         }
         if transfer.timeout.remaining(now).is_zero() {
             return self.fail_transfer(asker, ask, AskFailed::TimedOut);
@@ -153,7 +153,7 @@ impl World<'_> {
             return;
         }
 
-        transfer.report_at = now + ASK_PROGRESS_EVERY;
+        transfer.report_at = now + REQUEST_PROGRESS_INTERVAL;
         let response = transfer.message.as_ref().filter(|message| message.to == asker);
         let progress = response.map_or_else(ResponseProgress::default, |response| {
             let announced_bytes = response.bytes.len() as u64;
@@ -164,13 +164,13 @@ impl World<'_> {
         let Some(node) = &member.node else { return };
         member.machine.set_now(Moment { unix: node.now(), ticks: now.0 });
         if member.machine.on_response_progress(ask, progress) {
-            self.wake_later(asker);
+            self.schedule_wakeup(asker);
         } else {
             self.fail_transfer(asker, ask, AskFailed::Unreachable);
         }
     }
 
-    fn deliver(&mut self, asker: usize, ask: AskId, message: Message) {
+    fn deliver_message(&mut self, asker: usize, ask: AskId, message: InFlightMessage) {
         if message.to == asker {
             self.lines.transfers.remove(&(asker, ask));
             return self.send(asker, Input::Answered { ask, answer: Ok(message.bytes) });
@@ -179,13 +179,13 @@ impl World<'_> {
         let to = message.to;
         let life = self.members[asker].life;
         let request = message.bytes;
-        let wait = self.latency();
-        self.later(wait, Happening::Request { from: asker, life, to, ask, request });
+        let wait = self.random_latency();
+        self.schedule_event(wait, ScheduledEvent::Request { from: asker, life, to, ask, request });
     }
 
     fn fail_transfer(&mut self, asker: usize, ask: AskId, failure: AskFailed) {
         self.lines.transfers.remove(&(asker, ask));
         self.lies.remove(&(asker, ask));
-        self.input_now(asker, Input::Answered { ask, answer: Err(failure) });
+        self.deliver_input(asker, Input::Answered { ask, answer: Err(failure) });
     }
 }

@@ -16,8 +16,8 @@ use std::{
     time::Duration,
 };
 
-use self::{late::LateMessages, watch::VoteWatch};
-use super::{byzantine::Deception, people::BEGIN};
+use self::{late::LateMessages, watch::VoteRuleChecker};
+use super::{byzantine::ByzantineBehaviour, people::SIMULATION_START_TIME};
 use crate::{
     api::problem::{ProblemKind, StorageProblem},
     beacon::Beacon,
@@ -35,10 +35,10 @@ use crate::{
 pub(crate) const DATA_DIR: &str = "/data";
 const PORT: u16 = 31415;
 /// Lifetime of its beacon, which is renewed after half of that time (choice: longer than most scenarios).
-const BEACON_LIFE: Duration = Duration::from_secs(60 * 24 * 3600);
+const BEACON_LIFETIME: Duration = Duration::from_secs(60 * 24 * 3600);
 
 /// A node of the simulation.
-pub(crate) struct Member {
+pub(crate) struct SimulatedNode {
     pub name: String,
     /// The plan in the scenario that created it.
     pub plan: String,
@@ -46,7 +46,7 @@ pub(crate) struct Member {
     pub address: SocketAddr,
     pub is_reachable: bool,
     pub is_honest: bool,
-    pub deception: Deception,
+    pub deception: ByzantineBehaviour,
     /// `None` while it is stopped.
     pub node: Option<Arc<Node>>,
     pub machine: SyncEngine,
@@ -64,44 +64,44 @@ pub(crate) struct Member {
     /// Time of the pending wake-up.
     pub waking: Option<u64>,
     pub late: LateMessages,
-    pub watch: RefCell<VoteWatch>,
+    pub watch: RefCell<VoteRuleChecker>,
     /// The peer of each unanswered request about the rounds.
     asked_for_rounds: BTreeMap<AskId, PublicKey>,
     /// Changed pages that were not processed yet.
     changed: Arc<Mutex<BTreeSet<Id>>>,
-    clock: Clock,
+    clock: SkewedClock,
     seed: u64,
 }
 
 /// The virtual clock with the error of this node.
 #[derive(Clone)]
-struct Clock {
+struct SkewedClock {
     ticks: Arc<AtomicU64>,
     /// Seconds by which the clock is ahead.
     skew: Arc<AtomicI64>,
 }
 
-impl Clock {
+impl SkewedClock {
     fn milliseconds(&self) -> u64 {
-        let now = BEGIN * 1000 + self.ticks.load(Ordering::Relaxed);
+        let now = SIMULATION_START_TIME * 1000 + self.ticks.load(Ordering::Relaxed);
         now.saturating_add_signed(self.skew.load(Ordering::Relaxed) * 1000)
     }
 }
 
-impl Member {
+impl SimulatedNode {
     /// Creates a stopped node. Its address depends on `number`.
-    pub(crate) fn new(name: &str, number: u32, ticks: &Arc<AtomicU64>, skew: i64, seed: u64) -> Member {
+    pub(crate) fn new(name: &str, number: u32, ticks: &Arc<AtomicU64>, skew: i64, seed: u64) -> SimulatedNode {
         let address = Ipv4Addr::from(0x0a01_0000 + number);
-        let secret = Arc::new(SecretKey::from_seed(&first_random(name, seed)));
+        let secret = Arc::new(SecretKey::from_seed(&derive_key_seed(name, seed)));
         let key = secret.public();
-        Member {
+        SimulatedNode {
             name: name.to_owned(),
             plan: name.to_owned(),
             people: Vec::new(),
             address: SocketAddr::from((address, PORT)),
             is_reachable: true,
             is_honest: true,
-            deception: Deception::of(secret),
+            deception: ByzantineBehaviour::new_honest(secret),
             node: None,
             machine: SyncEngine::new(key, seed, None),
             life: 0,
@@ -113,10 +113,10 @@ impl Member {
             highest: BTreeMap::new(),
             waking: None,
             late: LateMessages::default(),
-            watch: RefCell::new(VoteWatch::new(key)),
+            watch: RefCell::new(VoteRuleChecker::new(key)),
             asked_for_rounds: BTreeMap::new(),
             changed: Arc::default(),
-            clock: Clock { ticks: ticks.clone(), skew: Arc::new(AtomicI64::new(skew)) },
+            clock: SkewedClock { ticks: ticks.clone(), skew: Arc::new(AtomicI64::new(skew)) },
             seed,
         }
     }
@@ -133,7 +133,7 @@ impl Member {
             milliseconds: Arc::new(move || clock.milliseconds()),
             ticks: Arc::new(move || ticks.load(Ordering::Relaxed)),
             random: Arc::new(move || match drawn.fetch_add(1, Ordering::Relaxed) {
-                0 => first_random(&name, seed),
+                0 => derive_key_seed(&name, seed),
                 n => {
                     let seed = seed.to_be_bytes();
                     *Id::hash(&[b"random", &seed, name.as_bytes(), &n.to_be_bytes()]).as_bytes()
@@ -145,7 +145,7 @@ impl Member {
     }
 
     /// Opens the node on a disk.
-    fn opened(&self, disk: &FakeDisk) -> Result<Arc<Node>, String> {
+    fn open_node(&self, disk: &FakeDisk) -> Result<Arc<Node>, String> {
         let environment = self.environment(disk);
         let node =
             Node::open_in(environment, Path::new(DATA_DIR), "the simulation", &mut |_, _, _| {});
@@ -161,17 +161,17 @@ impl Member {
     ///
     /// # Errors
     /// Why it does not start, or starts with damage.
-    pub(crate) fn restarted(&self) -> Result<Arc<Node>, String> {
-        self.opened(&self.disk.reboot(Survival { bytes: Bytes::Kept, names: Names::Kept }))
+    pub(crate) fn open_from_disk_copy(&self) -> Result<Arc<Node>, String> {
+        self.open_node(&self.disk.reboot(Survival { bytes: Bytes::Kept, names: Names::Kept }))
     }
 
     /// Checks every state that the crashed disk may have: the node has to start from it without losing data.
     ///
     /// # Errors
     /// The state in which that fails.
-    pub(crate) fn survives(&self) -> Result<(), String> {
+    pub(crate) fn check_crash_recovery(&self) -> Result<(), String> {
         for survival in Survival::all() {
-            let found = self.opened(&self.disk.reboot(survival));
+            let found = self.open_node(&self.disk.reboot(survival));
             let kept = found.and_then(|node| invariant_nothing_acknowledged_is_lost(self, &node));
             kept.map_err(|why| format!("{why} (after a crash that left {survival:?})"))?;
         }
@@ -183,29 +183,29 @@ impl Member {
     /// # Errors
     /// Why it failed, as a sentence.
     pub(crate) fn start(&mut self) -> Result<(), String> {
-        let node = self.opened(&self.disk)?;
+        let node = self.open_node(&self.disk)?;
         let changed = self.changed.clone();
         node.on_change(Box::new(move |page| {
             lock(&changed).insert(*page);
         }));
-        self.watch.get_mut().note_start(&node, &self.disk);
+        self.watch.get_mut().on_node_start(&node, &self.disk);
         self.asked_for_rounds.clear();
         self.node = Some(node);
         let book = std::mem::replace(&mut self.book, Book::new(self.key, self.seed));
         let chance = self.seed ^ (u64::from(self.life) << 40);
-        self.machine = SyncEngine::with_book(self.key, chance ^ self.number(), self.beacon(), book);
+        self.machine = SyncEngine::with_book(self.key, chance ^ self.random_seed(), self.beacon(), book);
         self.life += 1;
         self.waking = None;
         Ok(())
     }
 
     /// Moves the clock by this many seconds.
-    pub(crate) fn jump(&self, seconds: i64) {
+    pub(crate) fn shift_clock(&self, seconds: i64) {
         self.clock.skew.fetch_add(seconds, Ordering::Relaxed);
     }
 
     /// Clears the address book.
-    pub(crate) fn forget(&mut self) {
+    pub(crate) fn clear_address_book(&mut self) {
         self.book = Book::new(self.key, self.seed);
     }
 
@@ -221,7 +221,7 @@ impl Member {
     }
 
     /// A number that makes its random choices differ from those of other nodes.
-    fn number(&self) -> u64 {
+    fn random_seed(&self) -> u64 {
         match self.address.ip() {
             std::net::IpAddr::V4(address) => u64::from(u32::from(address)),
             std::net::IpAddr::V6(_) => 0,
@@ -230,20 +230,20 @@ impl Member {
 
     /// Its signed beacon.
     pub(crate) fn beacon(&self) -> Option<Beacon> {
-        let key = SecretKey::from_seed(&first_random(&self.name, self.seed));
+        let key = SecretKey::from_seed(&derive_key_seed(&self.name, self.seed));
         let elapsed = self.clock.ticks.load(Ordering::Relaxed) / 1000;
-        let renewed = elapsed - elapsed % (BEACON_LIFE.as_secs() / 2);
-        Beacon::sign(&key, &[self.address], BEGIN + renewed + BEACON_LIFE.as_secs()).ok()
+        let renewed = elapsed - elapsed % (BEACON_LIFETIME.as_secs() / 2);
+        Beacon::sign(&key, &[self.address], SIMULATION_START_TIME + renewed + BEACON_LIFETIME.as_secs()).ok()
     }
 
     /// Returns the pages that have changed since the last call.
-    pub(crate) fn take_changed(&self) -> BTreeSet<Id> {
+    pub(crate) fn take_changed_pages(&self) -> BTreeSet<Id> {
         std::mem::take(&mut *lock(&self.changed))
     }
 }
 
 /// The first random value of a node, which becomes its key.
-fn first_random(name: &str, seed: u64) -> [u8; 32] {
+fn derive_key_seed(name: &str, seed: u64) -> [u8; 32] {
     // The key does not depend on the seed, so that beacons in pages stay valid.
     let _ = seed;
     *Id::hash(&[b"djdns/world/node/", name.as_bytes()]).as_bytes()
@@ -253,9 +253,9 @@ fn first_random(name: &str, seed: u64) -> [u8; 32] {
 ///
 /// # Errors
 /// The first rule that it has broken.
-pub(crate) fn invariant_steps_keep_the_rules(member: &Member) -> Result<(), String> {
+pub(crate) fn invariant_steps_keep_the_rules(member: &SimulatedNode) -> Result<(), String> {
     let watch = member.watch.borrow();
-    watch.violation().map_or(Ok(()), |violation| Err(format!("{} {violation}", member.name)))
+    watch.first_violation().map_or(Ok(()), |violation| Err(format!("{} {violation}", member.name)))
 }
 
 /// No crash and no peer damages a log. A repair would hide that from the other invariants.
@@ -285,7 +285,7 @@ pub(crate) fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), St
 ///
 /// # Errors
 /// The change that was lost.
-pub(crate) fn invariant_nothing_acknowledged_is_lost(member: &Member, node: &Node) -> Result<(), String> {
+pub(crate) fn invariant_nothing_acknowledged_is_lost(member: &SimulatedNode, node: &Node) -> Result<(), String> {
     for (page, statements) in &member.acknowledged {
         for id in statements {
             if node.stored(page, id).is_none() {

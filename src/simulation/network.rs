@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{CONNECT_PATIENCE, Happening, World, member::Member};
+use super::{CONNECT_TIMEOUT_MS, ScheduledEvent, ScenarioWorld, member::SimulatedNode};
 use crate::{
     key::PublicKey,
     sync::{AskId, Event, Input, Output},
@@ -27,32 +27,32 @@ impl Connectivity {
     }
 
     /// Whether messages from `a` reach `b`.
-    pub(crate) fn reaches(&self, a: usize, b: usize) -> bool {
+    pub(crate) fn can_reach(&self, a: usize, b: usize) -> bool {
         self.group[a] == self.group[b] && !self.muted.contains(&(a, b))
     }
 
     /// Whether a connection stays open, which needs both directions.
-    fn carries(&self, a: usize, b: usize) -> bool {
-        self.reaches(a, b) && self.reaches(b, a)
+    fn is_bidirectional(&self, a: usize, b: usize) -> bool {
+        self.can_reach(a, b) && self.can_reach(b, a)
     }
 
     /// Whether `a` can open a connection to `b`.
-    fn opens(&self, a: usize, b: usize) -> bool {
-        self.carries(a, b) && !self.shielded.contains(&(a, b))
+    fn can_open_connection(&self, a: usize, b: usize) -> bool {
+        self.is_bidirectional(a, b) && !self.shielded.contains(&(a, b))
     }
 }
 
-impl World<'_> {
-    pub(super) fn carry_out(&mut self, n: usize, output: Output) {
+impl ScenarioWorld<'_> {
+    pub(super) fn execute_output(&mut self, n: usize, output: Output) {
         match output {
             Output::Tell { peer, notice } => {
                 let Some(&to) = self.keys.get(&peer) else { return };
-                let count = if self.members[n].deception.repeats() { 2 } else { 1 };
-                if self.members[n].deception.keeps(&notice, &peer) {
+                let count = if self.members[n].deception.duplicates_notices() { 2 } else { 1 };
+                if self.members[n].deception.withholds_notice(&notice, &peer) {
                     return;
                 }
                 for _ in 0..count {
-                    if self.is_lost(n, to) {
+                    if self.is_message_lost(n, to) {
                         continue;
                     }
                     let peer = self.members[n].key;
@@ -70,18 +70,18 @@ impl World<'_> {
                 let life = self.members[n].life;
                 let patience = patience.as_millis() as u64;
                 self.asked.insert((n, ask));
-                let wait = self.latency();
+                let wait = self.random_latency();
                 self.messages += 1;
-                let request = Happening::Request { from: n, life, to, ask, request };
-                self.later(patience, Happening::Late { to: n, life, ask });
-                if !self.is_lost(n, to) {
-                    self.later(wait, request);
+                let request = ScheduledEvent::Request { from: n, life, to, ask, request };
+                self.schedule_event(patience, ScheduledEvent::Late { to: n, life, ask });
+                if !self.is_message_lost(n, to) {
+                    self.schedule_event(wait, request);
                 }
             }
             Output::Connect { addresses, key } => self.connect(n, &addresses, key),
             Output::Close { peer, .. } => {
                 if let Some(&other) = self.keys.get(&peer) {
-                    self.part(n, other);
+                    self.disconnect(n, other);
                 }
             }
             Output::Event(Event::Lied { peer, what }) => {
@@ -101,7 +101,7 @@ impl World<'_> {
         }
     }
 
-    pub(super) fn request(
+    pub(super) fn handle_request(
         &mut self,
         from: usize,
         life: u32,
@@ -113,16 +113,16 @@ impl World<'_> {
         if self.members[from].life != life || !is_connected {
             return;
         }
-        let Some(mut answer) = self.members[to].answer(&self.members[from], request) else {
+        let Some(mut answer) = self.members[to].answer_request(&self.members[from], request) else {
             return;
         };
         let mut is_false = false;
         if !self.members[to].is_honest {
-            is_false = self.members[to].deception.change(request, &mut answer, &mut self.chance);
+            is_false = self.members[to].deception.tamper_with_response(request, &mut answer, &mut self.chance);
         }
 
-        let is_slow = self.lines.carries(from, ask);
-        if self.is_lost(to, from) || !(is_slow || self.asked.remove(&(from, ask))) {
+        let is_slow = self.lines.carries_request(from, ask);
+        if self.is_message_lost(to, from) || !(is_slow || self.asked.remove(&(from, ask))) {
             return;
         }
         if is_false {
@@ -130,14 +130,14 @@ impl World<'_> {
         }
 
         if is_slow {
-            self.lines.respond(from, ask, answer);
+            self.lines.begin_response(from, ask, answer);
         } else {
             self.send(from, Input::Answered { ask, answer: Ok(answer) });
         }
     }
 
     /// Records that a provably false answer has arrived. An honest receiver has to detect the liar.
-    pub(super) fn is_lied_to(&mut self, n: usize, ask: AskId) {
+    pub(super) fn record_provable_lie(&mut self, n: usize, ask: AskId) {
         let Some(liar) = self.lies.remove(&(n, ask)) else { return };
         let is_there = self.members[n].connected.contains(&self.members[liar].key);
         if is_there && self.members[n].is_honest {
@@ -146,12 +146,12 @@ impl World<'_> {
     }
 
     fn connect(&mut self, from: usize, addresses: &[std::net::SocketAddr], key: Option<PublicKey>) {
-        let is_there = |member: &Member| {
+        let is_there = |member: &SimulatedNode| {
             addresses.contains(&member.address) && key.is_none_or(|key| key == member.key)
         };
         let to = self.members.iter().position(is_there);
         let reached = to.filter(|to| {
-            self.connectivity.opens(from, *to)
+            self.connectivity.can_open_connection(from, *to)
                 && self.members[*to].is_reachable
                 && self.members[*to].node.is_some()
                 && *to != from
@@ -160,8 +160,8 @@ impl World<'_> {
             let life = self.members[from].life;
             let why = "no node answers there".to_owned();
             let input = Input::ConnectFailed { key, addresses: addresses.to_vec(), why };
-            let failed = Happening::Input { to: from, life, input: Box::new(input) };
-            self.later(CONNECT_PATIENCE, failed);
+            let failed = ScheduledEvent::Input { to: from, life, input: Box::new(input) };
+            self.schedule_event(CONNECT_TIMEOUT_MS, failed);
             return;
         };
         let a = self.members[from].key;
@@ -178,7 +178,7 @@ impl World<'_> {
     }
 
     /// Closes a connection.
-    pub(super) fn part(&mut self, a: usize, b: usize) {
+    pub(super) fn disconnect(&mut self, a: usize, b: usize) {
         self.lines.disconnect(a, b);
         for (one, other) in [(a, b), (b, a)] {
             let peer = self.members[other].key;
@@ -189,15 +189,15 @@ impl World<'_> {
     }
 
     /// Closes connections whose ends can no longer reach each other.
-    pub(super) fn fade(&mut self) {
+    pub(super) fn close_broken_connections(&mut self) {
         for a in 0..self.members.len() {
             let peers: Vec<PublicKey> = self.members[a].connected.iter().copied().collect();
             for peer in peers {
                 let Some(&b) = self.keys.get(&peer) else { continue };
                 let is_mutual = self.members[b].connected.contains(&self.members[a].key);
-                if !self.connectivity.carries(a, b) || !is_mutual || self.members[b].node.is_none()
+                if !self.connectivity.is_bidirectional(a, b) || !is_mutual || self.members[b].node.is_none()
                 {
-                    self.part(a, b);
+                    self.disconnect(a, b);
                 }
             }
         }
@@ -206,29 +206,29 @@ impl World<'_> {
     /// Sends input to a connected node, with latency.
     pub(super) fn send(&mut self, to: usize, input: Input) {
         self.messages += 1;
-        let wait = self.latency();
+        let wait = self.random_latency();
         let life = self.members[to].life;
-        self.later(wait, Happening::Input { to, life, input: Box::new(input) });
+        self.schedule_event(wait, ScheduledEvent::Input { to, life, input: Box::new(input) });
     }
 
     /// Sends input in order, as notices and connection events require.
     fn send_in_order(&mut self, from: usize, to: usize, input: Input) {
         self.messages += 1;
-        let wait = self.latency();
+        let wait = self.random_latency();
         let life = self.members[to].life;
         let newest = self.ordered.get(&(from, to)).copied().unwrap_or(0);
         let at = (self.now() + wait).max(newest);
         self.ordered.insert((from, to), at);
         let wait = at - self.now();
-        self.later(wait, Happening::Input { to, life, input: Box::new(input) });
+        self.schedule_event(wait, ScheduledEvent::Input { to, life, input: Box::new(input) });
     }
 
-    pub(super) fn latency(&mut self) -> u64 {
+    pub(super) fn random_latency(&mut self) -> u64 {
         let (from, to) = self.scenario.network.latency;
-        self.chance.between(from, to)
+        self.chance.next_between(from, to)
     }
 
-    pub(super) fn is_lost(&mut self, a: usize, b: usize) -> bool {
-        !self.connectivity.reaches(a, b) || self.chance.happens(self.scenario.network.lost)
+    pub(super) fn is_message_lost(&mut self, a: usize, b: usize) -> bool {
+        !self.connectivity.can_reach(a, b) || self.chance.happens_with_basis_points(self.scenario.network.lost)
     }
 }

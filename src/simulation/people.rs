@@ -23,21 +23,21 @@ use crate::{
         record::{PageLink, RecordType},
         roster_rows,
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// Start of the simulation: 2026-11-20, in seconds since 1970 (UTC).
-pub(crate) const BEGIN: u64 = 1_795_132_800;
+pub(crate) const SIMULATION_START_TIME: u64 = 1_795_132_800;
 /// The total power in basis points.
-const ALL: u16 = 10_000;
+const TOTAL_POWER_BP: u16 = 10_000;
 
 /// The key of a participant.
-pub(crate) fn key(person: &str) -> SecretKey {
+pub(crate) fn participant_secret_key(person: &str) -> SecretKey {
     SecretKey::from_seed(Id::hash(&[b"djdns/world/", person.as_bytes()]).as_bytes())
 }
 
 /// An additional key of a participant.
-pub(crate) fn other_key(person: &str, n: u32) -> SecretKey {
+pub(crate) fn additional_secret_key(person: &str, n: u32) -> SecretKey {
     let seed = Id::hash(&[b"djdns/world/", person.as_bytes(), b"/", &n.to_be_bytes()]);
     SecretKey::from_seed(seed.as_bytes())
 }
@@ -46,26 +46,26 @@ pub(crate) fn other_key(person: &str, n: u32) -> SecretKey {
 ///
 /// # Errors
 /// Why it failed, as a sentence.
-pub(crate) fn found(plan: &PagePlan, begin: u64) -> Result<(Page, PageLog), String> {
+pub(crate) fn found_page(plan: &PagePlan, begin: u64) -> Result<(Page, PageLog), String> {
     let name = Name::parse(&plan.name).map_err(|refusal| refusal.to_string())?;
-    let people = plan.power.iter().map(|(person, power)| (key(person).public(), *power));
+    let people = plan.power.iter().map(|(person, power)| (participant_secret_key(person).public(), *power));
     let numbered = |(person, count): (&String, &u32)| {
         let person = person.clone();
-        (0..*count).map(move |n| (other_key(&person, n).public(), 1))
+        (0..*count).map(move |n| (additional_secret_key(&person, n).public(), 1))
     };
     let roster = roster_rows(people.chain(plan.keys_of.iter().flat_map(numbered)));
     let salt = Id::hash(&[b"djdns/world/salt/", name.wire()]);
-    let names = names(plan.names, &name)?;
+    let names = generate_address_entries(plan.names, &name)?;
     let genesis = RawGenesis::new(name, roster, Parameters::default(), begin, salt);
     let founded = Page::found(genesis, names).map_err(|refusal| refusal.to_string())?;
     Ok((founded.0, PageLog { raw: founded.1, ..PageLog::default() }))
 }
 
 /// Creates `count` entries with one address each.
-fn names(count: u32, page: &Name) -> Result<Vec<(Owner, RecordSets)>, String> {
+fn generate_address_entries(count: u32, page: &Name) -> Result<Vec<(Owner, RecordSets)>, String> {
     let named = |n: u32| {
         let owner = Owner::parse(&format!("n{n}"), page).map_err(|refusal| refusal.to_string())?;
-        let address = addressed(Ipv4Addr::from(0x0a02_0000 + n));
+        let address = address_record_sets(Ipv4Addr::from(0x0a02_0000 + n));
         let sets = RecordSets::admit(address, &owner, page);
         sets.map(|sets| (owner, sets)).map_err(|refusal| refusal.to_string())
     };
@@ -76,23 +76,23 @@ fn names(count: u32, page: &Name) -> Result<Vec<(Owner, RecordSets)>, String> {
 ///
 /// # Errors
 /// Why it is invalid, as a sentence.
-pub(crate) fn owner(page: &Governance, word: &str) -> Result<Owner, String> {
+pub(crate) fn parse_owner(page: &Governance, word: &str) -> Result<Owner, String> {
     Owner::parse(word, page.page().name()).map_err(|refusal| format!("`{word}`: {refusal}"))
 }
 
 /// Record sets with a single address.
-pub(crate) fn addressed(address: Ipv4Addr) -> Vec<RecordSet> {
+pub(crate) fn address_record_sets(address: Ipv4Addr) -> Vec<RecordSet> {
     let rdata = vec![Rdata(address.octets().into())];
     vec![RecordSet { rtype: RecordType::A, ttl: 60, rdata }]
 }
 
 /// Whether the record sets have exactly this address.
 pub(crate) fn has_address(sets: &RecordSets, address: Ipv4Addr) -> bool {
-    sets.clone().into_vec() == addressed(address)
+    sets.clone().into_vec() == address_record_sets(address)
 }
 
 /// A record set that links to a page, with the beacon of one of its hosts if it fits.
-pub(crate) fn linked(page: &Id, beacon: Option<String>) -> Vec<RecordSet> {
+pub(crate) fn link_record_sets(page: &Id, beacon: Option<String>) -> Vec<RecordSet> {
     let link = |beacons| PageLink { page: *page, beacons }.to_rdata();
     let rdata = link(beacon.into_iter().collect()).or_else(|| link(Vec::new()));
     let rdata = rdata.map(|rdata| Rdata(rdata.into())).into_iter().collect();
@@ -100,7 +100,7 @@ pub(crate) fn linked(page: &Id, beacon: Option<String>) -> Vec<RecordSet> {
 }
 
 /// Creates an operation that sets the records of an owner, at the time of its author's node.
-pub(crate) fn operation(
+pub(crate) fn build_operation(
     (page, now): (&Governance, u64),
     key: &SecretKey,
     slot: u32,
@@ -114,13 +114,13 @@ pub(crate) fn operation(
 }
 
 /// Creates a ballot.
-pub(crate) fn ballot(key: &SecretKey, sequence: u64, mut rows: Vec<(Id, Choice)>) -> Body {
+pub(crate) fn build_ballot(key: &SecretKey, sequence: u64, mut rows: Vec<(Id, Choice)>) -> Body {
     rows.order_by_key(|(id, _)| *id);
     Body::Ballot(Ballot { voter: key.public().raw(), sequence, rows, reason: String::new() })
 }
 
 /// Creates a presence with another node or with delegates.
-pub(crate) fn presence(
+pub(crate) fn build_presence(
     page: &Governance,
     key: &SecretKey,
     change: impl FnOnce(&mut Presence),
@@ -135,7 +135,7 @@ pub(crate) fn presence(
 
 /// Lends all power to one key.
 pub(crate) fn lend_all(presence: &mut Presence, to: &SecretKey) {
-    presence.away = vec![(to.public().raw(), ALL)];
+    presence.away = vec![(to.public().raw(), TOTAL_POWER_BP)];
 }
 
 /// Signs a statement without checking it.
@@ -151,19 +151,19 @@ pub(crate) fn sign_unchecked(page: &Id, body: &Body, key: &SecretKey) -> (Id, Ve
 }
 
 /// A signed statement with its id.
-pub(crate) type Signed = (Id, Vec<u8>);
+pub(crate) type EncodedStatementWithId = (Id, Vec<u8>);
 
 /// Caches ballots of many keys. Signing them takes long, and they are the same in every run.
 #[derive(Default)]
-pub struct Crowd(BTreeMap<(Id, String, Id), Vec<Signed>>);
+pub struct Crowd(BTreeMap<(Id, String, Id), Vec<EncodedStatementWithId>>);
 
 impl Crowd {
     /// Ballots with which `count` keys of a participant approve an operation.
-    pub fn approvals(&mut self, page: &Id, person: &str, count: u32, target: &Id) -> &[Signed] {
+    pub fn approvals(&mut self, page: &Id, person: &str, count: u32, target: &Id) -> &[EncodedStatementWithId] {
         self.0.entry((*page, person.to_owned(), *target)).or_insert_with(|| {
             let signed = |n| {
-                let key = other_key(person, n);
-                sign_unchecked(page, &ballot(&key, 1, vec![(*target, Choice::Approve)]), &key)
+                let key = additional_secret_key(person, n);
+                sign_unchecked(page, &build_ballot(&key, 1, vec![(*target, Choice::Approve)]), &key)
             };
             (0..count).map(signed).collect()
         })

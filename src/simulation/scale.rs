@@ -18,8 +18,8 @@ mod votes;
 
 pub use attacks::{Eclipse, Sybil, eclipse, sybil};
 pub use figures::{Flood, Spread};
-use network::{Network, STARTS};
-use page::{HOSTS, Stage};
+use network::{ScaleNetwork, START_WINDOW_MS};
+use page::{HOST_COUNT, ChangeStage};
 
 use crate::text::simulation::scale_replay_command;
 
@@ -27,11 +27,11 @@ use crate::text::simulation::scale_replay_command;
 pub const NODES_MIN: usize = 20;
 pub const NODES_MAX: usize = 20_000;
 /// Time after the last start in which nodes find their peers, in ms (choice: several rounds of connecting).
-const SETTLES: u64 = 600_000;
+const SETTLE_TIME_MS: u64 = 600_000;
 /// The longest time for a change to reach all nodes, in ms (choice).
-const SPREADS: u64 = 3_600_000;
+const SPREAD_TIMEOUT_MS: u64 = 3_600_000;
 /// Time after that in which late announcements still arrive, in ms (choice).
-const ECHOES: u64 = 30_000;
+const LATE_ANNOUNCEMENT_TIME_MS: u64 = 30_000;
 const HOUR: u64 = 3_600_000;
 /// Keys of the attacker that surrounds a node, and honest nodes around it, at most (choice: more change nothing for it).
 const ECLIPSE_KEYS: usize = 1000;
@@ -65,7 +65,7 @@ pub struct Costs {
 
 /// All bytes of a node in both directions, with handshakes, keep-alives and discovery.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Load {
+pub(crate) struct NodeTrafficLoad {
     pub peers: u64,
     pub idle_bytes_per_day: u64,
     /// A proposal, a second ballot and the seal. The proposal counts as a ballot.
@@ -74,10 +74,10 @@ pub(crate) struct Load {
 
 /// The median load of each kind of node.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Loads {
-    pub reader: Load,
-    pub reachable_reader: Load,
-    pub host: Load,
+pub(crate) struct LoadByNodeKind {
+    pub reader: NodeTrafficLoad,
+    pub reachable_reader: NodeTrafficLoad,
+    pub host: NodeTrafficLoad,
 }
 
 /// A report with the figures for which the released type has no field.
@@ -85,7 +85,7 @@ pub(crate) struct Loads {
 pub(crate) struct FullReport {
     #[serde(flatten)]
     pub report: Report,
-    pub loads: Loads,
+    pub loads: LoadByNodeKind,
 }
 
 /// Runs the simulation. Its parts do not depend on each other, so each has a thread.
@@ -93,15 +93,15 @@ pub(crate) struct FullReport {
 /// # Errors
 /// The failure, as a sentence.
 pub fn run(nodes: usize, seed: u64) -> Result<Report, String> {
-    run_in_full(nodes, seed).map(|full| full.report)
+    run_with_full_report(nodes, seed).map(|full| full.report)
 }
 
-pub(crate) fn run_in_full(nodes: usize, seed: u64) -> Result<FullReport, String> {
+pub(crate) fn run_with_full_report(nodes: usize, seed: u64) -> Result<FullReport, String> {
     let (costs, eclipse, sybil) = thread::scope(|scope| {
-        let costs = scope.spawn(|| measure(nodes, seed));
+        let costs = scope.spawn(|| measure_costs_and_loads(nodes, seed));
         let sybil = scope.spawn(|| sybil(nodes, seed));
         let eclipse = eclipse(nodes.min(ECLIPSE_NODES_MAX), ECLIPSE_KEYS, seed);
-        (ended(costs.join()), eclipse, ended(sybil.join()))
+        (unwrap_thread_result(costs.join()), eclipse, unwrap_thread_result(sybil.join()))
     });
     let (costs, loads) = costs?;
     let report = Report {
@@ -116,7 +116,7 @@ pub(crate) fn run_in_full(nodes: usize, seed: u64) -> Result<FullReport, String>
 }
 
 /// The result of a thread. Its panic goes on in this one.
-fn ended<T>(joined: thread::Result<T>) -> T {
+fn unwrap_thread_result<T>(joined: thread::Result<T>) -> T {
     joined.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
@@ -125,26 +125,26 @@ fn ended<T>(joined: thread::Result<T>) -> T {
 /// # Errors
 /// The failure, as a sentence.
 pub fn costs(nodes: usize, seed: u64) -> Result<Costs, String> {
-    measure(nodes, seed).map(|(costs, _)| costs)
+    measure_costs_and_loads(nodes, seed).map(|(costs, _)| costs)
 }
 
-fn measure(nodes: usize, seed: u64) -> Result<(Costs, Loads), String> {
-    let mut network = Network::new(nodes, seed)?;
-    network.add_routers();
-    network.start();
-    network.run(STARTS + SETTLES);
+fn measure_costs_and_loads(nodes: usize, seed: u64) -> Result<(Costs, LoadByNodeKind), String> {
+    let mut network = ScaleNetwork::new(nodes, seed)?;
+    network.put_readers_behind_routers();
+    network.start_honest_nodes();
+    network.run_until(START_WINDOW_MS + SETTLE_TIME_MS);
     let links = network.nodes.iter().map(|node| node.links.len());
     let all = links.clone().sum::<usize>();
     let connections_max = links.max().unwrap_or(0);
-    let author = HOSTS + network.chance.below((nodes - HOSTS) as u64) as usize;
-    let ballot = spread(&mut network, author, Stage::Voted)?;
-    let ballot_bytes = change_bytes(&network);
-    let seal = spread(&mut network, 0, Stage::Sealed)?;
-    let seal_bytes = change_bytes(&network);
+    let author = HOST_COUNT + network.chance.next_below((nodes - HOST_COUNT) as u64) as usize;
+    let ballot = measure_change_spread(&mut network, author, ChangeStage::Voted)?;
+    let ballot_bytes = last_change_bytes_per_node(&network);
+    let seal = measure_change_spread(&mut network, 0, ChangeStage::Sealed)?;
+    let seal_bytes = last_change_bytes_per_node(&network);
 
-    let before = figures::total(&network);
-    let idle_bytes = idle_hour(&mut network);
-    let after = figures::total(&network);
+    let before = figures::total_traffic(&network);
+    let idle_bytes = measure_idle_hour(&mut network);
+    let after = figures::total_traffic(&network);
     let each = |before: u64, after: u64| (after - before) as f64 / nodes as f64;
     let costs = Costs {
         connections: all as f64 / nodes as f64,
@@ -155,36 +155,36 @@ fn measure(nodes: usize, seed: u64) -> Result<(Costs, Loads), String> {
         idle_bytes: each(before.sent, after.sent),
     };
 
-    let load = |group: Vec<usize>| Load {
+    let load = |group: Vec<usize>| NodeTrafficLoad {
         peers: median(&group, |n| network.nodes[n].links.len() as u64),
         idle_bytes_per_day: median(&group, |n| 24 * idle_bytes[n]),
         change_bytes: median(&group, |n| 2 * ballot_bytes[n] + seal_bytes[n]),
     };
-    let (reachable, behind_routers) = (HOSTS..nodes).partition(|n| network.nodes[*n].is_reachable);
+    let (reachable, behind_routers) = (HOST_COUNT..nodes).partition(|n| network.nodes[*n].is_reachable);
     Ok((
         costs,
-        Loads {
+        LoadByNodeKind {
             reader: load(behind_routers),
             reachable_reader: load(reachable),
-            host: load((0..HOSTS).collect()),
+            host: load((0..HOST_COUNT).collect()),
         },
     ))
 }
 
 /// The bytes of each node for the last change.
-fn change_bytes(network: &Network) -> Vec<u64> {
+fn last_change_bytes_per_node(network: &ScaleNetwork) -> Vec<u64> {
     network.nodes.iter().map(|node| node.changes.sent + node.changes.received).collect()
 }
 
 /// Lets an hour pass. Returns the bytes of each node.
-fn idle_hour(network: &mut Network) -> Vec<u64> {
+fn measure_idle_hour(network: &mut ScaleNetwork) -> Vec<u64> {
     const MINUTE: u64 = HOUR / 60;
-    let bytes = |node: &network::Node| node.all.sent + node.all.received + node.upkeep;
+    let bytes = |node: &network::ScaleNode| node.all.sent + node.all.received + node.upkeep;
     let before: Vec<u64> = network.nodes.iter().map(bytes).collect();
 
     for _ in 0..60 {
-        network.run(network.now + MINUTE);
-        upkeep::count(network, Duration::from_millis(MINUTE));
+        network.run_until(network.now + MINUTE);
+        upkeep::add_upkeep_traffic(network, Duration::from_millis(MINUTE));
     }
     network.nodes.iter().zip(before).map(|(node, before)| bytes(node) - before).collect()
 }
@@ -192,19 +192,19 @@ fn idle_hour(network: &mut Network) -> Vec<u64> {
 fn median(nodes: &[usize], value: impl Fn(usize) -> u64) -> u64 {
     let mut values: Vec<u64> = nodes.iter().map(|n| value(*n)).collect();
     values.sort_unstable();
-    figures::part(&values, 50)
+    figures::percentile(&values, 50)
 }
 
 /// Lets a change spread from a node to all others.
-fn spread(network: &mut Network, from: usize, stage: Stage) -> Result<Spread, String> {
+fn measure_change_spread(network: &mut ScaleNetwork, from: usize, stage: ChangeStage) -> Result<Spread, String> {
     let begin = network.now;
-    network.change(from, stage);
-    while network.now < begin + SPREADS && !figures::is_everywhere(network) {
-        network.run(network.now + 1000);
+    network.inject_change(from, stage);
+    while network.now < begin + SPREAD_TIMEOUT_MS && !figures::has_change_reached_all(network) {
+        network.run_until(network.now + 1000);
     }
-    network.run(network.now + ECHOES);
+    network.run_until(network.now + LATE_ANNOUNCEMENT_TIME_MS);
     if network.accused > 0 {
         return Err(format!("{} honest nodes were wrongly treated as dishonest", network.accused));
     }
-    Ok(figures::of_change(network, from, begin))
+    Ok(figures::compute_spread_figures(network, from, begin))
 }

@@ -148,7 +148,7 @@ pub struct Event {
     /// Seconds since the start. Two numbers mean a random time between them.
     pub at: When,
     /// How often the action is repeated.
-    #[serde(default = "once")]
+    #[serde(default = "default_count_of_one")]
     pub times: u32,
     /// Seconds between repetitions.
     #[serde(default)]
@@ -157,7 +157,7 @@ pub struct Event {
     pub deed: Deed,
 }
 
-fn once() -> u32 {
+fn default_count_of_one() -> u32 {
     1
 }
 
@@ -301,7 +301,7 @@ impl Scenario {
             name: name.to_owned(),
             error: Box::new(error),
         })?;
-        match scenario.unknown() {
+        match scenario.find_unknown_name() {
             Some((what, word)) => {
                 Err(ScenarioRefusal::Unknown { name: name.to_owned(), what, word })
             }
@@ -310,17 +310,17 @@ impl Scenario {
     }
 
     /// The first unknown name, and what it should refer to.
-    fn unknown(&self) -> Option<(&'static str, String)> {
-        let pages = self.events.iter().flat_map(|event| event.deed.pages());
+    fn find_unknown_name(&self) -> Option<(&'static str, String)> {
+        let pages = self.events.iter().flat_map(|event| event.deed.referenced_pages());
         let pages = pages.chain(self.expect.iter().map(|expect| &expect.page));
         let pages = pages.chain(self.pages.values().filter_map(|plan| plan.above.as_ref()));
         let held = self.nodes.values().filter_map(|node| node.holds.as_ref()).flatten();
         let mut pages = pages.chain(held);
-        let nodes = self.events.iter().flat_map(|event| event.deed.nodes());
+        let nodes = self.events.iter().flat_map(|event| event.deed.referenced_nodes());
         let meant = self.expect.iter().filter_map(|expect| expect.nodes.as_ref()).flatten();
         let mut nodes = nodes.chain(meant);
         let people: Vec<&String> = self.nodes.values().flat_map(|node| &node.people).collect();
-        let mut speakers = self.events.iter().flat_map(|event| event.deed.people());
+        let mut speakers = self.events.iter().flat_map(|event| event.deed.referenced_people());
         let page = pages.find(|page| !self.pages.contains_key(*page));
         let node = nodes.find(|node| !self.nodes.contains_key(*node));
         let person = speakers.find(|person| !people.contains(person));
@@ -330,7 +330,7 @@ impl Scenario {
 }
 
 impl Deed {
-    fn pages(&self) -> Vec<&String> {
+    fn referenced_pages(&self) -> Vec<&String> {
         match self {
             Deed::Propose { page, .. }
             | Deed::Vote { page, .. }
@@ -348,7 +348,7 @@ impl Deed {
         }
     }
 
-    fn nodes(&self) -> Vec<&String> {
+    fn referenced_nodes(&self) -> Vec<&String> {
         match self {
             Deed::Host { node, .. }
             | Deed::Contradict { node, .. }
@@ -367,7 +367,7 @@ impl Deed {
         }
     }
 
-    fn people(&self) -> Vec<&String> {
+    fn referenced_people(&self) -> Vec<&String> {
         match self {
             Deed::Propose { by, .. }
             | Deed::Vote { by, .. }

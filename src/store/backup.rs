@@ -32,7 +32,7 @@ use crate::{
     hooks::Features,
     id::Id,
     os::{file_system, permissions},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The directory of sites in a data directory, and the list of versions in it.

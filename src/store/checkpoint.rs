@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     id::Id,
-    limits::{IMAGE_WRITE_BYTES, LOG_VERIFIED_GROWTH_BYTES},
+    limits::{IMAGE_WRITE_BYTES, LOG_VERIFY_MARK_INTERVAL_BYTES},
     util::mutex::lock,
 };
 
@@ -85,7 +85,7 @@ impl Store {
             if scan.position().digest != after.digest {
                 return Err(scan.fault_at_position(FaultKind::Content).into());
             }
-        } else if scan.length() >= LOG_VERIFIED_GROWTH_BYTES {
+        } else if scan.length() >= LOG_VERIFY_MARK_INTERVAL_BYTES {
             scan.trust_verified_prefix(&VerifiedPrefix::read(&*self.disk, &self.page_dir(page)));
         }
         read_records(&mut scan, |_, record| visit(record))?;

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use self::pending::DISK_CALLS;
 use crate::{
     os::{file_system, permissions},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// Directories and files with absolute paths.

@@ -19,7 +19,7 @@ use super::atomic_file::{self, Magic};
 use crate::{
     hooks::Features,
     id::Id,
-    util::{sort::Order as _, text_file},
+    util::{sort::CompactSort as _, text_file},
 };
 
 /// The handling of a file that is damaged or missing.

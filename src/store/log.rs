@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     id::Id,
-    limits::{LOG_FOUNDING_FRAME_BYTES, LOG_FRAME_BYTES_MAX, LOG_VERIFIED_GROWTH_BYTES},
+    limits::{LOG_FOUNDING_FRAME_BYTES, LOG_FRAME_BYTES_MAX, LOG_VERIFY_MARK_INTERVAL_BYTES},
 };
 
 /// An open log that is valid up to its end.
@@ -200,7 +200,7 @@ impl WriteAheadLog {
 
     /// Records the frames that the log was founded with as verified, if they are many.
     pub(super) fn save_verified(&self, disk: &dyn Disk, dir: &Path) {
-        if self.verified.bytes >= LOG_VERIFIED_GROWTH_BYTES {
+        if self.verified.bytes >= LOG_VERIFY_MARK_INTERVAL_BYTES {
             // If this fails, the next opening only takes longer.
             let _ = self.verified.write(disk, dir);
         }

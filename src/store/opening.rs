@@ -25,7 +25,7 @@ use super::{
     state_files,
     verified::VerifiedPrefix,
 };
-use crate::{id::Id, limits::LOG_VERIFIED_GROWTH_BYTES};
+use crate::{id::Id, limits::LOG_VERIFY_MARK_INTERVAL_BYTES};
 
 /// Index entries that are added in one batch during a rebuild (choice: a few hundred KiB).
 const REBUILD_BATCH_ENTRIES: usize = 10_000;
@@ -309,7 +309,7 @@ fn check_log(
             notices.push(Notice::TornTail { page: *page, offset, bytes: opened.torn_bytes });
         }
     }
-    if opened.hashed_bytes >= LOG_VERIFIED_GROWTH_BYTES {
+    if opened.hashed_bytes >= LOG_VERIFY_MARK_INTERVAL_BYTES {
         // If this fails, the next opening only takes longer.
         let _ = opened.verified.write(disk, dir);
     }

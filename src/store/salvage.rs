@@ -17,8 +17,8 @@ use super::{
 };
 use crate::{
     id::Id,
-    limits::{DAMAGED_LOGS_KEPT, SALVAGED_BYTES_MAX, TOO_LARGE},
-    util::sort::Order as _,
+    limits::{DAMAGED_LOGS_KEPT, REPAIRABLE_LOG_BYTES_MAX, TOO_LARGE_MESSAGE},
+    util::sort::CompactSort as _,
 };
 
 /// The start of the name of a damaged log in its page's directory. A number follows.
@@ -45,9 +45,9 @@ impl Store {
         let io = io_error_context("read", &path);
         let file = self.disk.open(&path, Access::Read).map_err(&io)?;
         let length =
-            Some(file.length().map_err(&io)?).filter(|length| *length < SALVAGED_BYTES_MAX);
+            Some(file.length().map_err(&io)?).filter(|length| *length < REPAIRABLE_LOG_BYTES_MAX);
         let Some(length) = length.and_then(|length| usize::try_from(length).ok()) else {
-            let why = format!("the repair of this log is {TOO_LARGE}. Use a 64-bit system for it");
+            let why = format!("the repair of this log is {TOO_LARGE_MESSAGE}. Use a 64-bit system for it");
             return Err(io(std::io::Error::new(ErrorKind::OutOfMemory, why)));
         };
         let mut bytes = vec![0; length];

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
     use crate::{
         id::Id,
-        limits::LOG_VERIFIED_GROWTH_BYTES,
+        limits::LOG_VERIFY_MARK_INTERVAL_BYTES,
         store::{LOG_FILE, Notice, Record, Store, disk::Access, fake::FakeDisk},
     };
 
@@ -79,7 +79,7 @@ mod tests {
     }
 
     fn record(filler: u8) -> Record {
-        Record::unnamed(1, vec![filler; (LOG_VERIFIED_GROWTH_BYTES / FRAMES) as usize])
+        Record::unnamed(1, vec![filler; (LOG_VERIFY_MARK_INTERVAL_BYTES / FRAMES) as usize])
     }
 
     /// A disk with a long log that has been opened once.

@@ -20,7 +20,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::trie::Trie,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// Announces this node's new standing. Before, it had this seal and open set. `source` has the news already, so it gets

@@ -27,8 +27,8 @@ use crate::{
     key::PublicKey,
     limits::*,
     sync::introduction::ConnectionPath,
-    time::{Tick, millis},
-    util::{backoff::Backoff, collect::CollectTree as _, sort::Order as _},
+    time::{Tick, to_millis},
+    util::{backoff::Backoff, collect::CollectTree as _, sort::CompactSort as _},
 };
 
 pub use file::BookRefusal;
@@ -659,12 +659,12 @@ impl DialAttempts {
         }
         let doublings = self.failures.min(20);
         self.failures = self.failures.saturating_add(1);
-        let mut pause = Backoff::new(BOOK_RETRY_FIRST, BOOK_RETRY_MAX).pause(doublings);
+        let mut pause = Backoff::new(BOOK_RETRY_FIRST, BOOK_RETRY_MAX).nth_delay(doublings);
         if self.is_needed {
-            let share = now.tick().since(self.since) / NEEDED_RETRY_SHARE;
-            pause = pause.min(share.max(NEEDED_RETRY_MIN));
+            let share = now.tick().since(self.since) / SIGNER_RETRY_OUTAGE_DIVISOR;
+            pause = pause.min(share.max(SIGNER_RETRY_DELAY_MIN));
         }
-        let jitter = seeded_random(seed ^ u64::from(self.failures), salt) % millis(pause / 2);
+        let jitter = seeded_random(seed ^ u64::from(self.failures), salt) % to_millis(pause / 2);
         self.next = now.tick() + pause - pause / 4 + Duration::from_millis(jitter);
     }
 
@@ -672,7 +672,7 @@ impl DialAttempts {
     /// only if they call at the same time (N9). The periods are powers of two, so a longer period's moments are shared.
     fn align_retry_with_peer(&mut self, me: &PublicKey, peer: &PublicKey, now: Moment) {
         let pause = self.next.since(now.tick()).as_secs();
-        if pause >= SHARED_MOMENTS_FROM.as_secs() {
+        if pause >= SYNCHRONIZED_CALL_PAUSE_MIN.as_secs() {
             let period = 1 << pause.ilog2();
             let pair = [me.min(peer).as_bytes().as_slice(), me.max(peer).as_bytes()].concat();
             let passed = now.unix.wrapping_add(seeded_random(0, &pair)) % period;

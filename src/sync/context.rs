@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     governance::known_seal::KnownSeal, id::Id, key::PublicKey, limits::*, time::Tick,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The shared state of one page.

@@ -34,7 +34,7 @@ use crate::{
         trie::Excerpt,
     },
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The most seats in a response (choice: as many as the nodes whose last attestation is stored).

@@ -31,7 +31,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::entry::Rdata,
-    time::{Tick, millis},
+    time::{Tick, to_millis},
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -87,7 +87,7 @@ impl SyncEngine {
             host_searches: HostSearches::default(),
             dialler: DiallerState::new(),
             peer_requests: RateLimiter::new(
-                Rate::one_per(PEER_REQUESTS_BURST, PEER_REQUESTS_EVERY),
+                Rate::one_per(PEER_REQUESTS_BURST, PEER_REQUESTS_INTERVAL),
                 Tick::START,
             ),
             clock_off: [None; 2],
@@ -258,7 +258,7 @@ impl SyncEngine {
             let lasted = now.tick().since(peer.since.tick());
             match peer.outbound {
                 true if self.counts_as_failed_attempt(key, lasted) => self.manager.book.parted(key, 0, now),
-                true => self.manager.book.parted(key, millis(lasted), now),
+                true => self.manager.book.parted(key, to_millis(lasted), now),
                 false => self.manager.book.on_inbound_closed(key),
             }
         }
@@ -623,7 +623,7 @@ impl SyncEngine {
     /// The connected peers, ordered by key.
     pub fn peers(&self) -> Vec<PeerReport> {
         let owing = self.manager.late_peers_without_progress();
-        let owes = |key| owing.get(key).map(|at| millis(self.manager.now.tick().since(*at)));
+        let owes = |key| owing.get(key).map(|at| to_millis(self.manager.now.tick().since(*at)));
         let peers = self.manager.peers.iter();
         peers.map(|(key, peer)| PeerReport { owes: owes(key), ..self.build_peer_report(key, peer) }).collect()
     }

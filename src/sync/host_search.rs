@@ -19,7 +19,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _, sort::Order as _},
+    util::{backoff::Backoff, collect::CollectTree as _, sort::CompactSort as _},
 };
 
 impl SyncEngine {
@@ -97,7 +97,7 @@ impl SyncEngine {
     }
 
     fn begin_round(&mut self, id: &Id, parent: Id, search: &mut HostSearchState, replica: &dyn Replica) {
-        let pause = Backoff::new(HOST_SEARCH_PAUSE, HOST_SEARCH_PAUSE_MAX).pause(search.rounds);
+        let pause = Backoff::new(HOST_SEARCH_PAUSE, HOST_SEARCH_PAUSE_MAX).nth_delay(search.rounds);
         search.next_round = self.manager.jittered_deadline(pause);
         search.rounds += 1;
         search.asked.clear();
@@ -132,7 +132,7 @@ impl SyncEngine {
         let lacks_guide = self.lacks_host(&parent)
             || is_light_without_host
             || search.is_for_lookup && search.rounds > 1;
-        let is_stalled = search.is_for_lookup && search.rounds > HOST_SEARCH_PATIENT_ROUNDS;
+        let is_stalled = search.is_for_lookup && search.rounds > HOST_SEARCH_ONE_SOURCE_ROUNDS;
         if lacks_guide && (is_orphan || is_stalled) {
             self.dial_parent_hosts(&parent, search, replica);
         }
@@ -222,7 +222,7 @@ impl SyncEngine {
         let has_source = self.pages.get(id).is_some_and(|page| {
             page.context.source_peers().next().is_some() && !page.seat_calls.check.lacks_host()
         });
-        let is_stalled = search.is_for_lookup && search.rounds > HOST_SEARCH_PATIENT_ROUNDS;
+        let is_stalled = search.is_for_lookup && search.rounds > HOST_SEARCH_ONE_SOURCE_ROUNDS;
         if is_stalled || !has_source && (is_from_host || search.called.len() < HOST_SEARCH_CALLS) {
             return beacons.to_vec();
         }

@@ -10,7 +10,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::trie::{Fetch, Path},
-    time::{Tick, millis},
+    time::{Tick, to_millis},
 };
 
 /// Requests for parts that are under way.
@@ -59,7 +59,7 @@ impl InFlightRequests {
     /// When a request is late: after twice the expected time for its parts, and not before any answer of its peer would
     /// be. The expected time follows the newest averages.
     fn late_at(&self, row: &PendingPartsRequest) -> Tick {
-        let most = millis(LATE_MAX);
+        let most = to_millis(LATE_MAX);
         let parts = row.parts.parts.len() as u64;
         let span = (2 * 16 * parts * self.took).checked_div(self.given).unwrap_or(most).min(most);
         row.peer_late_at.max(row.since + Duration::from_millis(span))
@@ -128,7 +128,7 @@ impl InFlightRequests {
             }
             return;
         }
-        self.took = self.took * 3 / 4 + millis(now.since(row.since));
+        self.took = self.took * 3 / 4 + to_millis(now.since(row.since));
         self.given = self.given * 3 / 4 + 16 * row.parts.parts.len() as u64;
         for other in self.rows.iter_mut().filter(|row| row.peer == *peer) {
             other.peer_late_at += now.since(other.since);

@@ -28,7 +28,7 @@ use super::{
 use crate::{
     governance::chain::ChainProof,
     key::PublicKey,
-    limits::{ANSWER_BYTES_MAX, ASK_PATIENCE, LADDER_MEMORY_MAX, LIGHT_RETRY, PAUSE_MAX},
+    limits::{ANSWER_BYTES_MAX, ASK_PATIENCE, LADDER_MEMORY_MAX, LIGHT_BUSY_RETRY_DELAY, PAUSE_MAX},
     page::trie::Excerpt,
     time::Tick,
 };
@@ -118,7 +118,7 @@ impl LadderSync {
         let form = RequestEncoding::Parts(transfer.number);
         transfer.is_asked = page.request_ladder_parts(&transfer.peer, transfer.above, form, request, manager);
         if !transfer.is_asked {
-            page.schedule_wakeup(manager.now.tick() + LIGHT_RETRY);
+            page.schedule_wakeup(manager.now.tick() + LIGHT_BUSY_RETRY_DELAY);
         }
     }
 

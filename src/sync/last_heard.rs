@@ -17,11 +17,11 @@ use crate::{
         entry::Rdata,
     },
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The longest response: an attestation in its envelope for each node.
-pub(crate) const RESPONSE_BYTES_MAX: usize = HEARD_ASKED_MAX * 320;
+pub(crate) const RESPONSE_BYTES_MAX: usize = LAST_SEEN_REQUEST_ITEMS_MAX * 320;
 
 /// A request for attestations of these nodes that are dated after these times.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ impl LastSeenRequest {
     /// Reads a request. `None` if it is malformed or names too many nodes.
     pub(crate) fn decode(bytes: &[u8]) -> Option<LastSeenRequest> {
         let RawRequest::LastHeard(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
-        (request.nodes.len() <= HEARD_ASKED_MAX).then_some(request)
+        (request.nodes.len() <= LAST_SEEN_REQUEST_ITEMS_MAX).then_some(request)
     }
 }
 
@@ -91,15 +91,15 @@ impl LastSeenTable {
         let node = attestation.node();
         let time = Timestamp(attestation.time());
         // A time ahead was kept while this machine's clock was wrong.
-        let is_newer = |known: Timestamp| known > now || known + HEARD_RENEWED_AFTER <= time;
+        let is_newer = |known: Timestamp| known > now || known + LAST_SEEN_RENEW_AFTER <= time;
         let is_news = time <= now && self.last_seen(&node).is_none_or(is_newer);
         if !is_news || attestation.page() != page.page().id() || !page.is_named(&node) {
             return false;
         }
-        if self.nodes.len() >= HEARD_NODES_MAX.min(2 * page.page().roster().len()) {
+        if self.nodes.len() >= LAST_SEEN_NODES_MAX.min(2 * page.page().roster().len()) {
             self.nodes.retain(|_, kept| page.is_named(&kept.node()));
         }
-        let fits = self.nodes.len() < HEARD_NODES_MAX || self.nodes.contains_key(&node.raw());
+        let fits = self.nodes.len() < LAST_SEEN_NODES_MAX || self.nodes.contains_key(&node.raw());
         if fits {
             self.nodes.insert(node.raw(), attestation.clone());
         }
@@ -110,10 +110,10 @@ impl LastSeenTable {
     pub(crate) fn build_request(&self, page: Id, nodes: &[PublicKey], now: Timestamp) -> Option<LastSeenRequest> {
         let known = nodes.iter().map(|node| (node.raw(), self.last_seen(node).unwrap_or_default()));
         let mut nodes: Vec<_> =
-            known.filter(|(_, time)| *time + 2 * HEARD_RENEWED_AFTER <= now).collect();
+            known.filter(|(_, time)| *time + 2 * LAST_SEEN_RENEW_AFTER <= now).collect();
         nodes.order_by_key(|(node, time)| (*time, *node));
         nodes.dedup();
-        nodes.truncate(HEARD_ASKED_MAX);
+        nodes.truncate(LAST_SEEN_REQUEST_ITEMS_MAX);
         (!nodes.is_empty()).then_some(LastSeenRequest { page, nodes })
     }
 
@@ -129,7 +129,7 @@ impl LastSeenTable {
 /// The attestations with valid signatures in a response.
 pub(crate) fn read_response(response: &[u8]) -> Vec<Attestation> {
     let items: Vec<Rdata> = codec::decode(response, RESPONSE_BYTES_MAX).unwrap_or_default();
-    items.iter().take(HEARD_ASKED_MAX).filter_map(|item| Attestation::admit(&item.0).ok()).collect()
+    items.iter().take(LAST_SEEN_REQUEST_ITEMS_MAX).filter_map(|item| Attestation::admit(&item.0).ok()).collect()
 }
 
 fn encode_attestations<'a>(attestations: impl Iterator<Item = &'a Attestation>) -> Vec<Rdata> {

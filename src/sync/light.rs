@@ -44,7 +44,7 @@ use crate::{
         trie_codec,
     },
     time::{Tick, Timestamp},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 mod participants;
@@ -137,7 +137,7 @@ impl LightSync {
 
     /// Requests the bucket of a key.
     pub(crate) fn want_bucket(&mut self, key: Id, now: Tick) {
-        if self.wanted.len() <= LIGHT_WANTED_MAX {
+        if self.wanted.len() <= LIGHT_PENDING_NAMES_MAX {
             let until = now + MISS_SOUGHT;
             self.wanted.entry(key).or_insert(WantedBucket { until, prefix: None }).until = until;
             self.checks_seal |= self.checked_until <= now;
@@ -172,7 +172,7 @@ impl LightSync {
         let is_light = match store.copy_policy(&page.id) {
             _ if offer.genesis.raw().name.is_root() => false,
             CopyPolicy::Light => true,
-            CopyPolicy::BySize if is_on_demand && offer.fetched_bytes > LIGHT_ABOVE_BYTES => true,
+            CopyPolicy::BySize if is_on_demand && offer.fetched_bytes > LIGHT_COPY_THRESHOLD_BYTES => true,
             CopyPolicy::BySize if is_on_demand && self.approved != Some(seal) => {
                 match self.has_many_names(offer, page, manager) {
                     Ok(has_many) => has_many,
@@ -191,8 +191,8 @@ impl LightSync {
             Ok(copy) => {
                 if store.add_light_copy(copy) {
                     (page.lookup, self.approved, self.is_held) = (None, None, true);
-                    self.checked_until = now.tick() + LIGHT_SEAL_RECENT;
-                    self.poll_at = manager.jittered_deadline(LIGHT_POLL);
+                    self.checked_until = now.tick() + LIGHT_SEAL_CHECK_VALIDITY;
+                    self.poll_at = manager.jittered_deadline(LIGHT_POLL_INTERVAL);
                     self.want_bucket(owner_key(APEX_WILDCARD), now.tick());
                     manager.emit_event(Event::Ready { page: page.id });
                 }
@@ -210,7 +210,7 @@ impl LightSync {
         manager: &mut PeerManager,
     ) -> Result<bool, SnapshotNextStep> {
         if let Some(proof) = offer.proofs.last() {
-            return Ok(deciding_excerpt(proof).sample_paths().leaves() >= LIGHT_ABOVE_NAMES);
+            return Ok(deciding_excerpt(proof).sample_paths().leaves() >= LIGHT_COPY_THRESHOLD_NAMES);
         }
         // Such a peer has probably sealed the page by now.
         if let Some(peer) = self.missed.pop_first() {
@@ -221,7 +221,7 @@ impl LightSync {
         let trie = self.partial_trie_for_root(offer.genesis.raw().state_root);
         match trie.sample() {
             _ if trie.is_dense() => Ok(true),
-            Ok(sample) => Ok(sample.leaves() >= LIGHT_ABOVE_NAMES),
+            Ok(sample) => Ok(sample.leaves() >= LIGHT_COPY_THRESHOLD_NAMES),
             Err(want) => {
                 self.request_subtrees(vec![want], 0, page, manager);
                 Err(SnapshotNextStep::Wait)
@@ -291,10 +291,10 @@ impl LightSync {
         let now = manager.now.tick();
         let is_live = page.policy.pace == Pace::Live;
         if self.poll_at <= now {
-            self.poll_at = manager.jittered_deadline(LIGHT_POLL);
+            self.poll_at = manager.jittered_deadline(LIGHT_POLL_INTERVAL);
             self.own_keys_checked = 0;
             let age = manager.now.unix.saturating_sub(copy.seal.newest.time);
-            if age >= LIGHT_SEATS_AFTER.as_secs() {
+            if age >= LIGHT_SEATS_FETCH_AGE.as_secs() {
                 self.seats.get_or_insert_default();
             }
             self.wanted
@@ -331,7 +331,7 @@ impl LightSync {
             match trie.sample() {
                 Ok(sample) => (copy.sampled, is_changed) = (Some(sample.leaves()), true),
                 Err(want) => {
-                    let keys = wanted.keys().filter(|_| trie.is_dense()).take(LIGHT_FETCHED_MAX);
+                    let keys = wanted.keys().filter(|_| trie.is_dense()).take(LIGHT_FETCH_BUCKETS_MAX);
                     let upper = keys.filter_map(|key| trie.upper_levels(key));
                     return (upper.chain([want]).collect(), false);
                 }
@@ -345,7 +345,7 @@ impl LightSync {
             let mut keys: Vec<(Tick, Id)> =
                 wanted.iter().map(|(key, bucket)| (bucket.until, *key)).collect();
             keys.order();
-            for (_, key) in keys.into_iter().take(LIGHT_FETCHED_MAX) {
+            for (_, key) in keys.into_iter().take(LIGHT_FETCH_BUCKETS_MAX) {
                 let Some(one) = wanted.get_mut(&key) else { continue };
                 let prefix = *one.prefix.get_or_insert_with(|| KeyPrefix::among(&key, names));
                 let update = match copy.buckets.covers(&key) {
@@ -365,7 +365,7 @@ impl LightSync {
                 }
                 is_finished = true;
             }
-            let outdated = copy.buckets.outdated().filter(|_| pulls).take(LIGHT_COMPARED_MAX);
+            let outdated = copy.buckets.outdated().filter(|_| pulls).take(LIGHT_COMPARE_BUCKETS_MAX);
             for prefix in outdated.collect::<Vec<_>>() {
                 let buckets = Arc::make_mut(&mut copy.buckets);
                 match buckets.update(prefix, trie, unix) {
@@ -379,7 +379,7 @@ impl LightSync {
             }
             let bytes_max = match is_finished {
                 true => Some(LIGHT_UNFINISHED_BYTES_MAX),
-                false => wants.is_empty().then_some(LIGHT_UPPER_BYTES_MAX),
+                false => wants.is_empty().then_some(LIGHT_UPPER_LEVELS_BYTES_MAX),
             };
             if bytes_max.is_some_and(|max| trie.bytes() > max) {
                 *trie = PartialTrie::new(trie.root());
@@ -429,7 +429,7 @@ impl LightSync {
         let Some(peer) = manager.choose_best_peer(peers.iter().copied()) else {
             // Busy peers may become free by responses for other pages, which do not wake this page.
             if !peers.is_empty() {
-                page.schedule_wakeup(now + LIGHT_RETRY);
+                page.schedule_wakeup(now + LIGHT_BUSY_RETRY_DELAY);
             }
             return;
         };
@@ -467,7 +467,7 @@ impl LightSync {
         if is_sent {
             self.pending.push(PendingLightRequest { peer, request, late_at });
         }
-        page.schedule_wakeup(if is_sent { late_at } else { manager.now.tick() + LIGHT_RETRY });
+        page.schedule_wakeup(if is_sent { late_at } else { manager.now.tick() + LIGHT_BUSY_RETRY_DELAY });
         is_sent
     }
 
@@ -535,7 +535,7 @@ impl LightSync {
         manager: &mut PeerManager,
     ) {
         let now = manager.now;
-        let is_due = copy.attested_until < now.timestamp() + LIGHT_ATTEST_AHEAD;
+        let is_due = copy.attested_until < now.timestamp() + LIGHT_ATTEST_RENEW_MARGIN;
         if !is_due || self.attest_at > now.tick() {
             return;
         }
@@ -545,7 +545,7 @@ impl LightSync {
         let root = Part { path: Path::ROOT, hash, bytes_max: OPEN_PIECE_BYTES as u32 };
         if self.send_request(peer, Request::Open(Parts { page: page.id, parts: vec![root] }), page, manager)
         {
-            self.attest_at = manager.jittered_deadline(LIGHT_POLL);
+            self.attest_at = manager.jittered_deadline(LIGHT_POLL_INTERVAL);
         }
     }
 
@@ -698,7 +698,7 @@ impl LightSync {
                 store.replace_light_copy(copy);
                 self.missed.clear();
                 (self.attest_at, self.seats) = (Tick::START, None);
-                self.checked_until = now.tick() + LIGHT_SEAL_RECENT;
+                self.checked_until = now.tick() + LIGHT_SEAL_CHECK_VALIDITY;
                 page.reward_peer(peer, manager);
                 manager.record_news_from(peer);
                 return manager.emit_event(Event::InStep { page: page.id });
@@ -714,7 +714,7 @@ impl LightSync {
         }
         match has_missed || has_withheld || trouble.is_some() {
             true => page.back_off_peer(peer, manager),
-            false => self.checked_until = now.tick() + LIGHT_SEAL_RECENT,
+            false => self.checked_until = now.tick() + LIGHT_SEAL_CHECK_VALIDITY,
         }
         if let Some(why) = trouble {
             manager.emit_event(Event::Stuck { page: page.id, why });

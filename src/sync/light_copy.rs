@@ -11,7 +11,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    limits::{ASKED_IDLE, LIGHT_BEHIND},
+    limits::{ASKED_IDLE, LIGHT_STALE_AFTER},
     page::{
         Page, codec,
         entry::{Entry, Rdata, RecordSets},
@@ -173,7 +173,7 @@ impl LightCopy {
         if let Some(height) = self.forked {
             return (Timestamp::EPOCH, Staleness::Forked(height));
         }
-        let outdated = self.outdated_since + LIGHT_BEHIND;
+        let outdated = self.outdated_since + LIGHT_STALE_AFTER;
         match self.buckets.outdated().next() {
             Some(_) if outdated < self.attested_until => (outdated, Staleness::Outdated),
             _ => (self.attested_until, Staleness::Unattested),

@@ -23,7 +23,7 @@ use crate::{
         backoff::Backoff,
         collect::CollectTree as _,
         rate_limiter::{Rate, RateLimiter},
-        sort::Order as _,
+        sort::CompactSort as _,
     },
 };
 
@@ -142,7 +142,7 @@ impl KnownHosts {
         let hosts = self.hosts.iter().enumerate();
         let (place, weakest) =
             hosts.min_by_key(|(_, host)| (self.is_signer(host.key), host.seen_at))?;
-        let is_absent = weakest.seen_at + LINK_HOST_ABSENCE <= now;
+        let is_absent = weakest.seen_at + LINK_HOST_REPLACEABLE_AFTER <= now;
         let gives_way = match (self.is_signer(key), self.is_signer(weakest.key)) {
             (true, false) => true,
             (false, true) => false,
@@ -156,7 +156,7 @@ impl KnownHosts {
         let key = beacon.key().raw();
         let Some(place) = self.choose_slot_for(key, now) else { return false };
 
-        let seen_at = Timestamp(now.0 - now.0 % LINK_HOST_TIME_STEP.as_secs());
+        let seen_at = Timestamp(now.0 - now.0 % LINK_HOST_TIME_RESOLUTION.as_secs());
         let host = RememberedHost { key, beacon: Rdata(beacon.bytes().into()), seen_at };
         match self.hosts.get_mut(place) {
             Some(old) if *old == host => return false,
@@ -176,7 +176,7 @@ impl ClaimingPeer {
 
 impl Default for LinkedPageHosts {
     fn default() -> LinkedPageHosts {
-        let rate = Rate::one_per(LOST_SEARCHES_BURST, LOST_SEARCHES_PERIOD);
+        let rate = Rate::one_per(LOST_PAGE_SEARCHES_BURST, LOST_PAGE_SEARCHES_PERIOD);
         LinkedPageHosts {
             links: BTreeMap::new(),
             peers: BTreeMap::new(),
@@ -365,7 +365,7 @@ impl LinkedPageHosts {
         }
 
         self.links.entry(*page).and_modify(|link| {
-            let pause = Backoff::new(LOST_SEARCH_PAUSE, LOST_SEARCH_PAUSE_MAX).pause(link.searches);
+            let pause = Backoff::new(LOST_PAGE_SEARCH_PAUSE, LOST_PAGE_SEARCH_PAUSE_MAX).nth_delay(link.searches);
             link.search_at = now + pause;
             link.searches += 1;
         });

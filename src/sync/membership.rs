@@ -17,7 +17,7 @@ use crate::{
         entry::Rdata,
         name::Name,
     },
-    util::{collect::CollectTree as _, rate_limiter::Rate, sort::Order as _},
+    util::{collect::CollectTree as _, rate_limiter::Rate, sort::CompactSort as _},
 };
 
 /// A question about at most [`MEMBERSHIP_KEYS_MAX`] keys.

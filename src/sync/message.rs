@@ -241,7 +241,7 @@ tagged! {
 impl Address {
     /// Converts an address. IPv4-mapped IPv6 becomes IPv4.
     pub fn of(address: SocketAddr) -> Address {
-        let ip = octets::of_ip(address.ip().to_canonical());
+        let ip = octets::from_ip(address.ip().to_canonical());
         Address { ip: Rdata(ip.into()), port: address.port() }
     }
 

@@ -10,7 +10,7 @@ use std::{
 
 use crate::{
     beacon::Beacon, governance::node_power::Seating, id::Id, key::PublicKey,
-    limits::NAMED_REMEMBERED_MAX, util::collect::CollectTree as _,
+    limits::USER_NAMED_NODES_MAX, util::collect::CollectTree as _,
 };
 
 /// Who names a node.
@@ -147,7 +147,7 @@ impl NamedNodes {
 fn push_most_recent<T: PartialEq>(list: &mut VecDeque<T>, item: T) {
     list.retain(|other| *other != item);
     list.push_back(item);
-    if list.len() > NAMED_REMEMBERED_MAX {
+    if list.len() > USER_NAMED_NODES_MAX {
         list.pop_front();
     }
 }

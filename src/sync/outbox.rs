@@ -27,7 +27,7 @@ use crate::{
         entry::Rdata,
     },
     time::Timestamp,
-    util::{backoff::Backoff, retries::Retries},
+    util::{backoff::Backoff, retries::HostRetrySchedule},
 };
 
 /// The pauses between questions to a host that does not answer.
@@ -47,7 +47,7 @@ pub struct Sent {
     pub kept: u64,
     words: BTreeMap<PublicKey, Word>,
     /// When each host is asked next. Not stored: after a restart all are asked again.
-    tries: Retries,
+    tries: HostRetrySchedule,
     /// How far its proposal is, as hosts claim. Not stored.
     stage: Option<PetitionStage>,
     /// The host that has claimed `stage`. It can take its claim back, as when a rival displaces a ratified change.
@@ -204,7 +204,7 @@ impl Outbox {
         rows.sort_by_key(|row| Reverse(row.kept));
         for row in rows {
             for (host, count) in hosts.iter().zip(&mut counts) {
-                if *count == PETITION_ERRANDS_MAX
+                if *count == PETITION_REQUESTS_IN_ROW_MAX
                     || busy.contains(host)
                     || !row.tries.is_due(host, now)
                 {
@@ -245,7 +245,7 @@ impl Outbox {
             .rows
             .values_mut()
             .filter(|row| !row.words.contains_key(host) || row.withdrawal_for(host).is_some());
-        unheard.map(|row| row.tries.forget(host)).filter(|was_late| *was_late).count() > 0
+        unheard.map(|row| row.tries.reset_host(host)).filter(|was_late| *was_late).count() > 0
     }
 
     /// Takes the answer of a host; `None`: there is no valid one. Returns whether the row has changed and is to be
@@ -342,7 +342,7 @@ impl Outbox {
         };
         // The response to a request from before the withdrawal must not delay the withdrawal.
         if is_withdrawal || row.withdrawal_for(&errand.host).is_none() {
-            row.tries.settle(&errand.host, pause, RETRY_PAUSES, Timestamp(now));
+            row.tries.record_response(&errand.host, pause, RETRY_PAUSES, Timestamp(now));
         }
         let is_refusal = matches!(answer, PetitionAnswer::Refused(_));
         row.words.insert(errand.host, Word { at: now, answer });
@@ -542,7 +542,7 @@ impl Sent {
             petition,
             kept,
             words,
-            tries: Retries::default(),
+            tries: HostRetrySchedule::default(),
             stage: None,
             stage_host: None,
             withdrawal,

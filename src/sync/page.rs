@@ -424,7 +424,7 @@ impl PageSync {
     ) {
         self.unconfirmed.retain(|other| other != peer);
         if self.awaits_host_until > manager.now.tick() {
-            self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
+            self.arriving_until = manager.now.tick() + NEW_PAGE_HOLD_BACK_TIMEOUT;
         }
         let Some(state) = self.context.peers.get_mut(peer) else {
             let state = PeerState::new(standing, live, manager.now.tick());
@@ -671,7 +671,7 @@ impl PageSync {
         // A stranger's copy may be old, and has come faster than a connection to the hosts that the parent names.
         if self.parent.is_some_and(|parent| !manager.named.has_seat(&parent, peer)) {
             self.awaits_host_until = manager.now.tick()
-                + (manager.round_trip_time(peer) * 4).clamp(HOST_AWAITED_MIN, HOST_SEARCH_PAUSE);
+                + (manager.round_trip_time(peer) * 4).clamp(HOST_WAIT_MIN, HOST_SEARCH_PAUSE);
         }
     }
 

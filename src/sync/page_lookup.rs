@@ -117,7 +117,7 @@ impl PageLookup {
         if self.ask_at > manager.now.tick() {
             return false;
         }
-        let span = Backoff::new(WANT_ASK_FIRST, PAUSE_MAX).pause(self.rounds);
+        let span = Backoff::new(WANT_ASK_FIRST, PAUSE_MAX).nth_delay(self.rounds);
         self.rounds += 1;
         self.ask_at = manager.jittered_deadline(span);
         true
@@ -137,7 +137,7 @@ impl PageLookup {
     /// Puts off the next download, for longer each time, because there was no space for the last one. Returns
     /// the end of the pause.
     pub(crate) fn pause_downloads(&mut self, manager: &mut PeerManager) -> Tick {
-        let span = Backoff::new(ROOM_WAIT, ROOM_WAIT_MAX).pause(self.rests);
+        let span = Backoff::new(ROOM_WAIT, ROOM_WAIT_MAX).nth_delay(self.rests);
         self.rests += 1;
         self.rests_until = manager.jittered_deadline(span);
         self.rests_until

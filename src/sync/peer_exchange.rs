@@ -11,7 +11,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     sync::introduction::ConnectionPath,
-    util::{backoff::Backoff, sort::Order as _},
+    util::{backoff::Backoff, sort::CompactSort as _},
 };
 
 /// Whether a greeting names a release before 0.8. Finding that out by a request would cost a round trip.
@@ -134,7 +134,7 @@ impl SyncEngine {
             let Some(page) = self.pages.get_mut(&id).filter(|page| page.meet_at <= now) else {
                 continue;
             };
-            let span = Backoff::new(MEET_INTERVAL, MEET_INTERVAL_MAX).pause(page.meetings);
+            let span = Backoff::new(MEET_INTERVAL, MEET_INTERVAL_MAX).nth_delay(page.meetings);
             page.meetings += 1;
             page.meet_at = self.manager.jittered_deadline(span);
             self.timers.set(id, Some(page.next_wakeup()));

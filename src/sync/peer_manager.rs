@@ -22,7 +22,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    time::{Tick, millis},
+    time::{Tick, to_millis},
     util::{
         backoff::Backoff,
         collect::CollectTree as _,
@@ -210,7 +210,7 @@ impl ConnectedPeer {
 
     /// Consecutive timeouts, or 0 if the last one is long ago.
     fn recent_timeout_count(&self, now: Tick) -> u32 {
-        let span = Backoff::new(ASK_PATIENCE, PAUSE_MAX).pause(self.silences);
+        let span = Backoff::new(ASK_PATIENCE, PAUSE_MAX).nth_delay(self.silences);
         let is_past = now >= self.silent_at + span;
         if is_past { 0 } else { self.silences }
     }
@@ -267,7 +267,7 @@ impl PeerManager {
 
     /// A time after this span, with a random jitter of a quarter, so that nodes do not act at the same time.
     pub(crate) fn jittered_deadline(&mut self, span: Duration) -> Tick {
-        let jitter = Duration::from_millis(self.next_random() % (millis(span) / 2 + 1));
+        let jitter = Duration::from_millis(self.next_random() % (to_millis(span) / 2 + 1));
         self.now.tick() + span - span / 4 + jitter
     }
 
@@ -381,7 +381,7 @@ impl PeerManager {
         asked.meter.record_progress(progress, now);
 
         self.deadlines.remove(&(asked.deadline, ask));
-        asked.deadline = now + ASK_PROGRESS_GRACE;
+        asked.deadline = now + REQUEST_PROGRESS_TIMEOUT;
         self.deadlines.insert((asked.deadline, ask));
 
         let peer = asked.peer;

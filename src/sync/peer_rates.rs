@@ -30,7 +30,7 @@ impl PeerRateLimiter {
         self.peers.retain(|_, bucket| !bucket.is_full(now));
         let mut bucket =
             self.peers.get(peer).copied().unwrap_or(RateLimiter::new(self.per_peer, now));
-        let is_allowed = bucket.take_above(reserved, now) && self.all.take(now);
+        let is_allowed = bucket.try_take_above_reserve(reserved, now) && self.all.take(now);
         if is_allowed {
             self.peers.insert(*peer, bucket);
         }

@@ -187,7 +187,7 @@ impl PeerState {
 
     /// Pauses requests after a useless answer, twice as long each time. Returns the end of the pause.
     pub(crate) fn back_off(&mut self, manager: &mut PeerManager) -> Tick {
-        let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).pause(self.failures);
+        let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).nth_delay(self.failures);
         self.failures += 1;
         self.not_before = manager.jittered_deadline(span);
         self.not_before
@@ -196,7 +196,7 @@ impl PeerState {
     /// Pauses requests after a timeout. The limit is lower than after useless answers, because the answer may
     /// have been lost on the way. Returns the end of the pause.
     pub(crate) fn on_timeout(&mut self, manager: &mut PeerManager) -> Tick {
-        let span = Backoff::new(PAUSE_FIRST, PAUSE_SILENT_MAX).pause(self.timeouts);
+        let span = Backoff::new(PAUSE_FIRST, PAUSE_SILENT_MAX).nth_delay(self.timeouts);
         self.timeouts += 1;
         self.not_before = self.not_before.max(manager.jittered_deadline(span));
         self.not_before
@@ -205,7 +205,7 @@ impl PeerState {
     /// Pauses requests for seals and certificates, because the peer follows another history. Returns the end
     /// of the pause.
     pub(crate) fn back_off_for_fork(&mut self, manager: &mut PeerManager) -> Tick {
-        let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).pause(self.avoided);
+        let span = Backoff::new(PAUSE_FIRST, PAUSE_MAX).nth_delay(self.avoided);
         self.avoided += 1;
         self.avoided_until = manager.jittered_deadline(span);
         self.avoided_until

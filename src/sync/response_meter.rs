@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{AskId, transfer_timeout::TransferTimeout};
-use crate::time::{Tick, millis};
+use crate::time::{Tick, to_millis};
 
 /// A response is long if its rest takes more than this (choice: cancelling a shorter one saves next to nothing).
 const LONG_RESPONSE_THRESHOLD: Duration = Duration::from_secs(3);
@@ -84,7 +84,7 @@ impl ResponseMeter {
 
     /// The average bytes a second since the response began.
     pub(crate) fn rate(&self, now: Tick) -> u64 {
-        self.progress.received_bytes * 1000 / millis(self.age(now)).max(1)
+        self.progress.received_bytes * 1000 / to_millis(self.age(now)).max(1)
     }
 
     /// The time that the rest takes at the average rate.

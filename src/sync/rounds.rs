@@ -15,8 +15,8 @@ use crate::{
     },
     key::PublicKey,
     limits::{
-        OUTBOUND_WANTED, ROUNDS_ASKED_AGAIN, ROUNDS_ASKED_EVERY, ROUNDS_CARRIED_AFTER,
-        ROUNDS_CARRIED_EVERY, ROUNDS_PAUSE, ROUNDS_RELAYED_AFTER, SEAT_PEERS_WANTED,
+        OUTBOUND_WANTED, ROUNDS_ASKED_AGAIN, ROUNDS_ASKED_EVERY, ROUND_RELAY_DELAY,
+        ROUND_RELAY_INTERVAL_MAX, ROUNDS_PAUSE, ROUNDS_RELAYED_AFTER, SEAT_PEERS_WANTED,
     },
     time::Tick,
     util::backoff::Backoff,
@@ -121,10 +121,10 @@ fn needs_vote_forwarding(
     let now = manager.now.tick();
     page.rounds_opened.take_if(|(previous, _)| *previous != open.previous);
     let (_, opened_at) = *page.rounds_opened.get_or_insert((open.previous, now));
-    if now.since(opened_at) >= ROUNDS_CARRIED_AFTER {
+    if now.since(opened_at) >= ROUND_RELAY_DELAY {
         return true;
     }
-    page.schedule_wakeup(opened_at + ROUNDS_CARRIED_AFTER);
+    page.schedule_wakeup(opened_at + ROUND_RELAY_DELAY);
 
     let Some(held) = replica.held(&page.id) else { return false };
     let seating = held.governance.seating();
@@ -157,8 +157,8 @@ fn send_if_due(
     let pause = if !is_new {
         let has_seat =
             [peer, &manager.me].iter().any(|node| manager.named.has_seat(&page.id, node));
-        let longest = if has_seat { ROUNDS_ASKED_EVERY } else { ROUNDS_CARRIED_EVERY };
-        Backoff::new(ROUNDS_ASKED_AGAIN, longest).pause(exchange.idle)
+        let longest = if has_seat { ROUNDS_ASKED_EVERY } else { ROUND_RELAY_INTERVAL_MAX };
+        Backoff::new(ROUNDS_ASKED_AGAIN, longest).nth_delay(exchange.idle)
     } else if replica.round_news(&page.id, peer) == News::Own {
         ROUNDS_PAUSE
     } else {

@@ -24,7 +24,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::{Page, entry::Rdata},
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The request for the seals above the newest one of a page. It names the largest open batches.

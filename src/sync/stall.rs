@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{key::PublicKey, limits::SYNC_STALL_TIME, time::Tick};
+use crate::{key::PublicKey, limits::SYNC_STALL_TIMEOUT, time::Tick};
 
 /// How often a page is looked at while it lacks something (choice). A longer gap is a suspended machine, and does not count.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(15);
@@ -119,7 +119,7 @@ impl StallWatch {
     pub(super) fn current_stall(&self, now: Tick) -> Option<Stall> {
         let fetch = self.0?;
         let duration = fetch.stalled_duration(now);
-        (duration >= SYNC_STALL_TIME).then_some(Stall { duration, ..fetch.stall })
+        (duration >= SYNC_STALL_TIMEOUT).then_some(Stall { duration, ..fetch.stall })
     }
 }
 

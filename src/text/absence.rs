@@ -18,7 +18,7 @@ use crate::{
     limits::LOAN_NAMES_MAX,
     page::name::Name,
     time::lasted,
-    util::plural::{agree, counted, joined, percent},
+    util::plural::{singular_or_plural, format_count, join_displayed, format_percent},
 };
 
 /// The characters of a command that names members (choice: a line of a terminal).
@@ -45,7 +45,7 @@ fn fits_line(command: &str) -> bool {
 /// The command that proposes to remove these members.
 pub(crate) fn removal_command(page: &Name, members: &[PublicKey], people: &DisplayNames) -> String {
     let words = members.iter().map(|key| shell_quote(member_command_argument(key, people)));
-    format!("djdns people {} remove {}", quote_page_name(page), joined(words, " "))
+    format!("djdns people {} remove {}", quote_page_name(page), join_displayed(words, " "))
 }
 
 /// The command that proposes to remove these vanished members. It names them if they fit on a line.
@@ -79,7 +79,7 @@ pub(crate) fn active_renewal_command(page: impl Display) -> String {
 
 /// Names the first of `count` members.
 fn first_members(named: impl Iterator<Item = String>, count: usize) -> String {
-    let mut list = joined(named.take(LOAN_NAMES_MAX), ", ");
+    let mut list = join_displayed(named.take(LOAN_NAMES_MAX), ", ");
     if let more @ 1.. = count.saturating_sub(LOAN_NAMES_MAX) {
         list += &format!(" and {} more", format_number(more));
     }
@@ -163,7 +163,7 @@ impl LockWarning {
         }
         format!(
             "no machine has signed for {} in {} for a month. Away: {}",
-            counted(self.stranded_seats, "lent seat"),
+            format_count(self.stranded_seats, "lent seat"),
             display_domain(page),
             absent_list(&self.absent, people)
         )
@@ -173,7 +173,7 @@ impl LockWarning {
 impl SilentVoters {
     pub(crate) fn advice(&self, page: &Name, people: &DisplayNames) -> Advice {
         let describe = |voter: &SilentVoter| {
-            format!("{} ({})", people.person(&voter.key), percent(voter.share_bp))
+            format!("{} ({})", people.person(&voter.key), format_percent(voter.share_bp))
         };
         let names = first_members(self.strongest.iter().map(describe), self.count);
         let fact = if self.is_locked {
@@ -191,8 +191,8 @@ impl SilentVoters {
         let cause = format!(
             "A change that {} approved has expired, because it needed {}. They have cast no vote for {}\n\
              That may be their way to say no, so ask them first. A lender can vote herself, or lend to another member",
-            percent(self.approved_bp),
-            percent(self.needed_bp),
+            format_percent(self.approved_bp),
+            format_percent(self.needed_bp),
             lasted(self.duration.as_secs())
         );
         let advice = Advice::new(fact, cause).then(&self.removal(page, people));
@@ -222,8 +222,8 @@ impl SilentVoters {
         if lenders > 0 {
             text += &format!(
                 "\nThat strands {}, who then {} to lend again, or be removed too",
-                counted(lenders, "lender"),
-                agree(lenders, "has", "have")
+                format_count(lenders, "lender"),
+                singular_or_plural(lenders, "has", "have")
             );
         }
         text

@@ -12,7 +12,7 @@ use crate::{
         name::{Name, Owner},
         renaming::OldNameDependency,
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// The items that one message names (choice: a screen).
@@ -101,7 +101,7 @@ pub(crate) fn describe_bound_item(binding: &PageBoundItem) -> String {
         PageBoundItem::ClaimedName { name } => format!("the claimed name {}", quote_page_name(name)),
         PageBoundItem::GatewaySetting => "the public gateway".to_owned(),
         PageBoundItem::TransferSetting => "the zone transfers".to_owned(),
-        PageBoundItem::Requests { count } => counted(*count, "undecided request"),
+        PageBoundItem::Requests { count } => format_count(*count, "undecided request"),
     }
 }
 

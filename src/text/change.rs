@@ -32,7 +32,7 @@ use crate::{
     page::name::{Name, Owner},
     text::contested_key,
     time::date,
-    util::plural::percent,
+    util::plural::format_percent,
 };
 
 pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
@@ -255,7 +255,7 @@ fn describe_presence(before: Option<&Presence>, after: &Presence) -> ChangeDescr
     } else if after.away != lent {
         let shares = after.away.iter().filter_map(|(to, share)| {
             let to = SentencePart::Person(PublicKey::admit(*to).ok()?.to_string());
-            Some(words![percent(*share), " of the vote to ", to])
+            Some(words![format_percent(*share), " of the vote to ", to])
         });
         let until = match after.until {
             0 => String::new(),

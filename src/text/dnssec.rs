@@ -1,7 +1,7 @@
 //! The sentences about DNSSEC validation.
 
 use super::advice::{Advice, advice};
-use crate::{api::lookup::DnssecVerdict, page::name::Name, util::plural::texts};
+use crate::{api::lookup::DnssecVerdict, page::name::Name, util::plural::to_strings};
 
 /// The verdict on a name, and then a line for each zone on the way.
 pub(super) fn describe_validation_chain(verdict: &DnssecVerdict, zones: &[(Name, Vec<u16>)]) -> String {
@@ -19,7 +19,7 @@ pub(super) fn describe_validation_chain(verdict: &DnssecVerdict, zones: &[(Name,
         }
     };
     let link = |(n, (zone, keys)): (usize, &(Name, Vec<u16>))| {
-        let tags = texts(keys).join(", ");
+        let tags = to_strings(keys).join(", ");
         match n.checked_sub(1).map(|above| &zones[above].0) {
             None if keys.is_empty() => {
                 format!("\n{zone} counts as unsigned: its keys are not supported")

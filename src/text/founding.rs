@@ -7,7 +7,7 @@ use crate::{
         name::Name,
         outside_use::{OutsideUse, allows_https},
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Says who decides alone while a page is being founded, and what has to happen next. `name` names a key.
@@ -26,7 +26,7 @@ pub(crate) fn founding_notice(
     let without_node: Vec<String> = without_node.map(|seat| name(&seat.key)).collect();
     let is_open = page.parameters.iter().any(|(name, value)| name == "min_voters" && *value == 1);
     let next = if !is_ending && is_open && admitted < friends as usize {
-        format!("{admitted} of {} admitted so far", counted(friends, "friend"))
+        format!("{admitted} of {} admitted so far", format_count(friends, "friend"))
     } else if !is_ending {
         format!("The founder ends the founding with `djdns admit {page_name} --done`")
     } else if without_node.is_empty() {

@@ -12,7 +12,7 @@ use crate::{
         sentence::{ChangeDescription, RichText, SentencePart},
     },
     page::name::Name,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// The grants that a note or a problem names (choice: `djdns people show` has the rest).
@@ -94,7 +94,7 @@ fn describe_granted_right(grant: &AccessGrant) -> RichText {
             words!["the secret ", SentencePart::Name(id.clone()), " for ", host(name)]
         }
         GrantedRight::PlayerPassword => "the password for music players".into(),
-        GrantedRight::BorrowedSeats { count } => words![counted(*count, "borrowed seat"), page],
+        GrantedRight::BorrowedSeats { count } => words![format_count(*count, "borrowed seat"), page],
     }
 }
 

@@ -8,7 +8,7 @@ use crate::{
     api::history::{HistoryRowContents, HistoryRow, SealEffect},
     governance::presence::Presence,
     time::date,
-    util::plural::{counted, percent},
+    util::plural::{format_count, format_percent},
 };
 
 impl HistoryRow {
@@ -18,7 +18,7 @@ impl HistoryRow {
                 "height {}: {}; signed for {}{}",
                 seal.height,
                 self.contents.summary(people),
-                counted(seal.signed.signers.len(), "seat"),
+                format_count(seal.signed.signers.len(), "seat"),
                 describe_conflicting_seal(seal, people).unwrap_or_default()
             ),
             _ => self.contents.summary(people),
@@ -41,7 +41,7 @@ impl HistoryRowContents {
         use HistoryRowContents::*;
         match self {
             Founding { name, participants } => {
-                format!("height 0: {name} with {}", counted(*participants, "participant"))
+                format!("height 0: {name} with {}", format_count(*participants, "participant"))
             }
             Snapshot { height, leaves } => format!(
                 "height {height}: snapshot installed, {leaves} parts of it new. Earlier history is not stored here"
@@ -68,7 +68,7 @@ impl HistoryRowContents {
             Seal { operations, presences } => {
                 let parts = [(*operations, "operation"), (*presences, "presence")].into_iter();
                 let parts = parts.filter(|(count, _)| *count > 0);
-                parts.map(|(count, noun)| counted(count, noun)).collect::<Vec<_>>().join(", ")
+                parts.map(|(count, noun)| format_count(count, noun)).collect::<Vec<_>>().join(", ")
             }
             Unknown => String::new(),
         }
@@ -104,7 +104,7 @@ fn describe_presence(presence: &Presence, people: &DisplayNames) -> String {
     let lent = presence
         .away
         .iter()
-        .map(|(key, bp)| format!("{} to {}", percent(*bp), people.name_for_raw_key(*key)));
+        .map(|(key, bp)| format!("{} to {}", format_percent(*bp), people.name_for_raw_key(*key)));
     let lent: Vec<String> = lent.collect();
     let until = match presence.until {
         0 => String::new(),

@@ -4,7 +4,7 @@ use super::{display_domain_ascii, display_page_name, people::DisplayNames, shell
 use crate::{
     api::increment::{OwnSealVote, PendingSeal, IncrementAdditions, SealedChanges, NotSigningReason, IncrementReport},
     governance::route::{BundleTask, RouteStop},
-    util::plural::{counted, joined},
+    util::plural::{format_count, join_displayed},
 };
 
 /// What has happened on this machine, one fact on each line.
@@ -37,7 +37,7 @@ fn describe_additions(report: &IncrementReport, received: IncrementAdditions) ->
     let mut parts = Vec::new();
     for (count, noun) in counts {
         if count > 0 {
-            parts.push(counted(count, noun));
+            parts.push(format_count(count, noun));
         }
     }
 
@@ -53,7 +53,7 @@ fn describe_additions(report: &IncrementReport, received: IncrementAdditions) ->
 fn describe_sealed_changes(sealed: &SealedChanges, height: u64) -> String {
     let mut parts: Vec<String> = sealed.names.iter().map(display_domain_ascii).collect();
     if sealed.more_names > 0 {
-        parts.push(counted(sealed.more_names, "more name"));
+        parts.push(format_count(sealed.more_names, "more name"));
     }
     if sealed.has_roster_change {
         parts.push("a change of members or rules".to_owned());
@@ -102,7 +102,7 @@ pub(crate) fn describe_next_recipients(report: &IncrementReport, people: &Displa
     let mut lines = vec![format!("Next: the machine of {}, {purpose}", people.person(member))];
 
     if !substitutes.is_empty() {
-        let names = joined(substitutes.iter().map(|stop| people.person(&stop.member)), ", ");
+        let names = join_displayed(substitutes.iter().map(|stop| people.person(&stop.member)), ", ");
         lines.push(format!("If that machine is not available: {names}"));
     }
     let turn_ends = report.next_seal.as_ref().and_then(|seal| seal.turn_ends);

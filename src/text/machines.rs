@@ -16,7 +16,7 @@ pub(crate) fn describe_machine(machine: &MemberMachine, now: Timestamp) -> Strin
     let role =
         if machine.seals { "makes changes final for you" } else { "votes and opens services" };
     match machine.added {
-        Some(added) => format!("{role}, added {}", added.ago(now)),
+        Some(added) => format!("{role}, added {}", added.format_ago(now)),
         None => role.to_owned(),
     }
 }

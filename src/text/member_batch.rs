@@ -14,7 +14,7 @@ use crate::{
     key::PublicKey,
     limits::{ABSENT_REMOVED_MAX, REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
     time::lasted,
-    util::plural::{agree, joined},
+    util::plural::{singular_or_plural, join_displayed},
 };
 
 const HOUR: u64 = 3600;
@@ -58,7 +58,7 @@ pub(crate) fn without_long_list(review: &ChangeReview, page: &str) -> ChangeRevi
 
 /// Counts and names vanished members: `2 vanished members: dan, eve`.
 fn vanished(members: &[PublicKey], people: &DisplayNames) -> String {
-    let names = joined(members.iter().map(|key| people.brief_name(key)), ", ");
+    let names = join_displayed(members.iter().map(|key| people.brief_name(key)), ", ");
     format!("{}: {names}", format_number_with_noun(members.len(), "vanished member"))
 }
 
@@ -90,14 +90,14 @@ pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &Dis
         _ => format!(
             "you proposed to remove {whom}\n{} of these removals {} open already, and got your vote",
             format_number(open),
-            agree(open, "was", "were")
+            singular_or_plural(open, "was", "were")
         ),
     }
 }
 
 /// Says that a batch has no room for some people. With `more_slots`, the author's slots are the reason.
 pub(crate) fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) -> Advice {
-    let who = format!("{} more {} to wait", format_number(people), agree(people, "has", "have"));
+    let who = format!("{} more {} to wait", format_number(people), singular_or_plural(people, "has", "have"));
     let again = "Do this again when these changes are final";
 
     match more_slots {
@@ -115,7 +115,7 @@ pub(crate) fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) 
 /// Says that the author's earlier removals take all of her slots.
 pub(crate) fn waiting_for_slots(people: usize) -> Advice {
     advice!(
-        "your open proposals take all of your slots, so {} more {} to wait", format_number(people), agree(people, "has", "have");
+        "your open proposals take all of your slots, so {} more {} to wait", format_number(people), singular_or_plural(people, "has", "have");
         "Do this again when these proposals are final"
     )
 }

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     page::name::Name,
-    util::plural::{agree, counted},
+    util::plural::{singular_or_plural, format_count},
 };
 
 pub(crate) const SUPPORTED_FORMATS_HINT: &str = "djdns reads zone files, hosts files, and the local names of Pi-hole, dnsmasq and Unbound\n\
@@ -46,8 +46,8 @@ pub(crate) fn describe_ignored_options(options: &[&str]) -> String {
 pub(crate) fn suffix_prompt(ending: &Name, count: usize, before: &Name, after: &Name) -> String {
     format!(
         "{} {} in the public domain {}\nReplace this ending, so that {} becomes {}?",
-        counted(count, "name"),
-        agree(count, "ends", "end"),
+        format_count(count, "name"),
+        singular_or_plural(count, "ends", "end"),
         display_domain(ending),
         display_domain(before),
         display_domain(after)

@@ -18,7 +18,7 @@ use crate::{
         sentence::{ChangeReview, RichText, SentencePart},
     },
     text::contested_key::describe_contested_key,
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// The most characters of a proposal's description (choice: desktops show a few lines, and ntfy takes 4,096 bytes).
@@ -115,7 +115,7 @@ impl Notice {
         ];
         let sentences = phrases.into_iter().filter_map(|(topic, noun, singular, plural)| {
             let number = *counts.get(topic)?;
-            Some(format!("{} {}. ", format_number_with_noun(number, noun), agree(number, singular, plural)))
+            Some(format!("{} {}. ", format_number_with_noun(number, noun), singular_or_plural(number, singular, plural)))
         });
         let first = items.first().map(|(club, _)| *club);
         let only =
@@ -200,7 +200,7 @@ fn describe_news_item(
         NewsKind::Answered { name, more, answer } => {
             let others = Some(*more).filter(|more| *more > 0);
             let others =
-                others.map(|more| format!(" and {more} more {}", agree(more, "name", "names")));
+                others.map(|more| format!(" and {more} more {}", singular_or_plural(more, "name", "names")));
             let end: RichText = match answer {
                 RequestOutcome::Proposed => " was proposed, and needs more votes.".into(),
                 RequestOutcome::Granted => " was granted.".into(),

@@ -12,7 +12,7 @@ use crate::{
         old_key::OldKeyProblem,
     },
     key::PublicKey,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 const RESUME_COMMAND: &str = "djdns key replace --resume";
@@ -59,7 +59,7 @@ impl OldKeyProblem {
                 "Solve that, and run `{RESUME_COMMAND}`"
             ),
             OldKeyProblem::More(count) => {
-                advice!("your old key leaves {} to settle", counted(*count, "more thing"))
+                advice!("your old key leaves {} to settle", format_count(*count, "more thing"))
             }
             OldKeyProblem::NoBackup => advice!(
                 "no backup has your new key yet";

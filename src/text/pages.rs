@@ -6,7 +6,7 @@ use crate::{
         peers::{Alongside, PostponedSeal},
     },
     time::date,
-    util::plural::{agree, counted, progress_percent},
+    util::plural::{singular_or_plural, format_count, format_progress_percent},
 };
 
 impl PostponedSeal {
@@ -29,20 +29,20 @@ pub fn beside(page: &PageSummary, beside: &Alongside) -> String {
     }
     let nodes = describe_peer_responses(beside);
     match (beside.fetched_thousandths, beside.best_height) {
-        (Some(thousandths), _) => format!("being fetched, {}", progress_percent(thousandths)),
+        (Some(thousandths), _) => format!("being fetched, {}", format_progress_percent(thousandths)),
         _ if beside.peers == 0 => "no connected peer follows this page".to_owned(),
         _ if beside.peers == 1 && beside.silent == 1 => {
             "the only peer that follows this page does not respond".to_owned()
         }
         _ if beside.peers == beside.silent => {
-            format!("none of the {} that follow this page responds", counted(beside.peers, "peer"))
+            format!("none of the {} that follow this page responds", format_count(beside.peers, "peer"))
         }
         _ if beside.peers == beside.silent + beside.elsewhere => nodes,
         _ if beside.in_step => format!("in sync with {nodes}"),
         (None, Some(best)) if best > page.height => {
             format!("behind: a peer has a newer seal, at height {best}")
         }
-        _ if beside.lacking > 0 => format!("{} missing", counted(beside.lacking, "statement")),
+        _ if beside.lacking > 0 => format!("{} missing", format_count(beside.lacking, "statement")),
         _ => format!("not in sync yet with {nodes}"),
     }
 }
@@ -52,12 +52,12 @@ fn describe_peer_responses(beside: &Alongside) -> String {
     let left_out = beside.silent.saturating_add(beside.elsewhere);
     let nodes = match (beside.peers.saturating_sub(left_out), describe_diverged_peers(beside)) {
         (0, Some(others)) => others,
-        (nodes, Some(others)) => format!("{}; {others}", counted(nodes, "peer")),
-        (nodes, None) => counted(nodes, "peer"),
+        (nodes, Some(others)) => format!("{}; {others}", format_count(nodes, "peer")),
+        (nodes, None) => format_count(nodes, "peer"),
     };
     match beside.silent {
         0 => nodes,
-        silent => format!("{nodes}; {silent} more {} not respond", agree(silent, "does", "do")),
+        silent => format!("{nodes}; {silent} more {} not respond", singular_or_plural(silent, "does", "do")),
     }
 }
 
@@ -65,7 +65,7 @@ fn describe_peer_responses(beside: &Alongside) -> String {
 fn describe_diverged_peers(beside: &Alongside) -> Option<String> {
     let peers = beside.elsewhere;
     (peers > 0).then(|| {
-        format!("{} {} another history", counted(peers, "peer"), agree(peers, "has", "have"))
+        format!("{} {} another history", format_count(peers, "peer"), singular_or_plural(peers, "has", "have"))
     })
 }
 

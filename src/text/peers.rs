@@ -10,7 +10,7 @@ use crate::{
         },
         report::connections::{self, ConnectionsReport, PeerRoute},
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Says that no peer is connected, and how peers are found.
@@ -45,7 +45,7 @@ impl NetworkStatus {
 impl PeerSummary {
     /// The number of connected peers, and how many pages are in sync with them.
     pub fn line(&self) -> String {
-        let peers = counted(self.connected, "peer");
+        let peers = format_count(self.connected, "peer");
         match (self.connected, self.pages) {
             (0, _) => describe_no_peers(&self.network),
             (_, 0) => format!("connected to {peers}, without a page in common"),
@@ -139,7 +139,7 @@ impl Display for DhtStatus {
             DhtState::Idle => write!(f, "not joined until you invite, join, host or connect"),
             DhtState::Joining => write!(f, "joining"),
             DhtState::Joined { nodes, .. } => {
-                write!(f, "joined; {} known", counted(*nodes, "node"))
+                write!(f, "joined; {} known", format_count(*nodes, "node"))
             }
             DhtState::Silent => write!(f, "not joined: no DHT node responds"),
             DhtState::NoBootstrap => write!(

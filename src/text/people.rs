@@ -10,7 +10,7 @@ use crate::{
     api::{report::connections::abbreviate_key, review::ReplacedKey},
     key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
-    util::folding::lookalike,
+    util::folding::fold_lookalikes,
 };
 
 /// `Display` for data that has keys of people or machines.
@@ -89,7 +89,7 @@ impl DisplayNames {
         let mut uses: HashMap<String, usize> = HashMap::new();
         for (key, name) in &self.names {
             *uses
-                .entry(lookalike(&chosen(&abbreviate_key(key), name).unwrap_or_else(|| name.clone())))
+                .entry(fold_lookalikes(&chosen(&abbreviate_key(key), name).unwrap_or_else(|| name.clone())))
                 .or_default() += 1;
         }
         // "ann and ben agreed" must not be the vote of one person.
@@ -100,9 +100,9 @@ impl DisplayNames {
             // Letters of other scripts can look like Latin letters. "You" stands for the user in sentences.
             let is_clear = |short: &String| {
                 short.chars().all(|letter| letter < '\u{180}')
-                    && !lookalike(short).split(' ').any(|word| word == "you")
-                    && !has_other_name(&lookalike(short))
-                    && uses.get(&lookalike(short)) == Some(&1)
+                    && !fold_lookalikes(short).split(' ').any(|word| word == "you")
+                    && !has_other_name(&fold_lookalikes(short))
+                    && uses.get(&fold_lookalikes(short)) == Some(&1)
             };
             if let Some(short) = chosen(&stub, name).filter(is_clear) {
                 *name = short;

@@ -32,7 +32,7 @@ use crate::{
         public_names::PublicNamesProblem,
         user_files::UserFile,
     },
-    limits::TOO_LARGE,
+    limits::TOO_LARGE_MESSAGE,
     os::platform::Platform,
     page::name::Name,
     store::files::FileSpec,
@@ -43,7 +43,7 @@ use crate::{
         people::{DisplayWithNames, DisplayNames, display_unnamed},
     },
     time::{lasted, since},
-    util::plural::{agree, counted, size},
+    util::plural::{singular_or_plural, format_count, size},
 };
 
 /// The notice shown while the query log is on.
@@ -259,7 +259,7 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
             storage::describe_damaged_page(page, name.as_ref(), damage)
         }
         PageTooLarge { page, name, limit } => advice!(
-            "{} is {TOO_LARGE}, and is not served",
+            "{} is {TOO_LARGE_MESSAGE}, and is not served",
             name.as_ref().map_or_else(|| format!("page {}", page.short()), Name::to_string);
             "{limit}. Its files are unchanged"
         ),
@@ -297,7 +297,7 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
             "Let the service's user write that directory. djdns keeps trying"
         ),
         PageAlmostTooLarge { page, bytes, bytes_max, others_are_large } => advice!(
-            "{page} is almost {TOO_LARGE}";
+            "{page} is almost {TOO_LARGE_MESSAGE}";
             "It needs {} of memory. At {} this node stops accepting its changes.\n{}",
             size(*bytes), size(*bytes_max), storage::memory_advice(*others_are_large)
         ),
@@ -356,7 +356,7 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
         }
         PagesOnlySealed { page, more } => advice!(
             "{page} and {} name this node, which only seals them. To host a page: {command}",
-            counted(*more, "more page")
+            format_count(*more, "more page")
         ),
         LightCopyStale { page, reason } => {
             let choose = format!(
@@ -513,11 +513,11 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
             "In a terminal, press Ctrl-Q. `djdns logs` has the newest lines"
         ),
         VotesAwaited { selector, count } => {
-            let wait = agree(*count, "proposal waits", "proposals wait");
+            let wait = singular_or_plural(*count, "proposal waits", "proposals wait");
             advice!("{selector}: {count} {wait} for votes: see {command}")
         }
         RequestsWaiting { selector, count } => {
-            let wait = agree(*count, "petition waits", "petitions wait");
+            let wait = singular_or_plural(*count, "petition waits", "petitions wait");
             advice!("{selector}: {count} {wait}: see {command}")
         }
         ProposalSuperseded { selector } => {
@@ -539,7 +539,7 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
 fn describe_restore_step(step: &RestoreStep, command: &str) -> Advice {
     match step {
         RestoreStep::OldNodeSigns { page, participants, new_node } => advice!(
-            "the old machine's node still signs for {} of {page}", counted(*participants, "participant");
+            "the old machine's node still signs for {} of {page}", format_count(*participants, "participant");
             "With a key on this machine: {command}. Elsewhere: `djdns host {} --node {new_node}`\n\
              If the old machine is permanently lost, add --old-node-lost", shell_quote(page)
         ),

@@ -14,7 +14,7 @@ use crate::{
     governance::ballot::Choice,
     text::people::{DisplayWithNames, DisplayNames, display_unnamed},
     time::lasted,
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// A choice, as it is typed and shown.
@@ -85,7 +85,7 @@ impl fmt::Display for VotesNeeded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             VotesNeeded::Any(n) => {
-                write!(f, "{n} more {} needed", agree(n, "vote is", "votes are"))
+                write!(f, "{n} more {} needed", singular_or_plural(n, "vote is", "votes are"))
             }
             VotesNeeded::Strongest(n) => write!(f, "at least {}", VotesNeeded::Any(n)),
             VotesNeeded::Unknown => write!(f, "more votes are needed"),
@@ -162,7 +162,7 @@ impl Petition {
     pub(super) fn append_other_parts(&self, first: String) -> String {
         let purpose = match self.parts.len().saturating_sub(1) {
             0 => first,
-            more => format!("{first}, and change {more} more {}", agree(more, "name", "names")),
+            more => format!("{first}, and change {more} more {}", singular_or_plural(more, "name", "names")),
         };
         if self.is_whole { purpose } else { purpose + " (incomplete)" }
     }

@@ -5,9 +5,9 @@ use std::fmt::{self, Display, Formatter};
 use super::advice::{Advice, advice};
 use crate::{
     api::public_names::{PortalError, PortalMode, PublicNamesProblem},
-    limits::{PORTAL_DEFAULT, PORTAL_MAX},
+    limits::{PORTAL_DURATION_DEFAULT, PORTAL_DURATION_MAX},
     time::lasted,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 pub(super) const ONLY_PAGES_RESOLVE: &str = "page names resolve, but other names do not";
@@ -51,7 +51,7 @@ impl PublicNamesProblem {
                 "this network may have a login page (a captive portal), as in hotels and trains";
                 "To open it, run `djdns portal`. Public names then go to the network's resolver for {}, unencrypted and unchecked\n\
                  If you expect no login page here, do not run it: the network could then forge any public name",
-                lasted(PORTAL_DEFAULT.as_secs())
+                lasted(PORTAL_DURATION_DEFAULT.as_secs())
             ),
             PortalMode(mode) => Advice::new(
                 mode.describe(),
@@ -76,7 +76,7 @@ impl PublicNamesProblem {
             ),
             AnswersRefused { count, ago } => advice!(
                 "refused {} with forged or broken signatures in this network, the last {} ago",
-                counted(*count, "answer"),
+                format_count(*count, "answer"),
                 lasted(ago.as_secs())
             ),
         }
@@ -90,7 +90,7 @@ impl Display for PortalError {
                 f,
                 "portal mode lasts between 1 second and {}\n\
                  Give a duration such as 90s or 10m. To extend it, run the command again",
-                lasted(PORTAL_MAX.as_secs())
+                lasted(PORTAL_DURATION_MAX.as_secs())
             ),
             PortalError::NoResolver => write!(
                 f,

@@ -6,7 +6,7 @@ use crate::{
         AlternativeSigners, NextSigner, QuorumObstacle, ParticipantSample, QuorumWarning, SealProgress, QuorumShortfall,
     },
     time::{Timestamp, lasted},
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// The condition that must hold before a page can be sealed. It follows "until".
@@ -61,7 +61,7 @@ fn suggest_remedies(obstacle: &QuorumObstacle, people: &DisplayNames) -> String 
         ));
     }
     if lost.count > 0 {
-        let nodes = agree(lost.count, "node", "nodes");
+        let nodes = singular_or_plural(lost.count, "node", "nodes");
         remedies.push(format!("start the {nodes} of {}", listed(lost)));
     }
     if stranded.count > 0 {

@@ -9,7 +9,7 @@ use crate::{
     },
     id::Id,
     page::name::Name,
-    util::plural::{counted, joined},
+    util::plural::{format_count, join_displayed},
 };
 
 /// What has happened, in one line.
@@ -48,7 +48,7 @@ pub(crate) fn advice(news: &SuccessorNews) -> Advice {
 /// The text of a notice.
 pub(crate) fn notice_text(news: &SuccessorNews) -> String {
     let sentences = [headline(news)].into_iter().chain(describe_successors(news)).chain([suggest_next_step(news)]);
-    joined(sentences, ". ")
+    join_displayed(sentences, ". ")
 }
 
 /// Only a successor without surprises is suggested before the reader has seen the comparison.
@@ -142,7 +142,7 @@ fn format_difference_counts(found: &DifferenceCounts) -> String {
         .has_other_founding
         .then(|| "other voting weights or rules at its founding".to_owned());
 
-    joined(present.map(|(count, noun)| counted(count, noun)).chain(founding), ", ")
+    join_displayed(present.map(|(count, noun)| format_count(count, noun)).chain(founding), ", ")
 }
 
 /// Tells the voters of a parent page who endorses the page `new` in place of the linked page.
@@ -158,7 +158,7 @@ pub(crate) fn describe_link_endorsers(replaced: &ReplacedPage, new: Id) -> Descr
     let rivals = news.successors.iter().filter(|candidate| candidate.page != new).map(|candidate| describe_rival_successor(news, candidate));
     let Some(candidate) = news.successors.iter().find(|candidate| candidate.page == new) else {
         let first = format!("No member of the linked page {old} is known to endorse the new page");
-        return warning(joined([first].into_iter().chain(rivals), ". ") + ".");
+        return warning(join_displayed([first].into_iter().chain(rivals), ". ") + ".");
     };
 
     let endorsers = news.shares.describe_as_members(candidate.power);

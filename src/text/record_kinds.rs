@@ -7,7 +7,7 @@ use crate::{
         record::RecordType,
     },
     text::{change::diff::format_rdata, shell_word::quote_page_name},
-    util::plural::{counted, size},
+    util::plural::{format_count, size},
 };
 
 /// The longest string in a TXT record (RFC 1035 section 3.3).
@@ -161,7 +161,7 @@ pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<RecordDescripti
         (_, RecordType::TXT) => ("Text", field("data").to_owned()),
         (_, RecordType::SITE) => {
             let files =
-                |site: SiteRecord| format!("{}, {}", counted(site.files, "file"), size(site.bytes));
+                |site: SiteRecord| format!("{}, {}", format_count(site.files, "file"), size(site.bytes));
             ("Site", SiteRecord::from_rdata(data).map_or("Unreadable".to_owned(), files))
         }
         (_, RecordType::ALBUM) => {
@@ -217,7 +217,7 @@ pub(crate) fn explain_name_outside_pages(name: &Name) -> String {
 }
 
 fn describe_album(album: Album) -> String {
-    let parts = [album.title, album.artist, counted(album.tracks.len(), "song")];
+    let parts = [album.title, album.artist, format_count(album.tracks.len(), "song")];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }
 

@@ -21,10 +21,10 @@ use crate::{
         },
         status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
-    limits::TOO_LARGE,
+    limits::TOO_LARGE_MESSAGE,
     sync::light_copy::Staleness,
     text::people::{DisplayWithNames, DisplayNames, display_unnamed},
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 /// Each method returns the report of one variant, with its sentences.
@@ -175,7 +175,7 @@ impl WaitingProposal {
             id: self.id.to_string(),
             change: self.subject.named(people),
             reason: self.cause.to_string(),
-            awaited: texts(&self.awaited),
+            awaited: to_strings(&self.awaited),
             awaited_more: self.awaited_more,
             awaited_away: self.awaited_away.clone(),
         }
@@ -208,7 +208,7 @@ impl Display for PageDamage {
             PageDamage::InRepair { fault, height } => {
                 write!(f, "{fault}; being repaired up to height {height}")
             }
-            PageDamage::TooLarge => f.write_str(TOO_LARGE),
+            PageDamage::TooLarge => f.write_str(TOO_LARGE_MESSAGE),
         }
     }
 }

@@ -186,7 +186,7 @@ impl VoteSummary {
             Some(MissingApprovals::About { least, most } | MissingApprovals::Between { least, most, .. })
                 if least != most && self.lacking_bp > 0 =>
             {
-                let lacking = crate::util::plural::percent(self.lacking_bp);
+                let lacking = crate::util::plural::format_percent(self.lacking_bp);
                 vec![words!["Another ", lacking, " of all votes must agree."]]
             }
             Some(MissingApprovals::About { least, most }) => {

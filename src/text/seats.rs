@@ -17,7 +17,7 @@ use crate::{
     },
     governance::lent_seats::SingleNodeRisk,
     page::name::Name,
-    util::plural::{agree, counted, joined, percent},
+    util::plural::{singular_or_plural, format_count, join_displayed, format_percent},
 };
 
 /// The vanished members that a sentence names (choice: a line or two).
@@ -46,7 +46,7 @@ fn describe_node(node: &NodePower, people: &DisplayNames) -> String {
 
 /// The seats and the share of a node: `3 seats (42.85 %)`.
 fn format_seat_share(node: &NodePower) -> String {
-    format!("{} ({})", counted(node.seats, "seat"), percent(node.share_bp))
+    format!("{} ({})", format_count(node.seats, "seat"), format_percent(node.share_bp))
 }
 
 fn risk_verb(risk: SingleNodeRisk) -> &'static str {
@@ -179,7 +179,7 @@ pub(crate) fn describe_own_loan(loan: &OwnSeatLoan, overview: &SeatOverview, peo
 /// For a delegate. `None` if this machine has borrowed no seat.
 pub(crate) fn describe_borrowed_seats(overview: &SeatOverview) -> Option<String> {
     let here = overview.here.as_ref().filter(|here| here.borrowed > 0)?;
-    Some(format!("this machine signs for {}: keep it on", counted(here.borrowed, "lent seat")))
+    Some(format!("this machine signs for {}: keep it on", format_count(here.borrowed, "lent seat")))
 }
 
 /// The lines about the seats of a page in `status`, without the problems.
@@ -204,15 +204,15 @@ impl SeatProblem {
                 format!(
                     "{} of them {} lent. A lender can move her seat: {}",
                     node.borrowed,
-                    agree(node.borrowed, "is", "are"),
+                    singular_or_plural(node.borrowed, "is", "are"),
                     move_seat(page)
                 ),
             ),
             SeatProblem::Orphaned { page, node } => advice!(
-                "a machine that no member has any more signs for {} in {}", counted(node.borrowed, "lent seat"), display_domain(page);
+                "a machine that no member has any more signs for {} in {}", format_count(node.borrowed, "lent seat"), display_domain(page);
                 "It is {}, with {} of the power. Only a lender can move her seat: {}\n\
                  To remove the lenders who do not return within a month: `djdns people {} prune`",
-                describe_node(node, people), percent(node.share_bp), move_seat(page), quote_page_name(page)
+                describe_node(node, people), format_percent(node.share_bp), move_seat(page), quote_page_name(page)
             ),
             SeatProblem::Own { page, delegate, trouble } => {
                 let delegate = people.brief_name(delegate);
@@ -263,8 +263,8 @@ impl SeatProblem {
 fn format_loan_counts(departure: &DepartureForecast) -> String {
     let parts = [(departure.lenders, "vote"), (departure.borrowed, "seat")];
     let parts = parts.into_iter().filter(|(count, _)| *count > 0);
-    let parts = joined(parts.map(|(count, noun)| counted(count, noun)), " and ");
-    format!("{parts} {} lent", agree(departure.lenders + departure.borrowed, "is", "are"))
+    let parts = join_displayed(parts.map(|(count, noun)| format_count(count, noun)), " and ");
+    format!("{parts} {} lent", singular_or_plural(departure.lenders + departure.borrowed, "is", "are"))
 }
 
 /// The votes and seats that would remain, in sentences without names.
@@ -286,9 +286,9 @@ fn describe_remaining_power(departure: &DepartureForecast) -> Vec<String> {
         cause.to_owned(),
         format!(
             "{} of the votes and {} of the seats would remain, and a change of members needs {} of both",
-            percent(departure.votes_bp),
-            percent(departure.seats_bp),
-            percent(departure.needed_bp)
+            format_percent(departure.votes_bp),
+            format_percent(departure.seats_bp),
+            format_percent(departure.needed_bp)
         ),
     ];
 
@@ -308,8 +308,8 @@ fn describe_passing_proposals(departure: &DepartureForecast, people: &DisplayNam
         .iter()
         .map(|(id, subject)| format!("{} {}", id.short(), subject.named(people)));
     advice!(
-        "with your lent vote, {} would pass at once", counted(departure.passing.len(), "open proposal");
-        "{}\nTo prevent that, reject first: `djdns vote {} ID --reject`", joined(lines, "\n"), quote_page_name(&departure.page)
+        "with your lent vote, {} would pass at once", format_count(departure.passing.len(), "open proposal");
+        "{}\nTo prevent that, reject first: `djdns vote {} ID --reject`", join_displayed(lines, "\n"), quote_page_name(&departure.page)
     )
 }
 
@@ -343,21 +343,21 @@ pub(crate) fn describe_departure(departure: &DepartureForecast, people: &Display
     advice.then(&format!(
         "{} {} long been absent: {}{more}\n\
          If they are removed first, the remaining votes and seats weigh more",
-        counted(count, "member"),
-        agree(count, "has", "have"),
-        joined(named, ", ")
+        format_count(count, "member"),
+        singular_or_plural(count, "has", "have"),
+        join_displayed(named, ", ")
     ))
 }
 
 /// Tells the voters on a removal what would remain.
 pub(crate) fn add_departure_notes(departure: &DepartureForecast, description: &mut ChangeDescription) {
-    let delegates = agree(departure.members.len(), "this member", "these members");
+    let delegates = singular_or_plural(departure.members.len(), "this member", "these members");
     let mut text =
         format!("{} to {delegates}. {}.", format_loan_counts(departure), describe_remaining_power(departure).join(". "));
     if departure.vanished_count > 0 {
         text += &format!(
             " Consider removing {} first.",
-            counted(departure.vanished_count, "vanished member")
+            format_count(departure.vanished_count, "vanished member")
         );
     }
     description.warn(text);
@@ -367,14 +367,14 @@ pub(crate) fn add_departure_notes(departure: &DepartureForecast, description: &m
 pub(crate) fn warn_of_orphaned_seats(seats: usize, page: &Name, is_lost: bool) -> Advice {
     if is_lost {
         return advice!(
-            "your lost machine signed for {} in {}", counted(seats, "lent seat"), display_domain(page);
+            "your lost machine signed for {} in {}", format_count(seats, "lent seat"), display_domain(page);
             "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how\n\
              If its disk is destroyed or wiped, a machine that restores its backup with `restore --same-node` keeps the seats"
         );
     }
 
     advice!(
-        "your previous machine still has to sign for {} in {}", counted(seats, "lent seat"), display_domain(page);
+        "your previous machine still has to sign for {} in {}", format_count(seats, "lent seat"), display_domain(page);
         "Only a lender can move her seat. If you can, keep that machine on until the lenders have run \
          `djdns delegate {} --to NAME --seat` again\n\
          To move with the seats, back it up with its keys, wipe it, and restore it on a new machine with `restore --same-node`",
@@ -395,7 +395,7 @@ pub(crate) fn warn_of_seats_on_old_node(
     data_dir: Option<&std::path::Path>,
 ) -> Advice {
     let advice = advice!(
-        "the old machine signed for {} in {}, and this machine does not", counted(seats, "lent seat"), display_domain(page);
+        "the old machine signed for {} in {}, and this machine does not", format_count(seats, "lent seat"), display_domain(page);
         "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how"
     );
     let Some(dir) = data_dir else { return advice };

@@ -20,7 +20,7 @@ use crate::{
     page::name::Name,
     text::advice::{Advice, advice, display_advice},
     time,
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 display_advice!(SecondaryProblem);
@@ -98,7 +98,7 @@ impl Display for SecondaryReport {
 /// The released report, which `djdns stats` has too.
 impl From<SecondaryState> for Mirror {
     fn from(SecondaryState { address, pages, problems }: SecondaryState) -> Mirror {
-        Mirror { address, pages, troubles: texts(problems) }
+        Mirror { address, pages, troubles: to_strings(problems) }
     }
 }
 

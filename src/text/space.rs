@@ -3,7 +3,7 @@
 use crate::{
     api::space::{ReplicationWarning, DiskUse, SpaceReport},
     text::{display_domain, shell_word::quote_page_name},
-    util::plural::{agree, counted, size},
+    util::plural::{singular_or_plural, format_count, size},
 };
 
 impl DiskUse {
@@ -33,9 +33,9 @@ fn describe_replication_warning(note: &ReplicationWarning) -> String {
     match note {
         ReplicationWarning::SingleCopies { page, tracks } => format!(
             "{} of {} {} only one known copy. Another machine can help with `djdns track keep {}`",
-            counted(*tracks, "track"),
+            format_count(*tracks, "track"),
             display_domain(page),
-            agree(*tracks, "has", "have"),
+            singular_or_plural(*tracks, "has", "have"),
             quote_page_name(page)
         ),
         ReplicationWarning::Full { page } => format!(

@@ -28,7 +28,7 @@ use crate::{
     time::Timestamp,
     util::{
         collect::CollectTree as _,
-        plural::{agree, counted},
+        plural::{singular_or_plural, format_count},
     },
 };
 
@@ -125,14 +125,14 @@ impl CardWriter<'_> {
             let seen = match seen {
                 None => "never seen here".to_owned(),
                 Some(at) if self.now.since(*at).as_secs() < 60 => "seen just now".to_owned(),
-                Some(at) => format!("last seen {}", at.ago(self.now)),
+                Some(at) => format!("last seen {}", at.format_ago(self.now)),
             };
             format!("{} ({seen})", self.people.brief_name(key))
         });
         let names = join_with_more_count(describe.collect(), left_out.omitted_count());
         let mut lines = vec![CardLine::Fact(format!(
             "It leaves out {}: {names}.",
-            counted(left_out.count, "member")
+            format_count(left_out.count, "member")
         ))];
 
         if last_seen.iter().flatten().any(|at| self.now.since(*at) < NODE_LOST_AFTER) {
@@ -155,7 +155,7 @@ impl CardWriter<'_> {
                     .unwrap_or_default();
                 format!("{} ({name}power {power})", key.stub())
             });
-            let count = counted(comparison.added.count, "member");
+            let count = format_count(comparison.added.count, "member");
             warnings.push(format!("It has {count} that the old page does not have: {keys}."));
         }
         if comparison.changed_power.count > 0 {
@@ -184,7 +184,7 @@ impl CardWriter<'_> {
     fn describe_genesis_differences(self, founding: &GenesisDifferences) -> String {
         let mut facts = Vec::new();
         facts.extend(
-            founding.few_founders.map(|count| format!("only {}", counted(count, "member"))),
+            founding.few_founders.map(|count| format!("only {}", format_count(count, "member"))),
         );
         if founding.powers.count > 0 {
             facts.push(format_sample(&founding.powers, |(key, power)| {
@@ -217,14 +217,14 @@ impl CardWriter<'_> {
         if records.count == 0 {
             lines.push(CardLine::Fact(format!(
                 "It has the same records, at {}.",
-                counted(comparison.same_names, "name")
+                format_count(comparison.same_names, "name")
             )));
             return lines;
         }
 
         lines.push(CardLine::Warning(format!(
             "Its records differ at {}.",
-            counted(records.count, "name")
+            format_count(records.count, "name")
         )));
         let causes = [
             (
@@ -250,7 +250,7 @@ impl CardWriter<'_> {
         let title = format!("Changes that the old page of {} has accepted since", display_domain(name));
         let mut lines = vec![CardLine::Fact(format!(
             "The new page lacks the changes of {}. They need a vote there.",
-            counted(changes.count, "name")
+            format_count(changes.count, "name")
         ))];
 
         let limit = if self.is_complete { usize::MAX } else { RECORDS_SHOWN };
@@ -307,7 +307,7 @@ pub(crate) fn diff_records(difference: &RecordDifference) -> Vec<String> {
 
 fn describe_omitted_names<T>(names: &TruncatedList<T>) -> Option<CardLine> {
     let more = names.omitted_count();
-    (more > 0).then(|| CardLine::Fact(format!("And {more} more {}.", agree(more, "name", "names"))))
+    (more > 0).then(|| CardLine::Fact(format!("And {more} more {}.", singular_or_plural(more, "name", "names"))))
 }
 
 fn describe_name_change(old_name: &Name, stored: &StoredSuccessor) -> Vec<CardLine> {
@@ -485,11 +485,11 @@ impl RenewalProblem {
                 describe_awaited_switches(*shares, *hosted, *quorum)
             ),
             RenewalState::MissedChanges(count) => advice!(
-                "the old page of {name} has changed {}, and the new page has not", counted(*count, "name");
+                "the old page of {name} has changed {}, and the new page has not", format_count(*count, "name");
                 "See the changes, and propose or dismiss them: `djdns page successors {page}`"
             ),
             RenewalState::MissedRemovals(count) => advice!(
-                "the new page of {name} has {} that the old page no longer has", counted(*count, "member");
+                "the new page of {name} has {} that the old page no longer has", format_count(*count, "member");
                 "See who, and propose the removal or dismiss it: `djdns page successors {page}`"
             ),
         }

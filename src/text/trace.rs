@@ -4,7 +4,7 @@ use super::plain_text::sanitize;
 use crate::{
     api::trace::{MachineState, ServiceMachine, WebTarget, WebTargetKind},
     time::lasted,
-    util::plural::{counted, size},
+    util::plural::{format_count, size},
 };
 
 impl ServiceMachine {
@@ -56,7 +56,7 @@ impl WebTarget {
     pub fn summary(&self, host: &str) -> String {
         match &self.kind {
             WebTargetKind::Site { files, bytes, .. } => {
-                format!("{host} is a site with {} ({})", counted(*files, "file"), size(*bytes))
+                format!("{host} is a site with {} ({})", format_count(*files, "file"), size(*bytes))
             }
             WebTargetKind::Service(machine) => format!("{host} is a service on {}", machine.title()),
         }

@@ -13,7 +13,7 @@ use crate::{
     id::Id,
     page::name::Name,
     time::{Timestamp, lasted},
-    util::plural::{agree, counted, joined, size},
+    util::plural::{singular_or_plural, format_count, join_displayed, size},
 };
 
 /// What is stored of a page.
@@ -48,11 +48,11 @@ pub(crate) fn page_remark(row: &TreeRow) -> &'static str {
 
 /// For a host that has no space for some subpages of a page.
 pub(crate) fn subpages_without_space(page: &Name, count: usize, first: &[Name]) -> Advice {
-    let names = joined(first.iter().map(display_domain), ", ");
+    let names = join_displayed(first.iter().map(display_domain), ", ");
     let more = if count > first.len() { " and more" } else { "" };
 
     advice!(
-        "this machine has no space to keep {} of {}", counted(count, "subpage"), display_domain(page);
+        "this machine has no space to keep {} of {}", format_count(count, "subpage"), display_domain(page);
         "Left out: {names}{more}\n\
          Their names may fail while their own machines are off, and `requests --approve` may skip their requests for a newer seal\n\
          To keep all of them: `djdns page follow {} --tree`",
@@ -69,7 +69,7 @@ pub(crate) fn summarize_tree(tree: &TreeSummary) -> String {
     let mut line = format!(
         "the tree at `{}` is followed: {} stored, {}{limit}",
         display_domain(&tree.name),
-        counted(tree.stored, "page"),
+        format_count(tree.stored, "page"),
         size(tree.bytes)
     );
 
@@ -77,7 +77,7 @@ pub(crate) fn summarize_tree(tree: &TreeSummary) -> String {
         line += &format!("; {} not here yet", tree.missing);
     }
     if tree.excess > 0 {
-        line += &format!("; {} {} not fit", tree.excess, agree(tree.excess, "does", "do"));
+        line += &format!("; {} {} not fit", tree.excess, singular_or_plural(tree.excess, "does", "do"));
     }
     line
 }
@@ -116,15 +116,15 @@ pub(crate) fn explain_missing_linked_page(name: &Name, page: &Id, progress: Opti
 }
 
 pub(crate) fn describe_stale_pages(count: usize) -> Advice {
-    advice!("{} of your followed trees may be outdated", counted(count, "page"); "Their names still resolve. `djdns page list --tree` shows them")
+    advice!("{} of your followed trees may be outdated", format_count(count, "page"); "Their names still resolve. `djdns page list --tree` shows them")
 }
 
 /// Says that a list or a file is incomplete.
 pub(crate) fn describe_omitted_pages(what: &str, count: usize, top: &Name) -> String {
     format!(
         "the {what} leaves out {} that {} not stored whole. To fetch all: `djdns page follow {} --tree`",
-        counted(count, "linked page"),
-        agree(count, "is", "are"),
+        format_count(count, "linked page"),
+        singular_or_plural(count, "is", "are"),
         quote_page_name(top)
     )
 }
@@ -140,7 +140,7 @@ pub(crate) fn warn_of_unproved_subpages(names: &[Name]) -> String {
         "readers will refuse {} of this file, and the pages below: {}{}\n\
          The stored copy does not prove the known seal in its link. It may be behind, lack that history, or have another\n\
          `djdns status` names a contradiction. `djdns page follow PAGE --history whole` fetches the history for a bundle",
-        counted(names.len(), "page"),
+        format_count(names.len(), "page"),
         shown.join(", "),
         if names.len() > NAMES_MAX { ", …" } else { "" }
     )

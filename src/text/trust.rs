@@ -13,7 +13,7 @@ use crate::{
     api::trust::{KnownSealComparison, HistoryGap, HistoryGapCause, LinkWeakness, TrustFault, TrustProblem},
     governance::known_seal::KnownSeal,
     key::PublicKey,
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 /// The signers that a message names (choice: a line or two).
@@ -107,7 +107,7 @@ fn abbreviate_known_seal(known: KnownSeal) -> String {
 }
 
 fn format_signers(signers: &[PublicKey], people: &DisplayNames) -> String {
-    let shown = joined(signers.iter().take(SIGNERS_MAX).map(|key| people.person(key)), ", ");
+    let shown = join_displayed(signers.iter().take(SIGNERS_MAX).map(|key| people.person(key)), ", ");
     match signers.len().saturating_sub(SIGNERS_MAX) {
         0 => shown,
         more => format!("{shown} and {more} more"),
@@ -123,7 +123,7 @@ pub(crate) fn format_height_ranges(ranges: &[RangeInclusive<u64>]) -> String {
 
     let is_single = matches!(ranges, [only] if only.start() == only.end());
     let noun = if is_single { "height" } else { "heights" };
-    format!("{noun} {}", joined(ranges.iter().map(text), ", "))
+    format!("{noun} {}", join_displayed(ranges.iter().map(text), ", "))
 }
 
 /// What the user has to know before a known seal replaces the stored history.

@@ -11,7 +11,7 @@ use crate::{
         undo::{UndoBlocker, Undo, UndoStep},
     },
     key::{PublicKey, RawKey},
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// The message for a user without a proposal.
@@ -52,7 +52,7 @@ impl Undo {
                 .into(),
             UndoStep::Revert { kept } => {
                 let plan = "It has passed. Undoing proposes to restore what was there before, which needs votes like any change.";
-                let stays = agree(*kept, "was changed again since, and keeps", "were changed again since, and keep");
+                let stays = singular_or_plural(*kept, "was changed again since, and keeps", "were changed again since, and keep");
                 let kept = (*kept > 0).then(|| format!(" {} {stays} the later change.", format_number_with_noun(*kept, "name")));
                 words![plan, kept.unwrap_or_default()]
             }

@@ -6,7 +6,7 @@ use super::{plain_text::sanitize, shell_word::shell_quote};
 use crate::{
     api::uninstall::{Installation, InstalledItem, InstalledItemKind, RemovalObstacle, UninstallReport},
     os::platform::Platform,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Files of other programs that are named (choice: a few lines).
@@ -97,7 +97,7 @@ impl UninstallReport {
         lines.extend(self.foreign.iter().take(FOREIGN_FILES_LISTED_MAX).map(|path| foreign(path)));
         let more = self.foreign.len().saturating_sub(FOREIGN_FILES_LISTED_MAX);
         lines.extend(
-            (more > 0).then(|| format!("Kept for the same reason: {}", counted(more, "more file"))),
+            (more > 0).then(|| format!("Kept for the same reason: {}", format_count(more, "more file"))),
         );
         lines
     }

@@ -19,7 +19,7 @@ use crate::{
     limits::{BASIS_POINTS, LENDING_HOPS_MAX, LOAN_NAMES_MAX},
     page::name::Name,
     time::lasted,
-    util::plural::{agree, percent},
+    util::plural::{singular_or_plural, format_percent},
 };
 
 fn person_text(key: &PublicKey) -> RichText {
@@ -30,7 +30,7 @@ fn person_text(key: &PublicKey) -> RichText {
 pub(crate) fn format_share(basis_points: u16) -> String {
     match basis_points {
         0 => "less than 0.01 %".to_owned(),
-        _ => percent(basis_points),
+        _ => format_percent(basis_points),
     }
 }
 
@@ -61,7 +61,7 @@ impl OutgoingLoan {
         text = text.and(".");
 
         if self.abstains > 0 {
-            text = text.and(format!(" {} of it abstains.", percent(self.abstains)));
+            text = text.and(format!(" {} of it abstains.", format_percent(self.abstains)));
         }
         if let Some(until) = self.until {
             let until = until.in_words();
@@ -141,7 +141,7 @@ impl VoteFlowEvent {
             VoteFlowEvent::Lent { loan, carried } => {
                 let part = match loan.share {
                     BASIS_POINTS => String::new(),
-                    part => format!("{} of ", percent(part)),
+                    part => format!("{} of ", format_percent(part)),
                 };
                 return format!(
                     "{} has lent you {part}their vote. Your vote now carries {} of all votes.",
@@ -180,7 +180,7 @@ impl LentVote {
         match self.uncast {
             0 => {}
             BASIS_POINTS => parts.push("not cast".into()),
-            part => parts.push(format!("{} not cast", percent(part)).into()),
+            part => parts.push(format!("{} not cast", format_percent(part)).into()),
         }
 
         let parts = RichText::list(parts, 0, "and");
@@ -195,9 +195,9 @@ impl VoteDistribution {
             "{} of {} {}. A change of names needs {} of all votes, and a change of members {}.",
             self.lenders,
             format_number_with_noun(self.members, "member"),
-            agree(self.lenders, "lends the vote", "lend their votes"),
-            percent(self.names_need),
-            percent(self.members_need)
+            singular_or_plural(self.lenders, "lends the vote", "lend their votes"),
+            format_percent(self.names_need),
+            format_percent(self.members_need)
         )
     }
 }

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use super::millis;
+use super::to_millis;
 
 /// A point on the monotonic clock, in milliseconds. It is for timeouts and rates, and means nothing after a restart.
 ///
@@ -32,9 +32,9 @@ impl Tick {
 
 /// The source of [`Tick`]s that a driver was given: a function that returns milliseconds.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Clock(pub fn() -> u64);
+pub(crate) struct MonotonicClock(pub fn() -> u64);
 
-impl Clock {
+impl MonotonicClock {
     pub(crate) fn now(self) -> Tick {
         Tick((self.0)())
     }
@@ -44,7 +44,7 @@ impl Add<Duration> for Tick {
     type Output = Tick;
 
     fn add(self, duration: Duration) -> Tick {
-        Tick(self.0.saturating_add(millis(duration)))
+        Tick(self.0.saturating_add(to_millis(duration)))
     }
 }
 
@@ -58,7 +58,7 @@ impl Sub<Duration> for Tick {
     type Output = Tick;
 
     fn sub(self, duration: Duration) -> Tick {
-        Tick(self.0.saturating_sub(millis(duration)))
+        Tick(self.0.saturating_sub(to_millis(duration)))
     }
 }
 

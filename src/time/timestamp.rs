@@ -27,7 +27,7 @@ impl Timestamp {
     }
 
     /// The time between the two, whichever is earlier.
-    pub(crate) fn distance(self, other: Timestamp) -> Duration {
+    pub(crate) fn abs_diff(self, other: Timestamp) -> Duration {
         Duration::from_secs(self.0.abs_diff(other.0))
     }
 
@@ -37,7 +37,7 @@ impl Timestamp {
     }
 
     /// The time since then, for people: `3 minutes ago`.
-    pub(crate) fn ago(self, now: Timestamp) -> String {
+    pub(crate) fn format_ago(self, now: Timestamp) -> String {
         format!("{} ago", super::lasted(now.since(self).as_secs()))
     }
 

@@ -15,12 +15,12 @@ impl Backoff {
     }
 
     /// The pause that follows this many earlier pauses.
-    pub(crate) fn pause(self, earlier: u32) -> Duration {
+    pub(crate) fn nth_delay(self, earlier: u32) -> Duration {
         self.first.saturating_mul(2u32.saturating_pow(earlier)).min(self.max)
     }
 
     /// The pause that follows `previous`, which is zero at first.
-    pub(crate) fn after(self, previous: Duration) -> Duration {
+    pub(crate) fn next_delay(self, previous: Duration) -> Duration {
         previous.saturating_mul(2).max(self.first).min(self.max)
     }
 }
@@ -34,8 +34,8 @@ mod tests {
         let backoff = Backoff::new(Duration::from_secs(5), Duration::from_secs(30));
         let mut pause = Duration::ZERO;
         for (earlier, seconds) in [(0, 5), (1, 10), (2, 20), (3, 30), (u32::MAX, 30)] {
-            pause = backoff.after(pause);
-            assert_eq!([pause, backoff.pause(earlier)], [Duration::from_secs(seconds); 2]);
+            pause = backoff.next_delay(pause);
+            assert_eq!([pause, backoff.nth_delay(earlier)], [Duration::from_secs(seconds); 2]);
         }
     }
 }

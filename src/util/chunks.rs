@@ -6,28 +6,28 @@
 use crate::util::octets;
 
 /// Octets of the first two chunks (choice: little stays unused in a page of a million names).
-const FIRST_BYTES: usize = 256 * 1024;
+const FIRST_CHUNK_BYTES: usize = 256 * 1024;
 /// Octets of later chunks (choice: more than mimalloc puts on one page with others, 512 KiB).
-const LATER_BYTES: usize = 636 * 1024;
+const LATER_CHUNK_BYTES: usize = 636 * 1024;
 /// Space that a chunk must have for another record (choice). A longer one makes the chunk grow.
-const RECORD_BYTES: usize = 1024;
+const RECORD_HEADROOM_BYTES: usize = 1024;
 
 /// Records in the order in which they were added.
 #[derive(Clone, Default)]
-pub(crate) struct Chunks(Vec<Vec<u8>>);
+pub(crate) struct RecordArena(Vec<Vec<u8>>);
 
-impl Chunks {
+impl RecordArena {
     /// Chunks that will have many records.
-    pub(crate) fn large() -> Chunks {
-        Chunks(vec![Vec::with_capacity(FIRST_BYTES)])
+    pub(crate) fn with_large_chunks() -> RecordArena {
+        RecordArena(vec![Vec::with_capacity(FIRST_CHUNK_BYTES)])
     }
 
     /// Adds the record that `write` appends.
     #[inline]
     pub(crate) fn push(&mut self, write: impl FnOnce(&mut Vec<u8>)) {
         let count = self.0.len();
-        let size = |nth: usize| if nth <= 2 { FIRST_BYTES } else { LATER_BYTES };
-        let has_capacity = |chunk: &&mut Vec<u8>| chunk.len() + RECORD_BYTES <= size(count);
+        let size = |nth: usize| if nth <= 2 { FIRST_CHUNK_BYTES } else { LATER_CHUNK_BYTES };
+        let has_capacity = |chunk: &&mut Vec<u8>| chunk.len() + RECORD_HEADROOM_BYTES <= size(count);
         let chunk = match self.0.last_mut().filter(has_capacity) {
             Some(chunk) => chunk,
             None => {
@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn records_are_read_back_in_order() {
         let record = |n: usize| vec![n as u8; if n % 100 == 7 { 300_000 } else { n % 900 }];
-        for mut chunks in [Chunks::default(), Chunks::large()] {
+        for mut chunks in [RecordArena::default(), RecordArena::with_large_chunks()] {
             (0..1000).for_each(|n| chunks.push(|out| out.extend(record(n))));
             assert!(chunks.iter().eq((0..1000).map(record)));
         }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) trait CollectTree: Iterator + Sized {
     /// The result equals that of `collect`: of equal keys, the last value stays.
-    fn collect_tree<T: Tree<Self::Item>>(self) -> T {
+    fn collect_tree<T: TreeCollection<Self::Item>>(self) -> T {
         let mut tree = T::default();
         for item in self {
             tree.add(item);
@@ -18,17 +18,17 @@ pub(crate) trait CollectTree: Iterator + Sized {
 
 impl<I: Iterator> CollectTree for I {}
 
-pub(crate) trait Tree<Item>: Default {
+pub(crate) trait TreeCollection<Item>: Default {
     fn add(&mut self, item: Item);
 }
 
-impl<K: Ord, V> Tree<(K, V)> for BTreeMap<K, V> {
+impl<K: Ord, V> TreeCollection<(K, V)> for BTreeMap<K, V> {
     fn add(&mut self, (key, value): (K, V)) {
         self.insert(key, value);
     }
 }
 
-impl<K: Ord> Tree<K> for BTreeSet<K> {
+impl<K: Ord> TreeCollection<K> for BTreeSet<K> {
     fn add(&mut self, key: K) {
         self.insert(key);
     }

@@ -3,7 +3,7 @@
 use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 
 /// The [folded](fold) form of a person's name, in which letters and digits that look alike are equal too.
-pub(crate) fn lookalike(name: &str) -> String {
+pub(crate) fn fold_lookalikes(name: &str) -> String {
     fold(name).replace(['i', '1'], "l").replace('0', "o")
 }
 
@@ -20,7 +20,7 @@ pub(crate) fn fold(text: &str) -> String {
             }
         }
         c if has_letters && !is_letter(c) => {}
-        c => match respelled(c) {
+        c => match transliterate_letter(c) {
             Some(letters) => folded.push_str(letters),
             None => folded.push(c),
         },
@@ -47,7 +47,7 @@ fn is_accent(c: char) -> bool {
 }
 
 /// How a letter that Unicode does not decompose is typed on a keyboard that does not have it.
-fn respelled(c: char) -> Option<&'static str> {
+fn transliterate_letter(c: char) -> Option<&'static str> {
     Some(match c {
         'ß' => "ss",
         'æ' => "ae",

@@ -10,20 +10,20 @@ use std::{
 use super::mutex::lock;
 
 /// The values of one generation (choice: more than the members of the largest page that can be founded; 9 MB).
-const GENERATION_MAX: usize = 200_000;
+const GENERATION_VALUES_MAX: usize = 200_000;
 
 /// A set that all threads of a process share.
-pub(crate) struct Memo(LazyLock<Mutex<Generations>>);
+pub(crate) struct PassedCheckCache(LazyLock<Mutex<CacheGenerations>>);
 
 #[derive(Default)]
-struct Generations {
+struct CacheGenerations {
     newer: HashSet<[u8; 32]>,
     older: HashSet<[u8; 32]>,
 }
 
-impl Memo {
-    pub(crate) const fn new() -> Memo {
-        Memo(LazyLock::new(Mutex::default))
+impl PassedCheckCache {
+    pub(crate) const fn new() -> PassedCheckCache {
+        PassedCheckCache(LazyLock::new(Mutex::default))
     }
 
     /// Runs `check`, unless it has succeeded for this value before.
@@ -46,7 +46,7 @@ impl Memo {
         }
 
         let mut generations = lock(&self.0);
-        if generations.newer.len() >= GENERATION_MAX {
+        if generations.newer.len() >= GENERATION_VALUES_MAX {
             generations.older = std::mem::take(&mut generations.newer);
         }
         generations.newer.insert(value);
@@ -66,14 +66,14 @@ mod tests {
 
     #[test]
     fn only_recent_successes_are_remembered() {
-        let memo = Memo::new();
+        let memo = PassedCheckCache::new();
         let is_remembered = |n| memo.check(value(n), || Err(())).is_ok();
         assert!(!is_remembered(0) && !is_remembered(0));
 
-        for n in 0..=2 * GENERATION_MAX {
+        for n in 0..=2 * GENERATION_VALUES_MAX {
             assert_eq!(memo.check(value(n), || Ok::<(), ()>(())), Ok(()));
         }
-        assert!(is_remembered(GENERATION_MAX) && is_remembered(2 * GENERATION_MAX));
+        assert!(is_remembered(GENERATION_VALUES_MAX) && is_remembered(2 * GENERATION_VALUES_MAX));
         assert!(!is_remembered(0));
     }
 }

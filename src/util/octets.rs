@@ -5,7 +5,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 /// The 4 or 16 octets of an address.
-pub(crate) fn of_ip(ip: IpAddr) -> Vec<u8> {
+pub(crate) fn from_ip(ip: IpAddr) -> Vec<u8> {
     match ip {
         IpAddr::V4(ip) => ip.octets().to_vec(),
         IpAddr::V6(ip) => ip.octets().to_vec(),
@@ -19,8 +19,8 @@ pub(crate) fn to_ip(octets: &[u8]) -> Option<IpAddr> {
 }
 
 /// The octets of an address, followed by two octets of the port.
-pub(crate) fn of_socket(address: SocketAddr) -> Vec<u8> {
-    [&of_ip(address.ip())[..], &address.port().to_be_bytes()].concat()
+pub(crate) fn from_socket(address: SocketAddr) -> Vec<u8> {
+    [&from_ip(address.ip())[..], &address.port().to_be_bytes()].concat()
 }
 
 /// Reads an address and a port from 6 or 18 octets.
@@ -31,11 +31,11 @@ pub(crate) fn to_socket(octets: &[u8]) -> Option<SocketAddr> {
 
 /// Whether two strings are equal.
 #[inline(always)]
-pub(crate) fn equal(one: &[u8], other: &[u8]) -> bool {
+pub(crate) fn bytes_equal(one: &[u8], other: &[u8]) -> bool {
     match one.len() {
         len if len != other.len() => false,
-        4..8 => ends_equal::<4>(one, other),
-        8..=16 => ends_equal::<8>(one, other),
+        4..8 => head_and_tail_equal::<4>(one, other),
+        8..=16 => head_and_tail_equal::<8>(one, other),
         _ => one == other,
     }
 }
@@ -44,17 +44,17 @@ pub(crate) fn equal(one: &[u8], other: &[u8]) -> bool {
 #[inline(always)]
 pub(crate) fn copy(to: &mut [u8], from: &[u8]) {
     match from.len() {
-        2..4 => copy_ends::<2>(to, from),
-        4..8 => copy_ends::<4>(to, from),
-        8..16 => copy_ends::<8>(to, from),
-        16..=32 => copy_ends::<16>(to, from),
-        33..=64 => copy_ends::<32>(to, from),
+        2..4 => copy_head_and_tail::<2>(to, from),
+        4..8 => copy_head_and_tail::<4>(to, from),
+        8..16 => copy_head_and_tail::<8>(to, from),
+        16..=32 => copy_head_and_tail::<16>(to, from),
+        33..=64 => copy_head_and_tail::<32>(to, from),
         _ => to.copy_from_slice(from),
     }
 }
 
 #[inline(always)]
-fn copy_ends<const N: usize>(to: &mut [u8], from: &[u8]) {
+fn copy_head_and_tail<const N: usize>(to: &mut [u8], from: &[u8]) {
     if let (Some(to), Some(from)) = (to.first_chunk_mut::<N>(), from.first_chunk()) {
         *to = *from;
     }
@@ -64,7 +64,7 @@ fn copy_ends<const N: usize>(to: &mut [u8], from: &[u8]) {
 }
 
 #[inline(always)]
-fn ends_equal<const N: usize>(one: &[u8], other: &[u8]) -> bool {
+fn head_and_tail_equal<const N: usize>(one: &[u8], other: &[u8]) -> bool {
     one.first_chunk::<N>() == other.first_chunk() && one.last_chunk::<N>() == other.last_chunk()
 }
 
@@ -83,7 +83,7 @@ pub(crate) fn prefetch(address: *const u8) {
 
 /// Brings the first and the last octet into the processor's cache. No later instruction waits for them.
 #[inline(always)]
-pub(crate) fn load_ends(octets: &[u8]) {
+pub(crate) fn prefetch_first_and_last(octets: &[u8]) {
     let [first, .., last] = octets else { return };
     if cfg!(target_arch = "x86_64") {
         prefetch(first);
@@ -103,11 +103,11 @@ mod tests {
             let from: Vec<u8> = (1..=len).collect();
             let mut to = vec![0; from.len()];
             copy(&mut to, &from);
-            assert!(to == from && equal(&to, &from));
-            assert!(!equal(&to, &[&from[..], &from, &[len]].concat()));
+            assert!(to == from && bytes_equal(&to, &from));
+            assert!(!bytes_equal(&to, &[&from[..], &from, &[len]].concat()));
             for at in 0..to.len() {
                 to[at] ^= 1;
-                assert!(!equal(&to, &from), "{at} of {len}");
+                assert!(!bytes_equal(&to, &from), "{at} of {len}");
                 to[at] ^= 1;
             }
         }

@@ -8,21 +8,21 @@ use std::{
     ops::{Deref, DerefMut},
 };
 
-pub(crate) struct Opaque<T>(Box<dyn BorrowMut<T> + Send + Sync>);
+pub(crate) struct OpaqueBox<T>(Box<dyn BorrowMut<T> + Send + Sync>);
 
-impl<T: Send + Sync + 'static> Opaque<T> {
-    pub(crate) fn new(value: T) -> Opaque<T> {
-        Opaque(Box::new(value))
+impl<T: Send + Sync + 'static> OpaqueBox<T> {
+    pub(crate) fn new(value: T) -> OpaqueBox<T> {
+        OpaqueBox(Box::new(value))
     }
 }
 
-impl<T: Default + Send + Sync + 'static> Default for Opaque<T> {
-    fn default() -> Opaque<T> {
-        Opaque::new(T::default())
+impl<T: Default + Send + Sync + 'static> Default for OpaqueBox<T> {
+    fn default() -> OpaqueBox<T> {
+        OpaqueBox::new(T::default())
     }
 }
 
-impl<T> Deref for Opaque<T> {
+impl<T> Deref for OpaqueBox<T> {
     type Target = T;
 
     fn deref(&self) -> &T {
@@ -30,7 +30,7 @@ impl<T> Deref for Opaque<T> {
     }
 }
 
-impl<T> DerefMut for Opaque<T> {
+impl<T> DerefMut for OpaqueBox<T> {
     fn deref_mut(&mut self) -> &mut T {
         (*self.0).borrow_mut()
     }

@@ -22,7 +22,7 @@ fn is_invisible(letter: char) -> bool {
 }
 
 /// Whether a code that may be wrapped stands within one paragraph, and ends where a word ends.
-pub(crate) fn ends_a_word(text: &str, code: &str) -> bool {
+pub(crate) fn ends_at_word_boundary(text: &str, code: &str) -> bool {
     let is_of_code = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);
     let mut paragraph = String::new();
     for line in text.lines() {
@@ -41,7 +41,7 @@ pub(crate) fn ends_a_word(text: &str, code: &str) -> bool {
 }
 
 /// The words of a text without anything between them. It is one allocation, so that a secret can be wiped.
-pub(crate) fn joined(text: &str) -> String {
+pub(crate) fn join_words(text: &str) -> String {
     let mut joined = String::with_capacity(text.len());
     joined.extend(words(text).flatten());
     joined
@@ -49,16 +49,16 @@ pub(crate) fn joined(text: &str) -> String {
 
 /// A text that is one code, without line breaks and the punctuation around it.
 pub(crate) fn code(text: &str) -> String {
-    joined(text).trim_matches(|letter: char| !letter.is_alphanumeric()).to_owned()
+    join_words(text).trim_matches(|letter: char| !letter.is_alphanumeric()).to_owned()
 }
 
 /// The cleaned text if it is a public key or its first letters, and otherwise the unchanged text, which may be a name.
 pub(crate) fn key(text: &str) -> String {
-    const HEAD: &str = "did:key:";
+    const KEY_PREFIX: &str = "did:key:";
     let code = code(text);
     // Phones capitalise the first letter.
-    let has_head = code.get(..HEAD.len()).is_some_and(|head| head.eq_ignore_ascii_case(HEAD));
-    let (head, letters) = if has_head { (HEAD, &code[HEAD.len()..]) } else { ("", &code[..]) };
+    let has_head = code.get(..KEY_PREFIX.len()).is_some_and(|head| head.eq_ignore_ascii_case(KEY_PREFIX));
+    let (head, letters) = if has_head { (KEY_PREFIX, &code[KEY_PREFIX.len()..]) } else { ("", &code[..]) };
     let is_key = letters.starts_with("z6Mk") && letters.bytes().all(|c| c.is_ascii_alphanumeric());
     if is_key { format!("{head}{letters}") } else { text.to_owned() }
 }

@@ -18,7 +18,7 @@ pub enum Source {
 
 /// The places that one sender may occupy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Shares {
+pub(crate) struct SenderQuotas {
     pub per_key: usize,
     pub per_address: usize,
 }
@@ -32,7 +32,7 @@ pub(crate) enum OverQuota {
 
 /// The occupied places, by key and address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Tally {
+pub(crate) struct QuotaUsage {
     keys: OrdMap<PublicKey, usize>,
     addresses: OrdMap<IpAddr, usize>,
 }
@@ -54,7 +54,7 @@ impl Source {
     pub fn octets(self) -> Vec<u8> {
         match self {
             Source::Local => Vec::new(),
-            Source::Address(address) => octets::of_ip(address),
+            Source::Address(address) => octets::from_ip(address),
         }
     }
 
@@ -77,15 +77,15 @@ impl fmt::Display for Source {
     }
 }
 
-impl Shares {
+impl SenderQuotas {
     /// A quarter of the free places for each sender. So there is always space for another one, without removing what
     /// waits (dynamic thresholds, Choudhury and Hahne 1998).
-    pub(crate) fn of_free(free: usize) -> Shares {
-        Shares { per_key: free / 4, per_address: free / 4 }
+    pub(crate) fn from_free_slots(free: usize) -> SenderQuotas {
+        SenderQuotas { per_key: free / 4, per_address: free / 4 }
     }
 }
 
-impl Tally {
+impl QuotaUsage {
     /// Counts something that waits in so many places.
     pub(crate) fn add(&mut self, key: &PublicKey, source: Source, places: usize) {
         *self.keys.entry(*key).or_default() += places;
@@ -104,7 +104,7 @@ impl Tally {
     ///
     /// # Errors
     /// The quota that is used up.
-    pub(crate) fn check(&self, shares: Shares, key: &PublicKey, source: Source) -> Result<(), OverQuota> {
+    pub(crate) fn check(&self, shares: SenderQuotas, key: &PublicKey, source: Source) -> Result<(), OverQuota> {
         if self.keys.get(key).copied().unwrap_or_default() >= shares.per_key {
             return Err(OverQuota::Key);
         }
@@ -150,23 +150,23 @@ mod tests {
     #[test]
     fn every_sender_finds_a_free_place() {
         const PLACES: usize = 1024;
-        let mut tally = Tally::default();
+        let mut tally = QuotaUsage::default();
         let mut taken = Vec::new();
         for sender in 0..10 {
             let source = Source::Address([192, 0, 2, sender].into());
             let before = taken.len();
-            while tally.check(Shares::of_free(PLACES - taken.len()), &key(sender), source).is_ok() {
+            while tally.check(SenderQuotas::from_free_slots(PLACES - taken.len()), &key(sender), source).is_ok() {
                 tally.add(&key(sender), source, 1);
                 taken.push((key(sender), source));
             }
             assert!(taken.len() > before + 10, "sender {sender} got {}", taken.len() - before);
         }
         assert!(taken.len() < PLACES);
-        let shares = Shares::of_free(PLACES - taken.len());
+        let shares = SenderQuotas::from_free_slots(PLACES - taken.len());
         let first = taken[0].1;
         assert_eq!(tally.check(shares, &key(99), first), Err(OverQuota::Address));
         assert_eq!(tally.check(shares, &key(0), Source::Local), Err(OverQuota::Key));
         taken.iter().for_each(|(key, source)| tally.remove(key, *source, 1));
-        assert_eq!(tally, Tally::default());
+        assert_eq!(tally, QuotaUsage::default());
     }
 }

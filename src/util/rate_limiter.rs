@@ -42,7 +42,7 @@ impl RateLimiter {
     /// A full bucket.
     pub(crate) fn new(rate: Rate, now: Tick) -> RateLimiter {
         let empty = RateLimiter::empty(rate, now);
-        RateLimiter { level: empty.scaled(rate.burst), ..empty }
+        RateLimiter { level: empty.tokens_to_level(rate.burst), ..empty }
     }
 
     /// An empty bucket.
@@ -62,11 +62,11 @@ impl RateLimiter {
 
     /// Takes a token. Returns false if the bucket has none.
     pub(crate) fn take(&mut self, now: Tick) -> bool {
-        self.take_above(0, now)
+        self.try_take_above_reserve(0, now)
     }
 
     /// Takes a token if `reserved` tokens remain afterwards.
-    pub(crate) fn take_above(&mut self, reserved: u64, now: Tick) -> bool {
+    pub(crate) fn try_take_above_reserve(&mut self, reserved: u64, now: Tick) -> bool {
         let is_allowed = self.has(reserved.saturating_add(1), now);
         self.spend(is_allowed.into());
         is_allowed
@@ -74,7 +74,7 @@ impl RateLimiter {
 
     /// Whether the bucket holds at least this many tokens.
     pub(crate) fn has(&mut self, tokens: u64, now: Tick) -> bool {
-        self.refill(now) >= self.scaled(tokens)
+        self.refill(now) >= self.tokens_to_level(tokens)
     }
 
     /// Whether the bucket is full, and so equal to a new one.
@@ -84,21 +84,21 @@ impl RateLimiter {
 
     /// Whether the bucket is more than half full.
     pub(crate) fn is_over_half_full(&mut self, now: Tick) -> bool {
-        self.refill(now) > self.scaled(self.rate.burst) / 2
+        self.refill(now) > self.tokens_to_level(self.rate.burst) / 2
     }
 
     /// Takes tokens without a check. Missing tokens become a debt.
     pub(crate) fn spend(&mut self, tokens: u64) {
-        self.level = self.level.saturating_sub(self.scaled(tokens));
+        self.level = self.level.saturating_sub(self.tokens_to_level(tokens));
     }
 
     /// Returns tokens that were spent but not used.
     pub(crate) fn refund(&mut self, tokens: u64) {
-        self.level = self.level.saturating_add(self.scaled(tokens));
+        self.level = self.level.saturating_add(self.tokens_to_level(tokens));
     }
 
     /// Takes a token even from an empty bucket. Returns the debt in whole tokens.
-    pub(crate) fn overdraw(&mut self, now: Tick) -> u64 {
+    pub(crate) fn take_with_debt(&mut self, now: Tick) -> u64 {
         self.refill(now);
         self.spend(1);
         u64::try_from(self.level.min(0).unsigned_abs() / u128::from(self.rate.period_ms))
@@ -107,7 +107,7 @@ impl RateLimiter {
 
     /// The time until the bucket holds this many tokens. For 0 tokens: until the debt is paid.
     pub(crate) fn wait(&mut self, tokens: u64, now: Tick) -> Duration {
-        let missing = self.scaled(tokens).saturating_sub(self.refill(now)).max(0).unsigned_abs();
+        let missing = self.tokens_to_level(tokens).saturating_sub(self.refill(now)).max(0).unsigned_abs();
         let millis = missing.div_ceil(self.rate.tokens.max(1).into());
         Duration::from_millis(u64::try_from(millis).unwrap_or(u64::MAX))
     }
@@ -116,13 +116,13 @@ impl RateLimiter {
     fn refill(&mut self, now: Tick) -> i128 {
         let elapsed = i128::from(now.0.saturating_sub(self.refilled_at.0));
         let added = elapsed.saturating_mul(self.rate.tokens.into());
-        self.level = self.level.saturating_add(added).min(self.scaled(self.rate.burst));
+        self.level = self.level.saturating_add(added).min(self.tokens_to_level(self.rate.burst));
         self.refilled_at = self.refilled_at.max(now);
         self.level
     }
 
     /// Converts tokens to the unit of `level`.
-    fn scaled(&self, tokens: u64) -> i128 {
+    fn tokens_to_level(&self, tokens: u64) -> i128 {
         i128::from(tokens).saturating_mul(self.rate.period_ms.into())
     }
 }
@@ -159,7 +159,7 @@ mod tests {
     #[test]
     fn reserved_tokens_stay_in_the_bucket() {
         let mut limiter = RateLimiter::new(RATE, Tick(0));
-        assert_eq!((0..10).filter(|_| limiter.take_above(2, Tick(0))).count(), 1);
+        assert_eq!((0..10).filter(|_| limiter.try_take_above_reserve(2, Tick(0))).count(), 1);
         assert!(!limiter.is_full(Tick(499)));
         assert_eq!(drain(&mut limiter, 499), 2);
         assert!(limiter.is_full(Tick(1500)));
@@ -170,7 +170,7 @@ mod tests {
         let mut limiter = RateLimiter::new(RATE, Tick(0));
         assert!(limiter.is_over_half_full(Tick(0)));
         assert_eq!(limiter.wait(1, Tick(0)), Duration::ZERO);
-        let debts: Vec<u64> = (0..5).map(|_| limiter.overdraw(Tick(0))).collect();
+        let debts: Vec<u64> = (0..5).map(|_| limiter.take_with_debt(Tick(0))).collect();
         assert_eq!(debts, [0, 0, 0, 1, 2]);
         assert!(!limiter.is_over_half_full(Tick(0)));
         assert_eq!([0, 1].map(|tokens| limiter.wait(tokens, Tick(0)).as_millis()), [1000, 1500]);

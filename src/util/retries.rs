@@ -6,10 +6,10 @@ use crate::{key::PublicKey, limits::CLOCK_SET_BACK_MIN, time::Timestamp, util::b
 
 /// The next attempt for each host. Not stored: after a restart all hosts are asked again.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Retries(BTreeMap<PublicKey, Retry>);
+pub(crate) struct HostRetrySchedule(BTreeMap<PublicKey, HostRetry>);
 
 #[derive(Clone, Copy, Debug)]
-struct Retry {
+struct HostRetry {
     /// When the pause began.
     since: Timestamp,
     next: Timestamp,
@@ -18,7 +18,7 @@ struct Retry {
     has_answered: bool,
 }
 
-impl Retries {
+impl HostRetrySchedule {
     /// Whether a host may be asked now.
     pub(crate) fn is_due(&self, host: &PublicKey, now: Timestamp) -> bool {
         self.next(host, now) <= now
@@ -26,7 +26,7 @@ impl Retries {
 
     /// When a host may be asked: `now`, if it was never asked or the clock was set back since.
     pub(crate) fn next(&self, host: &PublicKey, now: Timestamp) -> Timestamp {
-        let is_current = |retry: &&Retry| retry.since.since(now) <= CLOCK_SET_BACK_MIN;
+        let is_current = |retry: &&HostRetry| retry.since.since(now) <= CLOCK_SET_BACK_MIN;
         self.0.get(host).filter(is_current).map_or(now, |retry| retry.next)
     }
 
@@ -36,24 +36,24 @@ impl Retries {
     }
 
     /// Whether a host was asked and has not answered since.
-    pub(crate) fn is_silent(&self, host: &PublicKey) -> bool {
+    pub(crate) fn is_unanswered(&self, host: &PublicKey) -> bool {
         self.0.get(host).is_some_and(|retry| !retry.has_answered)
     }
 
     /// Notes that a host is asked. Without an answer it is asked again after a pause that doubles each time.
     pub(crate) fn asked(&mut self, host: &PublicKey, pauses: Backoff, now: Timestamp) {
-        let pause = pauses.after(self.0.get(host).map_or(Duration::ZERO, |retry| retry.pause));
-        self.0.insert(*host, Retry { since: now, next: now + pause, pause, has_answered: false });
+        let pause = pauses.next_delay(self.0.get(host).map_or(Duration::ZERO, |retry| retry.pause));
+        self.0.insert(*host, HostRetry { since: now, next: now + pause, pause, has_answered: false });
     }
 
     /// Notes an answer, after which the host is asked again in so much time.
-    pub(crate) fn settle(&mut self, host: &PublicKey, after: Duration, pauses: Backoff, now: Timestamp) {
+    pub(crate) fn record_response(&mut self, host: &PublicKey, after: Duration, pauses: Backoff, now: Timestamp) {
         let pause = Duration::from_secs(pauses.first.as_secs() / 2);
-        self.0.insert(*host, Retry { since: now, next: now + after, pause, has_answered: true });
+        self.0.insert(*host, HostRetry { since: now, next: now + after, pause, has_answered: true });
     }
 
     /// Makes a host due. Returns whether it was not.
-    pub(crate) fn forget(&mut self, host: &PublicKey) -> bool {
+    pub(crate) fn reset_host(&mut self, host: &PublicKey) -> bool {
         self.0.remove(host).is_some()
     }
 
@@ -77,20 +77,20 @@ mod tests {
     fn pauses_double_until_an_answer() {
         let host = SecretKey::from_seed(&[1; 32]).public();
         let pauses = Backoff { first: Duration::from_secs(5), max: Duration::from_secs(30) };
-        let mut retries = Retries::default();
-        assert!(retries.is_due(&host, Timestamp(100)) && !retries.is_silent(&host));
+        let mut retries = HostRetrySchedule::default();
+        assert!(retries.is_due(&host, Timestamp(100)) && !retries.is_unanswered(&host));
         let next = [5, 10, 20, 30, 30].map(|pause| {
             retries.asked(&host, pauses, Timestamp(100));
             (retries.next(&host, Timestamp(0)), Timestamp(100 + pause))
         });
         assert!(next.iter().all(|(next, expect)| next == expect), "{next:?}");
-        retries.settle(&host, Duration::from_secs(60), pauses, Timestamp(200));
+        retries.record_response(&host, Duration::from_secs(60), pauses, Timestamp(200));
         assert!(
-            !retries.is_silent(&host)
+            !retries.is_unanswered(&host)
                 && !retries.is_due(&host, Timestamp(259))
                 && retries.is_due(&host, Timestamp(260))
         );
-        assert!(retries.forget(&host) && !retries.forget(&host));
+        assert!(retries.reset_host(&host) && !retries.reset_host(&host));
         retries.asked(&host, pauses, Timestamp(1_000_000));
         assert!(
             !retries.is_due(&host, Timestamp(999_990)) && retries.is_due(&host, Timestamp(300)),

@@ -7,7 +7,7 @@
 use std::cmp::Ordering;
 
 /// Sorts a slice as the methods `sort`, `sort_by` and `sort_by_cached_key` do.
-pub(crate) trait Order<T> {
+pub(crate) trait CompactSort<T> {
     fn order_by(&mut self, compare: impl FnMut(&T, &T) -> Ordering);
 
     /// Computes each key once.
@@ -21,21 +21,21 @@ pub(crate) trait Order<T> {
     }
 }
 
-impl<T> Order<T> for [T] {
+impl<T> CompactSort<T> for [T] {
     fn order_by(&mut self, mut compare: impl FnMut(&T, &T) -> Ordering) {
-        let swaps = swaps(self.len(), &mut |a, b| compare(&self[a], &self[b]));
-        apply(self, &swaps);
+        let swaps = compute_swaps(self.len(), &mut |a, b| compare(&self[a], &self[b]));
+        apply_swaps(self, &swaps);
     }
 
     fn order_by_key<K: Ord>(&mut self, key: impl FnMut(&T) -> K) {
         let keys: Vec<K> = self.iter().map(key).collect();
-        apply(self, &swaps(keys.len(), &mut |a, b| keys[a].cmp(&keys[b])));
+        apply_swaps(self, &compute_swaps(keys.len(), &mut |a, b| keys[a].cmp(&keys[b])));
     }
 }
 
 /// For each position in turn, the position to swap it with.
 #[inline(never)]
-fn swaps(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {
+fn compute_swaps(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {
     let mut sources: Vec<usize> = (0..len).collect();
     sources.sort_by(|a, b| compare(*a, *b));
     for at in 0..len {
@@ -47,7 +47,7 @@ fn swaps(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<u
     sources
 }
 
-fn apply<T>(items: &mut [T], swaps: &[usize]) {
+fn apply_swaps<T>(items: &mut [T], swaps: &[usize]) {
     for (at, other) in swaps.iter().enumerate() {
         items.swap(at, *other);
     }

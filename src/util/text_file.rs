@@ -22,12 +22,12 @@ pub enum TextFault {
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, [u8]>, TextFault> {
     let text = match bytes {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err(TextFault::Utf32),
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes)?,
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes)?,
+        [0xff, 0xfe, rest @ ..] => utf16_to_utf8(rest, u16::from_le_bytes)?,
+        [0xfe, 0xff, rest @ ..] => utf16_to_utf8(rest, u16::from_be_bytes)?,
         [0xef, 0xbb, 0xbf, rest @ ..] => Cow::Borrowed(rest),
         // ASCII characters without a mark.
-        [a, 0, b, 0, ..] if *a > 0 && *b > 0 => utf16(bytes, u16::from_le_bytes)?,
-        [0, a, 0, b, ..] if *a > 0 && *b > 0 => utf16(bytes, u16::from_be_bytes)?,
+        [a, 0, b, 0, ..] if *a > 0 && *b > 0 => utf16_to_utf8(bytes, u16::from_le_bytes)?,
+        [0, a, 0, b, ..] if *a > 0 && *b > 0 => utf16_to_utf8(bytes, u16::from_be_bytes)?,
         _ => Cow::Borrowed(bytes),
     };
     // Old Macintosh programs end lines in a carriage return alone.
@@ -47,7 +47,7 @@ pub fn read(bytes: &[u8]) -> Result<String, TextFault> {
     String::from_utf8(decode(bytes)?.into_owned()).map_err(|_| TextFault::NotUtf8)
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Cow<'static, [u8]>, TextFault> {
+fn utf16_to_utf8(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Cow<'static, [u8]>, TextFault> {
     let (pairs, rest) = bytes.as_chunks();
     // One allocation, so that no part of a secret stays behind.
     let mut text = String::with_capacity(pairs.len() * 3);
@@ -80,7 +80,7 @@ pub fn look_alike(word: &[u8]) -> Option<LookAlike> {
 }
 
 /// Finds a control character that is no blank, such as NUL or the start of a terminal's colour code.
-pub(crate) fn control_character(word: &[u8]) -> Option<LookAlike> {
+pub(crate) fn find_control_character(word: &[u8]) -> Option<LookAlike> {
     let control =
         word.iter().find(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace())?;
     Some(LookAlike(char::from(*control)))

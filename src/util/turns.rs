@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::sort::Order as _;
+use super::sort::CompactSort as _;
 
 /// The positions of at most `most` items, sorted. Each owner's first item comes before any owner's second item.
-pub(crate) fn in_turns<K: Ord>(owners: impl Iterator<Item = K>, most: usize) -> Vec<usize> {
+pub(crate) fn select_round_robin<K: Ord>(owners: impl Iterator<Item = K>, most: usize) -> Vec<usize> {
     let mut counts: BTreeMap<K, usize> = BTreeMap::new();
     let mut turns = Vec::new();
     for (position, owner) in owners.enumerate() {
@@ -26,7 +26,7 @@ mod tests {
 
     #[test]
     fn a_flood_leaves_space_for_other_owners() {
-        assert_eq!(in_turns("aaaaaabcb".chars(), 4), [0, 1, 6, 7]);
-        assert_eq!(in_turns("aab".chars(), 4), [0, 1, 2]);
+        assert_eq!(select_round_robin("aaaaaabcb".chars(), 4), [0, 1, 6, 7]);
+        assert_eq!(select_round_robin("aab".chars(), 4), [0, 1, 2]);
     }
 }

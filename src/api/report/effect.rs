@@ -16,7 +16,7 @@ use crate::{
         name::Owner,
         record::RecordType,
     },
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The changes that an operation or a batch has made to a page.

@@ -26,7 +26,7 @@ fn parse_setting_name(text: &str) -> Result<SettingName> {
 pub(super) fn get(context: &CommandContext, name: &str) -> Result<()> {
     let name = parse_setting_name(name)?;
     let mut rows = context.effective_config()?.settings;
-    rows.retain(|row| name.covers(&row.name));
+    rows.retain(|row| name.matches_row(&row.name));
     if rows.is_empty() {
         return Err(ClientError::not_found(format!("{name} is not set")));
     }
@@ -66,7 +66,7 @@ pub(super) fn set(context: &mut CommandContext, words: &[String]) -> Result<()> 
 
         let is_flag = rows
             .iter()
-            .any(|row| name.covers(&row.name) && row.value.concat().parse::<bool>().is_ok());
+            .any(|row| name.matches_row(&row.name) && row.value.concat().parse::<bool>().is_ok());
         let value = match value.trim() {
             "" => {
                 return Err(ClientError::invalid(format!(
@@ -90,15 +90,15 @@ pub(super) fn unset(context: &mut CommandContext, names: &[String]) -> Result<()
     let mut changes = Vec::new();
     for name in names {
         // A misspelt setting has to be removable too.
-        let spelt = SettingName::unchecked(name);
-        let is_in_file = spelt.unset(&text).is_ok_and(|changed| changed != text);
+        let spelt = SettingName::new_unchecked(name);
+        let is_in_file = spelt.remove_from_text(&text).is_ok_and(|changed| changed != text);
         changes.push((if is_in_file { spelt } else { parse_setting_name(name)? }, None));
     }
     change_settings(context, &changes)?;
 
     let text = config::file::read_text(&path).unwrap_or_default();
     for (name, _) in &changes {
-        if let Some(entry) = name.overlapping_entry(&text) {
+        if let Some(entry) = name.find_overlapping_entry(&text) {
             context.warn(format!(
                 "another entry still applies to {name}\nTo remove that entry: `djdns config unset {}`",
                 shell_quote(entry)

@@ -12,7 +12,7 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, SecretKey},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// A proposal, batch or petition that waits for a decision.
@@ -178,7 +178,7 @@ fn review_items(
 
     match failed {
         0 => Ok(()),
-        _ => Err(ClientError::refused(format!("{} failed", counted(failed, "decision")))),
+        _ => Err(ClientError::refused(format!("{} failed", format_count(failed, "decision")))),
     }
 }
 

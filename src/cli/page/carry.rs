@@ -19,7 +19,7 @@ use crate::{
     id::Id,
     page::{bundle, name::Name},
     text::shell_word::shell_quote,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Import a bundle, a file with a signed copy of a page or of a whole tree.
@@ -107,7 +107,7 @@ fn import_tree(context: &mut CommandContext, file: &[u8], replaces: bool) -> Res
     if tree.unlinked > 0 && (tree.problems.is_empty() || tree.is_damaged) {
         context.show_note(format!(
             "skipped {} that no page above links to",
-            counted(tree.unlinked, "page")
+            format_count(tree.unlinked, "page")
         ));
     }
 
@@ -124,7 +124,7 @@ fn import_tree(context: &mut CommandContext, file: &[u8], replaces: bool) -> Res
     if tree.problems.is_empty() {
         return Ok(());
     }
-    let taken = counted(tree.pages.len(), "page");
+    let taken = format_count(tree.pages.len(), "page");
     let remedy = if tree.is_damaged { "\nCopy the whole file again" } else { "" };
     Err(ClientError::refused(format!(
         "only {taken} of the file could be taken\n{}{remedy}",
@@ -177,7 +177,7 @@ fn describe_import_outcome(carried: &Carried) -> Option<String> {
     Some(match CarryOutcome::parse(&carried.outcome)? {
         CarryOutcome::New => page.page_id.clone(),
         CarryOutcome::Newer => {
-            format!("{name} is updated with {}", counted(seals + statements, "new statement"))
+            format!("{name} is updated with {}", format_count(seals + statements, "new statement"))
         }
         CarryOutcome::Nothing if *brought < page.height => {
             format!("nothing is new: {name} is newer on this machine than in the bundle")

@@ -28,7 +28,7 @@ use crate::{
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
     text::shell_word::{shell_quote, quote_page_name},
-    util::plural::{agree, counted},
+    util::plural::{singular_or_plural, format_count},
 };
 
 /// Found a page with chosen keys, powers or parameters. Otherwise use `djdns found`.
@@ -108,7 +108,7 @@ impl CreatePageCommand {
                 "{} is founded with {} and {}\n{}",
                 page.name,
                 format_entry_count(page.entries),
-                counted(page.participants, "participant"),
+                format_count(page.participants, "participant"),
                 survival.describe()
             ));
         }
@@ -133,7 +133,7 @@ impl CreatePageCommand {
 
 /// A number of entries, in words.
 pub(crate) fn format_entry_count(count: usize) -> String {
-    format!("{count} {}", agree(count, "entry", "entries"))
+    format!("{count} {}", singular_or_plural(count, "entry", "entries"))
 }
 
 fn parse_parameters(given: &[(String, String)]) -> Result<Parameters> {
@@ -181,7 +181,7 @@ fn read_founders(context: &CommandContext, file: &Path) -> Result<Vec<(PublicKey
         context.warn(warning);
     }
 
-    for (name, key) in demo::people() {
+    for (name, key) in demo::participants() {
         if founders.members.iter().any(|(founder, _)| *founder == key) {
             context.show_note(format!(
                 "warning: the key of `{name}` is public, so anyone can vote with it"

@@ -31,7 +31,7 @@ use crate::{
     text::{plain_text::join_lines, review::standing},
     util::{
         collect::CollectTree as _,
-        plural::{agree, counted, joined},
+        plural::{singular_or_plural, format_count, join_displayed},
     },
 };
 
@@ -287,7 +287,7 @@ fn describe_omitted_settings(count: usize) -> String {
     if count == 0 {
         return String::new();
     }
-    format!("and {} by members. --details lists them\n", counted(count, "more update"))
+    format!("and {} by members. --details lists them\n", format_count(count, "more update"))
 }
 
 /// The card of a proposal, with its id, or of a member's settings, which have no votes.
@@ -316,7 +316,7 @@ fn render_event_line(event: &HistoryRow, known: &KeyNames) -> String {
             _ if matches!(event.contents, HistoryRowContents::Seal { operations: 0, .. }) => {
                 "settings of members became final".to_owned()
             }
-            changes => format!("{} became final", counted(changes, "change")),
+            changes => format!("{} became final", format_count(changes, "change")),
         },
         // Forks are compared by their ids.
         _ => {
@@ -365,9 +365,9 @@ fn render_fork_evidence(event: &HistoryRow, known: &KeyNames) -> String {
     let Some(seal) = &event.seal else { return String::new() };
     let Some((held_id, held)) = &seal.contradicts else { return String::new() };
     let line = |seal: &Id, which: &str, SealSignatures { signers, nodes }: &SealSignatures| {
-        let by = agree(nodes.len(), "node", "nodes");
-        let names = joined(signers.iter().map(|key| known.display_name(key)), ", ");
-        let nodes = joined(nodes, ", ");
+        let by = singular_or_plural(nodes.len(), "node", "nodes");
+        let names = join_displayed(signers.iter().map(|key| known.display_name(key)), ", ");
+        let nodes = join_displayed(nodes, ", ");
         format!("    {seal} ({which}), signed for {names} by the {by} {nodes}\n")
     };
     let mut out = format!("    two seals at height {}:\n", seal.height);
@@ -377,7 +377,7 @@ fn render_fork_evidence(event: &HistoryRow, known: &KeyNames) -> String {
     if !twice.is_empty() {
         out += &format!(
             "    signed both seals: {}. A copy of this node's key or data directory was in use\n",
-            joined(twice, ", ")
+            join_displayed(twice, ", ")
         );
     }
     out

@@ -32,7 +32,7 @@ use crate::{
     page::name::Name,
     text::{display_domain, pages as remarks, trust::format_height_ranges},
     time::{date, since},
-    util::plural::{counted, padded_percent, percent},
+    util::plural::{format_count, format_padded_percent, format_percent},
 };
 
 /// List the pages on this machine.
@@ -261,8 +261,8 @@ impl ShowPageCommand {
         let fresh = if report.fresh { "fresh" } else { "stale" };
         row(fresh, report.freshness.clone());
         if report.strength_bp > 0 {
-            let strength = padded_percent(report.strength_bp);
-            let coherence = padded_percent(report.coherence_bp);
+            let strength = format_padded_percent(report.strength_bp);
+            let coherence = format_padded_percent(report.coherence_bp);
             row("support", format!("{strength} strength, {coherence} coherence"));
         }
         row("state root", report.state_root.clone());
@@ -306,7 +306,7 @@ impl ShowPageCommand {
 /// A parameter's value with its unit.
 fn format_parameter_value(name: &str, value: u32) -> String {
     match name {
-        "track1_bp" | "track2_bp" => format!("{value} ({})", padded_percent(value)),
+        "track1_bp" | "track2_bp" => format!("{value} ({})", format_padded_percent(value)),
         "seal_interval" | "soft_ttl_max" => format!("{value} s"),
         _ => value.to_string(),
     }
@@ -327,7 +327,7 @@ impl ParticipantsCommand {
             table.add_row([
                 key_cell(&participant.key, &KeyNames::abbreviate_key(&participant.key)),
                 number_cell(participant.power),
-                number_cell(padded_percent(share)),
+                number_cell(format_padded_percent(share)),
                 text_cell(known.name(&participant.key).unwrap_or_default()),
                 text_cell(describe_sealing_nodes(participant, &known)),
                 text_cell(describe_delegates(participant, &known)),
@@ -367,7 +367,7 @@ fn describe_contradiction(participant: &Participant, known: &KeyNames) -> String
 
 /// The delegates of a participant who is away, with their shares.
 fn describe_delegates(participant: &Participant, known: &KeyNames) -> String {
-    let share = |(key, bp): &(String, u16)| format!("{} {}", known.name_or_abbreviation(key), percent(*bp));
+    let share = |(key, bp): &(String, u16)| format!("{} {}", known.name_or_abbreviation(key), format_percent(*bp));
     let mut text = participant.away.iter().map(share).collect::<Vec<_>>().join(", ");
     if let Some(until) = participant.until {
         text += &format!(" until {}", date(until));
@@ -393,8 +393,8 @@ impl VerifyPageCommand {
             0 => String::new(),
             n => format!(
                 "{}, {} checked, ",
-                counted(n, "seal"),
-                counted(verified.certificates, "certificate")
+                format_count(n, "seal"),
+                format_count(verified.certificates, "certificate")
             ),
         };
         let found = match &forked {

@@ -17,7 +17,7 @@ use crate::{
     client::Result,
     text::{pages as remarks, shell_word::shell_quote},
     time::date,
-    util::plural::{counted, progress_percent},
+    util::plural::{format_count, format_progress_percent},
 };
 
 /// A row of `page list`.
@@ -46,7 +46,7 @@ impl PageListRow {
         }
         let light = self.light.as_ref().map(|light| match light.whole_thousandths {
             Some(done) => {
-                format!("light copy, whole page being fetched, {}", progress_percent(done))
+                format!("light copy, whole page being fetched, {}", format_progress_percent(done))
             }
             None => "light copy".to_owned(),
         });
@@ -57,7 +57,7 @@ impl PageListRow {
 
 /// The stored part of a page, such as `2 buckets with 610 of about 10000000 entries`.
 pub(crate) fn describe_stored_part(page: &PageSummary, light: &LightCopyDetails) -> String {
-    let buckets = counted(light.buckets, "bucket");
+    let buckets = format_count(light.buckets, "bucket");
     let entries = page.entries;
     match light.page_entries {
         Some(all) => format!("{buckets} with {entries} of about {} entries", round_estimate(all)),
@@ -100,13 +100,13 @@ pub(crate) fn show(context: &CommandContext, report: &LightCopyReport) -> Result
         "peers",
         match light.peers {
             0 => "no connected peer has the page, so only stored names are answered".to_owned(),
-            peers => format!("{} with the whole page", counted(peers, "connected peer")),
+            peers => format!("{} with the whole page", format_count(peers, "connected peer")),
         },
     );
     row(
         "whole page",
         match light.whole_thousandths {
-            Some(done) => format!("being fetched, {}", progress_percent(done)),
+            Some(done) => format!("being fetched, {}", format_progress_percent(done)),
             None => format!("`djdns page follow {} --whole` fetches it", shell_quote(&page.name)),
         },
     );

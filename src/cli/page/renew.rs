@@ -14,7 +14,7 @@ use crate::{
     client::{RenewOptions, RenewedPage, Result, links::LinkSubmission, pages::invite},
     page::name::Name,
     text::shell_word::quote_page_name,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Replace a locked page with a new page of its remaining members.
@@ -103,7 +103,7 @@ impl RenewPageCommand {
             context.show_note(format!(
                 "{name} is renewed with {} and {}\nThis machine now resolves its names from the new page",
                 create::format_entry_count(page.entries),
-                counted(page.participants, "participant"),
+                format_count(page.participants, "participant"),
             ));
         }
         let summary = context.new_page_summary(&page)?;
@@ -139,7 +139,7 @@ impl RenewPageCommand {
         if self.only_active && !options.without.is_empty() {
             context.show_note(format!(
                 "the new page leaves out {}. When they return, `djdns status` shows them how to join again",
-                counted(options.without.len(), "member")
+                format_count(options.without.len(), "member")
             ));
         }
         Ok(())

@@ -29,7 +29,7 @@ use crate::{
         successors::{SuccessorCard, CardLine, CardWriter, switch_command},
     },
     time::Timestamp,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 mod json;
@@ -148,7 +148,7 @@ impl SwitchCommand {
             context.show_note(format!("this machine uses the old page of {name} again"));
         } else if self.propose_changes {
             let batch = context.propose_missed_changes(&succession, key)?;
-            let count = counted(batch.changes.len() - batch.left_out, "change");
+            let count = format_count(batch.changes.len() - batch.left_out, "change");
             context.show_note(format!(
                 "you proposed {count} on the new page. The other members vote in `djdns inbox`"
             ));
@@ -354,7 +354,7 @@ fn render(context: &mut CommandContext, succession: &Succession, is_complete: bo
     if succession.successors.omitted_count() > 0 {
         text += &format!(
             "and {} with less support\n",
-            counted(succession.successors.omitted_count(), "further page")
+            format_count(succession.successors.omitted_count(), "further page")
         );
     }
 

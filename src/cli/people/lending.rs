@@ -16,7 +16,7 @@ use crate::{
     client::{Result, attendance::MemberListLength, signing::KeyNames, vote_flow::sole_key},
     key::PublicKey,
     text::{plain_text::format_list_item, sentence::ReaderContext, shell_word::quote_page_name},
-    util::plural::{counted, padded_percent},
+    util::plural::{format_count, format_padded_percent},
 };
 
 /// The JSON output. Shares are in basis points.
@@ -161,17 +161,17 @@ fn render_vote_holders(carriers: &VoteDistribution, known: &KeyNames, style: Ter
     for carrier in &carriers.strongest {
         table.add_row([
             text_cell(known.display_name(&carrier.key)),
-            number_cell(padded_percent(carrier.share)),
-            number_cell(padded_percent(carrier.own)),
+            number_cell(format_padded_percent(carrier.share)),
+            number_cell(format_padded_percent(carrier.own)),
             number_cell(carrier.lenders),
         ]);
     }
 
     let mut rest = |label: String, share: u16| {
-        table.add_row([text_cell(label), number_cell(padded_percent(share)), text_cell(""), text_cell("")]);
+        table.add_row([text_cell(label), number_cell(format_padded_percent(share)), text_cell(""), text_cell("")]);
     };
     if carriers.others > 0 {
-        rest(format!("({})", counted(carriers.others, "more member")), carriers.others_share);
+        rest(format!("({})", format_count(carriers.others, "more member")), carriers.others_share);
     }
     if carriers.abstains > 0 {
         rest("(abstains)".to_owned(), carriers.abstains);

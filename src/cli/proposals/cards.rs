@@ -256,7 +256,7 @@ pub(crate) fn describe_finality_delay(machines: &PageMachines, known: &KeyNames)
     let why = match seal.blocked(known.reader()).or_else(|| seal.held_back(known.people())) {
         Some(advice) => Some(advice.to_string()),
         None if seal.awaited.is_empty() => None,
-        None => standing::describe_awaited_signatures(&machines.page, seal, clock::timestamp(), known.reader()),
+        None => standing::describe_awaited_signatures(&machines.page, seal, clock::wall_clock_now(), known.reader()),
     };
     why.map(|why| sanitize(&why))
 }

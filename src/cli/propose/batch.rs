@@ -12,7 +12,7 @@ use crate::{
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
     text::shell_word::quote_page_name,
-    util::plural::{agree, joined, texts},
+    util::plural::{singular_or_plural, join_displayed, to_strings},
 };
 
 /// The JSON output. See [`ProposedBatch`].
@@ -38,8 +38,8 @@ fn batch_to_json(applied: &ProposedBatch) -> BatchJson<'_> {
         applied.changes.iter().map(|change| ChangeJson { owner: &change.name, diff: &change.diff });
     BatchJson {
         page: applied.page.to_string(),
-        batches: texts(&applied.batches),
-        operations: texts(&applied.proposals),
+        batches: to_strings(&applied.batches),
+        operations: to_strings(&applied.proposals),
         changes: changes.collect(),
         left: applied.left_out,
         raise: applied.raise.as_deref(),
@@ -110,7 +110,7 @@ pub(crate) fn show(context: &mut CommandContext, applied: &ProposedBatch, dry_ru
         return Ok(());
     }
     if dry_run {
-        let differ = agree(changes, "entry differs", "entries differ");
+        let differ = singular_or_plural(changes, "entry differs", "entries differ");
         context.show_note(format!("{changes} {differ}. Nothing was proposed"));
         show_left_out(context, applied, dry_run);
         return Ok(());
@@ -118,23 +118,23 @@ pub(crate) fn show(context: &mut CommandContext, applied: &ProposedBatch, dry_ru
     if applied.vote_on.is_empty() {
         return Ok(());
     }
-    output::print(&(texts(&applied.vote_on).join("\n") + "\n"))?;
+    output::print(&(to_strings(&applied.vote_on).join("\n") + "\n"))?;
     let count = applied.proposals.len();
     let page = applied.page.to_string();
     if applied.has_voted && context.fetch_page_seal_status(&page).is_ok_and(|page| page.participants == 1) {
         context
-            .show_note(format!("{count} {} taken effect", agree(count, "change has", "changes have")));
+            .show_note(format!("{count} {} taken effect", singular_or_plural(count, "change has", "changes have")));
         return Ok(());
     }
 
-    let are = agree(count, "change is", "changes are");
-    let all = agree(count, "it", "all of them");
+    let are = singular_or_plural(count, "change is", "changes are");
+    let all = singular_or_plural(count, "it", "all of them");
     context.show_note(format!(
         "{} {are} proposed{}\nThe other members vote on {all} with `djdns vote {} {}`",
         applied.proposals.len(),
         if applied.has_voted { " with your vote" } else { "" },
         quote_page_name(&applied.page),
-        joined(applied.vote_on.iter().map(Id::short), " ")
+        join_displayed(applied.vote_on.iter().map(Id::short), " ")
     ));
     Ok(())
 }

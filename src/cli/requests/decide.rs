@@ -15,7 +15,7 @@ use crate::{
         signing::KeyNames,
     },
     text::{request::format_mark_counts, shell_word::shell_quote},
-    util::plural::{agree, counted, texts},
+    util::plural::{singular_or_plural, format_count, to_strings},
 };
 
 /// The requests that are left out and listed with their cause (choice: a screen. `--json` has all).
@@ -75,9 +75,9 @@ impl BulkDecision {
             let failed = result.failed.iter();
             output::print_json(&BulkDecisionJson {
                 batch: result.batch.map(|batch| batch.to_string()),
-                proposals: texts(&result.proposals),
-                decided: texts(&result.decided),
-                skipped: texts(skipped.iter().map(|request| request.id)),
+                proposals: to_strings(&result.proposals),
+                decided: to_strings(&result.decided),
+                skipped: to_strings(skipped.iter().map(|request| request.id)),
                 failed: failed
                     .map(|(id, error)| FailedDecisionJson { id: id.to_string(), error: error.to_string() })
                     .collect(),
@@ -89,8 +89,8 @@ impl BulkDecision {
             0 => Ok(()),
             failed => Err(ClientError::refused(format!(
                 "{} {} left out",
-                counted(failed, "request"),
-                agree(failed, "was", "were")
+                format_count(failed, "request"),
+                singular_or_plural(failed, "was", "were")
             ))),
         }
     }
@@ -98,7 +98,7 @@ impl BulkDecision {
     /// Requests arrive at any time, so the user reads the very list that is decided.
     fn confirm(&self, context: &mut CommandContext, chosen: &[Petition]) -> Result<()> {
         let verb = if self.is_approval { "Approve" } else { "Refuse" };
-        let requests = counted(chosen.len(), "request");
+        let requests = format_count(chosen.len(), "request");
         if !context.may_ask(QuestionKind::Dialogue) {
             return Err(ClientError::invalid(format!(
                 "nothing was decided, because no terminal can confirm {requests}\n\
@@ -125,7 +125,7 @@ impl BulkDecision {
         }
         let verb = if self.is_approval { "approved" } else { "refused" };
         if !result.decided.is_empty() {
-            context.show_note(format!("you {verb} {}", counted(result.decided.len(), "request")));
+            context.show_note(format!("you {verb} {}", format_count(result.decided.len(), "request")));
         } else if result.failed.is_empty() {
             context.show_note(format!("no request was {verb}"));
         }
@@ -146,8 +146,8 @@ impl BulkDecision {
             let needs_ids = skipped.iter().any(|petition| petition.triage_mark() == Some(TriageMark::UnprovedSeal));
             context.show_note(format!(
                 "{} still {} ({})\nDecide such a request by its id{}",
-                counted(skipped.len(), "request"),
-                agree(skipped.len(), "waits", "wait"),
+                format_count(skipped.len(), "request"),
+                singular_or_plural(skipped.len(), "waits", "wait"),
                 format_mark_counts(skipped),
                 if needs_ids { "" } else { ", or with --only" }
             ));

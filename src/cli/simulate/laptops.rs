@@ -7,13 +7,13 @@ use crate::{
         table::{TextTable, number_cell, text_cell},
     },
     client::{ClientError, Result},
-    simulation::laptops::{self, DAYS_MAX, Report, Rule},
+    simulation::laptops::{self, DAYS_MAX, LaptopSimReport, SealingRuleVersion},
 };
 
 /// Measures pages with these numbers of participants.
 pub(crate) fn run(participants: &[u32], seed: u64, seeds: u64, context: &mut CommandContext) -> Result<()> {
-    let settings = participants.iter().flat_map(|count| laptops::settings(*count));
-    let reports: Vec<Report> = settings.map(|setting| laptops::run(setting, seed, seeds)).collect();
+    let settings = participants.iter().flat_map(|count| laptops::configs_to_compare(*count));
+    let reports: Vec<LaptopSimReport> = settings.map(|setting| laptops::run_seeds(setting, seed, seeds)).collect();
     match context.json {
         true => output::print_json(&reports)?,
         false => context.print_paged(&build_table(&reports).render(context.style))?,
@@ -29,7 +29,7 @@ pub(crate) fn run(participants: &[u32], seed: u64, seeds: u64, context: &mut Com
     })
 }
 
-fn build_table(reports: &[Report]) -> TextTable {
+fn build_table(reports: &[LaptopSimReport]) -> TextTable {
     let heads = [
         "laptops",
         "mailbox",
@@ -45,13 +45,13 @@ fn build_table(reports: &[Report]) -> TextTable {
         number_cell(days.map_or(format!("over {DAYS_MAX}"), |days| format!("{days:.1}")))
     };
     let mut table = TextTable::new(heads);
-    for Report { setting, seeds, forks, undecided, median_days, worst_days, .. } in reports {
+    for LaptopSimReport { setting, seeds, forks, undecided, median_days, worst_days, .. } in reports {
         table.add_row([
             number_cell(setting.participants),
             text_cell(if setting.mailbox { "yes" } else { "no" }),
             number_cell(setting.liars),
             number_cell(setting.lost),
-            text_cell(if setting.rule == Rule::Current { "current" } else { "0.2" }),
+            text_cell(if setting.rule == SealingRuleVersion::Current { "current" } else { "0.2" }),
             days(*median_days),
             days(*worst_days),
             number_cell(format!("{undecided} of {seeds}")),

@@ -7,12 +7,12 @@ use crate::{
         table::{TextTable, number_cell, text_cell},
     },
     client::{ClientError, Result},
-    simulation::scale::{self, FullReport, Loads, Report, Spread},
+    simulation::scale::{self, FullReport, LoadByNodeKind, Report, Spread},
 };
 
 /// Measures networks with these numbers of nodes.
 pub(crate) fn run(nodes: &[u32], seed: u64, context: &mut CommandContext) -> Result<()> {
-    let run = |nodes: &u32| scale::run_in_full(*nodes as usize, seed).map_err(ClientError::refused);
+    let run = |nodes: &u32| scale::run_with_full_report(*nodes as usize, seed).map_err(ClientError::refused);
     let full = nodes.iter().map(run).collect::<Result<Vec<FullReport>>>()?;
     if context.json {
         return output::print_json(&full);
@@ -113,7 +113,7 @@ fn build_sybil_table(reports: &[Report]) -> (&'static str, TextTable) {
 
 fn build_node_load_table(reports: &[FullReport]) -> (&'static str, TextTable) {
     let mut table = TextTable::new(["nodes", "median", "peers", "idle MB a day", "change kB"]);
-    for FullReport { report, loads: Loads { reader, reachable_reader, host } } in reports {
+    for FullReport { report, loads: LoadByNodeKind { reader, reachable_reader, host } } in reports {
         for (name, load) in [
             ("reader behind a router", reader),
             ("reachable reader", reachable_reader),

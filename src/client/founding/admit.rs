@@ -30,7 +30,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     page::{genesis::Parameters, name::Name},
     text::advice::Advice,
-    util::{collect::CollectTree as _, folding::lookalike},
+    util::{collect::CollectTree as _, folding::fold_lookalikes},
 };
 
 /// A person who requested to join a page.
@@ -135,7 +135,7 @@ impl Client {
         let own = participant::own_participant_keys(self, page)?;
         let members: BTreeSet<&str> = roster.iter().map(|seat| seat.key.as_str()).collect_tree();
         let names = roster.iter().filter_map(|seat| seat.name.as_deref());
-        let taken_names: BTreeSet<String> = names.map(lookalike).collect_tree();
+        let taken_names: BTreeSet<String> = names.map(fold_lookalikes).collect_tree();
 
         let mut applicants: Vec<Applicant> = Vec::new();
         // Only a petition, which the applicant has signed, gives a name to a key.
@@ -175,7 +175,7 @@ impl Client {
                     (None, _) => continue,
                 };
             let name = petition.joins_as.unwrap_or_default();
-            let has_taken_name = lost_key.is_none() && taken_names.contains(&lookalike(&name));
+            let has_taken_name = lost_key.is_none() && taken_names.contains(&fold_lookalikes(&name));
             applicants.push(Applicant { name, key, request, lost_key, has_taken_name });
         }
         Ok(applicants)

@@ -13,7 +13,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     text::advice::advice,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 const ALPHABET: &str = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";

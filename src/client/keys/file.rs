@@ -278,7 +278,7 @@ fn read_encrypted(kdf: &str, cipher: &str) -> Result<EncryptedSecret, KeyFileErr
 fn restore_line_breaks(text: &str) -> Option<Zeroizing<String>> {
     const DID_KEY_CHARS: usize = 56;
     let chars = |bytes| BASE64URL_NOPAD.encode_len(bytes);
-    let joined = Zeroizing::new(pasted::joined(text));
+    let joined = Zeroizing::new(pasted::join_words(text));
     let (_, rest) = joined.split_once(&(VERSION.replace(' ', "") + "public"))?;
     let (public, rest) = rest.split_at_checked(DID_KEY_CHARS)?;
     let head = format!("{VERSION}\npublic {public}\n");
@@ -291,7 +291,7 @@ fn restore_line_breaks(text: &str) -> Option<Zeroizing<String>> {
     let (nonce, rest) = rest.split_at_checked(chars(24))?;
     // The seed, and the tag of Poly1305.
     // Without the passphrase nothing shows that a cut-off code was completed by the words after it.
-    let sealed = rest.get(..chars(32 + 16)).filter(|sealed| pasted::ends_a_word(text, sealed))?;
+    let sealed = rest.get(..chars(32 + 16)).filter(|sealed| pasted::ends_at_word_boundary(text, sealed))?;
     Some(Zeroizing::new(format!("{head}{kdf}\nxchacha20poly1305 nonce={nonce} {sealed}")))
 }
 

@@ -59,7 +59,7 @@ fn is_hosted_without_key(participant: &Participant, node: &str, own: &[PublicKey
     let is_hosted =
         [&participant.node, &participant.voting_node].into_iter().flatten().any(|candidate| candidate == node);
     // Demonstration keys need no file.
-    let demo = demo::people().map(|(_, key)| key);
+    let demo = demo::participants().map(|(_, key)| key);
     is_hosted && own.iter().copied().chain(demo).all(|key| key.to_string() != participant.key)
 }
 

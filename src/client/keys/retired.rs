@@ -198,7 +198,7 @@ impl Client {
 
     /// Remembers that this machine takes the place of a lost machine.
     pub(crate) fn remember_gone_machine(&self, node: PublicKey) {
-        let since = clock::timestamp();
+        let since = clock::wall_clock_now();
         self.update_gone_machines(|all| {
             match all.iter_mut().find(|gone| gone.node == node) {
                 Some(gone) => gone.since = since,

@@ -130,7 +130,7 @@ impl AutoApprover {
         let stored = client.read_user_file(UserFile::Approvals);
         let mut approvals = AutoApprovalLog::parse(&String::from_utf8_lossy(&stored));
         let voter = self.key.public();
-        let now = clock::timestamp();
+        let now = clock::wall_clock_now();
         let rule = AutoApprovalRule { registry: &registry, voter, now };
         let withdrawn_rule = AutoApprovalRule { registry: &withdrawn.registry, ..rule };
         let has_withdrawn = withdrawn_rule.record_handovers(&handovers, &mut approvals);
@@ -139,7 +139,7 @@ impl AutoApprover {
         }
         let mut due = Vec::new();
         let mut timeout = Duration::MAX;
-        let clock = clock::tick_since_boot();
+        let clock = clock::boot_clock_now();
         let earlier = self.load_predecessor_owners(client, &requests)?;
         for (request, decision) in requests.iter().zip(rule.decide(&requests, &approvals)) {
             let inherited = earlier

@@ -98,7 +98,7 @@ impl NoticeThrottle {
     /// Delays the next attempt. Returns whether the attempt before had worked.
     pub(crate) fn record_failure(&mut self, now: Tick) -> bool {
         let is_first = self.pause.is_zero();
-        self.pause = Backoff::new(RETRY_DELAY_MIN, RETRY_DELAY_MAX).after(self.pause);
+        self.pause = Backoff::new(RETRY_DELAY_MIN, RETRY_DELAY_MAX).next_delay(self.pause);
         self.retry = now + self.pause;
         is_first
     }

@@ -27,7 +27,7 @@ use crate::{
     os::{desktop, process},
     store::lock::LockError,
     text::news::Notice,
-    time::millis,
+    time::to_millis,
 };
 
 /// The pause before the news is read again (choice: it bounds the daemon's work while changes do not stop).
@@ -117,7 +117,7 @@ impl<'c> NoticeWatcher<'c> {
         let mut timeout = Duration::MAX;
         let mut failures = 0_u32;
         loop {
-            let count = self.client.call_daemon(calls::await_change(known, millis(timeout)));
+            let count = self.client.call_daemon(calls::await_change(known, to_millis(timeout)));
             if self.login.is_some() && !self.client.watches_at_login() {
                 return Ok(());
             }
@@ -312,7 +312,7 @@ impl ChannelSender {
                 client.warn(ClientError::from_file_error("written", &path, &error));
             }
         };
-        let now = clock::tick_since_boot();
+        let now = clock::boot_clock_now();
         let mut unsent = sent.unsent_items(clubs);
         if pace.should_defer_decisions(now) {
             unsent.retain(|(_, item)| !item.kind.is_decision_of_others());
@@ -345,7 +345,7 @@ impl ChannelSender {
                 if is_last || error.kind() == ErrorKind::Cancelled {
                     return Err(error);
                 }
-                if pace.record_failure(clock::tick_since_boot()) {
+                if pace.record_failure(clock::boot_clock_now()) {
                     client.warn(format!("{error}\ndjdns tries again later"));
                 }
                 return Ok(Duration::ZERO);

@@ -13,7 +13,7 @@ use crate::{
     clock,
     control::calls,
     id::Id,
-    limits::{CANDIDATE_KEPT, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_TIME},
+    limits::{CANDIDATE_PAGE_RETENTION, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_PUNCH_DURATION},
     page::name::Name,
 };
 
@@ -202,7 +202,7 @@ impl NewAnchor<'_> {
                  Nothing was changed. The search continues for {} minutes: run this command again.\n\
                  To trust the page without a comparison, {how_to_replace}",
                 fetch.words,
-                CANDIDATE_KEPT.as_secs() / 60
+                CANDIDATE_PAGE_RETENTION.as_secs() / 60
             )));
         }
         let refusal = if !client.may_ask(QuestionKind::Consent) {
@@ -243,14 +243,14 @@ impl NewAnchor<'_> {
         trusted: &mut TrustedPage,
         is_shared: bool,
     ) -> Result<()> {
-        let patience = MEETING_TIME.saturating_sub(JOIN_PATIENCE);
-        let gives_up_at = clock::tick() + patience;
+        let patience = MEETING_PUNCH_DURATION.saturating_sub(JOIN_PATIENCE);
+        let gives_up_at = clock::monotonic_now() + patience;
         let is_expected = |client: &mut Client, state| {
             let is_searching = dht_entry::permit_dht(client, Some(self.page), is_shared);
             state == FetchState::Fetching || (state == FetchState::Wanted && is_searching)
         };
         let mut refused = None;
-        while is_expected(client, trusted.state()) && clock::tick() < gives_up_at {
+        while is_expected(client, trusted.state()) && clock::monotonic_now() < gives_up_at {
             // The user can change the setting while the search continues.
             if refused.is_none() {
                 refused = client.find_network_problem().inspect(|problem| client.warn(problem));

@@ -79,11 +79,11 @@ impl Client {
     ///
     /// A seat moves only with a seal. So a machine that is off, or does not fetch the successor, must not get the seat.
     pub(super) fn reuse_sealing_machine(&mut self, new: Id, key: &SecretKey) -> Result<bool> {
-        let deadline = clock::tick() + SEALER_TIMEOUT;
+        let deadline = clock::monotonic_now() + SEALER_TIMEOUT;
         let sealer = loop {
             let earlier = self.call(calls::carry_over::earlier_presence(new, key.public()))?;
             let Some(sealer) = earlier.and_then(|earlier| earlier.sealer) else { return Ok(false) };
-            if sealer.has_page || !sealer.is_connected || clock::tick() >= deadline {
+            if sealer.has_page || !sealer.is_connected || clock::monotonic_now() >= deadline {
                 break sealer;
             }
             clock::pause(JOIN_LOOKED_EVERY);

@@ -8,7 +8,7 @@ use crate::{
     node::log::replay::Cause,
     page::name::Name,
     text::error::action::suggest_exporting_copy,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Options for [`Client::forget_page`].
@@ -137,9 +137,9 @@ fn describe_unshared_data(page: &PageSummary, causes: impl Iterator<Item = Cause
     let own = causes.filter(is_own).count();
     let open = match page.open_operations {
         0 => String::new(),
-        n => format!(", with {}", counted(n, "proposal")),
+        n => format!(", with {}", format_count(n, "proposal")),
     };
-    let made = counted(own, "statement");
+    let made = format_count(own, "statement");
     let name = &page.name;
     (own > 0).then(|| format!("{name} has {made} that may exist only on this machine{open}"))
 }

@@ -7,7 +7,7 @@ use crate::{
     key::PublicKey,
     limits::TOTAL_POWER_MAX,
     text::{plain_text::join_lines, truncate_with_length},
-    util::{pasted, plural::counted, text_file},
+    util::{pasted, plural::format_count, text_file},
 };
 
 /// The headers of the column of powers.
@@ -78,7 +78,7 @@ pub(crate) enum FoundersWarning {
 fn further_lines(count: usize) -> String {
     match count {
         0 => String::new(),
-        _ => format!(". The same holds for {}", counted(count, "later line")),
+        _ => format!(". The same holds for {}", format_count(count, "later line")),
     }
 }
 

@@ -11,7 +11,7 @@ use crate::{
     id::Id,
     page::name::Name,
     text::display_domain,
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 /// The page that an id names.
@@ -43,7 +43,7 @@ pub(crate) fn find_by_name(client: &mut Client, name: &Name) -> Result<Id> {
         ))),
         _ => Err(ClientError::refused(format!(
             "this machine has several pages named {name}\nGive one of their ids: {}",
-            joined(pages.iter().map(|page| abbreviate_id(&page.page_id)), ", ")
+            join_displayed(pages.iter().map(|page| abbreviate_id(&page.page_id)), ", ")
         ))),
     }
 }

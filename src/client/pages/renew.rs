@@ -27,7 +27,7 @@ use crate::{
         display_domain,
         successors::{CardLine, CardWriter, warn_if_quorum_unreachable, warn_if_too_few_signers},
     },
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The members who are named as left out before a renewal (choice: as on the card of a successor).
@@ -231,7 +231,7 @@ impl Client {
 
         let people = KeyNames::load(self);
         let writer =
-            CardWriter { people: people.people(), now: clock::timestamp(), is_complete: true };
+            CardWriter { people: people.people(), now: clock::wall_clock_now(), is_complete: true };
         let mut card = format!("A new page would take the place of {}.", display_domain(name));
         let mut has_warning = false;
         for line in writer.describe_dropped_members(&left_out, &heard) {

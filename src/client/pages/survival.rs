@@ -8,8 +8,8 @@ use crate::{
     page::genesis::{Parameters, reaches},
     text::advice::{Advice, advice},
     util::{
-        plural::{counted, percent},
-        sort::Order as _,
+        plural::{format_count, format_percent},
+        sort::CompactSort as _,
     },
 };
 
@@ -78,13 +78,13 @@ impl Tolerance {
     fn describe_key_loss(self) -> String {
         match self.absent {
             0 => "can stop if one key is lost".to_owned(),
-            lost => format!("still work with {}", counted(lost, "lost key")),
+            lost => format!("still work with {}", format_count(lost, "lost key")),
         }
     }
 
     /// The smallest group that the page does not tolerate.
     fn describe_harmful_group(self) -> String {
-        counted(self.dishonest + 1, "dishonest participant")
+        format_count(self.dishonest + 1, "dishonest participant")
     }
 }
 
@@ -115,13 +115,13 @@ pub(crate) fn check_lock_risk(powers: &[u32], parameters: &Parameters) -> Option
         _ => format!(
             "A page of four participants with equal power still works if one key is lost.\n\
              With unequal power, no participant should have more than {} of the total",
-            percent(10_000 - u32::from(parameters.track2_bp))
+            format_percent(10_000 - u32::from(parameters.track2_bp))
         ),
     };
     Some(advice!(
         "{whose} the participants can never be changed again";
         "Such a change needs {} of the power.\n{remedies}",
-        percent(parameters.track2_bp)
+        format_percent(parameters.track2_bp)
     ))
 }
 

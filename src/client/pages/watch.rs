@@ -12,7 +12,7 @@ use crate::{
     control::calls,
     id::Id,
     key::PublicKey,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// The pause between two polls of a daemon (choice: fast enough for a person who waits).
@@ -176,7 +176,7 @@ impl WatchedPageState {
             let is_last = list.more == 0 || list.proposals.is_empty();
             after += list.proposals.len();
             for batch in list.batches {
-                let summary = format!("a batch of {}", counted(batch.size(), "change"));
+                let summary = format!("a batch of {}", format_count(batch.size(), "change"));
                 let author = Some(batch.author);
                 let decision = Decision::from_batch_states(&batch.states);
                 proposals.insert(batch.id, ProposalStatus { author, summary, decision });

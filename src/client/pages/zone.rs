@@ -8,7 +8,7 @@ use crate::{
         Client, ClientError, Result,
         input::{self, InputLimit},
     },
-    limits::{MEMORY_PER_LOG_BYTE, PAGE_FILE_BYTES_MAX, PAGES_MEMORY_MAX, TOO_LARGE},
+    limits::{MEMORY_PER_LOG_BYTE, PAGE_FILE_BYTES_MAX, PAGES_MEMORY_MAX, TOO_LARGE_MESSAGE},
     node::memory::{self, MemoryBudget},
     page::{
         entry::Rdata,
@@ -114,7 +114,7 @@ fn explain_parse_failure(file: &Path, text: &[u8], name: &Name, first: ZoneError
 fn check_size(file: &Path, text: &[u8], memory_max: u64) -> Result<()> {
     let lines = text.iter().filter(|byte| **byte == b'\n').count();
     MemoryBudget::for_single_page(memory_max).check(memory::estimate_for_leaves(lines, text.len())).map_err(|refusal| {
-        ClientError::refused(format!("{} is {TOO_LARGE}\n{}", file.display(), refusal.memory_limit()))
+        ClientError::refused(format!("{} is {TOO_LARGE_MESSAGE}\n{}", file.display(), refusal.memory_limit()))
     })
 }
 

@@ -29,7 +29,7 @@ use crate::{
         name::Owner,
         record::{PageLink, RecordType},
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// One of the changes in a request.

@@ -136,7 +136,7 @@ fn check_refusals(client: &mut Client, earlier: &[Petition], wanted: &[Requested
     for request in earlier {
         let Some(by) = request.refused_by.filter(|_| !request.is_withdrawn()) else { continue };
         if request.state == PetitionState::Refused
-            && clock::timestamp() < request.expires_at
+            && clock::wall_clock_now() < request.expires_at
             && requests_same_changes(client, request, wanted)
         {
             let name = KeyNames::load(client).display_name(&by);

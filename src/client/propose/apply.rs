@@ -19,7 +19,7 @@ use crate::{
     governance::corrections::import_reason,
     page::{delta::find_record_set, entry::RecordSets, name::Owner, zonefile},
     text::change::undone_work,
-    util::plural::{agree, texts},
+    util::plural::{singular_or_plural, to_strings},
 };
 
 /// Options of [`Client::apply_zone`].
@@ -106,7 +106,7 @@ impl FileImport<'_> {
         if has_signed && plan.page.lacks_daemon {
             client.warn(PlanError::NotSent);
         }
-        Ok(ProposedBatch { kept_links: texts(&difference.kept), ..batch })
+        Ok(ProposedBatch { kept_links: to_strings(&difference.kept), ..batch })
     }
 
     /// Compares the file with the page as the plan's author left it.
@@ -142,7 +142,7 @@ impl FileImport<'_> {
             diff::diff_page_with_zone(page, present, contents.entries, scope).map_err(ClientError::refused)?;
 
         if !difference.spared.is_empty() {
-            let names = format_first_names(texts(&difference.spared).iter().map(String::as_str));
+            let names = format_first_names(to_strings(&difference.spared).iter().map(String::as_str));
             let remedy = if plan.needs_request() { "" } else { "\nTo delete them, add --prune" };
             client.show_note(format!("sites, services, music and granted names stay, although the file lacks them: {names}{remedy}"));
         }
@@ -263,8 +263,8 @@ fn deletion_prompt(plan: &EditPlan, difference: &ZoneFileDiff) -> Option<String>
         gone.len(),
         difference.names,
         plan.page.name,
-        agree(gone.len(), "is", "are"),
+        singular_or_plural(gone.len(), "is", "are"),
         format_first_names(gone.iter().map(String::as_str)),
-        agree(gone.len(), "it", "them"),
+        singular_or_plural(gone.len(), "it", "them"),
     ))
 }

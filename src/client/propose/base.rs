@@ -11,7 +11,7 @@ use crate::{
         statement::{Body, Statement},
     },
     key::SecretKey,
-    limits::{BASE_AGE_MAX, BASE_POLL_INTERVAL, BASE_SEAL_TIMEOUT},
+    limits::{BASE_SEAL_AGE_MAX, BASE_SEAL_POLL_INTERVAL, BASE_SEAL_TIMEOUT},
 };
 
 /// Causes a seal if the newest seal is old. Returns whether the draft is outdated now.
@@ -21,7 +21,7 @@ pub(super) fn seal_if_base_is_old(
     draft: &Draft,
     track: Track,
 ) -> Result<bool> {
-    if clock::now().saturating_sub(draft.seal_time) <= BASE_AGE_MAX.as_secs() {
+    if clock::now().saturating_sub(draft.seal_time) <= BASE_SEAL_AGE_MAX.as_secs() {
         return Ok(false);
     }
 
@@ -64,15 +64,15 @@ fn trigger_seal(
     }
 
     let page = draft.page.to_string();
-    let deadline = clock::tick() + BASE_SEAL_TIMEOUT;
+    let deadline = clock::monotonic_now() + BASE_SEAL_TIMEOUT;
     loop {
         if signing::fetch_draft_unchecked(client, &page, &key.public(), Vec::new(), 0)?.seal != draft.seal {
             return Ok(true);
         }
-        if !waits || clock::tick() >= deadline {
+        if !waits || clock::monotonic_now() >= deadline {
             return Ok(false);
         }
-        clock::pause(BASE_POLL_INTERVAL);
+        clock::pause(BASE_SEAL_POLL_INTERVAL);
     }
 }
 

@@ -1,7 +1,7 @@
 //! The result of changing many names together (G5b).
 
 use super::diff::EntryDiff;
-use crate::{api::change::DiffLine, id::Id, page::name::Name, util::plural::texts};
+use crate::{api::change::DiffLine, id::Id, page::name::Name, util::plural::to_strings};
 
 /// Names that are listed in a message (choice: two lines).
 const LISTED_NAMES_MAX: usize = 10;
@@ -67,7 +67,7 @@ pub struct NameChange {
 impl NameChange {
     pub(super) fn from_diff(entry: &EntryDiff) -> NameChange {
         let lines = entry.to_diff_lines();
-        NameChange { name: entry.owner.to_string(), diff: texts(&lines), lines }
+        NameChange { name: entry.owner.to_string(), diff: to_strings(&lines), lines }
     }
 }
 

@@ -227,7 +227,7 @@ mod tests {
     fn check(before: &str, after: &str, expect: &[&str]) {
         let difference = compare(&ct(), page(before), zone(after)).unwrap();
         let lines =
-            crate::util::plural::texts(difference.entries.iter().flat_map(EntryDiff::to_diff_lines));
+            crate::util::plural::to_strings(difference.entries.iter().flat_map(EntryDiff::to_diff_lines));
         assert_eq!(lines, expect);
         assert_eq!(difference.kept, [Owner::parse("ff", &ct()).unwrap()]);
     }

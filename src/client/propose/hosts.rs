@@ -18,7 +18,7 @@ use crate::{
         zonefile::{self, TTL_DEFAULT},
     },
     text::name_lists as text,
-    util::{plural::counted, text_file},
+    util::{plural::format_count, text_file},
 };
 
 /// What happens to the names of a list that end in one public domain.
@@ -81,7 +81,7 @@ pub(crate) fn convert_to_zone_file(
     if !left_out.is_empty() {
         client.warn(format!(
             "left out {} outside of {page}: {}{remedy}",
-            counted(left_out.len(), "name"),
+            format_count(left_out.len(), "name"),
             format_first_names(left_out.iter().map(String::as_str))
         ));
     }

@@ -20,7 +20,7 @@ use crate::{
     limits::{BALLOT_ROWS_MAX, ROSTER_BATCH_MAX},
     page::name::Name,
     text::display_domain,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// One person's change.

@@ -34,7 +34,7 @@ use crate::{
         record::RecordType,
         relations::find_occluding_type,
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Entries in one draft request (choice: the response stays well below the limit of a message, unless entries are unusually large).
@@ -317,7 +317,7 @@ impl EditPlan {
         batch.groups = changes.len();
         batch.proposals = client.call(calls::plan::write(self.page.id, changes))?;
         if form == SingleOrBatch::Batch {
-            let names = counted(batch.groups, "name");
+            let names = format_count(batch.groups, "name");
             client.show_note_of_kind(
                 NoteKind::Result,
                 format!("changed {names}. A claimed name needs no vote"),

@@ -16,7 +16,7 @@ use crate::{
         renaming,
     },
     text::display_domain,
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 /// The old and the new name of a rename, as whole names.
@@ -65,7 +65,7 @@ pub(crate) fn rename(
     let batch = plan.change_names(client, &edits)?;
 
     if !staying.is_empty() {
-        let names = format_first_names(texts(&staying).iter().map(String::as_str));
+        let names = format_first_names(to_strings(&staying).iter().map(String::as_str));
         client.warn(PlanNote::NotRenamed { below: rename.old, names });
     }
     Ok(batch)

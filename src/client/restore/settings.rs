@@ -26,7 +26,7 @@ struct TransferPathSettings {
 /// Other paths stay: without its certificate or secret, the daemon would silently serve something else than before.
 pub(super) fn adapt_to_platform(platform: Platform, text: &str) -> (String, Vec<String>) {
     let written: PathSettings = toml::from_str(text).unwrap_or_default();
-    let is_foreign = |path: &String| paths::is_foreign(platform, path);
+    let is_foreign = |path: &String| paths::is_for_other_platform(platform, path);
     let mut text = text.to_owned();
     let mut notes = Vec::new();
     if let Some(dir) = written.data_dir.filter(|dir| is_foreign(dir.get_ref())) {

@@ -26,7 +26,7 @@ pub(super) struct DaemonLink {
 
 impl DaemonLink {
     pub(crate) fn new(connection: Connection) -> DaemonLink {
-        DaemonLink { connection, version: None, used_at: clock::tick() }
+        DaemonLink { connection, version: None, used_at: clock::monotonic_now() }
     }
 
     pub(crate) fn into_connection(self) -> Connection {
@@ -37,7 +37,7 @@ impl DaemonLink {
     pub(crate) fn greet_once(&mut self) -> Result<bool, Failure> {
         if self.version.is_none() {
             self.version = self.connection.exchange_versions()?;
-            self.used_at = clock::tick();
+            self.used_at = clock::monotonic_now();
         }
         Ok(self.version.is_some())
     }
@@ -72,7 +72,7 @@ impl DaemonLink {
         progress: &mut dyn FnMut(&str, u64, u64),
     ) -> Result<Answer, Failure> {
         let answer = self.connection.ask(request, progress);
-        self.used_at = clock::tick();
+        self.used_at = clock::monotonic_now();
         answer
     }
 }

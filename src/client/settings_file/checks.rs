@@ -66,7 +66,7 @@ impl SettingsDraft<'_> {
             return Err(self.to_refusal_error(format!("it is longer than {limit} KiB")));
         }
 
-        let config = match config::draft::load(self.path, self.text, &read_env_var) {
+        let config = match config::draft::load_unsaved_text(self.path, self.text, &read_env_var) {
             Ok(config) => config,
             Err(ConfigError::Wrong { line, message, .. }) => {
                 return Err(self.to_refusal_error(format!("line {line}: {message}")));
@@ -81,7 +81,7 @@ impl SettingsDraft<'_> {
         {
             certificate::look(&files, clock::now()).map_err(|error| self.to_refusal_error(error))?;
         }
-        if self.changes.iter().any(|(name, _)| name.covers("data-dir")) {
+        if self.changes.iter().any(|(name, _)| name.matches_row("data-dir")) {
             self.check_data_dir(client, &config)?;
         }
         Ok(config)
@@ -105,7 +105,7 @@ impl SettingsDraft<'_> {
         }
 
         let sets_password = self.changes.iter().any(|(name, value)| {
-            name.covers("peers.proxy") && value.is_some_and(|url| url.contains('@'))
+            name.matches_row("peers.proxy") && value.is_some_and(|url| url.contains('@'))
         });
         let mode = permissions::exposed_mode(self.path).ok().flatten();
         if sets_password && mode.is_some_and(|mode| mode & 0o004 != 0) {
@@ -115,7 +115,7 @@ impl SettingsDraft<'_> {
     }
 
     fn changes_setting(&self, setting: &str) -> bool {
-        self.changes.iter().any(|(name, value)| value.is_some() && name.covers(setting))
+        self.changes.iter().any(|(name, value)| value.is_some() && name.matches_row(setting))
     }
 
     fn to_refusal_error(&self, cause: impl Display) -> ClientError {

@@ -9,7 +9,7 @@ use crate::{
         proposals::SentenceRenderer,
     },
     text::vote_flow::format_share,
-    util::plural::percent,
+    util::plural::format_percent,
 };
 
 pub(crate) fn render_vote_weight_chart(voice: SentenceRenderer<'_>, carriers: &VoteDistribution) -> Markup {
@@ -37,7 +37,7 @@ pub(crate) fn render_vote_weight_chart(voice: SentenceRenderer<'_>, carriers: &V
             figcaption {
                 span .key .own { "Own vote" }
                 span .key .lent { "Lent votes" }
-                span .key .threshold { (percent(carriers.names_need)) " changes a name" }
+                span .key .threshold { (format_percent(carriers.names_need)) " changes a name" }
             }
             table {
                 thead { tr {

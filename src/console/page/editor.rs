@@ -24,7 +24,7 @@ use crate::{
         record_kinds::{self, RecordFormKind},
     },
     time::lasted,
-    util::{plural::texts, sort::Order as _},
+    util::{plural::to_strings, sort::CompactSort as _},
 };
 
 /// The times to live that a form offers, in seconds.
@@ -311,7 +311,7 @@ fn render_remove_name_form(console: &mut Console<'_>, page: &DisplayedPage, name
     let owner = &name.to_string();
     // Only participants remove many names at once.
     let below = page.seats.first().and_then(|_| console.client.names_below(page.id(), name).ok());
-    let below = texts(below.unwrap_or_default());
+    let below = to_strings(below.unwrap_or_default());
     html! {
         form .card .editor method="post" action="do" {
             header { h2 { "Remove the name" } }

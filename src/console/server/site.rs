@@ -62,7 +62,7 @@ impl ConsoleSite {
             options: options.clone(),
             reader: Mutex::new(Client::new(options.clone())),
             report: Mutex::default(),
-            used: Mutex::new(clock::tick()),
+            used: Mutex::new(clock::monotonic_now()),
             dht_entered_at: Mutex::default(),
             uploads: Uploads::new(&std::env::temp_dir()),
         }
@@ -80,7 +80,7 @@ impl ConsoleSite {
 
     /// The time since the browser's last request.
     pub(crate) fn idle_time(&self) -> Duration {
-        clock::tick().since(*lock(&self.used))
+        clock::monotonic_now().since(*lock(&self.used))
     }
 
     fn serve_page(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
@@ -124,7 +124,7 @@ impl ConsoleSite {
             report,
             dht_entered_at: dht_entered_at.filter(|_| is_update),
             host: request_host(request).unwrap_or_default(),
-            now: clock::timestamp(),
+            now: clock::wall_clock_now(),
             failure: None,
         };
         let page = match installation {
@@ -231,8 +231,8 @@ impl SiteHandler for ConsoleSite {
         }
         let passage = lock(&self.gate).authorize_request(request);
         if passage != AccessDecision::Refused {
-            *lock(&self.used) = clock::tick();
-            self.uploads.discard_idle(clock::tick());
+            *lock(&self.used) = clock::monotonic_now();
+            self.uploads.discard_idle(clock::monotonic_now());
         }
         match passage {
             AccessDecision::Refused => {
@@ -248,7 +248,7 @@ impl SiteHandler for ConsoleSite {
                 response
             }
             AccessDecision::Inside(path) if Uploads::is_upload_path(&path) => {
-                self.uploads.handle_request(&path, request, clock::tick())
+                self.uploads.handle_request(&path, request, clock::monotonic_now())
             }
             AccessDecision::Inside(path) => match *request.method() {
                 Method::POST if path == "do" => self.handle_form_post(request),

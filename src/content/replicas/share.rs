@@ -12,7 +12,7 @@ use std::{
     collections::{BTreeMap, VecDeque},
 };
 
-use crate::{content::claims::FileClaim, id::Id, key::PublicKey, util::sort::Order as _};
+use crate::{content::claims::FileClaim, id::Id, key::PublicKey, util::sort::CompactSort as _};
 
 /// The files that are fetched before the peers are asked again (choice: a few albums).
 pub(crate) const COPIES_PER_CHECK: usize = 64;

@@ -8,19 +8,19 @@ use crate::{
     },
     dns::{forward::dns64::Dns64Use, query_name::QueryName},
     text::answer_source,
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 impl DaemonHandle {
     pub(super) fn home_network_problems(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
 
-        let resolvers = texts(self.forward.dns64_resolvers_needing_consent());
+        let resolvers = to_strings(self.forward.dns64_resolvers_needing_consent());
         if !resolvers.is_empty() {
             problems.push(to_problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }));
         }
 
-        let resolvers = texts(self.forward.unresponsive_home_resolvers());
+        let resolvers = to_strings(self.forward.unresponsive_home_resolvers());
         if !resolvers.is_empty() {
             problems.push(to_problem(HomeNetworkProblem::Silent { resolvers }));
         }
@@ -29,7 +29,7 @@ impl DaemonHandle {
 
     /// Says which resolvers get a name of the home. `None` if the name goes to the upstreams.
     pub(crate) fn explain_home_name(&self, name: &QueryName) -> Option<AnswerReason> {
-        let resolvers = texts(self.forward.home_resolvers(name));
+        let resolvers = to_strings(self.forward.home_resolvers(name));
         if resolvers.is_empty() {
             return None;
         }
@@ -38,7 +38,7 @@ impl DaemonHandle {
 
     /// Says how to give consent, if the network's resolver would then get this name.
     pub(crate) fn explain_missing_consent(&self, name: &QueryName) -> Option<AnswerReason> {
-        let resolvers = texts(self.forward.resolvers_needing_consent_for(name));
+        let resolvers = to_strings(self.forward.resolvers_needing_consent_for(name));
         if resolvers.is_empty() {
             return None;
         }
@@ -49,11 +49,11 @@ impl DaemonHandle {
     pub(crate) fn explain_dns64(&self, name: &QueryName) -> Option<AnswerReason> {
         Some(match self.dns_runtime.block_on(self.forward.check_dns64_use(name))? {
             Dns64Use::Synthesized(nat64) => {
-                let prefixes = texts(&nat64.prefixes);
+                let prefixes = to_strings(&nat64.prefixes);
                 AnswerReason::Extended(answer_source::describe_dns64(&prefixes, nat64.from.as_deref()))
             }
             Dns64Use::AwaitingConsent(resolvers) => {
-                let resolvers = texts(resolvers);
+                let resolvers = to_strings(resolvers);
                 AnswerReason::Problem(to_problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }))
             }
         })

@@ -11,11 +11,11 @@ use crate::{
     api::public_names::{PortalError, PortalMode, PortalRequest},
     clock,
     dns::{Forward, forward::PortalUnavailable},
-    limits::{PORTAL_CHECK_INTERVAL, PORTAL_MAX},
+    limits::{PORTAL_CHECK_INTERVAL, PORTAL_DURATION_MAX},
     os::interfaces::{DefaultRoute, default_routes},
     runtime::spawn_blocking,
     time::Tick,
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 const PORTAL_ENDED_MESSAGE: &str = "portal mode has ended";
@@ -40,17 +40,17 @@ impl DaemonHandle {
 
     pub(super) fn portal_mode(&self) -> Option<PortalMode> {
         let (resolvers, until) = self.forward.portal_mode_status()?;
-        let time_left = until.since(clock::tick_since_boot());
-        Some(PortalMode { resolvers: texts(&resolvers), time_left })
+        let time_left = until.since(clock::boot_clock_now());
+        Some(PortalMode { resolvers: to_strings(&resolvers), time_left })
     }
 
     fn start_portal(&self, duration: Duration) -> Result<(), PortalError> {
-        if duration.is_zero() || duration > PORTAL_MAX {
+        if duration.is_zero() || duration > PORTAL_DURATION_MAX {
             return Err(PortalError::Duration);
         }
 
         // This clock includes sleep, and cannot be set from the network.
-        let until = clock::tick_since_boot() + duration;
+        let until = clock::boot_clock_now() + duration;
         let routes = default_routes();
         self.forward.start_portal_mode(until).map_err(|reason| match reason {
             PortalUnavailable::NoResolver => PortalError::NoResolver,
@@ -70,7 +70,7 @@ impl DaemonHandle {
 /// Ends the portal mode with this deadline. Returns early if it has ended or was extended.
 async fn end_when_due(forward: Forward, until: Tick, routes: [Option<DefaultRoute>; 2]) {
     loop {
-        let time_left = until.since(clock::tick_since_boot());
+        let time_left = until.since(clock::boot_clock_now());
         if time_left.is_zero() {
             break;
         }

@@ -162,7 +162,7 @@ mod tests {
         page::{name::Name, record::RecordType},
         text::problem::summarize_health,
         time::{Tick, Timestamp},
-        util::plural::joined,
+        util::plural::join_displayed,
     };
 
     const CUT_OFF: &str = "page names resolve, but other names do not";
@@ -178,7 +178,7 @@ mod tests {
         let clock = ClockReading { now: Timestamp(1_800_000_000), ticks: Tick::START };
 
         let problems = diagnose_upstreams(&settings, pool.servers(), faults, clock);
-        let text = format!("{}\n{}", summarize_health(&problems), joined(&problems, "\n"));
+        let text = format!("{}\n{}", summarize_health(&problems), join_displayed(&problems, "\n"));
         (text, may_be_captive_portal(&settings, &problems))
     }
 

@@ -25,7 +25,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{ABSENCE_LONG_AFTER, ABSENT_REMOVED_MAX, BASIS_POINTS, NODE_LOST_AFTER},
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// A member who is away, or whose seat does not sign.

@@ -20,7 +20,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     node::{Node, Progress, petitions::inbox, select::stored_name},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// Implemented by [`Features`].
@@ -46,7 +46,7 @@ pub(super) fn handle(
             CarryOverAnswer::Carried(Some(Box::new(carried)))
         }
         CarryOverRequest::CarryIfRenewed { old, new } => {
-            let is_meant = node.is_renewal(&old, &new) && !demo::has_page(&old);
+            let is_meant = node.is_renewal(&old, &new) && !demo::is_demo_page(&old);
             let carried = if is_meant { Some(move_to_successor(api, old, new, progress)?) } else { None };
             CarryOverAnswer::Carried(carried.map(Box::new))
         }
@@ -67,7 +67,7 @@ fn move_to_successor(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Resu
     if old == new {
         return Err(Failure::refused("the old page and the new page are the same"));
     }
-    if demo::has_page(&new) {
+    if demo::is_demo_page(&new) {
         return Err(Failure::refused("the new page is a demonstration, whose keys are public"));
     }
     if !node.is_page_in_use(&new) {

@@ -17,7 +17,7 @@ use crate::{
         zonefile::canonical,
     },
     text::change::diff::format_rdata,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// Participants that are listed as signers of the newest seal (choice: a line).

@@ -21,7 +21,7 @@ use crate::{
     limits::{FOLLOW_TTL_SECONDS, NAME_SEAL_INTERVAL_SECONDS},
     node::{Node, predecessors::CHAIN_MAX},
     page::{Page, entry::RecordSets, name::Owner, origin_version, record::RecordType},
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// Implemented by [`Features`].

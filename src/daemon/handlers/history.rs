@@ -18,7 +18,7 @@ use crate::{
     node::{Node, log::versions::EntryVersionLog, sentence},
     store::Cursor,
     text::{change::diff, people::DisplayNames},
-    util::{collect::CollectTree as _, plural::texts},
+    util::{collect::CollectTree as _, plural::to_strings},
 };
 
 /// The history of a page, newest first.
@@ -164,7 +164,7 @@ const AUDIT_ROWS_MAX: usize = 20_000;
 pub(crate) fn read_audit_rows(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failure> {
     let mut rows: Vec<AuditRow> = Vec::new();
     for (number, row) in (1..).zip(audit_log::read_all_rows(node, &page.page().id())?) {
-        let by = texts(row.signers());
+        let by = to_strings(row.signers());
         let what = row.audited(&DisplayNames::unnamed());
         let mut audited = AuditRow {
             number,

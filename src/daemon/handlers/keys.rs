@@ -9,7 +9,7 @@ use crate::{
     governance::Governance,
     key::{PublicKey, RawKey},
     node::{Node, petitions::inbox},
-    util::folding::lookalike,
+    util::folding::fold_lookalikes,
 };
 
 /// The largest number of matches (choice: two already show that the prefix is too short).
@@ -72,11 +72,11 @@ fn merge_former_members(
 ) -> Vec<(String, String)> {
     if !former.is_empty() {
         let mut keys: HashSet<String> = names.iter().map(|(key, _)| key.clone()).collect();
-        let mut in_use: HashSet<String> = names.iter().map(|(_, name)| lookalike(name)).collect();
+        let mut in_use: HashSet<String> = names.iter().map(|(_, name)| fold_lookalikes(name)).collect();
 
         for (key, name) in former {
             let Ok(key) = PublicKey::admit(key).map(|key| key.to_string()) else { continue };
-            if !keys.contains(&key) && in_use.insert(lookalike(&name)) {
+            if !keys.contains(&key) && in_use.insert(fold_lookalikes(&name)) {
                 keys.insert(key.clone());
                 names.push((key, name));
             }

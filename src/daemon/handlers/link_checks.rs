@@ -94,7 +94,7 @@ pub(super) fn check_links(
         let stored = select::stored_name(api.node, &page);
         let check = match stored.or_else(|| api.peers()?.cached_page_name(&page)) {
             Some(actual) if actual != name => LinkCheck::Failed(LinkDefect::OtherName(actual)),
-            _ if is_parent_real && demo::has_page(&page) => {
+            _ if is_parent_real && demo::is_demo_page(&page) => {
                 LinkCheck::Failed(LinkDefect::Demonstration)
             }
             Some(_) => LinkCheck::Passed,

@@ -25,7 +25,7 @@ use crate::{
     key::PublicKey,
     node::{Node, known_seals},
     page::{name::Owner, record::PageLink},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A request that changes only the known seal of a link.

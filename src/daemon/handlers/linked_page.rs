@@ -45,7 +45,7 @@ impl Api<'_> {
         // `Node::select` explains a stored page that is damaged, or has the name of another page.
         let is_stored = |link: &Lacking| {
             let state = self.node.lock_state();
-            let has_namesake = state.directory.pages_named(&name).any(|id| !demo::has_page(id));
+            let has_namesake = state.directory.pages_named(&name).any(|id| !demo::is_demo_page(id));
             has_namesake || state.page_name(&link.page).is_some()
         };
         match missing.filter(|link| !is_stored(link) && !self.node.is_damaged(&link.page)) {

@@ -57,12 +57,12 @@ pub(super) fn handle(
 }
 
 fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> ParentPage {
-    let deadline = clock::tick() + JOIN_PATIENCE;
+    let deadline = clock::monotonic_now() + JOIN_PATIENCE;
     loop {
         resolve::fetch_missing_pages(api, &QueryName::from(name), RecordType::SOA);
 
         let parent = select::parent_page(api.node, name);
-        if parent != ParentPage::Unavailable || api.peers().is_none() || clock::tick() >= deadline {
+        if parent != ParentPage::Unavailable || api.peers().is_none() || clock::monotonic_now() >= deadline {
             return parent;
         }
 

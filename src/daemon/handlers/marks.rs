@@ -19,7 +19,7 @@ use crate::{
     },
     page::name::Owner,
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The related requests that are named with a request (choice: a line).

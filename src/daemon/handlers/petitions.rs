@@ -308,7 +308,7 @@ impl Api<'_> {
             waiting.retain(|item| awaits_vote_of(node, item, &key));
             let authors =
                 waiting.iter().map(|item| item.votable_operations().next().map(|proposal| proposal.statement().author()));
-            let listed = crate::util::turns::in_turns(authors, INBOX_OPERATIONS_MAX);
+            let listed = crate::util::turns::select_round_robin(authors, INBOX_OPERATIONS_MAX);
             let listed = listed.into_iter().map(|position| &waiting[position]);
             let (batches, proposals) = batch::report_agenda_items(node, &page, &seats, listed);
             let missing = survey::find_seal_obstacle(&page, &attendance);

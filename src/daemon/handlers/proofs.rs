@@ -100,11 +100,11 @@ fn compare_with_known_seal(api: Api<'_>, page: Id, known: KnownSeal, progress: P
         return known_seals::compare_with_stored_copy(api.node, &page, known).unwrap_or(KnownSealAgreement::Unproved);
     };
 
-    let deadline = clock::tick() + JOIN_PATIENCE;
+    let deadline = clock::monotonic_now() + JOIN_PATIENCE;
     loop {
         let agreement = peers.page_peers(page, ASK_PATIENCE).compare_with_known_seal(known);
         if matches!(agreement, KnownSealAgreement::Agrees | KnownSealAgreement::Contradicts)
-            || clock::tick() >= deadline
+            || clock::monotonic_now() >= deadline
         {
             return agreement;
         }

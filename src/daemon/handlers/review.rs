@@ -51,14 +51,14 @@ use crate::{
     hooks::Features,
     id::Id,
     key::{PublicKey, RawKey},
-    limits::{CONTROL_MESSAGE_BYTES_MAX, REVIEW_ENDED_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX},
+    limits::{CONTROL_MESSAGE_BYTES_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX},
     node::{
         Node,
         log::versions::EntryVersionLog,
         petitions::{inbox, requested},
     },
     peers::genesis_lookup::LookupPurpose,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 use power::PowerHistogram;
 
@@ -336,7 +336,7 @@ impl<'a> ChangeDescriber<'a> {
         let ids = batch.operations.iter().copied();
         match ids.clone().any(|id| self.page.proposal(&id).is_some()) {
             true => ids.filter(|id| self.page.outcome(id).is_none()).collect(),
-            false if batch.operations.len() <= REVIEW_ENDED_MAX => ids.collect(),
+            false if batch.operations.len() <= REVIEW_ENDED_OPERATIONS_MAX => ids.collect(),
             false => Vec::new(),
         }
     }
@@ -350,7 +350,7 @@ impl<'a> ChangeDescriber<'a> {
         }
 
         // The open half of a rename would read as a removal.
-        (batch.operations.len() <= REVIEW_ENDED_MAX).then(|| batch.operations.clone())
+        (batch.operations.len() <= REVIEW_ENDED_OPERATIONS_MAX).then(|| batch.operations.clone())
     }
 
     /// Reads the ended operations among these from the log, with the records that they replaced.

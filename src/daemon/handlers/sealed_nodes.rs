@@ -13,7 +13,7 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     page::Page,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The participants' nodes under the last seal.

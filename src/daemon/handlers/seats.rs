@@ -28,7 +28,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::BASIS_POINTS,
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// Up to this number of members, every seal needs every member by default, so a powerful node is no news.

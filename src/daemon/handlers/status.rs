@@ -25,7 +25,7 @@ use crate::{
     node::{follow_policy, recovery::damage::DamagedPage},
     page::name::Name,
     peers::PeersService,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
 

@@ -8,7 +8,7 @@ use super::{quorum::SeatAvailability, survey::NodeSurvey};
 use crate::{
     api::problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStall},
     governance::Governance,
-    limits::ROUND_LONG_TIME,
+    limits::ROUND_NO_QUORUM_TIMEOUT,
     node::Node,
     page::name::Name,
     peers::PeersService,
@@ -64,7 +64,7 @@ pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut 
 pub(super) fn is_seal_overdue(node: &Node, page: &Governance) -> bool {
     // Ballots are dated by the seal clock.
     let now = node.timestamp() - node.clock_lag(page);
-    let has_waited_long = |since: u64| now.since(Timestamp(since)) >= ROUND_LONG_TIME;
+    let has_waited_long = |since: u64| now.since(Timestamp(since)) >= ROUND_NO_QUORUM_TIMEOUT;
 
     node.seal_overdue_for(&page.page().id()).is_some()
         || page.unsealed_since().is_some_and(has_waited_long)

@@ -22,7 +22,7 @@ use crate::{
     node::{Node, successors::SUCCESSORS_MAX},
     page::{Page, codec, genesis::RawGenesis},
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The items of each list on a card, and in a full comparison (choice: a screen, and a file that a person can search).

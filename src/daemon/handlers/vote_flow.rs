@@ -24,7 +24,7 @@ use crate::{
         POWER_UNITS,
     },
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The pages that are searched (choice: a person is in a few clubs).

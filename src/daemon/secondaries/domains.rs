@@ -17,7 +17,7 @@ use crate::{
             public_zone::{self, SubpageAbsenceReason, PublicZone},
         },
     },
-    limits::{NOTE_BYTES_MAX, PUBLIC_FETCHES_MAX, PUBLIC_SAVED_BYTES_MAX},
+    limits::{NOTE_BYTES_MAX, PUBLIC_SUBPAGE_FETCHES_MAX, PUBLIC_SAVED_NAMES_BYTES_MAX},
     node::{Node, sentence, transferred::IntendedPage},
     page::{apex::Nameservers, codec, entry::Rdata, name::Name},
     store::files::{self, FileSpec},
@@ -109,7 +109,7 @@ impl PublicDomains {
     pub(super) fn request_missing_subpages(&mut self, fetch: &dyn Fetch) {
         let missing: Vec<Lacking> =
             self.all.values().flat_map(|domain| domain.missing_subpages(SubpageAbsenceReason::Missing)).collect();
-        for _ in 0..missing.len().min(PUBLIC_FETCHES_MAX) {
+        for _ in 0..missing.len().min(PUBLIC_SUBPAGE_FETCHES_MAX) {
             self.requests = self.requests.wrapping_add(1);
             fetch.is_worth_waiting(&missing[self.requests % missing.len()]);
         }
@@ -128,7 +128,7 @@ impl PublicDomains {
         for (name, domain) in &self.all {
             let entries = domain.zone.subpage_entries().take_while(|entry| {
                 bytes += entry.len();
-                bytes <= PUBLIC_SAVED_BYTES_MAX
+                bytes <= PUBLIC_SAVED_NAMES_BYTES_MAX
             });
             rows.push((name, entries.map(|entry| Rdata(entry.into())).collect::<Vec<_>>()));
         }

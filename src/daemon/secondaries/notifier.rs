@@ -109,7 +109,7 @@ impl Notifier {
     }
 
     fn record_transfer(&self, from: IpAddr, page: &Name, event: TransferEvent<'_>) {
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         match event {
             TransferEvent::Asked(serial) => self.secondaries().asked(from, page, serial, now.0),
             TransferEvent::Transferred(serial) => lock(&self.checks).on_transfer_completed(from, page, serial, now),
@@ -220,7 +220,7 @@ impl Notifier {
         let now = read_clocks();
         let accepted = self.secondaries().on_notify_response(from, message, now, rules.key());
         if let Some(page) = accepted {
-            return lock(&self.checks).on_notify_accepted(from, page, clock::tick());
+            return lock(&self.checks).on_notify_accepted(from, page, clock::monotonic_now());
         }
         let finding = lock(&self.checks).on_soa_response(from, message, now, rules.key());
         match finding {

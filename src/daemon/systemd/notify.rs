@@ -17,7 +17,7 @@ use crate::{
     clock,
     daemon::output_queue::OutputQueue,
     dns::is_present,
-    limits::{OUTPUT_FLUSH_TIME, OUTPUT_QUEUE_BYTES_MAX},
+    limits::{OUTPUT_FLUSH_TIMEOUT, OUTPUT_QUEUE_BYTES_MAX},
     os::service_manager,
 };
 
@@ -58,7 +58,7 @@ pub(crate) fn report_stopping() {
 /// Waits briefly until all states are sent.
 pub(crate) fn flush() {
     if let Some(states) = &*STATE_QUEUE {
-        states.flush(OUTPUT_FLUSH_TIME);
+        states.flush(OUTPUT_FLUSH_TIMEOUT);
     }
 }
 

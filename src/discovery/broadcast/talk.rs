@@ -11,7 +11,7 @@ use crate::{
     beacon::Beacon,
     discovery::intake::{BeaconIntake, IntakeOutcome},
     limits::*,
-    time::{Tick, Timestamp, millis},
+    time::{Tick, Timestamp, to_millis},
 };
 
 /// The state of one node. Times are ticks, in milliseconds.
@@ -111,7 +111,7 @@ impl BroadcastSchedule {
         self.seed ^= self.seed >> 27;
         self.seed = self.seed.max(1);
         let random = self.seed.wrapping_mul(0x2545_f491_4f6c_dd1d);
-        Duration::from_millis(random.checked_rem(millis(most)).unwrap_or(0))
+        Duration::from_millis(random.checked_rem(to_millis(most)).unwrap_or(0))
     }
 }
 

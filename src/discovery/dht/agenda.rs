@@ -126,7 +126,7 @@ impl Agenda {
         }
         let mut tasks = self.take_due_searches(now, facts, capacity);
         let round = self.current_round(now.unix);
-        let beacon = facts.beacon.map(|expires| (round / DHT_SLOTS_PER_ITEM, expires));
+        let beacon = facts.beacon.map(|expires| (round / DHT_REPUBLISH_SLOTS, expires));
         if beacon.is_some() && self.published != beacon && tasks.len() < capacity {
             self.published = beacon;
             tasks.push(Task::Publish);
@@ -154,7 +154,7 @@ impl Agenda {
     /// Schedules the retry of an announcement that no node has stored.
     pub(crate) fn on_announce_failed(&mut self, task: Task, now: Moment) {
         self.retries.retain(|(known, _)| *known != task);
-        self.retries.push((task, now.tick() + DHT_RETRY));
+        self.retries.push((task, now.tick() + DHT_ANNOUNCE_RETRY_DELAY));
     }
 
     /// Repeats all announcements and searches now, because this node has moved or was offline.
@@ -233,7 +233,7 @@ impl Agenda {
                 continue;
             }
             search.checks_at = match watched.contains(&sought) {
-                true => now.tick() + DHT_WATCH_EVERY,
+                true => now.tick() + DHT_WATCH_INTERVAL,
                 false => Tick::NEVER,
             };
             if let (true, SearchTopic::Page(page)) = (search.next > now.tick(), sought) {
@@ -252,7 +252,7 @@ impl Agenda {
             let first = search.rounds as usize * DHT_NODES_SOUGHT % nodes.len().max(1);
             let nodes = nodes.iter().cycle().skip(first).take(DHT_NODES_SOUGHT.min(nodes.len()));
             tasks.extend(nodes.map(|key| Task::FindBeacon(*key)));
-            let pause = Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).pause(search.rounds);
+            let pause = Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).nth_delay(search.rounds);
             search.next = now.tick() + pause;
             search.rounds += 1;
         }
@@ -349,9 +349,9 @@ mod tests {
         let all = [Task::Publish, Task::Announce(Topic::Node(agenda.id), 1)];
         assert_eq!(agenda.next(at(begin), &facts, 100), all);
         agenda.on_announce_failed(all[1], at(begin));
-        assert_eq!(agenda.wait(at(begin)), DHT_RETRY);
+        assert_eq!(agenda.wait(at(begin)), DHT_ANNOUNCE_RETRY_DELAY);
         assert_eq!(agenda.next(at(begin + 1), &facts, 100), []);
-        assert_eq!(agenda.next(at(begin + DHT_RETRY.as_secs()), &facts, 100), all[1..]);
+        assert_eq!(agenda.next(at(begin + DHT_ANNOUNCE_RETRY_DELAY.as_secs()), &facts, 100), all[1..]);
         agenda.restart(at(begin + 60));
         assert_eq!(agenda.next(at(begin + 60), &facts, 100), all);
     }
@@ -407,7 +407,7 @@ mod tests {
             |now| agenda.next(at(now), &facts, 100).contains(&Task::Find(Topic::Page(page)));
         let times: Vec<u64> = (3601..8000).filter(|now| is_sought(*now)).collect();
         assert!(
-            times.windows(2).all(|two| two[1] - two[0] <= DHT_WATCH_EVERY.as_secs()),
+            times.windows(2).all(|two| two[1] - two[0] <= DHT_WATCH_INTERVAL.as_secs()),
             "{times:?}"
         );
         facts.pages[0].lacks_peers = false;

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use super::routing::DhtKey;
 use crate::{
     id::Id,
-    limits::{DOORBELL_AHEAD, DOORBELL_BEHIND, DOORBELL_WINDOW},
+    limits::{DOORBELL_RING_FUTURE_MARGIN, DOORBELL_RING_PAST_MARGIN, DOORBELL_WINDOW},
 };
 
 const WINDOWS_PER_HOUR: u64 = 3600 / DOORBELL_WINDOW.as_secs();
@@ -24,7 +24,7 @@ pub(crate) fn key_to_poll(ip: Ipv4Addr, unix: u64) -> DhtKey {
 
 /// The one or two keys under which a caller announces itself at this time.
 pub(crate) fn keys_to_announce(ip: Ipv4Addr, unix: u64) -> Vec<DhtKey> {
-    let times = [unix.saturating_sub(DOORBELL_BEHIND.as_secs()), unix + DOORBELL_AHEAD.as_secs()];
+    let times = [unix.saturating_sub(DOORBELL_RING_PAST_MARGIN.as_secs()), unix + DOORBELL_RING_FUTURE_MARGIN.as_secs()];
     let mut keys = times.map(|time| key_to_poll(ip, time)).to_vec();
     keys.dedup();
     keys
@@ -33,7 +33,7 @@ pub(crate) fn keys_to_announce(ip: Ipv4Addr, unix: u64) -> Vec<DhtKey> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::limits::DOORBELL_POLL;
+    use crate::limits::DOORBELL_POLL_INTERVAL;
 
     const IP: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 7);
 
@@ -42,7 +42,7 @@ mod tests {
     fn a_ring_is_heard_at_the_next_poll() {
         for rung in 3400..3800 {
             let keys = keys_to_announce(IP, rung);
-            for polled in rung - 30..=rung + 30 + DOORBELL_POLL.as_secs() {
+            for polled in rung - 30..=rung + 30 + DOORBELL_POLL_INTERVAL.as_secs() {
                 assert!(keys.contains(&key_to_poll(IP, polled)), "{rung} {polled}");
             }
             assert!(!keys.contains(&key_to_poll(IP, rung + 240)));

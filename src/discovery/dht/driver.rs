@@ -20,7 +20,7 @@ use crate::{
         udp,
         waker::{self, Waiter, Waker},
     },
-    time::{Clock, Tick},
+    time::{MonotonicClock, Tick},
     util::mutex::lock,
 };
 
@@ -33,7 +33,7 @@ const DATAGRAMS_PER_TURN: usize = 64;
 pub(super) struct EngineDriver {
     state: Arc<Mutex<EngineDriverState>>,
     waker: Waker,
-    clock: Clock,
+    clock: MonotonicClock,
     pub port: u16,
 }
 
@@ -51,7 +51,7 @@ pub(super) struct JobHandle<'d> {
 }
 
 impl EngineDriver {
-    pub(crate) fn start(socket: UdpSocket, engine: DhtEngine, clock: Clock) -> io::Result<EngineDriver> {
+    pub(crate) fn start(socket: UdpSocket, engine: DhtEngine, clock: MonotonicClock) -> io::Result<EngineDriver> {
         socket.set_nonblocking(true)?;
         udp::report_local_addresses(&socket)?;
         let port = socket.local_addr()?.port();
@@ -105,7 +105,7 @@ impl Drop for JobHandle<'_> {
     }
 }
 
-fn run_event_loop(socket: &UdpSocket, mut waiter: Waiter, state: &Mutex<EngineDriverState>, clock: Clock) {
+fn run_event_loop(socket: &UdpSocket, mut waiter: Waiter, state: &Mutex<EngineDriverState>, clock: MonotonicClock) {
     let mut buffer = [0; DATAGRAM_BYTES_MAX];
     loop {
         let timeout = lock(state).engine.next_timeout();

@@ -25,7 +25,7 @@ use crate::{
     time::Tick,
     util::{
         rate_limiter::{Rate, RateLimiter},
-        sort::Order as _,
+        sort::CompactSort as _,
     },
 };
 
@@ -212,7 +212,7 @@ impl DhtEngine {
         };
         if let DhtJob::Lookup(lookup, _) = job {
             lookup.record_response(contact, body.token.as_ref().map(|token| token.to_vec()));
-            let named = body.contacts().take(2 * DHT_BUCKET);
+            let named = body.contacts().take(2 * DHT_BUCKET_SIZE);
             let named = named.filter(|node| node.id != own && is_allowed(node.address.ip()));
             let named = named.filter(|node| !self.is_private || node.address.port() == DHT_PORT);
             named.for_each(|node| lookup.add_candidate(Some(node.id), node.address));
@@ -237,7 +237,7 @@ impl DhtEngine {
             }
         }
         if self.is_server() && now >= self.maintains_at {
-            self.maintains_at = now + DHT_CHECK_EVERY;
+            self.maintains_at = now + DHT_PING_INTERVAL;
             let before = now - DHT_SLOT;
             if let Some(stale) = self.table.take_stale_node(before, now) {
                 self.send_query(None, stale, &KrpcQuery::Ping, now);
@@ -249,8 +249,8 @@ impl DhtEngine {
     /// Milliseconds until [`DhtEngine::advance`] has to be called, if no datagram arrives. `None`: never.
     pub(crate) fn next_timeout(&self) -> Option<Duration> {
         let is_busy = !self.jobs.is_empty() || !self.pending.is_empty();
-        let idle = self.is_server().then_some(DHT_CHECK_EVERY);
-        is_busy.then_some(DHT_TICK).or(idle)
+        let idle = self.is_server().then_some(DHT_PING_INTERVAL);
+        is_busy.then_some(DHT_TIMER_RESOLUTION).or(idle)
     }
 
     fn add_job(&mut self, job: DhtJob, priority: JobPriority) -> JobId {
@@ -269,7 +269,7 @@ impl DhtEngine {
     ) -> Option<Vec<RespondingNode>> {
         match job {
             DhtJob::Lookup(lookup, query) => {
-                let overdue_at = now + (3 * self.round_trip).max(DHT_OVERDUE);
+                let overdue_at = now + (3 * self.round_trip).max(DHT_OVERDUE_AFTER_MIN);
                 for to in lookup.take_nodes_to_query(now, overdue_at, |to| self.take_rate_limit_permit(to, priority, now)) {
                     self.send_query(Some(id), to, query, now);
                 }
@@ -300,8 +300,8 @@ impl DhtEngine {
             JobPriority::Urgent => 0,
             JobPriority::Routine => DHT_QUERY_BURST / 2,
         };
-        let full = || RateLimiter::new(Rate::one_per(DHT_QUERY_BURST, DHT_QUERY_EVERY), now);
-        self.query_rates.get_or_insert_mut(to, full).take_above(reserved, now)
+        let full = || RateLimiter::new(Rate::one_per(DHT_QUERY_BURST, DHT_QUERY_INTERVAL), now);
+        self.query_rates.get_or_insert_mut(to, full).try_take_above_reserve(reserved, now)
     }
 
     fn send_query(&mut self, job: Option<JobId>, to: SocketAddr, query: &KrpcQuery, now: Tick) {
@@ -351,10 +351,10 @@ impl DhtEngine {
         }
         self.seen_as.retain(|(known, _)| *known != responder);
         self.seen_as.push_front((responder, own));
-        self.seen_as.truncate(DHT_BUCKET);
+        self.seen_as.truncate(DHT_BUCKET_SIZE);
         let votes = self.seen_as.iter().filter(|(_, seen)| *seen == own).count();
         let id = derive_bep42_id(own, self.table.own_id());
-        if votes > DHT_BUCKET / 2 && id != self.table.own_id() {
+        if votes > DHT_BUCKET_SIZE / 2 && id != self.table.own_id() {
             self.table.set_own_id(id);
             self.start_lookup(id, KrpcQuery::FindNode(id), JobPriority::Routine, now);
         }

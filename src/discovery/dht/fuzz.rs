@@ -45,8 +45,8 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let item = MutableItem::sign(&crate::key::SecretKey::from_seed(&[1; 32]), b"salt", 1, b"value");
     let body = item.add_to_body(KrpcBody {
         id: Some([2; 20].into()),
-        nodes: Some([vec![3; 20], octets::of_socket(from)].concat().into()),
-        values: Some(vec![octets::of_socket(from).into()]),
+        nodes: Some([vec![3; 20], octets::from_socket(from)].concat().into()),
+        values: Some(vec![octets::from_socket(from).into()]),
         token: Some(b"token".to_vec().into()),
         ..KrpcBody::default()
     });

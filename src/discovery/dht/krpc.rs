@@ -86,7 +86,7 @@ impl KrpcMessage {
 
     /// The response to a query that came from `from`, or an error with its code.
     pub(crate) fn new_reply(t: ByteBuf, from: SocketAddr, result: Result<KrpcBody, (i64, &str)>) -> KrpcMessage {
-        let message = KrpcMessage { t, ip: Some(octets::of_socket(from).into()), ..KrpcMessage::default() };
+        let message = KrpcMessage { t, ip: Some(octets::from_socket(from).into()), ..KrpcMessage::default() };
         match result {
             Ok(body) => KrpcMessage { y: "r".to_owned(), r: Some(body), ..message },
             Err((code, text)) => {

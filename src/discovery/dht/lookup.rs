@@ -5,11 +5,11 @@ use std::net::SocketAddr;
 use super::routing::{DhtContact, DhtKey, xor_distance};
 use crate::{
     limits::{
-        DHT_BUCKET, DHT_LOOKUP_CANDIDATES_MAX, DHT_LOOKUP_PARALLEL, DHT_LOOKUP_QUERIES_MAX,
+        DHT_BUCKET_SIZE, DHT_LOOKUP_CANDIDATES_MAX, DHT_LOOKUP_PARALLEL, DHT_LOOKUP_QUERIES_MAX,
         DHT_NODES_PER_IP,
     },
     time::Tick,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A lookup in progress.
@@ -75,7 +75,7 @@ impl IterativeLookup {
         let awaited = self.candidates.iter().filter(|known| is_awaited(&known.state)).count();
         let permits = DHT_LOOKUP_PARALLEL.saturating_sub(awaited);
         let permits = permits.min(DHT_LOOKUP_QUERIES_MAX - self.queries);
-        let front = self.candidates.iter_mut().filter(|known| known.is_responsive_or_pending(now)).take(DHT_BUCKET);
+        let front = self.candidates.iter_mut().filter(|known| known.is_responsive_or_pending(now)).take(DHT_BUCKET_SIZE);
         let chosen = front.filter(|known| known.state == CandidateState::New && may_send(known.address));
         let query = |known: &mut CandidateNode| {
             known.state = CandidateState::Queried(overdue_at);
@@ -101,16 +101,16 @@ impl IterativeLookup {
 
     /// Whether the closest nodes have responded. Overdue responses are awaited only while few nodes have.
     pub(crate) fn is_done(&self, now: Tick) -> bool {
-        let front = || self.candidates.iter().filter(|known| known.is_responsive_or_pending(now)).take(DHT_BUCKET);
+        let front = || self.candidates.iter().filter(|known| known.is_responsive_or_pending(now)).take(DHT_BUCKET_SIZE);
         let has_responded = |known: &CandidateNode| matches!(known.state, CandidateState::Responded(_));
         let responded = front().filter(|known| has_responded(known)).count();
         let can_query =
             self.queries < DHT_LOOKUP_QUERIES_MAX && front().any(|known| known.state == CandidateState::New);
         let is_awaited = |known: &CandidateNode| match known.state {
-            CandidateState::Queried(overdue_at) => overdue_at > now || responded < DHT_BUCKET / 2,
+            CandidateState::Queried(overdue_at) => overdue_at > now || responded < DHT_BUCKET_SIZE / 2,
             _ => false,
         };
-        responded == DHT_BUCKET || !can_query && !self.candidates.iter().any(is_awaited)
+        responded == DHT_BUCKET_SIZE || !can_query && !self.candidates.iter().any(is_awaited)
     }
 
     /// The closest nodes that have responded.
@@ -121,7 +121,7 @@ impl IterativeLookup {
             }
             _ => None,
         };
-        self.candidates.iter().filter_map(responder).take(DHT_BUCKET).collect()
+        self.candidates.iter().filter_map(responder).take(DHT_BUCKET_SIZE).collect()
     }
 
     fn candidate_mut(&mut self, address: SocketAddr) -> Option<&mut CandidateNode> {

@@ -3,9 +3,9 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use crate::{
-    limits::{DHT_BUCKET, DHT_NODES_PER_IP},
+    limits::{DHT_BUCKET_SIZE, DHT_NODES_PER_IP},
     time::Tick,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A node id, or a key under which something is stored.
@@ -18,7 +18,7 @@ pub(crate) struct DhtContact {
     pub address: SocketAddr,
 }
 
-/// Nodes that have responded, at most [`DHT_BUCKET`] for each length of the prefix that they share with this node.
+/// Nodes that have responded, at most [`DHT_BUCKET_SIZE`] for each length of the prefix that they share with this node.
 pub(crate) struct RoutingTable {
     own: DhtKey,
     rows: Vec<RoutingEntry>,
@@ -71,7 +71,7 @@ impl RoutingTable {
         let in_bucket = rest().filter(|known| self.bucket_index(&known.id) == bucket);
         let at_ip = rest().filter(|known| known.address.ip() == contact.address.ip());
         contact.id != self.own
-            && in_bucket.count() < DHT_BUCKET
+            && in_bucket.count() < DHT_BUCKET_SIZE
             && (at_ip.count() < DHT_NODES_PER_IP || contact.address.ip().is_loopback())
             && self.responsive_nodes().all(|known| known != contact)
     }
@@ -84,7 +84,7 @@ impl RoutingTable {
         }
         let bucket = self.bucket_index(&contact.id);
         let is_in_bucket = |row: &RoutingEntry| self.bucket_index(&row.contact.id) == bucket;
-        if self.rows.iter().filter(|row| is_in_bucket(row)).count() >= DHT_BUCKET
+        if self.rows.iter().filter(|row| is_in_bucket(row)).count() >= DHT_BUCKET_SIZE
             && let Some(at) = self.rows.iter().position(|row| row.has_failed && is_in_bucket(row))
         {
             self.rows.remove(at);
@@ -103,12 +103,12 @@ impl RoutingTable {
         self.rows.iter().filter(|row| !row.has_failed).map(|row| &row.contact)
     }
 
-    /// The [`DHT_BUCKET`] nodes closest to a key. Failed nodes fill up the list if `with_failed` is set.
+    /// The [`DHT_BUCKET_SIZE`] nodes closest to a key. Failed nodes fill up the list if `with_failed` is set.
     pub(crate) fn closest_nodes(&self, key: &DhtKey, with_failed: bool) -> Vec<DhtContact> {
         let mut rows: Vec<&RoutingEntry> =
             self.rows.iter().filter(|row| with_failed || !row.has_failed).collect();
         rows.order_by_key(|row| (row.has_failed, xor_distance(&row.contact.id, key)));
-        rows.iter().take(DHT_BUCKET).map(|row| row.contact).collect()
+        rows.iter().take(DHT_BUCKET_SIZE).map(|row| row.contact).collect()
     }
 
     /// A working node that was last checked before this time. It counts as checked now.
@@ -149,7 +149,7 @@ mod tests {
     fn a_full_bucket_replaces_only_failed_nodes() {
         let mut table = RoutingTable::new([0; 20]);
         (128..140).for_each(|n| table.record_response(contact(n), Tick(0)));
-        assert_eq!(table.responsive_nodes().count(), DHT_BUCKET);
+        assert_eq!(table.responsive_nodes().count(), DHT_BUCKET_SIZE);
         table.record_timeout(contact(128).address);
         assert_eq!(table.closest_nodes(&[128; 20], true).last(), Some(&contact(128)));
         table.record_response(contact(200), Tick(0));

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     id::Id,
     limits::*,
-    time::{Tick, millis},
+    time::{Tick, to_millis},
     util::{
         octets,
         rate_limiter::{Rate, RateLimiter},
@@ -56,14 +56,14 @@ impl DhtServer {
             return None;
         }
         let own = KrpcBody { id: Some(table.own_id().into()), ..KrpcBody::default() };
-        let period = now.0 / millis(DHT_TOKEN_PERIOD);
+        let period = now.0 / to_millis(DHT_TOKEN_PERIOD);
         let tokens = [period, period.wrapping_sub(1)].map(|period| self.write_token(from, period));
         let has_token = query.token.as_ref().is_some_and(|token| tokens.contains(token));
         let key = query.info_hash.or(query.target).map(|key| *key);
         let with_nodes = |key: &DhtKey| {
             let closest = table.closest_nodes(key, false).into_iter();
             let nodes =
-                closest.flat_map(|node| [node.id.to_vec(), octets::of_socket(node.address)]);
+                closest.flat_map(|node| [node.id.to_vec(), octets::from_socket(node.address)]);
             KrpcBody { nodes: Some(nodes.flatten().collect::<Vec<u8>>().into()), ..own.clone() }
         };
         let token = Some(tokens[0].clone().into());
@@ -93,20 +93,20 @@ impl DhtServer {
             return item.add_to_body(body);
         }
         let rows = self.announced.peek(key).into_iter().flatten();
-        let fresh = rows.filter(|(_, at)| now < *at + DHT_ANNOUNCEMENT_LIFE);
-        let values: Vec<_> = fresh.map(|(address, _)| octets::of_socket(*address).into()).collect();
+        let fresh = rows.filter(|(_, at)| now < *at + DHT_ANNOUNCEMENT_LIFETIME);
+        let values: Vec<_> = fresh.map(|(address, _)| octets::from_socket(*address).into()).collect();
         KrpcBody { values: (!values.is_empty()).then_some(values), ..body }
     }
 
     fn write_token(&self, from: SocketAddr, period: u64) -> Vec<u8> {
-        let ip = octets::of_socket(SocketAddr::new(from.ip(), 0));
+        let ip = octets::from_socket(SocketAddr::new(from.ip(), 0));
         let parts = [self.secret.as_bytes(), &ip[..], &period.to_be_bytes()];
         Id::hash(&parts).as_bytes()[..8].to_vec()
     }
 
     fn stored_item(&self, key: &DhtKey, now: Tick) -> Option<&MutableItem> {
         let (item, at) = self.items.peek(key)?;
-        (now < *at + DHT_ITEM_LIFE).then_some(item)
+        (now < *at + DHT_ITEM_LIFETIME).then_some(item)
     }
 
     fn store_announcement(&mut self, key: DhtKey, address: SocketAddr, now: Tick) {

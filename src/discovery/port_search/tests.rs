@@ -139,7 +139,7 @@ fn friends_search_within_the_limits() {
         assert_eq!((opener.opened.len(), prober.probed.len()), (2000, 400));
         assert_eq!([&opener.opened, &prober.probed].map(|packets| most_in_a_second(packets)), [100, 50]);
         assert!(prober.probed.iter().all(|(_, to)| *to == opener.place.address));
-        let (first, second) = opener.opened.split_at(SEARCH_PORTS);
+        let (first, second) = opener.opened.split_at(PORT_SEARCH_PORTS);
         for ((at, to), (again_at, again)) in first.iter().zip(second) {
             assert!(to.ip() == prober.place.address.ip() && to.port() >= 1024 && to == again);
             assert!(again_at.since(*at) < Duration::from_secs(30));
@@ -201,7 +201,7 @@ fn a_replayed_note_causes_no_probe() {
     assert!(ann.offer(&ben, Tick(180_000)) && !ann.hear(&ben, Tick(180_000)));
     ann.run(&[&ben], Tick(180_000), Tick(270_000));
     assert_eq!(ann.probed, []);
-    assert!(!ben.hear(&ann, Tick(181_000) + SEARCH_NOTE_AGE), "an old note opens nothing");
+    assert!(!ben.hear(&ann, Tick(181_000) + PORT_SEARCH_NOTE_SKEW_MAX), "an old note opens nothing");
 }
 
 /// D10 refuses: private addresses, low ports, the own address, and two routers of one kind.
@@ -243,7 +243,7 @@ fn a_restarted_prober_uses_the_open_ports() {
     ann.run(&[&ben], Tick(11_000), Tick(12_000));
     ben.hear(&ann, Tick(12_000));
     ben.run(&[&ann], Tick(12_000), Tick(21_000));
-    assert_eq!((ann.opened.len(), ben.probed.len()), (SEARCH_PORTS, SEARCH_PROBES));
+    assert_eq!((ann.opened.len(), ben.probed.len()), (PORT_SEARCH_PORTS, PORT_SEARCH_PROBES));
 }
 
 #[test]
@@ -272,10 +272,10 @@ fn the_budget_of_an_hour_holds() {
         ann.searches.end_search(&other.key.public());
         has_begun
     };
-    assert_eq!((0..10).filter(|_| begins(&mut ann, 2, Tick(0))).count(), SEARCHES_OF_NODE_MAX);
-    let guests = SEARCHES_OF_NODE_MAX + (10..30).filter(|n| begins(&mut ann, *n, Tick(0))).count();
-    assert_eq!(guests, SEARCHES_OF_GUESTS_MAX);
+    assert_eq!((0..10).filter(|_| begins(&mut ann, 2, Tick(0))).count(), PORT_SEARCHES_PER_NODE_MAX);
+    let guests = PORT_SEARCHES_PER_NODE_MAX + (10..30).filter(|n| begins(&mut ann, *n, Tick(0))).count();
+    assert_eq!(guests, PORT_SEARCHES_OF_GUESTS_MAX);
     ann.ties.has_seat = true;
-    assert_eq!(guests + (30..50).filter(|n| begins(&mut ann, *n, Tick(0))).count(), SEARCHES_MAX);
+    assert_eq!(guests + (30..50).filter(|n| begins(&mut ann, *n, Tick(0))).count(), PORT_SEARCHES_MAX);
     assert!(!begins(&mut ann, 50, Tick(3_599_999)) && begins(&mut ann, 50, Tick(3_600_000)));
 }

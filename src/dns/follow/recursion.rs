@@ -33,7 +33,7 @@ use error::DelegationError;
 
 const DNS_PORT: u16 = 53;
 /// How long all steps below one delegation may take.
-const DELEGATION_TIMEOUT: Duration = DELEGATED_DEADLINE.saturating_sub(FORWARD_FAREWELL);
+const DELEGATION_TIMEOUT: Duration = DELEGATION_TOTAL_TIMEOUT.saturating_sub(FORWARD_FAREWELL);
 
 /// Fetches the pages that have the names of servers.
 #[derive(Clone, Copy)]

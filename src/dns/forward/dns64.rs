@@ -26,10 +26,10 @@ use crate::{
         Answer, Rcode, Resolver, Source, Upstream, Wanted, answer::EDE_NO_REACHABLE_AUTHORITY,
         query_name::QueryName,
     },
-    limits::{DNS64_REFRESH_ABSENT, DNS64_REFRESH_MAX, DNS64_REFRESH_MIN, FORWARD_STALE_AFTER},
+    limits::{DNS64_REFRESH_WITHOUT_PREFIX, DNS64_REFRESH_MAX, DNS64_REFRESH_MIN, FORWARD_STALE_AFTER},
     page::record::RecordType,
     time::Tick,
-    util::{mutex::lock, plural::texts},
+    util::{mutex::lock, plural::to_strings},
 };
 
 mod synthesis;
@@ -239,7 +239,7 @@ impl Forward {
         let before = lock(&self.0.dns64.known).replace(known);
         if !nat64.prefixes.is_empty() && before.is_none_or(|previous| previous.nat64.prefixes != nat64.prefixes)
         {
-            let prefixes = texts(&nat64.prefixes).join(", ");
+            let prefixes = to_strings(&nat64.prefixes).join(", ");
             tracing::info!("there is no IPv4 route, so DNS64 makes addresses in {prefixes}");
         }
         nat64
@@ -263,7 +263,7 @@ async fn query_nat64_prefixes(network: &ForwardingState) -> Option<(Nat64Prefixe
     }
 
     let (_, kept) = network.query_upstreams(IPV4ONLY_ARPA, &question, &[]).await.ok()?;
-    let absent = (Nat64Prefixes::default(), DNS64_REFRESH_ABSENT);
+    let absent = (Nat64Prefixes::default(), DNS64_REFRESH_WITHOUT_PREFIX);
     read_prefixes(&kept).or(Some(absent).filter(|_| !has_failed))
 }
 

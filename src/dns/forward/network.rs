@@ -48,7 +48,7 @@ use crate::{
     limits::*,
     os::open_files,
     page::record::RecordType,
-    time::{Clock, Tick},
+    time::{MonotonicClock, Tick},
     util::mutex::lock,
 };
 
@@ -86,7 +86,7 @@ impl ForwardingState {
     pub(crate) fn new(rules: Rules, ambient: Ambient) -> ForwardingState {
         let all: Vec<Upstream> = rules.upstreams.all_resolvers().into_iter().cloned().collect();
         let in_rules: HashSet<&Upstream> = rules.upstreams.rule_resolvers().collect();
-        let clock = Clock(ambient.now);
+        let clock = MonotonicClock(ambient.now);
 
         // A flood for silent upstreams must leave half of the process's files for the rest.
         let files =
@@ -332,7 +332,7 @@ impl ForwardingState {
     ) -> Option<SharedQueryResult> {
         let receiver = match self.flights.join_or_start(key)? {
             // The flight ends before this client's timeout, so it needs neither a timer nor a task. Validation may take longer.
-            LeaderOrFollower::First(flight) if wait >= QUERY_LIFETIME && self.validator.is_none() => {
+            LeaderOrFollower::First(flight) if wait >= UPSTREAM_QUERY_TIMEOUT && self.validator.is_none() => {
                 return self.run_shared_query(flight).await;
             }
             LeaderOrFollower::First(flight) => match self.background.clone().try_acquire_owned() {

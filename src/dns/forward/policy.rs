@@ -3,7 +3,7 @@
 //! One policy serves plain, TLS and HTTPS upstreams, and the servers of delegated zones. It has neither clock nor socket. The driver
 //! in `servers` calls [`RetryState::next_action`], does what that returns, and reports each response. These are the rules:
 //!
-//! 1. A query is sent again until a response comes, for [`QUERY_LIFETIME`]. Every send stays valid.
+//! 1. A query is sent again until a response comes, for [`UPSTREAM_QUERY_TIMEOUT`]. Every send stays valid.
 //! 2. The first pause is twice the slowest recent answer, between 50 ms and 1 s. Pauses grow by half, up to 1 s.
 //! 3. A silent server still gets new queries, but only one resend for all of them in each pause.
 //! 4. A query that is unanswered for 1 s also goes to the next listed upstream. The first may be a filter, so it gets two sends in
@@ -133,8 +133,8 @@ impl<'a> RetryState<'a> {
         now: Tick,
     ) -> RetryState<'a> {
         let lifetime = match purpose {
-            QueryPurpose::Lookup => QUERY_LIFETIME,
-            QueryPurpose::Delegation(_) => DELEGATED_QUERY_LIFETIME,
+            QueryPurpose::Lookup => UPSTREAM_QUERY_TIMEOUT,
+            QueryPurpose::Delegation(_) => DELEGATED_QUERY_TIMEOUT,
             QueryPurpose::Probe(lifetime) => lifetime,
         };
         let target = |&server: &usize| TargetServer { server, sends: 0, errors: 0, exchange: None };
@@ -205,7 +205,7 @@ impl<'a> RetryState<'a> {
             pool.outrun(other.server, age);
 
             // A spare had to replace this upstream. That counts now, since its answer is not awaited any longer.
-            let is_replaced = pool.uses_listed_order() && other_place < place && age >= SPARE_AFTER;
+            let is_replaced = pool.uses_listed_order() && other_place < place && age >= SPARE_UPSTREAM_DELAY;
             let is_recorded = exchange.overdue_at == Tick::NEVER;
             if is_replaced && !is_recorded && other.is_silent(pool) {
                 self.record_silence(pool, other.server, &ExchangeError::Timeout, now);
@@ -341,7 +341,7 @@ impl<'a> RetryState<'a> {
         let server = self.targets[place].server;
         let server_pause = pool.health(server).first_retry_delay();
         let may_be_filter = pool.uses_listed_order() && place == 0 && self.targets.len() > 1;
-        let pause = if may_be_filter { server_pause.min(SPARE_AFTER / 2) } else { server_pause };
+        let pause = if may_be_filter { server_pause.min(SPARE_UPSTREAM_DELAY / 2) } else { server_pause };
         let exchange = ExchangeTimers {
             started_at: now,
             sent_at: now,
@@ -382,7 +382,7 @@ impl<'a> RetryState<'a> {
     /// The time after which the next server is asked as well.
     fn next_server_delay(&self, pool: &Pool) -> Duration {
         if pool.uses_listed_order() {
-            return SPARE_AFTER;
+            return SPARE_UPSTREAM_DELAY;
         }
         let order: Vec<usize> = self.targets.iter().map(|target| target.server).collect();
         pool.hedge_after(&order)
@@ -531,7 +531,7 @@ pub(super) fn select_upstreams_to_probe(
 ) -> Vec<(usize, Duration)> {
     // An upstream is back once it would answer before the spare.
     let spare_takes = pool.servers()[spare].round_trip.unwrap_or_default();
-    let lifetime = (SPARE_AFTER + spare_takes).clamp(FORWARD_ATTEMPT, QUERY_LIFETIME);
+    let lifetime = (SPARE_UPSTREAM_DELAY + spare_takes).clamp(FORWARD_ATTEMPT, UPSTREAM_QUERY_TIMEOUT);
 
     let mut copies = Vec::new();
     for &server in preferred {

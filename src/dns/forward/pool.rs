@@ -151,7 +151,7 @@ impl Pool {
     /// How long a query to this upstream may be unanswered before that counts as a failure. A slow link is no failure.
     pub(super) fn failure_timeout(&self, n: usize) -> Duration {
         let round_trip = self.servers[n].round_trip.unwrap_or_default();
-        (round_trip * 2).clamp(FORWARD_ATTEMPT, QUERY_LIFETIME / 2)
+        (round_trip * 2).clamp(FORWARD_ATTEMPT, UPSTREAM_QUERY_TIMEOUT / 2)
     }
 
     /// How long to wait before the second upstream is asked as well: the shortest pause that the retry policy has for one of them.

@@ -18,7 +18,7 @@ use crate::{
         FORWARD_PORT_QUESTIONS_MAX, FORWARD_PORT_TIME, FORWARD_PORTS_KEPT, UDP_ANSWER_BYTES_MAX,
     },
     os::udp,
-    time::{Clock, Tick},
+    time::{MonotonicClock, Tick},
     util::mutex::lock,
 };
 
@@ -32,7 +32,7 @@ const _: () = assert!(DATAGRAM_BYTES > UDP_ANSWER_BYTES_MAX as usize);
 pub(crate) struct UdpSocketPool {
     idle: Mutex<Vec<PooledSocket>>,
     /// Milliseconds. Without a clock each question has a socket of its own.
-    clock: Option<Clock>,
+    clock: Option<MonotonicClock>,
 }
 
 /// A socket that is connected to the upstream, so that it gets datagrams of that one alone.
@@ -50,7 +50,7 @@ pub(crate) struct PooledSocket {
 
 impl UdpSocketPool {
     /// Keeps sockets for a short time of this clock.
-    pub(crate) fn new(clock: Clock) -> UdpSocketPool {
+    pub(crate) fn new(clock: MonotonicClock) -> UdpSocketPool {
         UdpSocketPool { idle: Mutex::default(), clock: Some(clock) }
     }
 
@@ -119,7 +119,7 @@ mod tests {
     #[tokio::test]
     async fn a_port_has_few_questions_in_a_short_time() {
         let server = UdpSocket::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-        let ports = UdpSocketPool::new(Clock(|| NOW.load(Ordering::Relaxed)));
+        let ports = UdpSocketPool::new(MonotonicClock(|| NOW.load(Ordering::Relaxed)));
         let of = |port: &PooledSocket| port.socket.local_addr().unwrap();
         let first = ports.acquire_socket(server).await.unwrap();
         let other = ports.acquire_socket(server).await.unwrap();

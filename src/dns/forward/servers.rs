@@ -28,7 +28,7 @@ use crate::{
         query_name::QueryName,
         upstream::{Transport, Upstream, Upstreams},
     },
-    limits::SPARE_TTL_MAX,
+    limits::SPARE_UPSTREAM_TTL_MAX,
     page::name::Name,
     util::mutex::lock,
 };
@@ -151,7 +151,7 @@ impl ServerSet {
             tokio::spawn(self.clone().send_probe(other, question.clone(), lifetime));
         }
         for record in kept.answer.iter_mut().chain(&mut kept.authority) {
-            record.ttl = record.ttl.min(SPARE_TTL_MAX);
+            record.ttl = record.ttl.min(SPARE_UPSTREAM_TTL_MAX);
         }
         Ok((n, kept))
     }

@@ -4,7 +4,7 @@
 //! its buckets are built, so that a large page is never in memory twice.
 
 use super::{INITIAL_NAMES_PER_BUCKET, NameBucket, TableHasher, RadixVec, PackedNameTable, bucket_index, hash_tag};
-use crate::{dns::packed_name::PackedName, util::chunks::Chunks};
+use crate::{dns::packed_name::PackedName, util::chunks::RecordArena};
 
 /// Buckets for each heap (choice: 4096 names, some 200 kB).
 const BUCKETS_PER_PARTITION: usize = 256;
@@ -17,14 +17,14 @@ pub(crate) struct NameTableBuilder {
     /// Buckets of the table.
     count: usize,
     /// A record is the name's bucket in the heap, its tag and its octets.
-    heaps: Vec<Chunks>,
+    heaps: Vec<RecordArena>,
 }
 
 impl NameTableBuilder {
     /// Starts a table of about this many names.
     pub(crate) fn new(names: usize) -> NameTableBuilder {
         let count = names.div_ceil(INITIAL_NAMES_PER_BUCKET).max(1);
-        let heap = |_| if names > PREALLOCATE_NAMES_MIN { Chunks::large() } else { Chunks::default() };
+        let heap = |_| if names > PREALLOCATE_NAMES_MIN { RecordArena::with_large_chunks() } else { RecordArena::default() };
         let heaps = (0..count.div_ceil(BUCKETS_PER_PARTITION)).map(heap).collect();
         NameTableBuilder { hashing: TableHasher::new(), count, heaps }
     }
@@ -63,7 +63,7 @@ impl NameTableBuilder {
 }
 
 /// The names of each bucket with their tags, in the order in which they came.
-fn group_by_bucket(heap: &Chunks) -> impl Iterator<Item = Vec<(u8, &[u8])>> {
+fn group_by_bucket(heap: &RecordArena) -> impl Iterator<Item = Vec<(u8, &[u8])>> {
     let bucket = |_| Vec::with_capacity(2 * INITIAL_NAMES_PER_BUCKET);
     let mut buckets: Vec<Vec<(u8, &[u8])>> = (0..BUCKETS_PER_PARTITION).map(bucket).collect();
     for record in heap.iter() {

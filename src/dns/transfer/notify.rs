@@ -127,7 +127,7 @@ impl Notifier {
             let mut signer = Signer::of_request(key.clone());
             pending.mac = signer.sign(&mut message, seconds).to_vec();
             let wait = match pending.tries < NOTIFY_TRIES_MAX {
-                true => Backoff::new(NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT).pause(pending.tries),
+                true => Backoff::new(NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT).nth_delay(pending.tries),
                 false => NOTIFY_LATER_WAIT,
             };
             pending.due = now + wait.as_millis() as u64;

@@ -18,7 +18,7 @@ use crate::{
         record::RecordType,
         trie::Trie,
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 #[cfg(test)]

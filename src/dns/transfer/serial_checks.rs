@@ -24,7 +24,7 @@ use super::{
 use crate::{
     dns::Rcode,
     limits::{
-        NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT, SECONDARY_LAG, SERIAL_CHECK_INTERVAL,
+        NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT, SECONDARY_LAG_MAX, SERIAL_CHECK_INTERVAL,
         UDP_ANSWER_BYTES_MAX,
     },
     page::{name::Name, record::RecordType},
@@ -125,7 +125,7 @@ impl SerialChecks {
             };
             check.due = Some((
                 now.tick() + pause,
-                Backoff::new(NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT).after(pause),
+                Backoff::new(NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT).next_delay(pause),
             ));
             let id = id();
             let mut message = build_soa_query(page, id);
@@ -189,7 +189,7 @@ impl SerialChecks {
             check.has_raised = true;
             return Some(SerialCheckResult::Ahead(page.clone(), serial));
         }
-        if check.is_reported || tick.since(since) < SECONDARY_LAG {
+        if check.is_reported || tick.since(since) < SECONDARY_LAG_MAX {
             return None;
         }
         check.is_reported = true;

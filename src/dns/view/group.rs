@@ -50,7 +50,7 @@ impl<'v> BatchLookup<'v> {
     pub(in crate::dns) fn start_lookup(&mut self, n: usize, path: &QueryName) {
         let Some(ReachedPage { page, name, labels, ttl_max }) = self.last else { return };
         let cut = path.labels().saturating_sub(labels);
-        if cut > 0 && octets::equal(path.suffix(cut), name) {
+        if cut > 0 && octets::bytes_equal(path.suffix(cut), name) {
             let probe = page.nodes.start_lookup(path.owner(cut - 1, cut));
             probe.prefetch_bucket();
             self.begun[n] = Some(PartialLookup { page, ttl_max, cut, probe });

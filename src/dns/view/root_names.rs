@@ -11,7 +11,7 @@ use crate::{
         name::Name,
         reverse_name::{self, AddressPrefix},
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The user's consent to the reverse names of a root page.

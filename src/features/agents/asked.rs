@@ -166,7 +166,7 @@ impl Agents {
     /// Whether the node of an agent has not answered.
     fn is_agent_unresponsive(&self, agent: &RawKey) -> bool {
         let known = self.cards.get(&PublicKey::from_prevalidated(*agent));
-        known.is_some_and(|known| self.retries.is_silent(&known.card.home().key))
+        known.is_some_and(|known| self.retries.is_unanswered(&known.card.home().key))
     }
 
     /// Notes that the node of an agent refuses a task.

@@ -10,7 +10,7 @@ use crate::{
     features::agents::api::internal::{InternalAgentAnswer, InternalAgentRequest},
     id::Id,
     key::RawKey,
-    util::plural::texts,
+    util::plural::to_strings,
 };
 
 declare_calls! {
@@ -42,7 +42,7 @@ declare_calls! {
 
 declare_calls! {
     policy(name: String, new: Option<Policy>) -> PolicyReport = Request::Agent(AgentRequest::Policy { name, new }),
-        Answer::Agent(AgentAnswer::PolicyWithGaps(policy, gaps)) => PolicyReport { policy, warnings: texts(gaps) };
+        Answer::Agent(AgentAnswer::PolicyWithGaps(policy, gaps)) => PolicyReport { policy, warnings: to_strings(gaps) };
 }
 
 declare_calls! {

@@ -41,7 +41,7 @@ use crate::{
     os::stdio,
     text::{people::DisplayNames, shell_word::shell_quote, truncate_with_length},
     time::date,
-    util::plural::{agree, counted},
+    util::plural::{singular_or_plural, format_count},
 };
 
 pub(crate) mod confine;
@@ -353,7 +353,7 @@ fn print_removed(context: &CommandContext, count: usize, what: &str) -> Result<(
     if context.json {
         return output::print_json(&serde_json::json!({ "removed": count }));
     }
-    context.show_note(format!("{} {} removed", counted(count, what), agree(count, "is", "are")));
+    context.show_note(format!("{} {} removed", format_count(count, what), singular_or_plural(count, "is", "are")));
     Ok(())
 }
 
@@ -558,7 +558,7 @@ fn wait_and_write_result(context: &mut CommandContext, task: Task, output: Optio
     let mut note_change = |client: &Client, task: &Task| {
         let state = match task.other_agents.last() {
             Some(agent) if task.is_agent_offline() => {
-                let nodes = agree(task.stored_by, "node keeps", "nodes keep");
+                let nodes = singular_or_plural(task.stored_by, "node keeps", "nodes keep");
                 format!("{} is offline. {} {nodes} the task for it", sanitize(agent), task.stored_by)
             }
             Some(agent) => format!("{}: {}", sanitize(agent), task.state_name()),

@@ -66,7 +66,7 @@ pub(crate) async fn run_task_loop(node: Arc<Node>, peers: Arc<PeersHandle>, laun
     let begin_work = move || {
         working.wait_until_loaded();
         if !working.has_agents() {
-            return IDLE_LOOK_INTERVAL;
+            return IDLE_POLL_INTERVAL;
         }
         if let Err(failure) = working.look_after_agents() {
             tracing::warn!(%failure, "cannot process agent tasks; trying again later");

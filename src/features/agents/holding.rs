@@ -18,7 +18,7 @@ use crate::{
     key::{PublicKey, RawKey},
     page::{codec, entry::Rdata},
     time::Timestamp,
-    util::quota::{Shares, Source},
+    util::quota::{SenderQuotas, Source},
 };
 
 /// The node that asks, and where.
@@ -222,7 +222,7 @@ impl Agents {
         }
         let wanted = message.quota_units();
         let free = MAIL_PLACES_MAX.saturating_sub(self.held_places);
-        if wanted > free || self.held_from.check(Shares::of_free(free), peer, source).is_err() {
+        if wanted > free || self.held_from.check(SenderQuotas::from_free_slots(free), peer, source).is_err() {
             return Verdict::Later;
         }
         let source = Rdata(source.octets().into());

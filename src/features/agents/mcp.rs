@@ -242,9 +242,9 @@ fn task_to_json(task: &Task) -> Value {
 /// Waits for a task as long as the call allows, and describes it with a part of its result.
 fn wait_and_describe_task(call: &mut ToolCall, mut task: Task) -> Result<Value> {
     let wait = call.number_argument("wait_seconds").map_or(MCP_WAIT_DEFAULT, Duration::from_secs);
-    let until = clock::tick() + wait;
+    let until = clock::monotonic_now() + wait;
     while task.ended.is_none()
-        && clock::tick() < until
+        && clock::monotonic_now() < until
         && (call.may_wait)()
         && call.client.daemon_runs()?
     {

@@ -29,7 +29,7 @@ use crate::{
     governance::Governance,
     id::Id,
     key::PublicKey,
-    limits::IDLE_LOOK_INTERVAL,
+    limits::IDLE_POLL_INTERVAL,
     node::{Node, petitions::hosts, select::is_shadowed, sentence},
     page::{name::Owner, rdata::AgentEntry},
     store::{Record, StoreError, content::Pin},
@@ -260,7 +260,7 @@ impl Node {
     /// The time until a request may be due that was not due at `checked`, unless `mail` is notified before.
     pub(crate) fn time_until_mail_due(&self, checked: Timestamp) -> Duration {
         if !self.has_agents() {
-            return IDLE_LOOK_INTERVAL;
+            return IDLE_POLL_INTERVAL;
         }
         let opened = lock(&self.agent_state().opened);
         let next = opened.as_ref().map_or(Some(checked), |store| store.agents.next_request_time(checked));

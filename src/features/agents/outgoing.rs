@@ -255,7 +255,7 @@ impl Agents {
             return self.request_card(&agent, &row.to.hints, round);
         };
         let home = card.home().key;
-        let is_away = self.retries.is_silent(&home) || self.is_backing_off(&home, &agent, round.now);
+        let is_away = self.retries.is_unanswered(&home) || self.is_backing_off(&home, &agent, round.now);
         if is_away {
             // It may have moved. During a long absence, that is checked only as often as its node is called.
             if row.is_urgent(round.now) || self.retries.is_due(&home, round.now) {
@@ -449,7 +449,7 @@ impl Agents {
         let host = errand.host.key;
         let now = Timestamp(now);
         let Some(answer) = answer else { return Ok(()) };
-        self.retries.forget(&host);
+        self.retries.reset_host(&host);
         match &errand.request {
             Request::Card(card) => {
                 let verdict: Verdict = decode_response(answer, &errand.request)?;
@@ -579,7 +579,7 @@ impl Agents {
     pub fn met(&mut self, host: &PublicKey) -> bool {
         let is_relay =
             self.relays.get_mut(host).map(|relay| relay.fetched = NEVER_FETCHED).is_some();
-        self.retries.forget(host) || is_relay
+        self.retries.reset_host(host) || is_relay
     }
 
     /// Fetches messages soon, because their owner is looking, or this node was offline.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     governance::Governance,
     key::{PublicKey, RawKey},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The choices of an agent's owner. The default adds no path, and permits the network and all senders.

@@ -15,8 +15,8 @@ use crate::{
     page::entry::Rdata,
     time::Timestamp,
     util::{
-        quota::{Shares, Source},
-        sort::Order as _,
+        quota::{SenderQuotas, Source},
+        sort::CompactSort as _,
     },
 };
 
@@ -128,7 +128,7 @@ impl Agents {
             self.drop_oldest_read_messages(MAIL_PLACES_MAX / 16);
         }
         let free = MAIL_PLACES_MAX.saturating_sub(self.inbox_places);
-        let shares = Shares::of_free(free);
+        let shares = SenderQuotas::from_free_slots(free);
         if wanted > free || self.inbox_from.check(shares, &message.from, source).is_err() {
             return Verdict::Later;
         }

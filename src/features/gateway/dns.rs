@@ -18,7 +18,7 @@ use crate::{
         dns::{HTTPS_TLSA_PREFIX, look_up_query_name},
     },
     page::{apex, name::Name, record::RecordType},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The web names of the stored pages, sorted by their labels from the right. Aliases and wildcards are left out.

@@ -14,7 +14,7 @@ use crate::{
         rdata::{Album, TagsRecord, Track},
         record::RecordType,
     },
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The key that names the first entry of an album that has several entries.

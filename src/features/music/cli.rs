@@ -27,7 +27,7 @@ use crate::{
     daemon::certificate::machine_addresses,
     features::music::correction::AlbumCorrection,
     hooks::Features,
-    util::plural::{agree, size},
+    util::plural::{singular_or_plural, size},
 };
 
 mod get;
@@ -261,7 +261,7 @@ fn add_music(context: &mut CommandContext, page: &str, paths: &[PathBuf], option
         left if left == 0 || options.dry_run => Ok(()),
         left => Err(ClientError::refused(format!(
             "{left} {} not proposed, because you have no free slots\nThe files are stored; {RUN_AGAIN_ADVICE}",
-            agree(left, "album is", "albums are")
+            singular_or_plural(left, "album is", "albums are")
         ))),
     }
 }
@@ -310,7 +310,7 @@ fn verify_tracks(context: &mut CommandContext, name: Option<&str>) -> Result<()>
     if context.json {
         return Ok(());
     }
-    let are = agree(checked.correct.len(), "track is", "tracks are");
+    let are = singular_or_plural(checked.correct.len(), "track is", "tracks are");
     output::print(&format!("{} {are} correct\n", checked.correct.len()))
 }
 

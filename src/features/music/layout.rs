@@ -16,7 +16,7 @@ use crate::{
         record::RecordType,
         zonefile::TTL_DEFAULT,
     },
-    util::{folding::fold, sort::Order as _},
+    util::{folding::fold, sort::CompactSort as _},
 };
 
 /// Bytes of the tracks in one entry (choice: other records fit in the same entry).

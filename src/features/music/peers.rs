@@ -34,7 +34,7 @@ use crate::{
     runtime::spawn_blocking,
     store::content::Pin,
     time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock, sort::Order as _},
+    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 /// The peers that are asked for their claims at a time (choice: the hosts of a large club).
@@ -99,7 +99,7 @@ impl PeersContext {
             known.retain(|page, _| plan.iter().any(|music| music.page == *page));
             lock(&self.node.replication_state().coverage).retain(|page, _| known.contains_key(page));
 
-            let mut pause = IDLE_LOOK_INTERVAL;
+            let mut pause = IDLE_POLL_INTERVAL;
             for music in plan {
                 let known = known.entry(music.page).or_default();
                 pause = pause.min(self.replicate_page_music(music, known, revision).await);
@@ -144,7 +144,7 @@ impl PeersContext {
         known: &mut PeerInventoryCache,
         revision: usize,
     ) -> Duration {
-        let begun = clock::tick();
+        let begun = clock::monotonic_now();
         let roots: Vec<Id> = music.files.iter().map(|file| file.root).collect();
         known.peers.retain(|_, (at, _)| begun < *at + CONTENT_GONE);
         known.peers.values_mut().for_each(|(_, peer)| peer.is_online = false);
@@ -171,7 +171,7 @@ impl PeersContext {
         }
         let has_all_peers = known.peers.values().all(|(_, peer)| peer.is_online);
         let pause_max = if has_all_peers { CONTENT_GONE / 2 } else { CONTENT_COPIES_EVERY };
-        known.pause = Backoff::new(CONTENT_ASKED_EVERY, pause_max).after(known.pause);
+        known.pause = Backoff::new(CONTENT_ASKED_EVERY, pause_max).next_delay(known.pause);
         known.pause
     }
 

@@ -22,7 +22,7 @@ use crate::{
         sentence::{format_number_with_noun, words},
         shell_word::{shell_quote, quote_page_name},
     },
-    util::plural::{agree, counted},
+    util::plural::{singular_or_plural, format_count},
 };
 
 #[rustfmt::skip]
@@ -136,14 +136,14 @@ impl MusicProblem {
             .quote(cause),
             MusicProblem::NoCopy { page, tracks } => advice!(
                 "{} of {} {} no known copy",
-                counted(*tracks, "track"), crate::text::display_domain(page), agree(*tracks, "has", "have");
+                format_count(*tracks, "track"), crate::text::display_domain(page), singular_or_plural(*tracks, "has", "have");
                 "No connected machine keeps this music. Start a machine that has it, or add the files again with `djdns track add`\n\
                  `djdns track list {}` shows what this machine lacks",
                 quote_page_name(page)
             ),
             MusicProblem::FilesLost { count, first } => advice!(
                 "{} that you added or pinned {} missing or damaged, such as {}",
-                counted(*count, "music file"), agree(*count, "is", "are"), first.short();
+                format_count(*count, "music file"), singular_or_plural(*count, "is", "are"), first.short();
                 "Add the file again, or fetch it from a peer with `djdns track get {}` and pin it\n\
                  If no machine has the file, propose to remove its album with `djdns track unlist`",
                 first.short()
@@ -198,9 +198,9 @@ impl Display for MusicNote {
                     f,
                     "{} beyond the limit may be the last {}, and {} while the disk has space\n\
                      No connected member keeps this music. To delete it anyway, run the command again with --yes",
-                    counted(*count, "file"),
-                    agree(*count, "copy", "copies"),
-                    agree(*count, "stays", "stay")
+                    format_count(*count, "file"),
+                    singular_or_plural(*count, "copy", "copies"),
+                    singular_or_plural(*count, "stays", "stay")
                 );
             }
             MusicNote::PartlyProposed { page, proposals } => {

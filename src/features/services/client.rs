@@ -28,7 +28,7 @@ use crate::{
         rdata::ServiceRecord,
         record::RecordType,
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// Options of [`Client::share`] and [`Client::unshare`].

@@ -148,7 +148,7 @@ impl ProxiedApplication for SharedUrlApplication {
             let visits = &self.host.visits;
             match &connected {
                 Ok(_) => visits.record_connected(&self.share),
-                Err(fault) => visits.record_visit(&self.share, Visit::Fails(fault.clone()), clock::tick()),
+                Err(fault) => visits.record_visit(&self.share, Visit::Fails(fault.clone()), clock::monotonic_now()),
             }
             connected
         })

@@ -1,7 +1,7 @@
 //! The files that differ between two versions of a site (W1).
 
 use super::SiteIndex;
-use crate::{page::change::ChangeKind, util::sort::Order as _};
+use crate::{page::change::ChangeKind, util::sort::CompactSort as _};
 
 /// A file that differs between two versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

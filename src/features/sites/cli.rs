@@ -24,7 +24,7 @@ use crate::{
     client::{Result, text::abbreviate_id},
     page::name::Name,
     text::{display_domain, shell_word::quote_page_name},
-    util::plural::{counted, size},
+    util::plural::{format_count, size},
 };
 
 /// Publish a folder as a web site, or list, get and remove sites.
@@ -181,7 +181,7 @@ fn print_published_site(
 ) -> Result<()> {
     let PublishedSite { version, files, bytes, new_bytes, .. } = published;
     if dry_run {
-        let files = counted(*files, "file");
+        let files = format_count(*files, "file");
         let bytes = size(*bytes);
         return output::print(&format!("version {}: {files}, {bytes}\n", version.short()));
     }

@@ -39,7 +39,7 @@ use crate::{
         record::RecordType,
     },
     text::{advice::advice, display_domain, plain_text::sanitize, shell_word::quote_page_name},
-    util::plural::{counted, size},
+    util::plural::{format_count, size},
 };
 
 /// Options of [`Client::publish_site`].
@@ -365,7 +365,7 @@ fn report_omissions(client: &Client, folder: &SiteFolder, place: &SiteLocation) 
         if count > 0 {
             client.show_note_of_kind(
                 NoteKind::Result,
-                format!("left out {}: {}", counted(count, noun), paths.join(", ")),
+                format!("left out {}: {}", format_count(count, noun), paths.join(", ")),
             );
         }
     }

@@ -58,7 +58,7 @@ impl PeersService {
 
 impl PeersContext {
     async fn fetch_site_part(self: Arc<Self>, site: Id, part: SitePart) -> Result<Vec<u8>, MissingPart> {
-        let wait = self.transfers.download_throttle_delay(part.size.into(), clock::tick());
+        let wait = self.transfers.download_throttle_delay(part.size.into(), clock::monotonic_now());
         if !wait.is_zero() {
             sleep(wait).await;
         }
@@ -84,13 +84,13 @@ impl PeersContext {
         excluded: &Mutex<BTreeSet<PublicKey>>,
     ) -> Result<Vec<u8>, MissingPart> {
         let last = lock(&self.features.get_or_default::<PartSources>().last)
-            .filter(|(_, at)| clock::tick().since(*at) < SITE_SOURCE_REUSE_WINDOW);
+            .filter(|(_, at)| clock::monotonic_now().since(*at) < SITE_SOURCE_REUSE_WINDOW);
         if let Some((peer, _)) = last
             && let Some(bytes) = self.fetch_part_from_peer(peer, part, excluded).await
         {
             return Ok(bytes);
         }
-        let begun = clock::tick();
+        let begun = clock::monotonic_now();
         loop {
             let mut peers = self.peers_supporting(RequestFamily::Content);
             let connected = peers.len();
@@ -98,7 +98,7 @@ impl PeersContext {
             if let Some(bytes) = self.fetch_part_from_any_peer(peers, part, excluded).await {
                 return Ok(bytes);
             }
-            if clock::tick().since(begun) >= SITE_SOURCE_TIMEOUT {
+            if clock::monotonic_now().since(begun) >= SITE_SOURCE_TIMEOUT {
                 return Err(MissingPart::NoSource { connected });
             }
             self.dial_site_hosts(site);
@@ -125,9 +125,9 @@ impl PeersContext {
             })
         };
         let mut responses = stream::iter(peers).map(ask).buffer_unordered(SITE_CONCURRENT_SOURCES_MAX);
-        let begun = clock::tick();
+        let begun = clock::monotonic_now();
         while let Ok(Some(response)) =
-            timeout(CONTENT_LATE.saturating_sub(clock::tick().since(begun)), responses.next()).await
+            timeout(CONTENT_LATE.saturating_sub(clock::monotonic_now().since(begun)), responses.next()).await
         {
             if let Ok(Some(peer)) = response
                 && let Some(bytes) = self.fetch_part_from_peer(peer, part, excluded).await
@@ -156,7 +156,7 @@ impl PeersContext {
         self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
         let verified = spawn_blocking(move || part.matches_bytes(&bytes).then_some(bytes)).await.ok()?;
         *lock(&self.features.get_or_default::<PartSources>().last) =
-            verified.is_some().then(|| (peer, clock::tick()));
+            verified.is_some().then(|| (peer, clock::monotonic_now()));
         if verified.is_none() {
             tracing::warn!(%peer, part = %part.root.short(), "a peer sent an invalid part of a site");
         }
@@ -166,11 +166,11 @@ impl PeersContext {
     /// The unverified bytes of a part. A busy peer is asked again.
     async fn request_part(&self, peer: &PublicKey, part: SitePart) -> Option<Vec<u8>> {
         let request = Request::Piece(PieceOf { root: part.root, piece: 0, count: 1 });
-        let begun = clock::tick();
+        let begun = clock::monotonic_now();
         loop {
             match PieceAnswer::decode(self.send_content_request(peer, &request).await?)? {
                 PieceAnswer::Bytes(bytes) => return Some(bytes),
-                PieceAnswer::Later(wait) if clock::tick().since(begun) < CONTENT_PATIENCE => {
+                PieceAnswer::Later(wait) if clock::monotonic_now().since(begun) < CONTENT_PATIENCE => {
                     sleep(Duration::from_millis(wait.into()).clamp(CONTENT_FAST, CONTENT_REST))
                         .await;
                 }

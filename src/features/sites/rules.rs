@@ -20,7 +20,7 @@ use super::{
     limits::{SITE_RULE_BYTES_MAX, SITE_RULES_BYTES_MAX},
     paths::{self, FindFileFn, PathLookup},
 };
-use crate::{id::Id, util::plural::exact_size};
+use crate::{id::Id, util::plural::format_exact_byte_size};
 
 pub(crate) const REDIRECTS_FILE: &str = "_redirects";
 pub(crate) const HEADERS_FILE: &str = "_headers";
@@ -30,7 +30,7 @@ const NOT_FOUND_PAGE: &str = "404.html";
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum IgnoredRuleReason {
-    #[error("the file is larger than {}, so none of it applies", exact_size(SITE_RULES_BYTES_MAX as u64))]
+    #[error("the file is larger than {}, so none of it applies", format_exact_byte_size(SITE_RULES_BYTES_MAX as u64))]
     LargeFile,
     #[error("the file is not UTF-8, so none of it applies. Save it as UTF-8")]
     Encoding,

@@ -28,7 +28,7 @@ use crate::{
         truncate_with_length,
     },
     time::{Timestamp, lasted},
-    util::plural::{agree, counted, joined, size},
+    util::plural::{singular_or_plural, format_count, join_displayed, size},
 };
 
 #[rustfmt::skip]
@@ -55,7 +55,7 @@ impl SiteVersion {
     pub(crate) fn format_summary(&self, name: &dyn Fn(&str) -> String, now: Timestamp) -> String {
         let mut facts =
             Vec::from_iter(self.author.as_deref().map(|key| format!("by {}", name(key))));
-        facts.extend([counted(self.record.files, "file"), size(self.record.bytes)]);
+        facts.extend([format_count(self.record.files, "file"), size(self.record.bytes)]);
         let age = self.replaced.map(|replaced| lasted(now.since(replaced).as_secs()));
         facts.extend(age.map(|age| format!("replaced {age} ago")));
         facts.extend((!self.is_complete).then(|| "needs files from other machines".to_owned()));
@@ -166,7 +166,7 @@ impl SiteNote<'_> {
                     let text = if text.is_empty() { String::new() } else { format!(" ({text})") };
                     format!("{file}, line {line}{text}: {reason}")
                 };
-                let what = agree(
+                let what = singular_or_plural(
                     rules.total_count(),
                     "rule is not supported, and has",
                     "rules are not supported, and have",
@@ -174,12 +174,12 @@ impl SiteNote<'_> {
                 advice!("{} {what} no effect:", rules.total_count(); "{}", format_item_lines(rules, &rule))
             }
             SiteNote::BrokenLinks(links) => {
-                let what = agree(links.total_count(), "link leads", "links lead");
+                let what = singular_or_plural(links.total_count(), "link leads", "links lead");
                 advice!("{} {what} nowhere:", links.total_count(); "{}", format_item_lines(links, &format_bad_link))
             }
             SiteNote::WrongCaseLinks(links) => advice!(
                 "{} {} only where case is ignored, and not in the published site:",
-                links.total_count(), agree(links.total_count(), "link works", "links work");
+                links.total_count(), singular_or_plural(links.total_count(), "link works", "links work");
                 "{}", format_item_lines(links, &format_bad_link)
             ),
             SiteNote::BuiltFor(BasePath { path, rule }) => advice!(
@@ -188,7 +188,7 @@ impl SiteNote<'_> {
             ),
             SiteNote::ServiceWorkers(files) => advice!(
                 "{} {} a service worker, which the gateway refuses:",
-                files.total_count(), agree(files.total_count(), "file registers", "files register");
+                files.total_count(), singular_or_plural(files.total_count(), "file registers", "files register");
                 "{}\nA worker would outlast the vote that replaces the site. The site gets no offline mode and no push messages",
                 format_item_lines(files, &|file: &String| truncate_with_length(file.clone(), PATH_CHARS_MAX))
             ),
@@ -211,7 +211,7 @@ fn format_item_lines<T>(all: &ListExcerpt<T>, describe: &dyn Fn(&T) -> String) -
     let first = all.first.iter().take(SITE_NOTE_ITEMS_MAX).map(describe);
     let more = all.total_count().saturating_sub(SITE_NOTE_ITEMS_MAX);
     let lines = first.chain((more > 0).then(|| format!("and {more} more")));
-    joined(lines.map(|line| "  ".to_owned() + &sanitize(&line).replace('\n', " ")), "\n")
+    join_displayed(lines.map(|line| "  ".to_owned() + &sanitize(&line).replace('\n', " ")), "\n")
 }
 
 /// What a publisher can do if her folder undoes another member's work.

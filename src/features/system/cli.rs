@@ -23,7 +23,7 @@ use crate::{
     os::platform::Platform,
     page::name::Name,
     time,
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 mod elevate;
@@ -270,7 +270,7 @@ fn parse_label(text: &str) -> Result<Name, String> {
 fn parse_domain(text: &str) -> Result<Name, String> {
     let bare = text.trim_start_matches('~').trim_start_matches("*.");
     let name = args::parse_name(bare).map_err(|refusal| refusal.to_string())?;
-    if !crate::config::patterns::is_ordinary(&name) {
+    if !crate::config::patterns::is_ordinary_name(&name) {
         return Err(format!(
             "`{text}` is not a domain. Repeat the option for each domain: --domain ct --domain club"
         ));
@@ -484,7 +484,7 @@ fn describe_change(change: &SystemChange) -> String {
         SystemChange::Enabled { addresses, domains, already } => {
             let what = if domains.is_empty() { "all names".to_owned() } else { domains.join(", ") };
             let now = if *already { "already" } else { "now" };
-            format!("this machine {now} uses djdns at {} for {what}", joined(addresses, ", "))
+            format!("this machine {now} uses djdns at {} for {what}", join_displayed(addresses, ", "))
         }
         SystemChange::Disabled { already, https } => {
             let restored =

@@ -604,7 +604,7 @@ impl NameserverOptions {
 
     /// The domains without their final dots.
     fn domain_strings(&self) -> Result<Vec<String>> {
-        let domain = |name: &Name| match patterns::is_ordinary(name) && *name != Name::root() {
+        let domain = |name: &Name| match patterns::is_ordinary_name(name) && *name != Name::root() {
             true => Ok(name.to_string().trim_end_matches('.').to_owned()),
             false => Err(ClientError::invalid(format!("`{name}` is not a domain"))),
         };

@@ -31,7 +31,7 @@ use crate::{
         name::{Name, Owner},
         reverse_name,
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The name of the file, in the daemon's directory of the service.

@@ -16,7 +16,7 @@ use crate::{
         shell_word::shell_quote,
     },
     time::date,
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 mod containers;
@@ -95,7 +95,7 @@ impl Display for SystemAdvice {
                 format!(
                     "djdns does not answer at {}, so {effect}\n\
                      Start it with `djdns serve --background`, or run `djdns system disable`",
-                    joined(silent, " and ")
+                    join_displayed(silent, " and ")
                 )
             }
             DependsOnDaemon { has_systemd } => {
@@ -155,7 +155,7 @@ impl Display for SystemAdvice {
                 "containers that were started while djdns was the nameserver may resolve no names now\n\
                  Restart them{}\n\
                  A container with `--dns {CONTAINER_NAMESERVER}` has to be created again without that option",
-                joined(engines.iter().map(|engine| format!(" with `{}`", engine.container_restart_command())), ", and")
+                join_displayed(engines.iter().map(|engine| format!(" with `{}`", engine.container_restart_command())), ", and")
             ),
             ContainersNeedOption { engine, has_own } => {
                 let cause = match has_own {
@@ -213,7 +213,7 @@ impl Display for SystemAdvice {
                     "not routed, because the public DNS or a local network may have these names: {}\n\
                      To let a page replace them for all users, run {}",
                     domains.join(", "),
-                    format_system_command(*platform, &format!("enable{split}{}", joined(options, "")))
+                    format_system_command(*platform, &format!("enable{split}{}", join_displayed(options, "")))
                 )
             }
 
@@ -512,7 +512,7 @@ impl Display for SystemError {
                 "programs on this machine got no response through djdns ({cause})\n\
                  Therefore the nameservers from before are restored\n\
                  `djdns system enable --dry-run` shows what was tried{}",
-                joined(failed.iter().map(|failed| format!(". {failed}")), "")
+                join_displayed(failed.iter().map(|failed| format!(". {failed}")), "")
             ),
 
             OtherDataDir { data_dir } => format!(
@@ -647,7 +647,7 @@ fn format_status(status: &SystemStatus) -> String {
     };
     let mut out = match status.state {
         SystemState::Enabled if status.points_to_djdns => {
-            format!("This machine uses djdns at {} for {whole}.\n", joined(&status.addresses, ", "))
+            format!("This machine uses djdns at {} for {whole}.\n", join_displayed(&status.addresses, ", "))
         }
         SystemState::Enabled => {
             "This machine was set to use djdns, but does not use it now.\n".to_owned()

@@ -19,7 +19,7 @@ use crate::{
     client::{Name, RecordType, Result},
     os::interfaces::default_routes,
     time::date,
-    util::{collect::CollectTree as _, plural::joined},
+    util::{collect::CollectTree as _, plural::join_displayed},
 };
 use recipes::DaemonEndpoints;
 
@@ -163,7 +163,7 @@ fn format_new_secret(NewSecret { grant, secret, .. }: &NewSecret) -> String {
 fn format_record_types(secret: &UpdateSecret) -> String {
     match &secret.types[..] {
         [] => "all".to_owned(),
-        types => joined(types, ","),
+        types => join_displayed(types, ","),
     }
 }
 

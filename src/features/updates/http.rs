@@ -27,12 +27,12 @@ use crate::{
     id::Id,
     limits::REFUSAL_SAID_EVERY,
     page::{change::RecordUpdate, credential::Credential, name::Name, record::RecordType},
-    time::Clock,
+    time::MonotonicClock,
     util::{
         mutex::lock,
-        plural::joined,
+        plural::join_displayed,
         rate_limiter::{Rate, RateLimiter},
-        sort::Order as _,
+        sort::CompactSort as _,
     },
 };
 
@@ -74,7 +74,7 @@ pub(crate) struct DyndnsHandler {
     updates: Arc<dyn UpdateBackend>,
     logged: Mutex<RateLimiter>,
     /// Milliseconds of a monotonic clock.
-    clock: Clock,
+    clock: MonotonicClock,
 }
 
 impl FeatureEndpoint for DyndnsHandler {
@@ -101,7 +101,7 @@ impl FeatureEndpoint for DyndnsHandler {
 
 impl DyndnsHandler {
     pub(crate) fn new(updates: Arc<dyn UpdateBackend>, ticks: fn() -> u64) -> DyndnsHandler {
-        let clock = Clock(ticks);
+        let clock = MonotonicClock(ticks);
         DyndnsHandler { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, clock.now())), clock }
     }
 
@@ -127,7 +127,7 @@ impl DyndnsHandler {
             Ok(UpdateOutcome::Unchanged) => "nochg",
             Err(refusal) => return Err(DyndnsRefusal::Update(hosts.len(), refusal)),
         };
-        Ok(format!("{word} {}\n", joined(addresses, ",")).repeat(hosts.len()))
+        Ok(format!("{word} {}\n", join_displayed(addresses, ",")).repeat(hosts.len()))
     }
 
     /// The credential that the request proves (RFC 7617).
@@ -285,7 +285,7 @@ mod tests {
         ] {
             let request = Request::get(format!("/nic/update?{query}")).body(Bytes::new()).unwrap();
             let found = addresses_from_request(&request, client.parse().unwrap()).ok();
-            assert_eq!(found.map(|all| joined(all, ",")).as_deref(), expect, "{query} {client}");
+            assert_eq!(found.map(|all| join_displayed(all, ",")).as_deref(), expect, "{query} {client}");
         }
     }
 }

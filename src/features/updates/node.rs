@@ -45,7 +45,7 @@ use crate::{
     },
     store::Record,
     time::Timestamp,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 pub(crate) mod credentials;

@@ -14,7 +14,7 @@ use crate::{
         statement::Statement,
     },
     id::Id,
-    limits::{CARRIED_BYTES_MAX, CARRIED_VOTES_MAX},
+    limits::{RELAYED_PROPOSAL_BYTES_MAX, RELAYED_VOTES_MAX},
     page::{codec, entry::Rdata},
     util::collect::CollectTree as _,
 };
@@ -91,7 +91,7 @@ impl OpenHeight {
     /// seals come first.
     fn export_messages(&self) -> (RoundMessages, Vec<Rdata>) {
         let mut messages = RoundMessages::new(self.place);
-        messages.votes = self.votes.values().rev().take(CARRIED_VOTES_MAX).cloned().collect();
+        messages.votes = self.votes.values().rev().take(RELAYED_VOTES_MAX).cloned().collect();
         messages.votes.reverse();
         messages.proposals = self.proposals.values().cloned().collect();
         messages.objections = self.objections.iter().cloned().collect();
@@ -100,7 +100,7 @@ impl OpenHeight {
         let mut seals = self.rounds.kept().chain(proposed).collect::<Vec<Id>>();
         seals.extend(self.candidates.keys());
 
-        let mut free_bytes = CARRIED_BYTES_MAX;
+        let mut free_bytes = RELAYED_PROPOSAL_BYTES_MAX;
         let mut statements = Vec::new();
         let mut seen = BTreeSet::new();
         for id in seals.into_iter().filter(|id| seen.insert(*id)) {

@@ -21,7 +21,7 @@ use crate::{
         codec::{self, CodecRefusal, tagged},
         entry::{Rdata, RecordSet},
     },
-    util::quota::Shares,
+    util::quota::SenderQuotas,
 };
 
 /// The petitions to one page.
@@ -338,7 +338,7 @@ impl Inbox {
         } else {
             exceeds_request_limits(petition, &of_key)
         };
-        let per_address = Shares::of_free(free).per_address.max(PETITIONS_PER_ADDRESS_MAX);
+        let per_address = SenderQuotas::from_free_slots(free).per_address.max(PETITIONS_PER_ADDRESS_MAX);
         if is_over_key_quota {
             Err(InboxRefusal::KeyQuota)
         } else if !is_owners && of_address >= per_address {
@@ -375,7 +375,7 @@ fn rows_max(is_owners: bool) -> usize {
 }
 
 fn quota_cost(petition: &Petition) -> usize {
-    petition.bytes().len().div_ceil(PETITION_PLACE_BYTES)
+    petition.bytes().len().div_ceil(PETITION_SLOT_BYTES)
 }
 
 /// Whether a petition begins one request too many, or is one part too many. `waiting` are the petitions of its author.

@@ -11,7 +11,7 @@ use crate::{
     key::{PublicKey, RawKey, Signature},
     limits::REASON_BYTES_MAX,
     page::name::Owner,
-    util::folding::lookalike,
+    util::folding::fold_lookalikes,
 };
 
 /// The owner of a petition by which its author asks to take part. It has no records, so that version 0.1 nodes take it
@@ -35,7 +35,7 @@ pub(crate) fn rejoining_owner() -> Owner {
 
 /// Whether people would take two names for the name of one person.
 pub(crate) fn is_namesake(one: &str, other: &str) -> bool {
-    lookalike(one) == lookalike(other)
+    fold_lookalikes(one) == fold_lookalikes(other)
 }
 
 impl Petition {

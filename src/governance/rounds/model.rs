@@ -18,7 +18,7 @@ use std::{
 use stateright::{Checker, HasDiscoveries, Model, Property};
 
 use super::*;
-use crate::limits::ROUND_LONG_TIME_MAX;
+use crate::limits::ROUND_NO_QUORUM_TIMEOUT_MAX;
 
 /// The values of a vote: none, or one of two seals.
 const VOTE_VALUES: [Option<Id>; 3] = [None, Some(Id::from_bytes([1; 32])), Some(Id::from_bytes([2; 32]))];
@@ -264,7 +264,7 @@ impl NodeExplorer {
         }
         let mut apart = node.clone();
         let mut votes_apart = votes.clone();
-        apart.record_online_nodes(&no_other_voter_online(), ROUND_LONG_TIME_MAX.as_secs(), &self.electorate);
+        apart.record_online_nodes(&no_other_voter_online(), ROUND_NO_QUORUM_TIMEOUT_MAX.as_secs(), &self.electorate);
         step(&mut apart, &mut votes_apart, 0);
         node.record_online_nodes(&all_online(&self.electorate), 0, &self.electorate);
         step(&mut node, &mut votes, 0);
@@ -534,7 +534,7 @@ impl LosslessNetwork {
     /// Whether all decide the same in the end.
     fn run_until_agreement(&mut self, online: &OnlineNodes) -> bool {
         let mut unix = 0;
-        let long = ROUND_LONG_TIME_MAX.as_secs();
+        let long = ROUND_NO_QUORUM_TIMEOUT_MAX.as_secs();
         for node in &mut self.nodes {
             node.record_online_nodes(online, unix, &self.electorate);
             node.start(0);

@@ -43,7 +43,7 @@ impl Rounds {
     /// Notes about how many statements the proposer has to replay. A round that ends before she is done wastes her work.
     pub(crate) fn set_open_statement_count(&mut self, count: usize) {
         let count = u32::try_from(count.min(SEAL_IDS_MAX)).unwrap_or(u32::MAX);
-        self.replay_time = ROUND_STATEMENT_TIME * count;
+        self.replay_time = ROUND_TIMEOUT_PER_STATEMENT * count;
     }
 
     /// The wait to store, if one has begun.
@@ -93,8 +93,8 @@ impl Rounds {
     /// The earliest end of the current wait, while no quorum is online.
     pub(super) fn wait_deadline(&self) -> Option<Timestamp> {
         let wait = self.wait.filter(|wait| self.is_current_wait(wait))?;
-        let timeout = ROUND_LONG_TIME + ROUND_LONG_EXTRA.saturating_mul(self.round);
-        Some(wait.since + timeout.min(ROUND_LONG_TIME_MAX))
+        let timeout = ROUND_NO_QUORUM_TIMEOUT + ROUND_NO_QUORUM_INCREMENT.saturating_mul(self.round);
+        Some(wait.since + timeout.min(ROUND_NO_QUORUM_TIMEOUT_MAX))
     }
 
     /// Starts, stops and checks the timers of the current step.
@@ -211,7 +211,7 @@ impl Rounds {
             return Some(round_timeout(ROUND_VOTE_TIME, self.round));
         }
         if self.online.is_some() && self.round > 0 && self.is_proposer_silent(electorate) {
-            return Some(ROUND_ABSENT_TIME);
+            return Some(ROUND_ABSENT_PROPOSER_TIMEOUT);
         }
         Some(round_timeout(ROUND_PROPOSE_TIME, self.round) + self.replay_time)
     }
@@ -224,8 +224,8 @@ impl Rounds {
 
         let proposed = self.proposed.get(&self.round);
         let timeout = match proposed.and_then(|proposed| self.judged.get(&proposed.seal)) {
-            Some(Judgement::Replays) => ROUND_DISPUTE_TIME,
-            _ if self.has_missed_turn(electorate) => ROUND_ABSENT_TIME,
+            Some(Judgement::Replays) => ROUND_DISPUTE_TIMEOUT,
+            _ if self.has_missed_turn(electorate) => ROUND_ABSENT_PROPOSER_TIMEOUT,
             _ => return None,
         };
 

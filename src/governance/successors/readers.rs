@@ -11,10 +11,10 @@ use crate::{
     governance::{presence::Presence, seal::quorum, seat_table::EndorsedPage},
     id::Id,
     key::PublicKey,
-    limits::{HEARD_LISTENED_MIN, NODE_LOST_AFTER},
+    limits::{LAST_SEEN_UPTIME_MIN, NODE_LOST_AFTER},
     page::genesis::Parameters,
     time::Timestamp,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The last signatures for one seat of the old page.
@@ -280,7 +280,7 @@ impl MemberActivity {
 impl PeerSearchStage {
     /// `awake`: the time since the start or the last sleep. `has_listened`: as for lost nodes (S8).
     pub(crate) fn from_uptime(awake: Duration, has_listened: bool) -> PeerSearchStage {
-        if awake >= HEARD_LISTENED_MIN {
+        if awake >= LAST_SEEN_UPTIME_MIN {
             PeerSearchStage::Complete
         } else if has_listened {
             PeerSearchStage::Settled

@@ -74,7 +74,7 @@ impl Network {
         let first = pin!(self.find_willing_relays(own, key)).next().await;
         candidates.retain(|candidate| first.map_or(!candidate.is_own, |key| key != candidate.key));
         let relays = stream::iter(first).chain(self.find_willing_relays(candidates, key));
-        let mut relays = pin!(relays.take(RELAY_HANDSHAKES));
+        let mut relays = pin!(relays.take(RELAY_HANDSHAKE_ATTEMPTS));
         while connected().is_none() {
             let Some(relay) = relays.next().await else { break };
             if let Some(peer) = shared.dial_through_relay(relay, key).await {
@@ -95,11 +95,11 @@ impl Network {
             let network = network.clone();
             let request = wire::write_request(&to);
             runtime::spawn(async move {
-                let answer = network.ask(&key, request, wire::ANSWER_BYTES, RELAY_PATIENCE).await;
+                let answer = network.ask(&key, request, wire::ANSWER_BYTES, RELAY_REQUEST_TIMEOUT).await;
                 (answer == Ok(wire::write_answer(true))).then_some(key)
             })
         };
-        let answers = stream::iter(candidates).map(ask).buffered(RELAY_ASKED);
+        let answers = stream::iter(candidates).map(ask).buffered(RELAY_PARALLEL_REQUESTS);
         answers.filter_map(|answer| ready(answer.ok().flatten()))
     }
 
@@ -136,7 +136,7 @@ impl Network {
         let mut health = RelayHealthMonitor::default();
         let mut down_at = Tick::START;
         let mut poor_at = Tick::START;
-        while timeout(RELAY_CHECKED_EVERY, connection.closed()).await.is_err() {
+        while timeout(RELAY_CHECK_INTERVAL, connection.closed()).await.is_err() {
             let Some(path) = shared.relaying.switch.path_for_address(connection.remote_address()) else {
                 return give_up();
             };
@@ -154,8 +154,8 @@ impl Network {
             let (due, pause) = match condition {
                 RelayCondition::Good => continue,
                 RelayCondition::Lost => return give_up(),
-                RelayCondition::Down => (&mut down_at, RELAY_STALLED),
-                RelayCondition::Poor => (&mut poor_at, RELAY_POOR_PAUSE),
+                RelayCondition::Down => (&mut down_at, RELAY_STALL_TIMEOUT),
+                RelayCondition::Poor => (&mut poor_at, RELAY_BETTER_SEARCH_PAUSE),
             };
             if now < *due {
                 continue;
@@ -184,7 +184,7 @@ impl Network {
         if !old.is_broken {
             switch.record_relay_failure(&old.relay);
         }
-        let has_failed = |at: Tick| now < at + RELAY_AVOIDED;
+        let has_failed = |at: Tick| now < at + RELAY_FAILURE_BACKOFF;
         let mut candidates = switch.relay_candidates(&key);
         candidates
             .retain(|candidate| condition == RelayCondition::Down || !candidate.failed_at.is_some_and(has_failed));
@@ -210,7 +210,7 @@ impl NetworkState {
         let place = handshake::acquire_connection_permit(self, Some(&key), path.display_address(), true)?;
         let call =
             relaying.endpoint.connect_with(relaying.client.clone(), address, tls::SERVER_NAME);
-        let Ok(Ok(connection)) = timeout(RELAY_HANDSHAKE_TIME, call.ok()?).await else {
+        let Ok(Ok(connection)) = timeout(RELAY_HANDSHAKE_TIMEOUT, call.ok()?).await else {
             relaying.switch.record_relay_failure(&relay);
             return None;
         };
@@ -289,7 +289,7 @@ impl NetworkState {
         relayed.for_each(|live| live.close(CloseCode::Farewell, why));
         endpoint.close((CloseCode::Farewell as u32).into(), why.as_bytes());
         if endpoint.open_connections() > 0 {
-            sleep(RELAY_FAREWELL).await;
+            sleep(RELAY_CLOSE_TIMEOUT).await;
         }
     }
 

@@ -31,7 +31,7 @@ pub(super) enum RelayCondition {
     Poor,
     /// Nothing passes.
     Down,
-    /// Nothing has passed for [`RELAY_GRACE`].
+    /// Nothing has passed for [`RELAY_OUTAGE_TIMEOUT`].
     Lost,
 }
 
@@ -54,22 +54,22 @@ impl RelayHealthMonitor {
         if sample.acks > last.acks {
             self.waiting_since = None;
             // The round trip is an average, which falls slowly after a change to a faster relay.
-            let is_slow = sample.round_trip > RELAY_DELAY + sample.direct_round_trip * 2
+            let is_slow = sample.round_trip > RELAY_EXCESS_DELAY_MAX + sample.direct_round_trip * 2
                 && sample.round_trip > last.round_trip * 9 / 10;
             self.slow = if is_slow { self.slow + 1 } else { 0 };
         } else if sample.sent_frames > last.sent_frames {
             self.waiting_since.get_or_insert(now);
         }
-        if sample.is_broken || self.waiting_since.is_some_and(|at| has_lasted(at, RELAY_STALLED)) {
+        if sample.is_broken || self.waiting_since.is_some_and(|at| has_lasted(at, RELAY_STALL_TIMEOUT)) {
             (self.slow, self.window) = (0, None);
-            let is_lost = has_lasted(*self.down_since.get_or_insert(now), RELAY_GRACE);
+            let is_lost = has_lasted(*self.down_since.get_or_insert(now), RELAY_OUTAGE_TIMEOUT);
             return if is_lost { RelayCondition::Lost } else { RelayCondition::Down };
         }
         self.down_since = None;
         let (since, first) = *self.window.get_or_insert((now, sample));
         let sent = sample.sent_packets.saturating_sub(first.sent_packets);
         let lost = sample.lost_packets.saturating_sub(first.lost_packets);
-        let is_counted = sent >= RELAY_LOSS_PACKETS && has_lasted(since, RELAY_LOSS_TIME);
+        let is_counted = sent >= RELAY_LOSS_SAMPLE_PACKETS && has_lasted(since, RELAY_LOSS_SAMPLE_TIME);
         if is_counted {
             self.window = Some((now, sample));
         }
@@ -129,6 +129,6 @@ mod tests {
         let mut health = RelayHealthMonitor::default();
         let left = HealthSample { is_broken: true, ..busy(1) };
         assert_eq!(health.check(left, Tick(0)), RelayCondition::Down);
-        assert_eq!(health.check(left, Tick(RELAY_GRACE.as_millis() as u64)), RelayCondition::Lost);
+        assert_eq!(health.check(left, Tick(RELAY_OUTAGE_TIMEOUT.as_millis() as u64)), RelayCondition::Lost);
     }
 }

@@ -76,7 +76,7 @@ impl RelayLimits {
 
 impl RelayedPair {
     fn is_expired(&self, now: Tick) -> bool {
-        now.since(self.used_at) >= RELAY_FORGOTTEN
+        now.since(self.used_at) >= RELAY_ROUTE_EXPIRY
     }
 }
 
@@ -135,7 +135,7 @@ impl RelayQuota {
         };
         let is_light = pair.light.has(bytes, now);
         let fits = |total: &mut RateLimiter| {
-            let reserved = if is_light { 0 } else { total.burst() / RELAY_RESERVE_SHARE };
+            let reserved = if is_light { 0 } else { total.burst() / RELAY_LIGHT_RESERVE_DIVISOR };
             total.has(bytes + reserved, now)
         };
         if !(pair.rate.iter_mut().all(|rate| rate.has(bytes, now)) && totals.iter_mut().all(fits)) {
@@ -184,7 +184,7 @@ mod tests {
         pair_rate: RELAY_PAIR_RATE,
         stranger_rate: RELAY_STRANGER_RATE,
         stranger_pair_rate: RELAY_STRANGER_PAIR_RATE,
-        stranger_daily: RELAY_STRANGER_DAILY,
+        stranger_daily: RELAY_STRANGER_DAILY_BYTES,
     };
 
     fn node(n: u16) -> UncheckedNodeKey {
@@ -240,7 +240,7 @@ mod tests {
         assert_eq!(quota.remove_node_pairs(&node(2)), [node(1)]);
         assert_eq!(quota.admit_packet([1, 2].map(node), 1, &mut stats, Tick(0)), ForwardVerdict::NoPair);
         assert_eq!(flood(&mut quota, [3, 1], 1), RELAY_STRANGER_PAIR_RATE);
-        let later = RELAY_FORGOTTEN.as_millis() as u64;
+        let later = RELAY_ROUTE_EXPIRY.as_millis() as u64;
         quota.refresh_pairs(|_| true, Tick(later));
         assert_eq!(quota.pair_count(), 1);
         assert_eq!(flood(&mut quota, [3, 1], later), RELAY_PAIR_RATE, "it has joined a page");

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use super::wire::{ConnectionSide, UncheckedNodeKey};
 use crate::{
     key::PublicKey,
-    limits::{RELAY_CALLERS_MAX, RELAY_FORGOTTEN, RELAY_STRANGER_CALLERS_MAX},
+    limits::{RELAY_CALLERS_MAX, RELAY_ROUTE_EXPIRY, RELAY_STRANGER_CALLERS_MAX},
     time::Tick,
 };
 
@@ -118,7 +118,7 @@ impl RelayRouteTable {
 
     /// Forgets the routes that no connection uses.
     pub(super) fn remove_unused(&mut self, now: Tick) {
-        self.all.retain(|_, route| now.since(route.sent_at) < RELAY_FORGOTTEN);
+        self.all.retain(|_, route| now.since(route.sent_at) < RELAY_ROUTE_EXPIRY);
         self.callees.retain(|_, address| self.all.contains_key(address));
         self.callers.retain(|_, address| self.all.contains_key(address));
     }
@@ -151,7 +151,7 @@ mod tests {
         assert_eq!(add(1, false, 0..100), RELAY_STRANGER_CALLERS_MAX);
         assert_eq!(add(1, true, 100..200), RELAY_CALLERS_MAX - RELAY_STRANGER_CALLERS_MAX);
         assert_eq!(add(2, false, 0..1), 1);
-        routes.remove_unused(Tick(RELAY_FORGOTTEN.as_millis() as u64));
+        routes.remove_unused(Tick(RELAY_ROUTE_EXPIRY.as_millis() as u64));
         assert!(routes.all.is_empty() && routes.callers.is_empty());
     }
 

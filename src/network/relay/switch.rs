@@ -28,16 +28,16 @@ use super::{
 };
 use crate::{
     key::{PublicKey, RawKey},
-    limits::{RELAY_CHECKED_EVERY, RELAY_INBOX_PACKETS},
+    limits::{RELAY_CHECK_INTERVAL, RELAY_INBOX_PACKETS},
     network::Peer,
     runtime,
     sync::introduction::ConnectionPath,
-    time::{Clock, Tick},
-    util::{mutex::lock, sort::Order as _},
+    time::{MonotonicClock, Tick},
+    util::{mutex::lock, sort::CompactSort as _},
 };
 
 pub(super) struct RelaySwitch {
-    clock: Clock,
+    clock: MonotonicClock,
     state: Mutex<RelaySwitchState>,
     /// Packets for the endpoint, with their senders.
     arriving: mpsc::Sender<(SocketAddr, Bytes)>,
@@ -91,7 +91,7 @@ impl DirectLink {
 }
 
 impl RelaySwitch {
-    pub(super) fn new(clock: Clock) -> RelaySwitch {
+    pub(super) fn new(clock: MonotonicClock) -> RelaySwitch {
         let (arriving, inbox) = mpsc::channel(RELAY_INBOX_PACKETS);
         let state = RelaySwitchState {
             carriers: HashMap::new(),
@@ -292,7 +292,7 @@ impl RelaySwitchState {
 
     /// [`RelaySwitchState::refresh_pairs_and_routes`], unless it has just run.
     fn refresh_if_due(&mut self, now: Tick) {
-        if now.since(self.swept_at) >= RELAY_CHECKED_EVERY {
+        if now.since(self.swept_at) >= RELAY_CHECK_INTERVAL {
             self.refresh_pairs_and_routes(now);
         }
     }

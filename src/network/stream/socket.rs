@@ -85,7 +85,7 @@ impl StreamSocket {
         let (to_inbox, inbox) = mpsc::channel(STREAM_INBOX_PACKETS);
         // Most connections of a gateway stay free for its guests.
         let share = open_files::limit().map_or(u64::MAX, |files| files / 16);
-        let inbound_max = share.min(STREAMS_MAX as u64) as usize;
+        let inbound_max = share.min(UNCONNECTED_STREAMS_MAX as u64) as usize;
         StreamSocket { streams: Mutex::default(), inbox: Mutex::new(inbox), to_inbox, inbound_max }
     }
 

@@ -16,11 +16,11 @@ use super::{SSDP_GROUP, SSDP_PORT, pcp};
 use crate::{
     id::Id,
     limits::{
-        ANNOUNCED_RESTARTS, ANNOUNCED_RESTARTS_EVERY, ANNOUNCEMENT_BURST, ANNOUNCEMENT_PAUSE,
+        ANNOUNCEMENT_RENEWALS_BURST, ANNOUNCEMENT_RENEWALS_INTERVAL, ANNOUNCEMENT_BURST_WINDOW, ANNOUNCEMENT_PAUSE,
         ANNOUNCEMENTS_KEPT_MAX,
     },
     os::{platform::Platform, sockets, udp},
-    time::{Clock, Tick},
+    time::{MonotonicClock, Tick},
     util::rate_limiter::{Rate, RateLimiter},
 };
 
@@ -28,14 +28,14 @@ use crate::{
 const ALL_HOSTS_GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 1);
 const PCP_CLIENT_PORT: u16 = 5350;
 /// The renewals that the announcements of one protocol may cause.
-const RENEWAL_RATE: Rate = Rate::one_per(ANNOUNCED_RESTARTS, ANNOUNCED_RESTARTS_EVERY);
+const RENEWAL_RATE: Rate = Rate::one_per(ANNOUNCEMENT_RENEWALS_BURST, ANNOUNCEMENT_RENEWALS_INTERVAL);
 
 /// Calls `restarted` whenever the router may have lost its mappings. `own` is this machine's address on the router's
 /// network. UPnP works without the address of the `router`. Never returns.
 pub(super) async fn watch_for_router_restarts(
     own: Ipv4Addr,
     router: Option<IpAddr>,
-    clock: Clock,
+    clock: MonotonicClock,
     restarted: impl Fn() + Sync,
 ) {
     let mut history = SsdpRestartDetector::new(clock.now());
@@ -136,7 +136,7 @@ impl SsdpRestartDetector {
 
     fn is_irregular(&mut self, ticks: Tick) -> bool {
         let interval = ticks.since(self.burst);
-        let burst = ANNOUNCEMENT_BURST;
+        let burst = ANNOUNCEMENT_BURST_WINDOW;
         if interval < burst {
             return false;
         }

@@ -18,8 +18,8 @@ use super::{
     pinhole::RouterFirewall,
 };
 use crate::{
-    limits::{MAPPING_DOUBT, MAPPING_LOOK, MAPPING_POLL, MAPPING_QUICK_RETRIES, PINHOLE_RETRY},
-    time::{Clock, Tick},
+    limits::{MAPPING_SILENCE_TIMEOUT, MAPPING_LOOK, MAPPING_RENEW_INTERVAL, MAPPING_QUICK_RETRIES, PINHOLE_RETRY_DELAY_MAX},
+    time::{MonotonicClock, Tick},
 };
 
 /// Keeps both mappings until `stop` fires, and then deletes them. `states` are for IPv4 and IPv6.
@@ -74,7 +74,7 @@ impl RenewalSignals {
         }
         let restarted = || [&self.v4, &self.v6].into_iter().for_each(Notify::notify_one);
         let router = router.map(|router| router.ip());
-        announcements::watch_for_router_restarts(*own.ip(), router, Clock(settings.ticks), restarted).await;
+        announcements::watch_for_router_restarts(*own.ip(), router, MonotonicClock(settings.ticks), restarted).await;
     }
 }
 
@@ -132,7 +132,7 @@ impl MappingMaintainer {
         let routers = &settings.routers;
         let is_v6 = target.is_pinhole();
         let (restarted, retry_max) =
-            if is_v6 { (&signals.v6, PINHOLE_RETRY) } else { (&signals.v4, routers.retry) };
+            if is_v6 { (&signals.v6, PINHOLE_RETRY_DELAY_MAX) } else { (&signals.v4, routers.retry) };
         let mut backoff = Backoff::new(retry_max);
         self.pcp_error = None;
         loop {
@@ -168,7 +168,7 @@ impl MappingMaintainer {
             let mut request = Box::pin(self.request_by_any_protocol(target, settings));
             tokio::select! {
                 result = &mut request => result,
-                () = sleep(MAPPING_DOUBT), if had_lease => {
+                () = sleep(MAPPING_SILENCE_TIMEOUT), if had_lease => {
                     publish_state(&state, State::Asking);
                     request.await
                 }
@@ -198,7 +198,7 @@ impl MappingMaintainer {
             let result = match (protocol, target.router) {
                 (Some(protocol), Some(server)) => {
                     let client = PcpClient::new(target.inside, server, &settings.secret);
-                    self.map_by_pcp(client, protocol, port, Clock(settings.ticks)).await
+                    self.map_by_pcp(client, protocol, port, MonotonicClock(settings.ticks)).await
                 }
                 (Some(_), None) => continue,
                 (None, _) if target.is_pinhole() => self.open_pinhole(target, &settings.routers).await,
@@ -219,7 +219,7 @@ impl MappingMaintainer {
         client: PcpClient,
         protocol: MappingProtocol,
         port: u16,
-        clock: Clock,
+        clock: MonotonicClock,
     ) -> Result<MappingLease, NoMapping> {
         if let (MappingProtocol::Pcp, Some((why, until))) = (protocol, &self.pcp_error)
             && clock.now() < *until
@@ -301,7 +301,7 @@ fn rank_failure_detail(why: &NoMapping) -> u8 {
 /// The time until a mapping is renewed. Only PCP and NAT-PMP, which have a grant, are cheap enough for polling.
 fn renewal_pause(grant: Option<GrantedMapping>, is_covered: bool, routers: &Routers) -> Duration {
     let Some(grant) = grant else { return routers.renewed_after };
-    let poll = if is_covered { Duration::MAX } else { MAPPING_POLL };
+    let poll = if is_covered { Duration::MAX } else { MAPPING_RENEW_INTERVAL };
     (grant.lifetime / 2).max(MAPPING_LOOK).min(poll).min(routers.renewed_after)
 }
 
@@ -369,7 +369,7 @@ mod tests {
             suggested
         };
         let map = async |keeper: &mut MappingMaintainer, ticks: fn() -> u64| {
-            keeper.map_by_pcp(client, MappingProtocol::Pcp, 31415, Clock(ticks)).await
+            keeper.map_by_pcp(client, MappingProtocol::Pcp, 31415, MonotonicClock(ticks)).await
         };
         let (lease, suggested) = tokio::join!(map(&mut keeper, || 0), respond(0));
         assert_eq!(suggested, [0; 4]);

@@ -13,7 +13,7 @@ use tokio::{net::UdpSocket, time::timeout};
 use super::{NoMapping, check_external_address};
 use crate::{
     id::Id,
-    limits::{MAPPING_LEASE, MAPPING_TRANSMISSIONS, PCP_ERROR_LIFETIME_MAX},
+    limits::{MAPPING_LEASE, MAPPING_RETRANSMIT_TIMEOUTS, PCP_ERROR_LIFETIME_MAX},
     os::udp,
 };
 
@@ -167,7 +167,7 @@ impl PcpClient {
         let socket = socket.map_err(|_| NoMapping::NoAddress)?;
         socket.connect(self.server).await.map_err(|_| NoMapping::NoAddress)?;
         let mut buffer = vec![0; MESSAGE_BYTES_MAX];
-        for patience in MAPPING_TRANSMISSIONS {
+        for patience in MAPPING_RETRANSMIT_TIMEOUTS {
             socket.send(request).await.map_err(|_| NoMapping::NoRouter)?;
             let response = async {
                 loop {

@@ -18,7 +18,7 @@ use crate::{
     content::budget::{NoSpace, RetentionPriority},
     governance::{Governance, known_seal::KnownSeal},
     id::{Id, Kind},
-    limits::{BACKFILL_BYTES_MAX, LIGHT_ABOVE_BYTES},
+    limits::{BACKFILL_BYTES_MAX, LIGHT_COPY_THRESHOLD_BYTES},
     node::{
         Node,
         log::{
@@ -293,7 +293,7 @@ pub(crate) fn fetch_history_up_to(
     source: PeerRequestFn,
 ) -> Option<(replay::Reopened, PageLog)> {
     let genesis = node.lock_state().partial_download(page)?.genesis.clone()?;
-    let limit = if node.who_chose_page(page).is_chosen() { u64::MAX } else { LIGHT_ABOVE_BYTES };
+    let limit = if node.who_chose_page(page).is_chosen() { u64::MAX } else { LIGHT_COPY_THRESHOLD_BYTES };
     let mut collector = HistoryCollector {
         genesis: &Genesis::decode(&genesis).ok()?,
         local: &|_| None,

@@ -9,7 +9,7 @@ use crate::{
     dns::Lacking,
     governance::chain::ChainProof,
     key::SecretKey,
-    limits::{BUCKET_BYTES_MAX, LIGHT_ABOVE_BYTES},
+    limits::{BUCKET_BYTES_MAX, LIGHT_COPY_THRESHOLD_BYTES},
     node::retention::{QUERIED_PAGE_LIMITS, policy::RetentionLimits},
     page::{codec, entry::Rdata, record::RecordType},
     peers::{PeersOptions, PeersService, load_address_book},
@@ -360,7 +360,7 @@ fn only_large_pages_for_queries_become_light() {
         (lab.node.has_light_copy(&lab.page), lab.node.page(&lab.page).is_some())
     };
     assert_eq!(fetched(&mut Lab::new(1, hosts(900)), Want::Resolve), (false, true));
-    let mut lab = Lab::new(1, large(LIGHT_ABOVE_BYTES));
+    let mut lab = Lab::new(1, large(LIGHT_COPY_THRESHOLD_BYTES));
     assert_eq!(fetched(&mut lab, Want::Resolve), (true, false));
     let buckets = lab.node.light_copy(&lab.page).unwrap().buckets;
     assert!(buckets.iter().all(|(_, bucket)| bucket.bytes <= BUCKET_BYTES_MAX));

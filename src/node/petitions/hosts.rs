@@ -10,7 +10,7 @@ use crate::{
     node::Node,
     page::participant_key,
     sync::light_copy::LightCopy,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The seats that a light copy fetches to find hosts (choice: not every participant names a node).

@@ -39,7 +39,7 @@ use crate::{
     },
     page::bundle,
     store::{Cursor, Record, page_files::PageFile},
-    util::{collect::CollectTree as _, plural::joined},
+    util::{collect::CollectTree as _, plural::join_displayed},
 };
 
 /// Result of resolving a fork.
@@ -168,7 +168,7 @@ fn find_seal(
             Err(Failure::not_found(format!(
                 "no seal of the fork of {name} begins with {digits}. Give the first digits of one of these seals: \
                  {}",
-                joined(known.iter().map(line), ", ")
+                join_displayed(known.iter().map(line), ", ")
             )))
         }
     }

@@ -21,7 +21,7 @@ use crate::{
         pages_towards,
     },
     page::name::Name,
-    util::{mutex::lock, sort::Order as _},
+    util::{mutex::lock, sort::CompactSort as _},
 };
 
 /// The kept subpages of a node.

@@ -6,7 +6,7 @@ use super::{SealingState, sealer::Sealer};
 use crate::{
     governance::height::{OpenHeight, carried::MessagesRevision},
     id::Id,
-    limits::CARRIED_BYTES_PER_SECOND,
+    limits::RELAYED_FILE_BYTES_PER_SECOND,
     node::{Node, NodeState, sentence},
     store::{Store, page_files::PageFile},
     time::Tick,
@@ -100,7 +100,7 @@ pub(super) fn store_all_round_messages(store: &Store, state: &mut NodeState, now
             _ => false,
         };
         if height.is_some() || !is_open {
-            let seconds = sealing.carried.store(store, id, height) / CARRIED_BYTES_PER_SECOND;
+            let seconds = sealing.carried.store(store, id, height) / RELAYED_FILE_BYTES_PER_SECOND;
             sealing.carried_pause = now + Duration::from_secs(seconds as u64);
         }
     }

@@ -74,7 +74,7 @@ impl PagePeers {
             let is_by_file = self.has_file;
             return OnlineNodes { is_settled: is_by_file, is_by_file, ..OnlineNodes::default() };
         }
-        let since = self.connected_since.max(Timestamp(now.unix) - ONLINE_SIGNAL_LIFE);
+        let since = self.connected_since.max(Timestamp(now.unix) - ONLINE_SIGNAL_LIFETIME);
         let nodes = self.nodes.iter().chain(attestations.nodes_online_since(since.0));
         let is_settled = self.settles_at().is_some_and(|at| at <= Tick(now.ticks));
         OnlineNodes { nodes: nodes.map(PublicKey::raw).collect_tree(), is_settled, is_by_file: false }
@@ -86,7 +86,7 @@ impl PagePeers {
             self.stalled = None;
             return false;
         }
-        let (since, next) = self.stalled.get_or_insert((now, now + ONLINE_SIGNAL_FIRST));
+        let (since, next) = self.stalled.get_or_insert((now, now + ONLINE_SIGNAL_INTERVAL_FIRST));
         let is_due = *next <= now;
         if is_due {
             *next = now + (now.since(*since) * 3).min(ONLINE_SIGNAL_INTERVAL_MAX);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{
     id::Id,
-    limits::{ONLINE_SIGNAL_LIFE, SEAL_OVERDUE_TIME},
+    limits::{ONLINE_SIGNAL_LIFETIME, SEAL_OVERDUE_TIME},
     time::Tick,
 };
 
@@ -44,7 +44,7 @@ impl OverdueSealTimer {
 
         // A laptop counts as online for minutes after its last signature, although it may be off.
         let heard =
-            self.heard_since.map(|since| now.since(since).saturating_sub(ONLINE_SIGNAL_LIFE));
+            self.heard_since.map(|since| now.since(since).saturating_sub(ONLINE_SIGNAL_LIFETIME));
 
         let online = connected.max(heard).filter(|_| self.previous == Some(previous))?;
         (online >= SEAL_OVERDUE_TIME).then_some(online)

@@ -20,7 +20,7 @@ use crate::{
     },
     id::Id,
     key::PublicKey,
-    limits::HEARD_CONNECTED_MIN,
+    limits::LAST_SEEN_CONNECTED_TIME_MIN,
     node::Node,
     page::genesis::Genesis,
     sync::{
@@ -60,7 +60,7 @@ impl Node {
         let connected = self.lock_state().pages.get(&id).map(|held| held.sealing.connected_for(now));
 
         // By a clock that is ahead, all other nodes seem silent.
-        let has_contact = awake.min(connected.unwrap_or_default()) >= HEARD_CONNECTED_MIN
+        let has_contact = awake.min(connected.unwrap_or_default()) >= LAST_SEEN_CONNECTED_TIME_MIN
             && self.clock_ahead_since().is_none();
         let listener = LocalContactState {
             contact: Some(now).filter(|_| has_contact),

@@ -33,7 +33,7 @@ fn only_a_busy_file_is_retried_and_not_forever() {
     assert_eq!(run(3, ErrorKind::NotFound), (Err(ErrorKind::NotFound), Duration::ZERO));
     let (result, waited) = run(usize::MAX, ErrorKind::PermissionDenied);
     assert_eq!(result, Err(ErrorKind::ResourceBusy));
-    assert!((BUSY_FILE_WAIT..BUSY_FILE_WAIT + BUSY_FILE_PAUSE_MAX).contains(&waited));
+    assert!((BUSY_FILE_TIMEOUT..BUSY_FILE_TIMEOUT + BUSY_FILE_PAUSE_MAX).contains(&waited));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use rustix::net::{
 use tokio::{net::UdpSocket, time::sleep};
 
 use super::{AddressState, DefaultRoute};
-use crate::{limits::INTERFACES_SETTLE, util::octets::to_ip};
+use crate::{limits::INTERFACES_SETTLE_DELAY, util::octets::to_ip};
 
 const HEADER_BYTES: usize = 16;
 /// The sizes of `struct rtmsg` and `struct ifaddrmsg`, which precede the attributes.
@@ -139,7 +139,7 @@ impl ChangeSource {
         let Some(socket) = &self.0 else { return std::future::pending().await };
         // The content does not matter, and so neither does an overflow of the queue.
         let _ = socket.peek(&mut [0; 1]).await;
-        sleep(INTERFACES_SETTLE).await;
+        sleep(INTERFACES_SETTLE_DELAY).await;
         let is_overflow = |error: io::Error| error.raw_os_error() == Some(libc::ENOBUFS);
         while socket.try_recv(&mut [0; 1]).err().is_none_or(is_overflow) {}
     }

@@ -18,7 +18,7 @@ use super::DefaultRoute;
 use super::macos as native;
 #[cfg(windows)]
 use super::windows as native;
-use crate::{limits::INTERFACES_SETTLE, os::sockets::is_address_missing};
+use crate::{limits::INTERFACES_SETTLE_DELAY, os::sockets::is_address_missing};
 pub(crate) use native::ipv6_states;
 
 /// How often the interfaces are compared where the system does not report changes (choice: as for broadcasts).
@@ -113,7 +113,7 @@ impl ChangeSource {
             // The sender is never dropped.
             let _ = changes.changed().await;
         }
-        sleep(INTERFACES_SETTLE).await;
+        sleep(INTERFACES_SETTLE_DELAY).await;
         self.reported.store(*changes.borrow(), Ordering::Relaxed);
     }
 }

@@ -11,7 +11,7 @@ use super::{
     nibble,
     node::{TrieNode, LeafKeyValue},
 };
-use crate::{id::Id, util::chunks::Chunks};
+use crate::{id::Id, util::chunks::RecordArena};
 
 /// Leaves from which on there are several heaps (choice: fewer are sorted at once as fast).
 const PARTITION_LEAVES_MIN: usize = 4096;
@@ -23,7 +23,7 @@ const PARTITION_SPLIT_LEAVES: usize = 10_000;
 #[derive(Default)]
 pub struct Builder {
     /// One heap, or one for each first byte. A record is a key and its value.
-    heaps: Vec<Chunks>,
+    heaps: Vec<RecordArena>,
     len: usize,
 }
 
@@ -35,7 +35,7 @@ impl Builder {
         }
         self.len += 1;
         if self.heaps.is_empty() {
-            self.heaps.push(Chunks::default());
+            self.heaps.push(RecordArena::default());
         }
         let first = usize::from(key.as_bytes()[0]);
         let at = if self.heaps.len() == 1 { 0 } else { first };
@@ -56,8 +56,8 @@ impl Builder {
     }
 
     fn split_into_partitions(&mut self) {
-        let mut heaps: Vec<Chunks> = (0..256).map(|_| Chunks::large()).collect();
-        for record in self.heaps.iter().flat_map(Chunks::iter) {
+        let mut heaps: Vec<RecordArena> = (0..256).map(|_| RecordArena::with_large_chunks()).collect();
+        for record in self.heaps.iter().flat_map(RecordArena::iter) {
             heaps[usize::from(record[0])].push(|to| to.extend_from_slice(record));
         }
         self.heaps = heaps;
@@ -70,8 +70,8 @@ impl Builder {
         }
         let mut heaps = self.heaps.into_iter();
         // All heaps are split into the same parts: new ones would cost page faults for every heap.
-        let mut parts: [Chunks; 16] = Default::default();
-        let mut subtree = |heap: Chunks| match heap.iter().nth(PARTITION_SPLIT_LEAVES) {
+        let mut parts: [RecordArena; 16] = Default::default();
+        let mut subtree = |heap: RecordArena| match heap.iter().nth(PARTITION_SPLIT_LEAVES) {
             Some(_) => build_from_large_partition(&heap, 2, &mut parts),
             None => build_from_partition(&heap, 2),
         };
@@ -97,8 +97,8 @@ fn record_key(record: &[u8]) -> Id {
 }
 
 /// As [`build_from_partition`], for a heap that is larger than a processor's cache. It is copied into a part for each nibble.
-fn build_from_large_partition(heap: &Chunks, depth: usize, parts: &mut [Chunks; 16]) -> Option<Arc<TrieNode>> {
-    parts.iter_mut().for_each(Chunks::clear);
+fn build_from_large_partition(heap: &RecordArena, depth: usize, parts: &mut [RecordArena; 16]) -> Option<Arc<TrieNode>> {
+    parts.iter_mut().for_each(RecordArena::clear);
     for record in heap.iter() {
         parts[nibble(&record_key(record), depth)].push(|to| to.extend_from_slice(record));
     }
@@ -106,7 +106,7 @@ fn build_from_large_partition(heap: &Chunks, depth: usize, parts: &mut [Chunks; 
 }
 
 /// The subtree at `depth` of the leaves in a heap, which agree before it.
-fn build_from_partition(heap: &Chunks, depth: usize) -> Option<Arc<TrieNode>> {
+fn build_from_partition(heap: &RecordArena, depth: usize) -> Option<Arc<TrieNode>> {
     let keys: Vec<Id> = heap.iter().map(record_key).collect();
     let rows: Vec<LeafKeyValue> = keys.iter().zip(heap.iter().map(|record| &record[32..])).collect();
     let mut rows = sort_leaves(&rows);

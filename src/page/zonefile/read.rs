@@ -17,7 +17,7 @@ use crate::{
         rdata::{self, Token},
         record::RecordType,
     },
-    util::text_file::{control_character, look_alike},
+    util::text_file::{find_control_character, look_alike},
 };
 
 /// The state after the lines read so far.
@@ -113,14 +113,14 @@ impl<'a> ZoneFileParser<'a> {
     fn read_line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), FaultAtOffset> {
         let first = line[0];
         for token in line.iter().filter(|token| !token.quoted) {
-            if let Some(found) = look_alike(token.raw).or_else(|| control_character(token.raw)) {
+            if let Some(found) = look_alike(token.raw).or_else(|| find_control_character(token.raw)) {
                 return Err((token.at, ZoneFault::LookAlike(found)));
             }
         }
         // Quoted data may have any octet, but a quoted owner is still a name.
         if first.quoted
             && !blank
-            && let Some(found) = control_character(first.raw)
+            && let Some(found) = find_control_character(first.raw)
         {
             return Err((first.at, ZoneFault::LookAlike(found)));
         }

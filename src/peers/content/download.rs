@@ -78,7 +78,7 @@ impl DownloadHandle {
 
     /// Waits until the content is stored.
     pub(crate) async fn wait_until_stored(&self, patience: Duration) -> Result<(), DownloadError> {
-        let since = clock::tick();
+        let since = clock::monotonic_now();
         loop {
             match self.check_outcome(since, patience) {
                 Some(outcome) => return outcome,
@@ -93,7 +93,7 @@ impl DownloadHandle {
         patience: Duration,
         goes_on: &mut dyn FnMut(u64, Duration) -> bool,
     ) -> Result<(), DownloadError> {
-        let since = clock::tick();
+        let since = clock::monotonic_now();
         loop {
             if let Some(outcome) = self.check_outcome(since, patience) {
                 return outcome;
@@ -101,7 +101,7 @@ impl DownloadHandle {
 
             let bytes = u64::from(self.transfer.stored_piece_count().unwrap_or(0)) * CONTENT_PIECE_BYTES as u64;
             let advanced_at = lock(&self.transfer.activity).advanced_at.max(since);
-            if !goes_on(bytes.min(self.transfer.track.size), clock::tick().since(advanced_at)) {
+            if !goes_on(bytes.min(self.transfer.track.size), clock::monotonic_now().since(advanced_at)) {
                 return Err(self.stalled_error());
             }
             clock::pause(CHECK_INTERVAL);
@@ -117,7 +117,7 @@ impl DownloadHandle {
         match progress {
             ContentFetchStatus::Done => Some(Ok(())),
             ContentFetchStatus::Failed(why) => Some(Err(DownloadError::Failed(why))),
-            _ if activity.has_stalled(since, patience, clock::tick()) && !is_whole() => {
+            _ if activity.has_stalled(since, patience, clock::monotonic_now()) && !is_whole() => {
                 Some(Err(self.stalled_error()))
             }
             _ => None,
@@ -149,7 +149,7 @@ impl ContentTransfer {
 
     pub(super) fn record_source_seen(&self) {
         let mut activity = lock(&self.activity);
-        activity.source_at = clock::tick();
+        activity.source_at = clock::monotonic_now();
         activity.is_absent = false;
     }
 

@@ -74,7 +74,7 @@ impl PeersService {
         })?;
         if before == PublicDhtPermission::None {
             let mut state = lock(&shared.dht.state);
-            (state.entering_since, state.trouble) = (Some(clock::tick()), None);
+            (state.entering_since, state.trouble) = (Some(clock::monotonic_now()), None);
         }
         shared.dht.wake();
         shared.dht.wake_ipv6.notify_one();
@@ -163,9 +163,9 @@ impl PeersContext {
         let resolve = |(host, port)| async move {
             let ips =
                 upstreams.resolve_host(host, qtype).await.into_iter().filter(|ip| is_global(*ip));
-            ips.take(DHT_ENTRY_ADDRESSES).map(|ip| SocketAddr::new(ip, port)).collect::<Vec<_>>()
+            ips.take(DHT_ADDRESSES_PER_BOOTSTRAP_HOST).map(|ip| SocketAddr::new(ip, port)).collect::<Vec<_>>()
         };
-        Some(join_all(DHT_ENTRIES.map(resolve)).await.concat())
+        Some(join_all(DHT_BOOTSTRAP_HOSTS.map(resolve)).await.concat())
     }
 
     pub(super) fn may_use_bootstrap_hosts(&self, settings: &DhtSettings) -> bool {
@@ -177,8 +177,8 @@ impl PeersContext {
         let before = dht.nodes().await.len();
         // A whole lookup in the public DHT takes long, and a few nodes are enough to begin.
         let has_enough = async {
-            while dht.nodes().await.len() < before + DHT_BUCKET {
-                sleep(DHT_TICK).await;
+            while dht.nodes().await.len() < before + DHT_BUCKET_SIZE {
+                sleep(DHT_TIMER_RESOLUTION).await;
             }
         };
         tokio::select! {

@@ -19,7 +19,7 @@ use crate::{
         reachability::{RouterKind, is_global},
     },
     random,
-    time::{Clock, Tick},
+    time::{MonotonicClock, Tick},
     util::backoff::Backoff,
 };
 
@@ -31,7 +31,7 @@ impl PeersContext {
         let mut searches = 0_u32;
         let mut tries_at = Tick::START;
         loop {
-            let now = clock::tick();
+            let now = clock::monotonic_now();
             let slot = Topic::slot(clock::now());
             let reachability = self.reachability();
             let port = self.global_ipv6_address().map(|address| address.port());
@@ -43,7 +43,7 @@ impl PeersContext {
             if offered.is_none() && !is_seeking || !self.may_use_bootstrap_hosts(settings) {
                 (searches, tries_at) = (0, Tick::START);
             } else if now >= tries_at {
-                let pause = Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).pause(searches);
+                let pause = Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).nth_delay(searches);
                 tries_at = now + pause;
                 searches += 1;
                 joined = self.join_ipv6_dht(settings, joined).await;
@@ -60,7 +60,7 @@ impl PeersContext {
                 }
             }
             let pause =
-                if is_seeking { DHT_SEARCH_PAUSE } else { clock::until_next(DOORBELL_POLL) };
+                if is_seeking { DHT_SEARCH_PAUSE } else { clock::time_until_next_multiple(DOORBELL_POLL_INTERVAL) };
             let _ = timeout(pause, self.dht.wake_ipv6.notified()).await;
         }
     }
@@ -75,7 +75,7 @@ impl PeersContext {
         let entries = self.resolve_bootstrap_hosts(settings, RecordType::AAAA).await?;
         let address = (Ipv6Addr::UNSPECIFIED, 0).into();
         let seed = Id::from_bytes(random::bytes());
-        let dht = Dht::bind(address, DhtRole::Client, seed, Clock(clock::ticks)).ok()?;
+        let dht = Dht::bind(address, DhtRole::Client, seed, MonotonicClock(clock::ticks)).ok()?;
         dht.set_bootstrap_nodes(entries);
         let has_joined = dht.has_joined().await;
         tracing::debug!(has_joined, "tried to join the IPv6 DHT");
@@ -91,8 +91,8 @@ impl PeersContext {
     /// Whether a machine without IPv4 has only just begun to look for introducers.
     pub(in crate::peers) fn is_bootstrapping_ipv6(&self) -> bool {
         let since = lock(&self.dht.state).entering_since;
-        let passed = since.map(|since| clock::tick().since(since));
-        self.has_only_ipv6() && passed.is_some_and(|passed| passed < INVITATION_PATIENCE)
+        let passed = since.map(|since| clock::monotonic_now().since(since));
+        self.has_only_ipv6() && passed.is_some_and(|passed| passed < INVITATION_ADDRESS_TIMEOUT)
     }
 
     fn global_ipv6_address(&self) -> Option<SocketAddr> {

@@ -142,7 +142,7 @@ impl PeersContext {
     async fn find_page_peers(&self, dht: &Dht, page: Id) {
         let mut found = 0;
         dht.find(Topic::Page(page), |address| {
-            let may_try = found < DHT_TRIED_MAX && !self.doorbell.is_backing_off(address, clock::tick());
+            let may_try = found < DHT_TRIED_MAX && !self.doorbell.is_backing_off(address, clock::monotonic_now());
             if may_try && self.is_new_address(&address.into()) {
                 found += 1;
                 self.queue.try_push_closure(move |engine| engine.on_dht_announcement(&page, address.into()));
@@ -154,7 +154,7 @@ impl PeersContext {
     /// Connects to nodes in a slot that answer a probe. Anyone can announce there, and a probe costs less than a call.
     pub(super) async fn find_reachable_nodes(&self, dht: &Dht, topic: Topic) {
         let mut found = Vec::new();
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         dht.find_peers_under_key(topic.key(), JobPriority::Routine, |address| {
             let silent_until = lock(&self.dht.silent).peek(&address).copied();
             let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new_address(&address);
@@ -172,7 +172,7 @@ impl PeersContext {
                     self.offer_address_to_engine(address);
                 }
             } else {
-                lock(&self.dht.silent).put(address, now + DHT_SILENT_REMEMBERED);
+                lock(&self.dht.silent).put(address, now + DHT_SILENT_ADDRESS_BACKOFF);
             }
         };
         join_all(found.into_iter().map(try_one)).await;
@@ -217,7 +217,7 @@ impl PeersContext {
         let short = *short;
         let found = dht.find(Topic::Node(short.id()), |address| {
             silent.get_or_insert(address.into());
-            if calls.len() < SHORT_BEACON_RINGS {
+            if calls.len() < SHORT_BEACON_DOORBELLS_MAX {
                 self.start_rendezvous(DialTarget::from_address(address.into()), true);
             }
             if calls.len() < DHT_CLAIMS_MAX {
@@ -236,7 +236,7 @@ impl PeersContext {
             }
         }
         let silent = silent.ok_or(None)?;
-        self.wait_for_peer(|peer| short.matches(&peer.key), MEETING_AWAITED)
+        self.wait_for_peer(|peer| short.matches(&peer.key), MEETING_CALLBACK_TIMEOUT)
             .await
             .ok_or(Some(silent))
     }

@@ -41,7 +41,7 @@ use crate::{
         transfer_timeout::time_at_minimum_rate,
     },
     time::Tick,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The peers that one attempt asks (choice). Nodes with seats come first, and the other peers in random order.
@@ -271,10 +271,10 @@ impl PagePeers<'_> {
         let rate = self.shared.node.wishes.of(&self.page).bytes_per_second_max;
 
         for peer in self.best_peers() {
-            let mut deadline = clock::tick() + self.timeout;
-            let mut latest = clock::tick() + self.timeout * PEER_TIME_LIMIT_FACTOR;
+            let mut deadline = clock::monotonic_now() + self.timeout;
+            let mut latest = clock::monotonic_now() + self.timeout * PEER_TIME_LIMIT_FACTOR;
             let mut source = |request: Vec<u8>, bytes_max: usize| {
-                let patience = deadline.min(latest).since(clock::tick()).min(self.timeout * 4);
+                let patience = deadline.min(latest).since(clock::monotonic_now()).min(self.timeout * 4);
                 let response = self.send_request(peer, request, bytes_max, patience, latest)?;
                 let millis_at = |rate: u64| response.len() as u64 * 1000 / rate.max(1);
 
@@ -351,10 +351,10 @@ impl PagePeers<'_> {
         let task = self.shared.runtime.spawn(async move { sender.send(asking.await) });
 
         // Other peers wait for their turn, so only the response itself earns time.
-        let began = clock::tick();
+        let began = clock::monotonic_now();
         let remaining = || {
             let earned = time_at_minimum_rate(received_bytes.load(Ordering::Relaxed));
-            until.min(began + patience + earned).since(clock::tick())
+            until.min(began + patience + earned).since(clock::monotonic_now())
         };
         let response = loop {
             match receiver.recv_timeout(remaining()) {

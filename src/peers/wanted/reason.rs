@@ -64,8 +64,8 @@ impl FetchReason {
     pub(super) fn backoff(self) -> Backoff {
         match self {
             FetchReason::Query | FetchReason::Parent => Backoff::new(MISS_RETRY_FIRST, MISS_RETRY_MAX),
-            FetchReason::Tree | FetchReason::Successor => Backoff::new(TREE_RETRY, TREE_RETRY_MAX),
-            FetchReason::Subpage => Backoff::new(SUBPAGE_RETRY, SUBPAGE_RETRY),
+            FetchReason::Tree | FetchReason::Successor => Backoff::new(TREE_RETRY_DELAY, TREE_RETRY_DELAY_MAX),
+            FetchReason::Subpage => Backoff::new(SUBPAGE_RETRY_DELAY, SUBPAGE_RETRY_DELAY),
             FetchReason::Comparison | FetchReason::Chosen => Backoff::new(Duration::ZERO, Duration::ZERO),
         }
     }

@@ -37,7 +37,7 @@ struct Pass {
 pub(in crate::peers) async fn run_selection_loop(shared: Arc<PeersContext>) {
     let mut successors = Vec::new();
     loop {
-        let started = clock::tick();
+        let started = clock::monotonic_now();
         let selecting = shared.clone();
         let pass = spawn_blocking(move || {
             let has_queue = select_subpages(&selecting);
@@ -51,17 +51,17 @@ pub(in crate::peers) async fn run_selection_loop(shared: Arc<PeersContext>) {
         let pass = pass.await.unwrap_or_default();
         successors = pass.successors;
 
-        let pause = if pass.is_tree_growing { TREE_PASS_PAUSE } else { SUBPAGE_REST };
-        sleep(pause.max(clock::tick().since(started) * PAUSE_FACTOR)).await;
+        let pause = if pass.is_tree_growing { TREE_PASS_PAUSE } else { SUBPAGE_SELECTION_INTERVAL_MIN };
+        sleep(pause.max(clock::monotonic_now().since(started) * PAUSE_FACTOR)).await;
 
-        let longest_wait = if pass.has_queue { SUBPAGE_SEARCH_TURN / 4 } else { SUBPAGE_RETRY };
+        let longest_wait = if pass.has_queue { SUBPAGE_SEARCH_TURN / 4 } else { SUBPAGE_RETRY_DELAY };
         let _ = timeout(longest_wait, shared.selection_due.notified()).await;
     }
 }
 
 fn set_wanted_pages(shared: &PeersContext, reason: FetchReason, pages: Vec<Lacking>) {
     let demands = pages.into_iter().map(|page| reason.demand_for_page(page)).collect();
-    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(reason, demands, clock::tick()));
+    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(reason, demands, clock::monotonic_now()));
 }
 
 /// Returns whether missing subpages wait for their turn.
@@ -73,7 +73,7 @@ fn select_subpages(shared: &PeersContext) -> bool {
     let missing = shared.node.choose_subpages(links, &refused);
     let has_queue = missing.len() > SUBPAGE_SEARCHES_MAX;
 
-    set_wanted_pages(shared, FetchReason::Subpage, take_turn(missing, clock::tick()));
+    set_wanted_pages(shared, FetchReason::Subpage, take_turn(missing, clock::monotonic_now()));
     has_queue
 }
 
@@ -100,7 +100,7 @@ fn select_trees(shared: &PeersContext) -> bool {
     if is_missing && shared.node.make_space(0, RetentionPriority::Spare).is_err() {
         demands.clear();
     }
-    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(FetchReason::Tree, demands, clock::tick()));
+    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(FetchReason::Tree, demands, clock::monotonic_now()));
     is_missing
 }
 
@@ -122,7 +122,7 @@ fn select_successors(shared: &PeersContext, earlier: &[Id]) -> Vec<Id> {
             demands.push(successor_demand(old.page(), id).with_size_limit(successor_size_limit(old.page())));
         }
     }
-    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(FetchReason::Successor, demands, clock::tick()));
+    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(FetchReason::Successor, demands, clock::monotonic_now()));
 
     for id in earlier.iter().filter(|id| !endorsed.contains(id)) {
         node.remove_unused_comparison_page(id);

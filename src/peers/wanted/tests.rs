@@ -52,7 +52,7 @@ fn a_small_limit_does_not_fail_a_later_query() {
 
     wanted.replace_pages_for_reason(FetchReason::Subpage, Vec::new(), NOW);
     assert_eq!(wanted.pages_in_backoff(FetchReason::Subpage), [page(1)]);
-    step(&mut wanted, NOW + SUBPAGE_RETRY);
+    step(&mut wanted, NOW + SUBPAGE_RETRY_DELAY);
     assert_eq!(wanted.pages_in_backoff(FetchReason::Subpage), []);
 }
 
@@ -128,8 +128,8 @@ fn a_stalled_download_is_retried_after_a_pause() {
     assert_eq!(wanted.take_lookup_changes(&|_| Some(9), NOW + MISS_SOUGHT), []);
     let stalled = NOW + MISS_SOUGHT * 2;
     assert_eq!(wanted.take_lookup_changes(&|_| Some(9), stalled), [(page(1), None)]);
-    assert_eq!(wanted.next_step_at(), Some(stalled + TREE_RETRY));
-    assert_eq!(step(&mut wanted, stalled + TREE_RETRY), [Some(99)]);
+    assert_eq!(wanted.next_step_at(), Some(stalled + TREE_RETRY_DELAY));
+    assert_eq!(step(&mut wanted, stalled + TREE_RETRY_DELAY), [Some(99)]);
 }
 
 #[test]
@@ -138,6 +138,6 @@ fn a_comparison_ends_after_its_last_request() {
     for (n, now) in [(1, NOW), (2, NOW), (2, Tick(5))] {
         wanted.request_urgently(FetchReason::Comparison, demand(FetchReason::Comparison, n, "ct"), now);
     }
-    assert_eq!(wanted.expire_comparisons(NOW + CANDIDATE_KEPT), [page(1)]);
+    assert_eq!(wanted.expire_comparisons(NOW + CANDIDATE_PAGE_RETENTION), [page(1)]);
     assert_eq!(wanted.pages_being_searched(), [page(2)]);
 }

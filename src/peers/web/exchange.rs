@@ -55,7 +55,7 @@ pub(in crate::peers) fn answer_address_request(
 /// Runs until the task is aborted, at the end of the connection.
 pub(super) async fn poll_web_addresses(shared: Arc<PeersContext>, peer: PublicKey, at: SocketAddr) {
     for earlier in 0.. {
-        sleep(REQUEST_BACKOFF.pause(earlier)).await;
+        sleep(REQUEST_BACKOFF.nth_delay(earlier)).await;
         request_web_addresses(&shared, peer, at).await;
     }
 }

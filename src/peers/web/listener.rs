@@ -36,7 +36,7 @@ pub(super) fn start(
         name: "streams",
         // Only the web server may say who its visitor is.
         admits: Arc::new(|server: IpAddr| !is_global(server.to_canonical())),
-        connections: ConnectionTracker::new(STREAMS_MAX),
+        connections: ConnectionTracker::new(UNCONNECTED_STREAMS_MAX),
         converse: Box::new(move |client| Box::pin(serve_connection(network.clone(), client))),
     };
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Rule;
+use super::SealingRuleVersion;
 use crate::{
     governance::{
         rounds::{Action, Electorate, Judgement, Proposed, Rounds, Vote, waiting::OnlineNodes},
@@ -14,27 +14,27 @@ use crate::{
 
 /// A message, with the node that signed it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Message {
+pub(crate) enum ConsensusMessage {
     Proposal { node: RawKey, round: u32, valid_round: Option<u32>, seal: Id },
     Vote(Vote, RawKey),
 }
 
-impl Message {
+impl ConsensusMessage {
     /// A prevote and a precommit.
-    pub(crate) fn votes(node: RawKey, round: u32, seal: Option<Id>) -> [Message; 2] {
-        [Step::Prevote, Step::Precommit].map(|step| Message::Vote(Vote { round, step, seal }, node))
+    pub(crate) fn prevote_and_precommit(node: RawKey, round: u32, seal: Option<Id>) -> [ConsensusMessage; 2] {
+        [Step::Prevote, Step::Precommit].map(|step| ConsensusMessage::Vote(Vote { round, step, seal }, node))
     }
 
-    fn proposal(node: RawKey, proposed: Proposed) -> Message {
+    fn new_proposal(node: RawKey, proposed: Proposed) -> ConsensusMessage {
         let Proposed { round, valid_round, seal } = proposed;
-        Message::Proposal { node, round, valid_round, seal }
+        ConsensusMessage::Proposal { node, round, valid_round, seal }
     }
 }
 
-pub(crate) struct Machine {
-    rule: Rule,
+pub(crate) struct SimulatedLaptop {
+    rule: SealingRuleVersion,
     rounds: Rounds,
-    messages: BTreeSet<Message>,
+    messages: BTreeSet<ConsensusMessage>,
     /// Whether `rounds` has to be rebuilt from what was stored.
     was_off: bool,
     /// Whether it has the ratified change, and the seal.
@@ -42,14 +42,14 @@ pub(crate) struct Machine {
     pub has_seal: bool,
 }
 
-impl Machine {
-    pub(crate) fn new(key: RawKey, rule: Rule, has_change: bool) -> Machine {
+impl SimulatedLaptop {
+    pub(crate) fn new(key: RawKey, rule: SealingRuleVersion, has_change: bool) -> SimulatedLaptop {
         let rounds = Rounds::new(key);
         let messages = BTreeSet::new();
-        Machine { rule, rounds, messages, was_off: false, has_change, has_seal: false }
+        SimulatedLaptop { rule, rounds, messages, was_off: false, has_change, has_seal: false }
     }
 
-    pub(crate) fn messages(&self) -> impl Iterator<Item = Message> {
+    pub(crate) fn messages(&self) -> impl Iterator<Item = ConsensusMessage> {
         self.messages.iter().copied()
     }
 
@@ -61,7 +61,7 @@ impl Machine {
     pub(crate) fn round_and_proposal(&self) -> (u32, Option<Id>) {
         let present = self.rounds.round();
         let proposed = self.messages.iter().find_map(|message| match message {
-            Message::Proposal { round, seal, .. } if *round == present => Some(*seal),
+            ConsensusMessage::Proposal { round, seal, .. } if *round == present => Some(*seal),
             _ => None,
         });
         (present, proposed)
@@ -71,15 +71,15 @@ impl Machine {
     pub(crate) fn shut_down(&mut self) {
         let me = self.rounds.me();
         let valid = self.rounds.memory().valid;
-        let is_in_journal = |message: &Message| match message {
-            Message::Vote(Vote { round, step, seal }, node) => {
+        let is_in_journal = |message: &ConsensusMessage| match message {
+            ConsensusMessage::Vote(Vote { round, step, seal }, node) => {
                 *node == me
                     || *step == Step::Prevote
                         && valid.is_some_and(|valid| Some(valid) == seal.map(|seal| (*round, seal)))
             }
-            Message::Proposal { .. } => false,
+            ConsensusMessage::Proposal { .. } => false,
         };
-        if self.rule == Rule::Released {
+        if self.rule == SealingRuleVersion::Released {
             self.messages.retain(is_in_journal);
         }
         self.was_off = true;
@@ -97,15 +97,15 @@ impl Machine {
         let wait = self.rounds.current_wait();
         self.rounds = Rounds::restore(me, memory);
         for message in std::mem::take(&mut self.messages) {
-            self.take(&message, electorate);
+            self.store_if_useful(&message, electorate);
         }
         self.rounds.resume(memory.round, wait);
     }
 
     /// Takes messages and applies the rules. Returns whether anything changed, and the seal if it was decided.
-    pub(crate) fn step<'m>(
+    pub(crate) fn process_messages<'m>(
         &mut self,
-        messages: impl Iterator<Item = &'m Message>,
+        messages: impl Iterator<Item = &'m ConsensusMessage>,
         online: &OnlineNodes,
         now: u64,
         electorate: &Electorate,
@@ -117,9 +117,9 @@ impl Machine {
         let round = self.rounds.round();
         let mut is_changed = false;
         for message in messages {
-            is_changed |= !self.messages.contains(message) && self.take(message, electorate);
+            is_changed |= !self.messages.contains(message) && self.store_if_useful(message, electorate);
         }
-        if self.rule == Rule::Current {
+        if self.rule == SealingRuleVersion::Current {
             self.rounds.record_online_nodes(online, now / 1000, electorate);
         }
         if self.has_change && electorate.power.contains_key(&me) {
@@ -130,12 +130,12 @@ impl Machine {
         }
         if self.rounds.is_to_propose(electorate) {
             let proposed = self.rounds.propose(Id::hash(&[&me.0, &round.to_be_bytes()]));
-            self.messages.insert(Message::proposal(me, proposed));
+            self.messages.insert(ConsensusMessage::new_proposal(me, proposed));
         }
         for action in self.rounds.step(now, electorate) {
             is_changed |= self.messages.insert(match action {
-                Action::Vote(vote) => Message::Vote(vote, me),
-                Action::Propose(proposed) => Message::proposal(me, proposed),
+                Action::Vote(vote) => ConsensusMessage::Vote(vote, me),
+                Action::Propose(proposed) => ConsensusMessage::new_proposal(me, proposed),
                 Action::Decide { seal, .. } => {
                     self.has_seal = true;
                     return (true, Some(seal));
@@ -145,33 +145,33 @@ impl Machine {
         let rounds = &self.rounds;
         if rounds.round() != round {
             self.messages.retain(|message| match message {
-                Message::Proposal { round, .. } => *round >= rounds.round(),
-                Message::Vote(vote, _) => rounds.keeps(vote.round),
+                ConsensusMessage::Proposal { round, .. } => *round >= rounds.round(),
+                ConsensusMessage::Vote(vote, _) => rounds.keeps(vote.round),
             });
         }
         (is_changed || rounds.round() != round || rounds.is_to_propose(electorate), None)
     }
 
     /// Keeps a message if the rounds have a use for it.
-    fn take(&mut self, message: &Message, electorate: &Electorate) -> bool {
+    fn store_if_useful(&mut self, message: &ConsensusMessage, electorate: &Electorate) -> bool {
         let is_kept = match *message {
-            Message::Proposal { node, round, valid_round, seal } => {
+            ConsensusMessage::Proposal { node, round, valid_round, seal } => {
                 self.rounds.proposal(node, Proposed { round, valid_round, seal }, electorate)
             }
-            Message::Vote(vote, node) if node == self.rounds.me() => {
+            ConsensusMessage::Vote(vote, node) if node == self.rounds.me() => {
                 let is_kept = self.rounds.keeps(vote.round);
                 if is_kept {
                     self.rounds.recall(vote);
                 }
                 is_kept
             }
-            Message::Vote(vote, node) => {
+            ConsensusMessage::Vote(vote, node) => {
                 let is_new = self.rounds.vote(node, vote);
                 let present = self.rounds.round();
                 if is_new && vote.round > present {
                     let is_passed = |old: &Vote| (present + 1..vote.round).contains(&old.round);
                     self.messages.retain(
-                        |message| !matches!(message, Message::Vote(old, of) if *of == node && is_passed(old)),
+                        |message| !matches!(message, ConsensusMessage::Vote(old, of) if *of == node && is_passed(old)),
                     );
                 }
                 is_new

@@ -2,132 +2,132 @@
 
 use std::{net::Ipv4Addr, sync::atomic::Ordering, time::Duration};
 
-use super::{CONNECT_TIME, FOUNDERS_MIN, Failure, Life, NAMES};
+use super::{CONNECT_TIME, FOUNDERS_MIN, RunFailure, ClubSimulation, PERSON_NAMES};
 use crate::{
     governance::{
         ballot::Choice,
         operation::{self, NewParticipant, RosterChange},
     },
     simulation::people,
-    time::millis,
+    time::to_millis,
 };
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// How long a meeting waits for the next vote on a seal (choice: longer than the timers of the first rounds).
 const STEP_TIMEOUT: Duration = Duration::from_secs(8);
 
-impl Life<'_> {
+impl ClubSimulation<'_> {
     /// A change, and some meetings that each end at any step of its seal.
-    pub(super) fn episode(&mut self) -> Result<(), Failure> {
-        let pause = match self.pick(8) {
-            0 => DAY * self.world.chance.between(8, 45) as u32,
-            _ => Duration::from_secs(self.world.chance.between(60, 7200)),
+    pub(super) fn run_episode(&mut self) -> Result<(), RunFailure> {
+        let pause = match self.random_index(8) {
+            0 => DAY * self.world.chance.next_between(8, 45) as u32,
+            _ => Duration::from_secs(self.world.chance.next_between(60, 7200)),
         };
-        self.pause(pause);
+        self.pass_time_offline(pause);
 
-        for meeting in 0..self.world.chance.between(1, 4) {
-            match self.pick(8) {
-                0 => self.carry_stick()?,
+        for meeting in 0..self.world.chance.next_between(1, 4) {
+            match self.random_index(8) {
+                0 => self.sync_by_usb_stick()?,
                 1 => self.meet_with_late_votes()?,
-                _ => self.meet(meeting == 0)?,
+                _ => self.run_meeting(meeting == 0)?,
             }
-            if self.happens(45) {
-                self.mishap()?;
+            if self.happens_with_percent(45) {
+                self.inject_random_fault()?;
             }
         }
         Ok(())
     }
 
     /// Lets time pass while all machines are off.
-    fn pause(&mut self, time: Duration) {
+    fn pass_time_offline(&mut self, time: Duration) {
         for machine in 0..self.world.members.len() {
             self.switch_off(machine);
         }
-        self.world.ticks.fetch_add(millis(time), Ordering::Relaxed);
-        self.tell("all machines have been off".to_owned());
+        self.world.ticks.fetch_add(to_millis(time), Ordering::Relaxed);
+        self.log_story_line("all machines have been off".to_owned());
     }
 
     /// Some machines are on, and their people decide.
-    fn meet(&mut self, has_change: bool) -> Result<(), Failure> {
-        let mut group = self.shuffled();
-        let count = match self.pick(3) {
+    fn run_meeting(&mut self, has_change: bool) -> Result<(), RunFailure> {
+        let mut group = self.shuffled_people();
+        let count = match self.random_index(3) {
             0 => 2,
-            1 => 2 + self.pick(group.len() - 1),
+            1 => 2 + self.random_index(group.len() - 1),
             _ => group.len(),
         };
         for absent in group.split_off(count) {
             self.switch_off(self.people[absent].machine);
         }
-        self.tell(format!("{} meet", self.names(&group)));
+        self.log_story_line(format!("{} meet", self.format_names(&group)));
 
         for person in &group {
             self.switch_on(self.people[*person].machine)?;
         }
         // Some people act before their machine has a peer.
-        if self.happens(80) {
+        if self.happens_with_percent(80) {
             self.run_for(CONNECT_TIME)?;
         }
-        if has_change || self.happens(25) {
+        if has_change || self.happens_with_percent(25) {
             self.propose_change(group[0], group[1])?;
         }
         self.run_for(Duration::from_millis(500))?;
 
         for person in &group {
-            self.use_machine(*person)?;
+            self.act_as_online_member(*person)?;
         }
-        let steps = self.world.chance.between(0, 2 * count as u64 + 2);
-        self.run_steps(steps, STEP_TIMEOUT)?;
+        let steps = self.world.chance.next_between(0, 2 * count as u64 + 2);
+        self.run_for_seal_votes(steps, STEP_TIMEOUT)?;
 
         // The last vote may or may not reach a peer.
-        let rest = Duration::from_millis(self.world.chance.between(0, 150));
+        let rest = Duration::from_millis(self.world.chance.next_between(0, 150));
         self.run_for(rest)
     }
 
     /// What a member does whenever her machine is on.
-    fn use_machine(&mut self, person: usize) -> Result<(), Failure> {
+    fn act_as_online_member(&mut self, person: usize) -> Result<(), RunFailure> {
         self.follow_advice(person)?;
 
-        let choice = if self.happens(12) { Choice::Reject } else { Choice::Approve };
-        if self.happens(85) && self.vote(person, choice)? && choice == Choice::Reject {
-            self.tell(format!("{} rejects what is open", self.people[person].name));
+        let choice = if self.happens_with_percent(12) { Choice::Reject } else { Choice::Approve };
+        if self.happens_with_percent(85) && self.vote_on_open_proposals(person, choice)? && choice == Choice::Reject {
+            self.log_story_line(format!("{} rejects what is open", self.people[person].name));
         }
 
-        if self.happens(15) {
+        if self.happens_with_percent(15) {
             self.back_up(person);
-            self.tell(format!("{} makes a backup", self.people[person].name));
+            self.log_story_line(format!("{} makes a backup", self.people[person].name));
         }
         Ok(())
     }
 
-    fn propose_change(&mut self, author: usize, friend: usize) -> Result<(), Failure> {
+    fn propose_change(&mut self, author: usize, friend: usize) -> Result<(), RunFailure> {
         let changing = self.people.iter().filter(|person| person.is_changing).count();
-        let may_change_members = changing < 2 && self.faulty_seats() == 0;
+        let may_change_members = changing < 2 && self.count_faulty_seats() == 0;
 
-        match self.pick(10) {
-            0 if may_change_members && self.people.len() < NAMES.len() => self.admit(author),
+        match self.random_index(10) {
+            0 if may_change_members && self.people.len() < PERSON_NAMES.len() => self.propose_newcomer(author),
             1 if may_change_members && self.people.len() - changing > FOUNDERS_MIN => {
-                self.remove(author)
+                self.propose_removal(author)
             }
-            2 if self.faulty_seats() == 0 => self.lend(author, friend),
+            2 if self.count_faulty_seats() == 0 => self.lend_vote(author, friend),
             _ => self.propose_name(author),
         }
     }
 
-    pub(super) fn propose_name(&mut self, author: usize) -> Result<(), Failure> {
+    pub(super) fn propose_name(&mut self, author: usize) -> Result<(), RunFailure> {
         // Few names, so that proposals compete.
-        let name = format!("name{}", self.pick(3));
-        let address = Ipv4Addr::new(192, 0, 2, self.pick(250) as u8);
+        let name = format!("name{}", self.random_index(3));
+        let address = Ipv4Addr::new(192, 0, 2, self.random_index(250) as u8);
 
-        if self.set(author, &name, address)? {
-            self.tell(format!("{} proposes {name}", self.people[author].name));
+        if self.run_set_command(author, &name, address)? {
+            self.log_story_line(format!("{} proposes {name}", self.people[author].name));
         }
         Ok(())
     }
 
     /// Proposes a newcomer, whose machine gets the page from her sponsor.
-    fn admit(&mut self, sponsor: usize) -> Result<(), Failure> {
-        let name = NAMES[self.people.len()];
-        let key = people::key(name);
+    fn propose_newcomer(&mut self, sponsor: usize) -> Result<(), RunFailure> {
+        let name = PERSON_NAMES[self.people.len()];
+        let key = people::participant_secret_key(name);
         let acceptance = operation::accept(&self.page, &key);
         let new = NewParticipant { key: key.public().raw(), power: 1, acceptance };
         if !self.change_members(sponsor, &RosterChange::Add(new))? {
@@ -143,44 +143,44 @@ impl Life<'_> {
         if let Some(node) = self.node_of(newcomer) {
             node.admit_page(history, &mut |_, _, _| {}).map_err(|failure| failure.message)?;
         }
-        self.world.settle(machine);
+        self.world.report_changes_and_check(machine);
 
         self.back_up(newcomer);
-        self.tell(format!("{} proposes to admit {name}", self.people[sponsor].name));
+        self.log_story_line(format!("{} proposes to admit {name}", self.people[sponsor].name));
         Ok(())
     }
 
-    fn remove(&mut self, author: usize) -> Result<(), Failure> {
-        let removed = self.pick(self.people.len());
+    fn propose_removal(&mut self, author: usize) -> Result<(), RunFailure> {
+        let removed = self.random_index(self.people.len());
         let name = self.people[removed].name;
-        let change = RosterChange::Remove(people::key(name).public().raw());
+        let change = RosterChange::Remove(people::participant_secret_key(name).public().raw());
 
         if removed != author && self.change_members(author, &change)? {
             self.people[removed].is_changing = true;
-            self.tell(format!("{} proposes to remove {name}", self.people[author].name));
+            self.log_story_line(format!("{} proposes to remove {name}", self.people[author].name));
         }
         Ok(())
     }
 
-    fn lend(&mut self, lender: usize, delegate: usize) -> Result<(), Failure> {
+    fn lend_vote(&mut self, lender: usize, delegate: usize) -> Result<(), RunFailure> {
         let has_loan = self.people.iter().any(|person| person.lent_to.is_some());
         let is_changing = self.people[lender].is_changing || self.people[delegate].is_changing;
 
         if !has_loan && !is_changing && self.lend_seat(lender, delegate)? {
             self.people[lender].lent_to = Some(self.people[delegate].machine);
-            self.tell(format!("the first lends her seat: {}", self.names(&[lender, delegate])));
+            self.log_story_line(format!("the first lends her seat: {}", self.format_names(&[lender, delegate])));
         }
         Ok(())
     }
 
     /// Carries a file through some machines, of which only one is on at a time (S10).
-    fn carry_stick(&mut self) -> Result<(), Failure> {
-        self.pause(Duration::from_secs(600));
-        let mut route = self.shuffled();
-        route.extend(self.shuffled());
-        let visits = 2 + self.pick(route.len() - 1);
+    fn sync_by_usb_stick(&mut self) -> Result<(), RunFailure> {
+        self.pass_time_offline(Duration::from_secs(600));
+        let mut route = self.shuffled_people();
+        route.extend(self.shuffled_people());
+        let visits = 2 + self.random_index(route.len() - 1);
         route.truncate(visits);
-        self.tell(format!("a stick visits {}", self.names(&route)));
+        self.log_story_line(format!("a stick visits {}", self.format_names(&route)));
 
         let mut stick: Option<Vec<u8>> = None;
         for person in route {
@@ -189,13 +189,13 @@ impl Life<'_> {
 
             // A machine that refuses the file, or cannot write it, leaves the stick as it is.
             let is_read =
-                stick.as_ref().is_none_or(|file| self.world.members[machine].import(file));
-            self.use_machine(person)?;
-            if is_read && let Some(file) = self.world.members[machine].export(self.page) {
+                stick.as_ref().is_none_or(|file| self.world.members[machine].import_bundle(file));
+            self.act_as_online_member(person)?;
+            if is_read && let Some(file) = self.world.members[machine].export_bundle(self.page) {
                 stick = Some(file);
             }
 
-            self.world.settle(machine);
+            self.world.report_changes_and_check(machine);
             self.switch_off(machine);
             self.run_for(Duration::from_secs(2))?;
         }

@@ -2,7 +2,7 @@
 
 use std::{net::Ipv4Addr, time::Duration};
 
-use super::{Failure, Life};
+use super::{RunFailure, ClubSimulation};
 use crate::{
     api::problem::{InternalProblem, Problem, ProblemKind, Remedy, stop::PageStall},
     daemon::handlers::problems,
@@ -11,13 +11,13 @@ use crate::{
     node::Node,
     page::genesis::Parameters,
     simulation::people,
-    time::millis,
+    time::to_millis,
 };
 
 /// The time in which the new change has to become final.
-const DEADLINE: Duration = Duration::from_secs(3600);
+const FINALITY_DEADLINE: Duration = Duration::from_secs(3600);
 /// How often people look at their machines meanwhile (choice).
-const LOOK_INTERVAL: Duration = Duration::from_secs(10);
+const STATUS_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// The time in which the machines finish their last seals and syncs (choice: two intervals between seals, and retries).
 const SETTLE_TIME: Duration = Duration::from_secs(150);
 /// How long people wait for an absent member before they accept the risk of a fork (choice: machines that are on have synced by then).
@@ -25,17 +25,17 @@ const WITNESS_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long the lines may be down during a seal (choice: longer than the pause between two requests).
 const OUTAGE_TIME: Duration = Duration::from_secs(5);
 
-const NAME: &str = "last";
-const ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 51, 100, 1);
+const LAST_CHANGE_NAME: &str = "last";
+const LAST_CHANGE_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 51, 100, 1);
 
-impl Life<'_> {
-    pub(super) fn check_progress(&mut self) -> Result<(), Failure> {
-        let quorum = self.gather_quorum()?;
+impl ClubSimulation<'_> {
+    pub(super) fn check_progress(&mut self) -> Result<(), RunFailure> {
+        let quorum = self.switch_on_quorum()?;
 
-        let mut has_outage = self.happens(30);
+        let mut has_outage = self.happens_with_percent(30);
 
-        let patient_until = self.world.now() + millis(WITNESS_TIMEOUT);
-        let end = self.world.now() + millis(DEADLINE);
+        let patient_until = self.world.now() + to_millis(WITNESS_TIMEOUT);
+        let end = self.world.now() + to_millis(FINALITY_DEADLINE);
         while !quorum.iter().all(|person| self.is_final_for(*person)) {
             if self.world.now() >= end {
                 return Err(
@@ -44,8 +44,8 @@ impl Life<'_> {
             }
 
             let before = self.newest_votes();
-            if self.run_until(LOOK_INTERVAL, &|life| has_outage && life.newest_votes() != before)? {
-                self.cut_lines()?;
+            if self.run_until(STATUS_CHECK_INTERVAL, &|life| has_outage && life.newest_votes() != before)? {
+                self.drop_messages_briefly()?;
                 has_outage = false;
             }
 
@@ -54,7 +54,7 @@ impl Life<'_> {
                 if self.world.now() >= patient_until {
                     self.end_wait_for_absent(*person, &quorum)?;
                 }
-                self.vote(*person, Choice::Approve)?;
+                self.vote_on_open_proposals(*person, Choice::Approve)?;
             }
             self.propose_last_change(&quorum)?;
         }
@@ -63,14 +63,14 @@ impl Life<'_> {
         for person in &quorum {
             self.check_not_stopped(*person)?;
         }
-        self.world.judge()
+        self.world.check_final_state()
     }
 
     /// Accepts the risk of a fork, if a person's machine says that it waits only for members who never return (S5).
-    fn end_wait_for_absent(&mut self, person: usize, quorum: &[usize]) -> Result<(), Failure> {
+    fn end_wait_for_absent(&mut self, person: usize, quorum: &[usize]) -> Result<(), RunFailure> {
         let Some(node) = self.node_of(person) else { return Ok(()) };
         let is_present = |member: &PublicKey| {
-            quorum.iter().any(|other| people::key(self.people[*other].name).public() == *member)
+            quorum.iter().any(|other| people::participant_secret_key(self.people[*other].name).public() == *member)
         };
         if awaited_members(&node).is_none_or(|members| members.iter().any(is_present)) {
             return Ok(());
@@ -82,14 +82,14 @@ impl Life<'_> {
         self.world.seals.retain(|(_, height), _| *height <= kept);
 
         node.accept_fork_risk(&self.page).map_err(|failure| failure.message)?;
-        self.world.settle(self.people[person].machine);
-        self.tell(format!("{} accepts the risk of a fork", self.people[person].name));
+        self.world.report_changes_and_check(self.people[person].machine);
+        self.log_story_line(format!("{} accepts the risk of a fork", self.people[person].name));
         Ok(())
     }
 
     /// Loses all messages for a moment. The connections stay, so only repeated requests can make up for that.
-    fn cut_lines(&mut self) -> Result<(), Failure> {
-        self.tell("the lines are down for a moment".to_owned());
+    fn drop_messages_briefly(&mut self) -> Result<(), RunFailure> {
+        self.log_story_line("the lines are down for a moment".to_owned());
         let machines = self.world.members.len();
 
         self.world.connectivity.group = (0..machines).collect();
@@ -99,16 +99,16 @@ impl Life<'_> {
     }
 
     /// Switches on the machines of a quorum, often of the smallest quorum, and switches off all other machines.
-    fn gather_quorum(&mut self) -> Result<Vec<usize>, Failure> {
+    fn switch_on_quorum(&mut self) -> Result<Vec<usize>, RunFailure> {
         let mut absent: Vec<usize> = Vec::new();
         let mut quorum: Vec<usize> = Vec::new();
-        for person in self.shuffled() {
+        for person in self.shuffled_people() {
             absent.push(person);
-            if self.happens(25) || !self.keeps_quorum_without(&absent) {
+            if self.happens_with_percent(25) || !self.keeps_quorum_without(&absent) {
                 quorum.extend(absent.pop());
             }
         }
-        self.tell(format!("{} stay connected", self.names(&quorum)));
+        self.log_story_line(format!("{} stay connected", self.format_names(&quorum)));
 
         self.switch_on_only(&quorum)?;
         Ok(quorum)
@@ -133,28 +133,28 @@ impl Life<'_> {
     }
 
     /// Proposes the last change, unless a machine has it already.
-    fn propose_last_change(&mut self, quorum: &[usize]) -> Result<(), Failure> {
+    fn propose_last_change(&mut self, quorum: &[usize]) -> Result<(), RunFailure> {
         let has_change = |person: &usize| {
             let Some(page) = self.page_of(*person) else { return false };
             let mut open = page.proposals().filter_map(|proposal| proposal.sets());
-            self.is_final_for(*person) || open.any(|sets| people::has_address(sets, ADDRESS))
+            self.is_final_for(*person) || open.any(|sets| people::has_address(sets, LAST_CHANGE_ADDRESS))
         };
 
         if !quorum.iter().any(has_change) {
-            let author = quorum[self.pick(quorum.len())];
-            self.set(author, NAME, ADDRESS)?;
+            let author = quorum[self.random_index(quorum.len())];
+            self.run_set_command(author, LAST_CHANGE_NAME, LAST_CHANGE_ADDRESS)?;
         }
         Ok(())
     }
 
     fn is_final_for(&self, person: usize) -> bool {
         let Some(page) = self.page_of(person) else { return false };
-        let entry = people::owner(&page, NAME).ok().and_then(|owner| page.page().entry(&owner));
-        entry.is_some_and(|entry| people::has_address(&entry.sets, ADDRESS))
+        let entry = people::parse_owner(&page, LAST_CHANGE_NAME).ok().and_then(|owner| page.page().entry(&owner));
+        entry.is_some_and(|entry| people::has_address(&entry.sets, LAST_CHANGE_ADDRESS))
     }
 
     /// A page that makes progress must not be reported as stopped.
-    fn check_not_stopped(&self, person: usize) -> Result<(), Failure> {
+    fn check_not_stopped(&self, person: usize) -> Result<(), RunFailure> {
         let member = &self.world.members[self.people[person].machine];
         let is_overdue = member.node.iter().any(|node| node.seal_overdue_for(&self.page).is_some());
 
@@ -165,24 +165,24 @@ impl Life<'_> {
     }
 
     /// Runs the remedy of each problem on a person's machine.
-    pub(super) fn follow_advice(&mut self, person: usize) -> Result<(), Failure> {
+    pub(super) fn follow_advice(&mut self, person: usize) -> Result<(), RunFailure> {
         let Some((node, page)) = self.node_of(person).zip(self.page_of(person)) else {
             return Ok(());
         };
         let name = self.people[person].name;
 
         // After `djdns join`, a newcomer's machine hosts as soon as she is admitted.
-        let key = people::key(name).public();
+        let key = people::participant_secret_key(name).public();
         if page.presence(&key).is_none() {
             let is_replacement = self.people[person].faulty_since.is_some();
-            self.host(person, is_replacement)?;
+            self.run_host_command(person, is_replacement)?;
         }
 
         for Problem { kind, remedy, .. } in problems::collect_sealing_problems(&node) {
             match (kind, remedy) {
                 (ProblemKind::AfterRestore { .. }, Some(Remedy::Host { .. })) => {
-                    self.host(person, true)?;
-                    self.tell(format!("{name} runs `host --old-node-lost`"));
+                    self.run_host_command(person, true)?;
+                    self.log_story_line(format!("{name} runs `host --old-node-lost`"));
                 }
                 (ProblemKind::DiskFull, _) => {
                     self.world.members[self.people[person].machine].disk.set_space(None);
@@ -198,7 +198,7 @@ impl Life<'_> {
     }
 
     /// A failure with the story of the run, and the state of each machine that is on.
-    pub(super) fn report(&self, failure: &str) -> Failure {
+    pub(super) fn build_failure_report(&self, failure: &str) -> RunFailure {
         let mut lines = vec![failure.to_owned()];
         lines.extend(self.story.iter().cloned());
 

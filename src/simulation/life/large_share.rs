@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::{CONNECT_TIME, FOUNDING_TIME, Failure, Life};
+use super::{CONNECT_TIME, FOUNDING_TIMEOUT, RunFailure, ClubSimulation};
 use crate::{
     governance::{Governance, ballot::Choice, seal::Step},
     simulation::member::{
@@ -14,13 +14,13 @@ use crate::{
 };
 
 /// How long a meeting waits for a vote or a seal (choice: the page's interval between seals, and some rounds).
-const SEAL_TIME: Duration = Duration::from_secs(80);
+const SEAL_TIMEOUT: Duration = Duration::from_secs(80);
 /// How often the members who are behind look at their machines, and the time between two looks (choice: some rounds).
-const LOOKS: usize = 4;
-const LOOK_INTERVAL: Duration = Duration::from_secs(10);
+const STATUS_CHECKS: usize = 4;
+const STATUS_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The parts that the members play.
-struct Cast {
+struct MemberRoles {
     delegate: usize,
     lenders: Vec<usize>,
     /// They hold a bare quorum together with the delegate.
@@ -29,10 +29,10 @@ struct Cast {
     absent: Vec<usize>,
 }
 
-impl Life<'_> {
+impl ClubSimulation<'_> {
     /// Call this while all members are on, and each signs for her own seat.
-    pub(super) fn lose_large_share(&mut self) -> Result<(), Failure> {
-        let Some(cast) = self.draw_cast() else { return Ok(()) };
+    pub(super) fn simulate_large_share_loss(&mut self) -> Result<(), RunFailure> {
+        let Some(cast) = self.draw_member_roles() else { return Ok(()) };
         self.lend_seats(&cast)?;
         self.seal_without_absent(&cast)?;
 
@@ -42,7 +42,7 @@ impl Life<'_> {
         self.switch_on_only(&[])?;
 
         let mut group = [&cast.absent[..], &[cast.delegate]].concat();
-        if self.happens(50) {
+        if self.happens_with_percent(50) {
             self.restore_same_node(cast.delegate)?;
         } else {
             self.replace_machine(cast.delegate, true)?;
@@ -51,28 +51,28 @@ impl Life<'_> {
         }
 
         // A witness who lacks the seal does not make the replacement catch up, but shows it a lock.
-        if self.happens(25) {
+        if self.happens_with_percent(25) {
             group.push(cast.witnesses[0]);
         }
-        self.meet_replacement(&group)
+        self.seal_with_replacement_node(&group)
     }
 
     /// `None` in a club of three, where such a share seals alone.
-    fn draw_cast(&mut self) -> Option<Cast> {
+    fn draw_member_roles(&mut self) -> Option<MemberRoles> {
         let total = self.people.len() as u64;
         let quorum = self.page_of(0)?.seal_quorum();
         if quorum == total {
             return None;
         }
-        let share = self.world.chance.between(2 * quorum - total, quorum - 1);
+        let share = self.world.chance.next_between(2 * quorum - total, quorum - 1);
 
-        let mut lenders = self.shuffled();
+        let mut lenders = self.shuffled_people();
         let absent = lenders.split_off(quorum as usize);
         let witnesses = lenders.split_off(share as usize);
-        Some(Cast { delegate: lenders.pop()?, lenders, witnesses, absent })
+        Some(MemberRoles { delegate: lenders.pop()?, lenders, witnesses, absent })
     }
 
-    fn lend_seats(&mut self, cast: &Cast) -> Result<(), Failure> {
+    fn lend_seats(&mut self, cast: &MemberRoles) -> Result<(), RunFailure> {
         let machine = self.people[cast.delegate].machine;
         for lender in &cast.lenders {
             self.lend_seat(*lender, cast.delegate)?;
@@ -83,47 +83,47 @@ impl Life<'_> {
         let has_moved = |page: Governance| {
             page.speakers().filter(|speaker| speaker.node == node).count() > cast.lenders.len()
         };
-        let is_sealed = |life: &Life<'_>| {
+        let is_sealed = |life: &ClubSimulation<'_>| {
             (0..life.people.len()).all(|person| life.page_of(person).is_some_and(has_moved))
         };
-        if !self.run_until(FOUNDING_TIME, &is_sealed)? {
+        if !self.run_until(FOUNDING_TIMEOUT, &is_sealed)? {
             return Err("the loans are not sealed".to_owned());
         }
 
         self.back_up(cast.delegate);
         let name = self.people[cast.delegate].name;
-        self.tell(format!(
+        self.log_story_line(format!(
             "{name} signs for {} too, and makes a backup",
-            self.names(&cast.lenders)
+            self.format_names(&cast.lenders)
         ));
         Ok(())
     }
 
     /// The delegate and the witnesses decide a change. Its seal is complete, or the meeting ends at any step.
-    fn seal_without_absent(&mut self, cast: &Cast) -> Result<(), Failure> {
+    fn seal_without_absent(&mut self, cast: &MemberRoles) -> Result<(), RunFailure> {
         let mut group = [&cast.witnesses[..], &[cast.delegate]].concat();
         // A lender's machine has no seat, and passes votes on as a mailbox does.
-        if self.happens(30) {
+        if self.happens_with_percent(30) {
             group.push(cast.lenders[0]);
         }
         self.switch_on_only(&group)?;
-        self.tell(format!("{} meet", self.names(&group)));
+        self.log_story_line(format!("{} meet", self.format_names(&group)));
 
         let height = self.newest_height() + 1;
         self.delay_precommits(cast, height);
         self.propose_name(cast.delegate)?;
         self.run_for(CONNECT_TIME)?;
         for person in &group {
-            self.vote(*person, Choice::Approve)?;
+            self.vote_on_open_proposals(*person, Choice::Approve)?;
         }
 
-        if self.happens(60) {
-            self.run_until(SEAL_TIME, &|life| life.newest_height() >= height)?;
+        if self.happens_with_percent(60) {
+            self.run_until(SEAL_TIMEOUT, &|life| life.newest_height() >= height)?;
         } else {
-            let steps = self.world.chance.between(1, 2 * group.len() as u64);
-            self.run_steps(steps, SEAL_TIME)?;
+            let steps = self.world.chance.next_between(1, 2 * group.len() as u64);
+            self.run_for_seal_votes(steps, SEAL_TIMEOUT)?;
         }
-        let rest = Duration::from_millis(self.world.chance.between(0, 150));
+        let rest = Duration::from_millis(self.world.chance.next_between(0, 150));
         self.run_for(rest)?;
 
         self.release_late_messages();
@@ -131,7 +131,7 @@ impl Life<'_> {
     }
 
     /// Keeps the delegate's precommits from some of the witnesses.
-    fn delay_precommits(&mut self, cast: &Cast, height: u64) {
+    fn delay_precommits(&mut self, cast: &MemberRoles, height: u64) {
         let node = self.world.members[self.people[cast.delegate].machine].key.raw();
 
         for witness in &cast.witnesses {
@@ -140,37 +140,37 @@ impl Life<'_> {
             for round in 0..self.people.len() as u32 {
                 late.delay(round, LateMessage::Vote(Step::Precommit, node));
             }
-            if self.happens(50) {
+            if self.happens_with_percent(50) {
                 self.world.members[self.people[*witness].machine].late = late;
             }
         }
     }
 
     /// Each lender names her own machine, because the machine that had her seat is lost.
-    fn take_seats_back(&mut self, lenders: &[usize]) -> Result<(), Failure> {
+    fn take_seats_back(&mut self, lenders: &[usize]) -> Result<(), RunFailure> {
         for lender in lenders {
             self.switch_on(self.people[*lender].machine)?;
-            if self.host(*lender, true)? {
+            if self.run_host_command(*lender, true)? {
                 self.people[*lender].lent_to = None;
-                self.tell(format!("{} runs `host --old-node-lost`", self.people[*lender].name));
+                self.log_story_line(format!("{} runs `host --old-node-lost`", self.people[*lender].name));
             }
         }
         Ok(())
     }
 
     /// These people hold a quorum with the replacement, and try to seal another change.
-    fn meet_replacement(&mut self, group: &[usize]) -> Result<(), Failure> {
+    fn seal_with_replacement_node(&mut self, group: &[usize]) -> Result<(), RunFailure> {
         self.switch_on_only(group)?;
-        self.tell(format!("{} meet", self.names(group)));
+        self.log_story_line(format!("{} meet", self.format_names(group)));
         self.run_for(CONNECT_TIME)?;
         self.propose_name(group[0])?;
 
-        for _ in 0..LOOKS {
+        for _ in 0..STATUS_CHECKS {
             for person in group {
                 self.follow_advice(*person)?;
-                self.vote(*person, Choice::Approve)?;
+                self.vote_on_open_proposals(*person, Choice::Approve)?;
             }
-            self.run_for(LOOK_INTERVAL)?;
+            self.run_for(STATUS_CHECK_INTERVAL)?;
         }
         Ok(())
     }

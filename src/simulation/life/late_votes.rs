@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::{CONNECT_TIME, Failure, Life};
+use super::{CONNECT_TIME, RunFailure, ClubSimulation};
 use crate::{
     governance::{
         ballot::Choice,
@@ -29,24 +29,24 @@ const ROUNDS_MAX: u64 = 6;
 /// The meeting ends after so many votes for each member (choice: two in each round, and some rounds without a pattern).
 const VOTES_PER_MEMBER_MAX: usize = 20;
 
-impl Life<'_> {
+impl ClubSimulation<'_> {
     /// All machines are on, and decide a change over several rounds.
-    pub(super) fn meet_with_late_votes(&mut self) -> Result<(), Failure> {
-        let group = self.shuffled();
+    pub(super) fn meet_with_late_votes(&mut self) -> Result<(), RunFailure> {
+        let group = self.shuffled_people();
         self.switch_on_only(&group)?;
         self.run_for(CONNECT_TIME)?;
         let Some(page) = self.page_of(group[0]) else { return Ok(()) };
 
         let electorate = page.electorate();
-        let rounds = self.world.chance.between(2, ROUNDS_MAX) as u32;
+        let rounds = self.world.chance.next_between(2, ROUNDS_MAX) as u32;
         self.draw_late_messages(&electorate, rounds);
-        self.tell(format!("all meet, and messages of {rounds} rounds are late"));
+        self.log_story_line(format!("all meet, and messages of {rounds} rounds are late"));
 
         self.propose_name(group[0])?;
         self.run_for(Duration::from_millis(500))?;
         for person in &group {
             self.follow_advice(*person)?;
-            self.vote(*person, Choice::Approve)?;
+            self.vote_on_open_proposals(*person, Choice::Approve)?;
         }
 
         self.run_late_rounds(electorate.height, rounds)?;
@@ -66,11 +66,11 @@ impl Life<'_> {
             nodes.sort_by_key(|node| !locked.contains(node));
             let (outside, inside) = split_off_quorum(&nodes, electorate, round);
 
-            match self.pick(10) {
+            match self.random_index(10) {
                 0..=5 => locked.extend(self.lock_one_node(electorate, round, &inside, &outside)),
                 6 => self.hide_quorum(Step::Prevote, round, &inside, &outside),
                 7 => self.hide_quorum(Step::Precommit, round, &inside, &outside),
-                _ => self.leave_behind(round, &inside, &outside),
+                _ => self.leave_minority_behind(round, &inside, &outside),
             }
         }
 
@@ -92,10 +92,10 @@ impl Life<'_> {
         let mut candidates = inside.to_vec();
         candidates.retain(|node| Some(*node) != electorate.proposer(round + 1));
         let later = electorate.proposer(round + 2).filter(|node| candidates.contains(node));
-        let locked = later.or(self.world.chance.one_of(&candidates).copied())?;
+        let locked = later.or(self.world.chance.choose(&candidates).copied())?;
 
-        self.delay(round, LateMessage::Proposal, outside);
-        self.delay(round, LateMessage::Vote(Step::Prevote, locked), &[inside, outside].concat());
+        self.delay_message(round, LateMessage::Proposal, outside);
+        self.delay_message(round, LateMessage::Vote(Step::Prevote, locked), &[inside, outside].concat());
         Some(locked)
     }
 
@@ -103,22 +103,22 @@ impl Life<'_> {
     fn hide_quorum(&mut self, step: Step, round: u32, inside: &[RawKey], outside: &[RawKey]) {
         let [first, .., last] = *inside else { return };
 
-        self.delay(round, LateMessage::Proposal, outside);
-        self.delay(round, LateMessage::Vote(Step::Prevote, first), outside);
-        self.delay(round, LateMessage::Vote(step, first), &[inside, outside].concat());
-        self.delay(round, LateMessage::Vote(step, last), &[first]);
+        self.delay_message(round, LateMessage::Proposal, outside);
+        self.delay_message(round, LateMessage::Vote(Step::Prevote, first), outside);
+        self.delay_message(round, LateMessage::Vote(step, first), &[inside, outside].concat());
+        self.delay_message(round, LateMessage::Vote(step, last), &[first]);
     }
 
     /// No node gets the proposal, and the nodes outside the quorum do not learn that the round ends.
-    fn leave_behind(&mut self, round: u32, inside: &[RawKey], outside: &[RawKey]) {
-        self.delay(round, LateMessage::Proposal, &[inside, outside].concat());
+    fn leave_minority_behind(&mut self, round: u32, inside: &[RawKey], outside: &[RawKey]) {
+        self.delay_message(round, LateMessage::Proposal, &[inside, outside].concat());
 
         for voter in inside {
-            self.delay(round, LateMessage::Vote(Step::Precommit, *voter), outside);
+            self.delay_message(round, LateMessage::Vote(Step::Precommit, *voter), outside);
         }
     }
 
-    fn delay(&mut self, round: u32, message: LateMessage, receivers: &[RawKey]) {
+    fn delay_message(&mut self, round: u32, message: LateMessage, receivers: &[RawKey]) {
         for member in &mut self.world.members {
             let node = member.key.raw();
             let is_own = matches!(message, LateMessage::Vote(_, voter) if voter == node);
@@ -129,13 +129,13 @@ impl Life<'_> {
     }
 
     fn shuffled_nodes(&mut self, electorate: &Electorate) -> Vec<RawKey> {
-        let people = self.shuffled().into_iter();
+        let people = self.shuffled_people().into_iter();
         let nodes = people.map(|person| self.world.members[self.people[person].machine].key.raw());
         nodes.filter(|node| electorate.power.contains_key(node)).collect()
     }
 
     /// Runs vote by vote, until the height is sealed or nothing happens any more.
-    fn run_late_rounds(&mut self, height: u64, rounds: u32) -> Result<(), Failure> {
+    fn run_late_rounds(&mut self, height: u64, rounds: u32) -> Result<(), RunFailure> {
         let mut timeout = FIRST_VOTE_TIMEOUT;
         let mut newest_round = 0;
         let mut is_released = false;
@@ -153,14 +153,14 @@ impl Life<'_> {
                 continue;
             };
             newest_round = vote.round.max(newest_round);
-            self.release_some(newest_round, if newest_round < rounds { 2 } else { 10 });
+            self.release_some_late_messages(newest_round, if newest_round < rounds { 2 } else { 10 });
             self.disturb_voter(person, vote)?;
         }
         Ok(())
     }
 
     /// Returns who has voted next. `None` if no machine has within this time, or a height has ended.
-    fn run_to_next_vote(&mut self, timeout: Duration) -> Result<Option<(usize, Vote)>, Failure> {
+    fn run_to_next_vote(&mut self, timeout: Duration) -> Result<Option<(usize, Vote)>, RunFailure> {
         let before = self.newest_votes();
         self.run_until(timeout, &|life| life.newest_votes() != before)?;
 
@@ -170,10 +170,10 @@ impl Life<'_> {
     }
 
     /// Lets the late messages of each earlier round reach each machine, in so many of a hundred cases.
-    fn release_some(&mut self, current_round: u32, percent: u64) {
+    fn release_some_late_messages(&mut self, current_round: u32, percent: u64) {
         for machine in 0..self.world.members.len() {
             for round in 0..current_round {
-                if self.happens(percent) {
+                if self.happens_with_percent(percent) {
                     self.world.members[machine].late.release_round(round);
                 }
             }
@@ -187,20 +187,20 @@ impl Life<'_> {
     }
 
     /// Sometimes lets something happen to a machine that has just voted, and more often if that vote is a lock.
-    fn disturb_voter(&mut self, person: usize, vote: Vote) -> Result<(), Failure> {
+    fn disturb_voter(&mut self, person: usize, vote: Vote) -> Result<(), RunFailure> {
         let is_lock = vote.step == Step::Precommit && vote.seal.is_some();
-        if !self.happens(if is_lock { 35 } else { 4 }) {
+        if !self.happens_with_percent(if is_lock { 35 } else { 4 }) {
             return Ok(());
         }
 
         // The vote may or may not reach a peer.
-        let rest = Duration::from_millis(self.world.chance.between(0, 150));
+        let rest = Duration::from_millis(self.world.chance.next_between(0, 150));
         self.run_for(rest)?;
 
-        if self.happens(50) {
+        if self.happens_with_percent(50) {
             self.cut_power(person);
         } else {
-            self.mishap_of(person)?;
+            self.inject_fault_for_person(person)?;
         }
         self.switch_on(self.people[person].machine)
     }
@@ -211,8 +211,8 @@ impl Life<'_> {
         self.reached.insert((RareState::CrashAfterVote, page.page().seal()));
 
         let survival = Survival { bytes: Bytes::Lost, names: Names::Lost };
-        self.world.halt(self.people[person].machine, Some(survival));
-        self.tell(format!("the machine of {} loses power", self.people[person].name));
+        self.world.stop_node(self.people[person].machine, Some(survival));
+        self.log_story_line(format!("the machine of {} loses power", self.people[person].name));
     }
 }
 

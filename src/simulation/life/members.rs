@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use super::{Failure, Life};
+use super::{RunFailure, ClubSimulation};
 use crate::{
     beacon::Beacon,
     governance::{
@@ -17,13 +17,13 @@ use crate::{
     key::SecretKey,
     node::Node,
     simulation::{
-        actions::{kept, propose, sign},
+        actions::{clean_shutdown_disk_state, build_proposal, sign},
         people,
     },
 };
 
 /// A member at her running machine.
-struct Author<'a> {
+struct SigningMember<'a> {
     node: &'a Node,
     page: &'a Governance,
     key: &'a SecretKey,
@@ -31,42 +31,42 @@ struct Author<'a> {
     sequence: u64,
 }
 
-impl Life<'_> {
+impl ClubSimulation<'_> {
     /// Submits what a member signs. Returns whether her machine has accepted anything.
-    fn submit(
+    fn sign_and_submit(
         &mut self,
         person: usize,
-        draft: &dyn Fn(Author<'_>) -> Result<Vec<Statement>, Failure>,
-    ) -> Result<bool, Failure> {
+        draft: &dyn Fn(SigningMember<'_>) -> Result<Vec<Statement>, RunFailure>,
+    ) -> Result<bool, RunFailure> {
         let Some((node, page)) = self.node_of(person).zip(self.page_of(person)) else {
             return Ok(false);
         };
-        let key = people::key(self.people[person].name);
+        let key = people::participant_secret_key(self.people[person].name);
         if page.page().roster().power(&key.public()).is_none() {
             return Ok(false);
         }
 
         // As in a real draft, the seal clock dates the ballot (S6).
-        let time = node.milliseconds() - crate::time::millis(node.clock_lag(&page));
+        let time = node.milliseconds() - crate::time::to_millis(node.clock_lag(&page));
         let sequence = time.max(page.next_sequence(&key.public()));
-        let statements = draft(Author { node: &node, page: &page, key: &key, sequence })?;
+        let statements = draft(SigningMember { node: &node, page: &page, key: &key, sequence })?;
 
         let machine = self.people[person].machine;
-        let is_accepted = !statements.is_empty() && self.world.submit(machine, &node, &statements);
-        self.world.settle(machine);
+        let is_accepted = !statements.is_empty() && self.world.submit_statements(machine, &node, &statements);
+        self.world.report_changes_and_check(machine);
         Ok(is_accepted)
     }
 
     /// `djdns set`.
-    pub(super) fn set(
+    pub(super) fn run_set_command(
         &mut self,
         person: usize,
         name: &str,
         address: Ipv4Addr,
-    ) -> Result<bool, Failure> {
-        self.submit(person, &|Author { node, page, key, sequence }| {
-            let owner = people::owner(page, name)?;
-            let proposed = propose(page, (node, key), sequence, &owner, people::addressed(address));
+    ) -> Result<bool, RunFailure> {
+        self.sign_and_submit(person, &|SigningMember { node, page, key, sequence }| {
+            let owner = people::parse_owner(page, name)?;
+            let proposed = build_proposal(page, (node, key), sequence, &owner, people::address_record_sets(address));
             Ok(proposed?.unwrap_or_default())
         })
     }
@@ -76,8 +76,8 @@ impl Life<'_> {
         &mut self,
         person: usize,
         change: &RosterChange,
-    ) -> Result<bool, Failure> {
-        self.submit(person, &|Author { node, page, key, sequence }| {
+    ) -> Result<bool, RunFailure> {
+        self.sign_and_submit(person, &|SigningMember { node, page, key, sequence }| {
             let base = page.base(&key.public(), node.now());
             let [slots, _] = page.free_slots_at(&node.key(), &key.public(), &base, [1, 0]);
             let Some(slot) = slots.first().copied() else { return Ok(Vec::new()) };
@@ -87,14 +87,14 @@ impl Life<'_> {
             let operation = Operation { author: key.public().raw(), slot, base, change };
             let operation = sign(page, Body::Operation(operation), key)?;
 
-            let approval = people::ballot(key, sequence, vec![(operation.id(), Choice::Approve)]);
+            let approval = people::build_ballot(key, sequence, vec![(operation.id(), Choice::Approve)]);
             Ok(vec![operation, sign(page, approval, key)?])
         })
     }
 
     /// `djdns vote`, on each open proposal on which she has not made this choice.
-    pub(super) fn vote(&mut self, person: usize, choice: Choice) -> Result<bool, Failure> {
-        self.submit(person, &|Author { page, key, sequence, .. }| {
+    pub(super) fn vote_on_open_proposals(&mut self, person: usize, choice: Choice) -> Result<bool, RunFailure> {
+        self.sign_and_submit(person, &|SigningMember { page, key, sequence, .. }| {
             let mut rows: Vec<(Id, Choice)> = Vec::new();
             for proposal in page.proposals() {
                 let own = proposal.cast().find(|(voter, _)| **voter == key.public());
@@ -106,12 +106,12 @@ impl Life<'_> {
             if rows.is_empty() {
                 return Ok(Vec::new());
             }
-            Ok(vec![sign(page, people::ballot(key, sequence, rows), key)?])
+            Ok(vec![sign(page, people::build_ballot(key, sequence, rows), key)?])
         })
     }
 
     /// `djdns host`, with or without `--old-node-lost`.
-    pub(super) fn host(&mut self, person: usize, is_old_lost: bool) -> Result<bool, Failure> {
+    pub(super) fn run_host_command(&mut self, person: usize, is_old_lost: bool) -> Result<bool, RunFailure> {
         let machine = &self.world.members[self.people[person].machine];
         let node = machine.key.raw();
         let mut beacons: Vec<String> = machine.beacon().iter().map(Beacon::to_string).collect();
@@ -124,9 +124,9 @@ impl Life<'_> {
     }
 
     /// `djdns delegate --seat`.
-    pub(super) fn lend_seat(&mut self, lender: usize, delegate: usize) -> Result<bool, Failure> {
+    pub(super) fn lend_seat(&mut self, lender: usize, delegate: usize) -> Result<bool, RunFailure> {
         let node = self.world.members[self.people[delegate].machine].key.raw();
-        let delegate = people::key(self.people[delegate].name);
+        let delegate = people::participant_secret_key(self.people[delegate].name);
 
         self.change_presence(lender, &|presence| {
             people::lend_all(presence, &delegate);
@@ -140,19 +140,19 @@ impl Life<'_> {
         &mut self,
         person: usize,
         change: &dyn Fn(&mut Presence),
-    ) -> Result<bool, Failure> {
-        self.submit(person, &|Author { page, key, sequence, .. }| {
+    ) -> Result<bool, RunFailure> {
+        self.sign_and_submit(person, &|SigningMember { page, key, sequence, .. }| {
             let change = |presence: &mut Presence| {
                 presence.joined_by = page.joined_by(&key.public()).into_iter().collect();
                 change(presence);
             };
-            Ok(vec![sign(page, people::presence(page, key, change, sequence), key)?])
+            Ok(vec![sign(page, people::build_presence(page, key, change, sequence), key)?])
         })
     }
 
     /// `djdns backup --keys`.
     pub(super) fn back_up(&mut self, person: usize) {
         let disk = &self.world.members[self.people[person].machine].disk;
-        self.people[person].backup = disk.reboot(kept());
+        self.people[person].backup = disk.reboot(clean_shutdown_disk_state());
     }
 }

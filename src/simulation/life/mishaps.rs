@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::{Failure, Life, Person, disks};
+use super::{RunFailure, ClubSimulation, SimulatedPerson, disks};
 use crate::{
     governance::{Governance, speakers::Speaker},
     simulation::people,
@@ -13,151 +13,151 @@ use crate::{
 /// The share of faulty seats from which a page may fork (S2).
 const FAULTY_PERCENT: usize = 40;
 
-impl Life<'_> {
+impl ClubSimulation<'_> {
     /// Lets something happen to one machine, mostly to a machine that is on.
-    pub(super) fn mishap(&mut self) -> Result<(), Failure> {
-        let present = self.present();
-        let person = match self.world.chance.one_of(&present) {
-            Some(person) if self.happens(85) => *person,
-            _ => self.pick(self.people.len()),
+    pub(super) fn inject_random_fault(&mut self) -> Result<(), RunFailure> {
+        let present = self.online_people();
+        let person = match self.world.chance.choose(&present) {
+            Some(person) if self.happens_with_percent(85) => *person,
+            _ => self.random_index(self.people.len()),
         };
-        self.mishap_of(person)
+        self.inject_fault_for_person(person)
     }
 
-    pub(super) fn mishap_of(&mut self, person: usize) -> Result<(), Failure> {
+    pub(super) fn inject_fault_for_person(&mut self, person: usize) -> Result<(), RunFailure> {
         self.clear_faults();
-        match self.pick(10) {
-            0 => self.crash(person),
+        match self.random_index(10) {
+            0 => self.crash_machine(person),
             1 => self.fill_disk(person),
             _ if !self.may_become_faulty(person) => Ok(()),
-            _ if self.people[person].twin.is_some() => self.use_twin(person),
+            _ if self.people[person].twin.is_some() => self.switch_to_copied_directory(person),
             2..=5 => {
-                let is_lost = self.happens(80);
+                let is_lost = self.happens_with_percent(80);
                 self.replace_machine(person, is_lost)
             }
             6 | 7 => self.restore_same_node(person),
-            8 => self.roll_back(person),
+            8 => self.roll_back_data_directory(person),
             _ => self.copy_directory(person),
         }
     }
 
-    fn crash(&mut self, person: usize) -> Result<(), Failure> {
+    fn crash_machine(&mut self, person: usize) -> Result<(), RunFailure> {
         if self.node_of(person).is_none() {
             return Ok(());
         }
-        let write = self.pick(12);
-        let bytes = self.pick(400);
+        let write = self.random_index(12);
+        let bytes = self.random_index(400);
         let machine = self.people[person].machine;
         self.world.members[machine].disk.crash_at(write, bytes);
 
-        self.tell(format!("the machine of {} crashes", self.people[person].name));
+        self.log_story_line(format!("the machine of {} crashes", self.people[person].name));
         self.run_for(Duration::from_secs(3))?;
         self.switch_off(machine);
         Ok(())
     }
 
-    fn fill_disk(&mut self, person: usize) -> Result<(), Failure> {
+    fn fill_disk(&mut self, person: usize) -> Result<(), RunFailure> {
         if self.node_of(person).is_none() {
             return Ok(());
         }
-        let free = self.pick(600);
+        let free = self.random_index(600);
         let disk = &self.world.members[self.people[person].machine].disk;
         disk.set_space(Some(disk.used() + free));
 
-        self.tell(format!("the disk of {} is full", self.people[person].name));
+        self.log_story_line(format!("the disk of {} is full", self.people[person].name));
         self.run_for(Duration::from_secs(5))
     }
 
     /// Restores a backup on a new machine, with a new node key. The old machine is lost, or runs until the next pause.
-    pub(super) fn replace_machine(&mut self, person: usize, is_lost: bool) -> Result<(), Failure> {
+    pub(super) fn replace_machine(&mut self, person: usize, is_lost: bool) -> Result<(), RunFailure> {
         let name = self.people[person].name;
         let old = self.people[person].machine;
         let disk =
-            disks::restored(&self.people[person].backup, self.world.members[old].key, false)?;
-        self.note_faulty(person);
+            disks::restore_from_backup(&self.people[person].backup, self.world.members[old].key, false)?;
+        self.mark_seats_faulty(person);
 
         if is_lost {
             self.switch_off(old);
-            self.tell(format!(
+            self.log_story_line(format!(
                 "{name} loses her machine, and restores her backup on a new machine"
             ));
         } else {
-            self.tell(format!(
+            self.log_story_line(format!(
                 "{name} restores her backup on a new machine, while the old one stays"
             ));
         }
 
         let new = self.add_machine(name);
         self.world.members[new].disk = disk;
-        self.world.members[new].watch.get_mut().note_other_disk(None);
+        self.world.members[new].watch.get_mut().on_disk_replaced(None);
         self.people[person].machine = new;
 
         // Her friends may be off while she names the new node.
-        if self.happens(50) {
-            for friend in self.present() {
+        if self.happens_with_percent(50) {
+            for friend in self.online_people() {
                 self.switch_off(self.people[friend].machine);
             }
         }
         self.switch_on(new)?;
-        if self.happens(80) {
+        if self.happens_with_percent(80) {
             self.follow_advice(person)?;
         }
         self.back_up(person);
         Ok(())
     }
 
-    pub(super) fn restore_same_node(&mut self, person: usize) -> Result<(), Failure> {
+    pub(super) fn restore_same_node(&mut self, person: usize) -> Result<(), RunFailure> {
         let key = self.world.members[self.people[person].machine].key;
-        let disk = disks::restored(&self.people[person].backup, key, true)?;
+        let disk = disks::restore_from_backup(&self.people[person].backup, key, true)?;
 
-        self.tell(format!("{} restores her backup with --same-node", self.people[person].name));
-        let now = people::BEGIN + self.world.now() / 1000;
-        self.change_disk(person, disk, Some(now)).map(drop)
+        self.log_story_line(format!("{} restores her backup with --same-node", self.people[person].name));
+        let now = people::SIMULATION_START_TIME + self.world.now() / 1000;
+        self.swap_disk(person, disk, Some(now)).map(drop)
     }
 
     /// Puts an older data directory back, in a way that the node cannot notice.
-    fn roll_back(&mut self, person: usize) -> Result<(), Failure> {
-        let disk = self.people[person].backup.reboot(crate::simulation::actions::kept());
+    fn roll_back_data_directory(&mut self, person: usize) -> Result<(), RunFailure> {
+        let disk = self.people[person].backup.reboot(crate::simulation::actions::clean_shutdown_disk_state());
 
-        self.tell(format!("the machine of {} is rolled back", self.people[person].name));
-        self.change_disk(person, disk, None).map(drop)
+        self.log_story_line(format!("the machine of {} is rolled back", self.people[person].name));
+        self.swap_disk(person, disk, None).map(drop)
     }
 
-    fn copy_directory(&mut self, person: usize) -> Result<(), Failure> {
+    fn copy_directory(&mut self, person: usize) -> Result<(), RunFailure> {
         let machine = self.people[person].machine;
         self.switch_off(machine);
-        let copy = disks::copied(&self.world.members[machine].disk)?;
+        let copy = disks::copy_disk(&self.world.members[machine].disk)?;
 
-        self.tell(format!("{} works with a copy of her data directory", self.people[person].name));
-        self.people[person].twin = Some(self.change_disk(person, copy, None)?);
+        self.log_story_line(format!("{} works with a copy of her data directory", self.people[person].name));
+        self.people[person].twin = Some(self.swap_disk(person, copy, None)?);
         Ok(())
     }
 
-    fn use_twin(&mut self, person: usize) -> Result<(), Failure> {
+    fn switch_to_copied_directory(&mut self, person: usize) -> Result<(), RunFailure> {
         let Some(twin) = self.people[person].twin.take() else { return Ok(()) };
 
-        self.tell(format!("{} works with her other data directory", self.people[person].name));
-        let other = self.change_disk(person, twin, None)?;
-        self.people[person].twin = Some(other).filter(|_| self.happens(50));
+        self.log_story_line(format!("{} works with her other data directory", self.people[person].name));
+        let other = self.swap_disk(person, twin, None)?;
+        self.people[person].twin = Some(other).filter(|_| self.happens_with_percent(50));
         Ok(())
     }
 
     /// Starts a person's node from another disk, and returns the previous disk. `restored_at`: the time of a restore.
-    fn change_disk(
+    fn swap_disk(
         &mut self,
         person: usize,
         disk: FakeDisk,
         restored_at: Option<u64>,
-    ) -> Result<FakeDisk, Failure> {
+    ) -> Result<FakeDisk, RunFailure> {
         let machine = self.people[person].machine;
-        self.note_faulty(person);
+        self.mark_seats_faulty(person);
         self.switch_off(machine);
 
         let member = &mut self.world.members[machine];
         member.acknowledged.clear();
         member.highest.clear();
         member.late.release_all();
-        member.watch.get_mut().note_other_disk(restored_at);
+        member.watch.get_mut().on_disk_replaced(restored_at);
         let previous = std::mem::replace(&mut member.disk, disk);
 
         self.switch_on(machine)?;
@@ -171,14 +171,14 @@ impl Life<'_> {
         (0..self.people.len()).filter(is_there).collect()
     }
 
-    fn note_faulty(&mut self, person: usize) {
+    fn mark_seats_faulty(&mut self, person: usize) {
         let height = self.newest_height();
         for seat in self.seats_on_machine_of(person) {
             self.people[seat].faulty_since = Some(height);
         }
     }
 
-    pub(super) fn faulty_seats(&self) -> usize {
+    pub(super) fn count_faulty_seats(&self) -> usize {
         self.people.iter().filter(|person| person.faulty_since.is_some()).count()
     }
 
@@ -191,26 +191,26 @@ impl Life<'_> {
         let has_loan = seats.iter().any(|seat| self.people[*seat].lent_to.is_some());
         let stranded: &[usize] = if has_loan { &seats } else { &[] };
 
-        (self.faulty_seats() + new) * 100 < members * FAULTY_PERCENT
+        (self.count_faulty_seats() + new) * 100 < members * FAULTY_PERCENT
             && self.keeps_quorum_without(stranded)
     }
 
     /// Ends the fault of each seat whose machine has seen two later seals, and is the only node that can vote for the seat.
     fn clear_faults(&mut self) {
         for person in 0..self.people.len() {
-            if self.page_of(person).is_some_and(|page| self.is_sound(&self.people[person], &page)) {
+            if self.page_of(person).is_some_and(|page| self.has_recovered_from_fault(&self.people[person], &page)) {
                 self.people[person].faulty_since = None;
             }
         }
     }
 
-    fn is_sound(&self, person: &Person, page: &Governance) -> bool {
+    fn has_recovered_from_fault(&self, person: &SimulatedPerson, page: &Governance) -> bool {
         let own_node = self.world.members[person.machine].key;
         let is_sealed =
             |speaker: Speaker<'_>| speaker.node == own_node && speaker.unsealed.is_none();
 
         person.twin.is_none()
             && person.faulty_since.is_some_and(|height| page.page().height() >= height + 2)
-            && page.speaker(&people::key(person.name).public()).is_some_and(is_sealed)
+            && page.speaker(&people::participant_secret_key(person.name).public()).is_some_and(is_sealed)
     }
 }

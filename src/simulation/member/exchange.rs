@@ -1,6 +1,6 @@
 //! Passes messages and files to and from a node, under the eyes of its watch.
 
-use super::{Member, watch::Source};
+use super::{SimulatedNode, watch::MessageChannel};
 use crate::{
     governance::{increment::IncrementalBundle, rounds::messages::RoundMessages},
     id::Id,
@@ -10,27 +10,27 @@ use crate::{
     sync::{Input, Moment, Output, Replica, answer, message::Request},
 };
 
-impl Member {
+impl SimulatedNode {
     /// Passes input to the sync engine.
-    pub(crate) fn handle(&mut self, ticks: u64, mut input: Input) -> Vec<Output> {
+    pub(crate) fn handle_input(&mut self, ticks: u64, mut input: Input) -> Vec<Output> {
         let Some(node) = self.node.clone() else { return Vec::new() };
         let response = self.take_rounds_response(&mut input);
         let arrival = response.as_ref().map(|(messages, source)| (messages, *source));
-        self.watch_before(&node, arrival);
+        self.check_before_messages(&node, arrival);
 
         let lying = LyingReplica { node: &*node, deception: &self.deception, to: None };
         let replica: &dyn Replica = if self.is_honest { &*node } else { &lying };
         let outputs = self.machine.handle(Moment { unix: node.now(), ticks }, input, replica);
 
-        self.watch_after(&node, arrival);
+        self.check_after_messages(&node, arrival);
         for output in &outputs {
-            self.watch_output(&node, output);
+            self.check_output(&node, output);
         }
         outputs
     }
 
     /// Answers a request of another node.
-    pub(crate) fn answer(&self, from: &Member, request: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn answer_request(&self, from: &SimulatedNode, request: &[u8]) -> Option<Vec<u8>> {
         let node = self.node.as_ref()?;
         let lying = LyingReplica { node: &**node, deception: &self.deception, to: Some(&from.key) };
         let replica: &dyn Replica = if self.is_honest { &**node } else { &lying };
@@ -43,51 +43,51 @@ impl Member {
         };
         self.late.remove_from(&mut messages);
 
-        let arrival = Some((&messages, Source::Request));
-        self.watch_before(node, arrival);
+        let arrival = Some((&messages, MessageChannel::Request));
+        self.check_before_messages(node, arrival);
         let response = respond(&Request::Rounds(messages.clone()).encode())?;
-        self.watch_after(node, arrival);
+        self.check_after_messages(node, arrival);
 
         if let Some(sent) = decode_response(&response).filter(|_| self.is_honest) {
             let mut watch = self.watch.borrow_mut();
-            watch.check_sent(node, &self.disk, &sent);
+            watch.check_sent_messages(node, &self.disk, &sent);
             watch.check_response(node, &messages, &sent);
         }
         Some(response)
     }
 
     /// Reads an incremental bundle. Returns whether the node has accepted it.
-    pub(crate) fn import(&self, file: &[u8]) -> bool {
+    pub(crate) fn import_bundle(&self, file: &[u8]) -> bool {
         let (Some(node), Ok(increment)) = (&self.node, IncrementalBundle::decode(file)) else { return false };
-        self.watch_before(node, Some((&increment.messages, Source::File)));
+        self.check_before_messages(node, Some((&increment.messages, MessageChannel::File)));
 
         let is_read = visit::import_increment(node, file).is_ok();
 
         // A refused file has shown the node nothing.
         let nothing = RoundMessages::new(increment.messages.place);
         let taken = if is_read { &increment.messages } else { &nothing };
-        self.watch_after(node, Some((taken, Source::File)));
+        self.check_after_messages(node, Some((taken, MessageChannel::File)));
         is_read
     }
 
     /// Writes an incremental bundle with everything after the first seal.
-    pub(crate) fn export(&self, page: Id) -> Option<Vec<u8>> {
+    pub(crate) fn export_bundle(&self, page: Id) -> Option<Vec<u8>> {
         let node = self.node.as_ref()?;
-        self.watch_before(node, None);
+        self.check_before_messages(node, None);
 
         // The node may still sign by a file that it has read before its start.
-        self.watch.borrow_mut().note_meeting();
+        self.watch.borrow_mut().on_peer_response();
         let exported = visit::export_increment(node, page, 1);
-        self.watch_after(node, None);
+        self.check_after_messages(node, None);
 
         let (file, _) = exported.ok()?;
         let messages = IncrementalBundle::decode(&file).ok()?.messages;
-        self.watch.borrow_mut().check_sent(node, &self.disk, &messages);
+        self.watch.borrow_mut().check_sent_messages(node, &self.disk, &messages);
         Some(file)
     }
 
     /// The messages in a response about the rounds. The late ones are removed from the input.
-    fn take_rounds_response(&mut self, input: &mut Input) -> Option<(RoundMessages, Source)> {
+    fn take_rounds_response(&mut self, input: &mut Input) -> Option<(RoundMessages, MessageChannel)> {
         if let Input::Left { peer } = input {
             self.asked_for_rounds.retain(|_, asked| asked != peer);
         }
@@ -98,15 +98,15 @@ impl Member {
         let mut messages = decode_response(bytes)?;
         self.late.remove_from(&mut messages);
         *bytes = codec::encode(&vec![&messages]);
-        Some((messages, Source::Response(peer)))
+        Some((messages, MessageChannel::Response(peer)))
     }
 
-    fn watch_output(&mut self, node: &Node, output: &Output) {
+    fn check_output(&mut self, node: &Node, output: &Output) {
         match output {
             Output::Ask { ask, peer, request, .. } if self.is_honest => {
                 if let Ok(Request::Rounds(messages)) = Request::decode(request) {
                     self.asked_for_rounds.insert(*ask, *peer);
-                    self.watch.borrow_mut().check_sent(node, &self.disk, &messages);
+                    self.watch.borrow_mut().check_sent_messages(node, &self.disk, &messages);
                 }
             }
             Output::Close { peer, .. } => self.asked_for_rounds.retain(|_, asked| asked != peer),
@@ -115,16 +115,16 @@ impl Member {
     }
 
     /// Timers and local statements also make the node step. What it did then is judged without the messages that arrive now.
-    fn watch_before(&self, node: &Node, arrival: Option<(&RoundMessages, Source)>) {
-        self.watch_after(node, None);
+    fn check_before_messages(&self, node: &Node, arrival: Option<(&RoundMessages, MessageChannel)>) {
+        self.check_after_messages(node, None);
         if let Some((messages, source)) = arrival.filter(|_| self.is_honest) {
-            self.watch.borrow_mut().note_arrival(messages, source);
+            self.watch.borrow_mut().on_messages_arrived(messages, source);
         }
     }
 
-    fn watch_after(&self, node: &Node, taken: Option<(&RoundMessages, Source)>) {
+    fn check_after_messages(&self, node: &Node, taken: Option<(&RoundMessages, MessageChannel)>) {
         if self.is_honest {
-            self.watch.borrow_mut().look(node, taken);
+            self.watch.borrow_mut().check_new_steps(node, taken);
         }
     }
 }

@@ -11,7 +11,7 @@ mod votes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::{
-    record::{HeightRecord, Observation, Violation},
+    record::{HeightRecord, HeightObservation, RuleViolation},
     states::RareState,
 };
 use crate::{
@@ -28,14 +28,14 @@ use crate::{
 
 /// How messages have reached a node.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Source {
+pub(crate) enum MessageChannel {
     Request,
     Response(PublicKey),
     File,
 }
 
 /// What a node has to hear before its first vote (S5).
-enum Awaited {
+enum FirstVotePrecondition {
     Nothing,
     /// The response of any peer, or a file.
     OnePeer,
@@ -46,31 +46,31 @@ enum Awaited {
 }
 
 /// The watch on one node, over all of its starts.
-pub(crate) struct VoteWatch {
+pub(crate) struct VoteRuleChecker {
     me: PublicKey,
     /// By the seal below the height, as are the responders.
     heights: BTreeMap<Id, HeightRecord>,
     responders: BTreeMap<Id, BTreeSet<RawKey>>,
     /// The open height of each page at the last look.
     revisions: BTreeMap<Id, MessagesRevision>,
-    awaited: Awaited,
+    awaited: FirstVotePrecondition,
     /// The newest seal at the last look of a restored node, and the nodes that decide above it.
     last_electorate: Option<(Id, Electorate)>,
     /// A restored or copied directory stores its responses, so a later start may need none.
     has_other_disk: bool,
     /// Whether a write has failed since the last response. The node may then have dropped the votes that peers had shown.
     has_failed_write: bool,
-    violation: Option<Violation>,
+    violation: Option<RuleViolation>,
 }
 
-impl VoteWatch {
-    pub(crate) fn new(me: PublicKey) -> VoteWatch {
-        VoteWatch {
+impl VoteRuleChecker {
+    pub(crate) fn new(me: PublicKey) -> VoteRuleChecker {
+        VoteRuleChecker {
             me,
             heights: BTreeMap::new(),
             responders: BTreeMap::new(),
             revisions: BTreeMap::new(),
-            awaited: Awaited::Nothing,
+            awaited: FirstVotePrecondition::Nothing,
             last_electorate: None,
             has_other_disk: false,
             has_failed_write: false,
@@ -79,88 +79,88 @@ impl VoteWatch {
     }
 
     /// The first rule that the node has broken.
-    pub(crate) fn violation(&self) -> Option<&str> {
+    pub(crate) fn first_violation(&self) -> Option<&str> {
         self.violation.as_deref()
     }
 
     /// The rare states that the node has reached, each with the seal below its height.
-    pub(crate) fn reached(&self) -> impl Iterator<Item = (RareState, Id)> {
+    pub(crate) fn reached_rare_states(&self) -> impl Iterator<Item = (RareState, Id)> {
         let heights = self.heights.iter();
         heights.flat_map(|(below, record)| record.reached.iter().map(|state| (*state, *below)))
     }
 
     /// Notes that the node will start from another disk. `restored_at`: the time of `djdns restore --same-node`.
-    pub(crate) fn note_other_disk(&mut self, restored_at: Option<u64>) {
-        self.heights.values_mut().for_each(HeightRecord::forget);
+    pub(crate) fn on_disk_replaced(&mut self, restored_at: Option<u64>) {
+        self.heights.values_mut().for_each(HeightRecord::excuse_earlier_votes);
         self.responders.clear();
         self.has_other_disk = true;
         self.awaited =
-            restored_at.map_or(Awaited::Nothing, |restored_at| Awaited::Quorum { restored_at });
+            restored_at.map_or(FirstVotePrecondition::Nothing, |restored_at| FirstVotePrecondition::Quorum { restored_at });
     }
 
-    pub(crate) fn note_start(&mut self, node: &Node, disk: &FakeDisk) {
+    pub(crate) fn on_node_start(&mut self, node: &Node, disk: &FakeDisk) {
         self.revisions.clear();
-        self.heights.values_mut().for_each(HeightRecord::note_restart);
+        self.heights.values_mut().for_each(HeightRecord::on_restart);
         if !self.has_other_disk {
-            self.awaited = Awaited::OnePeer;
+            self.awaited = FirstVotePrecondition::OnePeer;
         }
 
         for page in Replica::pages(node) {
-            if let Some(journal) = durable_journal(node, disk, &page) {
-                self.record(&journal.place).note_journal(&journal);
+            if let Some(journal) = read_durable_journal(node, disk, &page) {
+                self.height_record_mut(&journal.place).record_journal_votes(&journal);
             }
         }
     }
 
     /// Call this before the node acts on messages.
-    pub(crate) fn note_arrival(&mut self, messages: &RoundMessages, source: Source) {
-        self.record(&messages.place).note_arrival(messages);
+    pub(crate) fn on_messages_arrived(&mut self, messages: &RoundMessages, source: MessageChannel) {
+        self.height_record_mut(&messages.place).on_messages_arrived(messages);
 
-        if let Source::Response(peer) = source {
+        if let MessageChannel::Response(peer) = source {
             self.responders.entry(messages.place.previous).or_default().insert(peer.raw());
         }
-        if source != Source::Request {
-            self.note_meeting();
+        if source != MessageChannel::Request {
+            self.on_peer_response();
         }
     }
 
     /// Notes that a peer has responded, or that a file stands in for one (S10).
-    pub(crate) fn note_meeting(&mut self) {
+    pub(crate) fn on_peer_response(&mut self) {
         if std::mem::take(&mut self.has_failed_write) {
-            self.heights.values_mut().for_each(HeightRecord::note_restart);
+            self.heights.values_mut().for_each(HeightRecord::on_restart);
         }
-        if matches!(self.awaited, Awaited::OnePeer) {
-            self.awaited = Awaited::Nothing;
+        if matches!(self.awaited, FirstVotePrecondition::OnePeer) {
+            self.awaited = FirstVotePrecondition::Nothing;
         }
     }
 
     /// Checks what the node has done since the last look. `taken`: the messages on which it has just acted.
-    pub(crate) fn look(&mut self, node: &Node, taken: Option<(&RoundMessages, Source)>) {
+    pub(crate) fn check_new_steps(&mut self, node: &Node, taken: Option<(&RoundMessages, MessageChannel)>) {
         self.has_failed_write |= node.store.is_full();
 
-        let is_file = taken.is_some_and(|(_, source)| source == Source::File);
+        let is_file = taken.is_some_and(|(_, source)| source == MessageChannel::File);
         if let Some((messages, _)) = taken
             && is_open_at(node, &messages.place)
         {
-            self.record(&messages.place).note_shown(messages);
+            self.height_record_mut(&messages.place).record_own_votes_received(messages);
         }
 
         let pages: Vec<Id> = node.lock_state().pages.keys().copied().collect();
         for page in pages {
             self.end_wait_if_reminded(node, &page);
 
-            let Some(revision) = open_height(node, &page, &OpenHeight::messages_revision).flatten() else {
+            let Some(revision) = read_open_height(node, &page, &OpenHeight::messages_revision).flatten() else {
                 continue;
             };
             if self.revisions.insert(page, revision) != Some(revision) {
                 let result = self.check_step(node, &page, is_file);
-                self.note_result(result);
+                self.record_violation_if_any(result);
             }
         }
     }
 
-    fn check_step(&mut self, node: &Node, id: &Id, is_file: bool) -> Result<(), Violation> {
-        let Some(height) = open_height(node, id, &OpenHeight::clone) else { return Ok(()) };
+    fn check_step(&mut self, node: &Node, id: &Id, is_file: bool) -> Result<(), RuleViolation> {
+        let Some(height) = read_open_height(node, id, &OpenHeight::clone) else { return Ok(()) };
         let Some(page) = node.page(id).filter(|page| height.is_above(page)) else { return Ok(()) };
 
         let messages = height.all_messages();
@@ -169,7 +169,7 @@ impl VoteWatch {
             let is_here = |listed: &Id| Replica::stored(node, id, listed).is_some();
             value.is_some_and(|value| value.contents.ids().all(is_here))
         };
-        let observation = Observation {
+        let observation = HeightObservation {
             page: &page,
             electorate: height.electorate(),
             messages: &messages,
@@ -182,8 +182,8 @@ impl VoteWatch {
         };
 
         let at_height = |what: &str| format!("{what}, at height {}", messages.place.height);
-        let has_voted = self.record(&messages.place).check_step(&observation);
-        if has_voted.map_err(|what| at_height(&what))? && !matches!(self.awaited, Awaited::Nothing)
+        let has_voted = self.height_record_mut(&messages.place).check_step(&observation);
+        if has_voted.map_err(|what| at_height(&what))? && !matches!(self.awaited, FirstVotePrecondition::Nothing)
         {
             return Err(at_height("votes before enough peers have shown its earlier votes"));
         }
@@ -191,7 +191,7 @@ impl VoteWatch {
     }
 
     fn end_wait_if_reminded(&mut self, node: &Node, id: &Id) {
-        let Awaited::Quorum { restored_at } = self.awaited else { return };
+        let FirstVotePrecondition::Quorum { restored_at } = self.awaited else { return };
         let Some(page) = node.page(id) else { return };
 
         // The response that completes the quorum can also decide the seal.
@@ -202,7 +202,7 @@ impl VoteWatch {
             heights.any(|(seal, electorate)| self.has_responses_of_quorum(seal, electorate));
 
         if has_responses || page.page().head().time > restored_at {
-            self.awaited = Awaited::Nothing;
+            self.awaited = FirstVotePrecondition::Nothing;
         }
     }
 
@@ -215,16 +215,16 @@ impl VoteWatch {
     }
 
     /// Checks messages that leave the node, after a look.
-    pub(crate) fn check_sent(&mut self, node: &Node, disk: &FakeDisk, messages: &RoundMessages) {
+    pub(crate) fn check_sent_messages(&mut self, node: &Node, disk: &FakeDisk, messages: &RoundMessages) {
         let place = messages.place;
-        if !self.record(&place).has_unsent(messages) || !is_open_at(node, &place) {
+        if !self.height_record_mut(&place).has_unsent_vote(messages) || !is_open_at(node, &place) {
             return;
         }
 
-        let journal = durable_journal(node, disk, &place.page);
+        let journal = read_durable_journal(node, disk, &place.page);
         let journal = journal.unwrap_or_else(|| RoundMessages::new(place));
-        let result = self.record(&place).check_journal(&journal);
-        self.note_result(result.map_err(|what| format!("{what}, at height {}", place.height)));
+        let result = self.height_record_mut(&place).check_journal(&journal);
+        self.record_violation_if_any(result.map_err(|what| format!("{what}, at height {}", place.height)));
     }
 
     /// S9: a response has the votes and the wanted seals that the requester lacks. A restored node relies on that (S5).
@@ -234,7 +234,7 @@ impl VoteWatch {
         request: &RoundMessages,
         response: &RoundMessages,
     ) {
-        let held = open_height(node, &request.place.page, &OpenHeight::all_messages);
+        let held = read_open_height(node, &request.place.page, &OpenHeight::all_messages);
         let Some(held) = held.filter(|held| held.place == request.place) else { return };
         let height = held.place.height;
 
@@ -242,21 +242,21 @@ impl VoteWatch {
         let mut left_out = held.votes.iter().filter(|vote| !response.votes.contains(vote));
         let may_be_full = held.votes.len() > VOTES_CHECKED_MAX;
         if !may_be_full && left_out.any(|vote| !known.contains(&vote.mark())) {
-            self.note_result(Err(format!("leaves a vote out of a response, at height {height}")));
+            self.record_violation_if_any(Err(format!("leaves a vote out of a response, at height {height}")));
         }
 
         let has_wanted = held.values.iter().any(|value| request.wanted.contains(&value.seal.id()));
         if has_wanted && response.values.is_empty() {
-            self.note_result(Err(format!("does not send a wanted seal, at height {height}")));
+            self.record_violation_if_any(Err(format!("does not send a wanted seal, at height {height}")));
         }
     }
 
-    fn record(&mut self, place: &PageHeight) -> &mut HeightRecord {
+    fn height_record_mut(&mut self, place: &PageHeight) -> &mut HeightRecord {
         let me = self.me.raw();
         self.heights.entry(place.previous).or_insert_with(|| HeightRecord::new(me))
     }
 
-    fn note_result(&mut self, result: Result<(), Violation>) {
+    fn record_violation_if_any(&mut self, result: Result<(), RuleViolation>) {
         if let Err(violation) = result {
             self.violation.get_or_insert(violation);
         }
@@ -267,17 +267,17 @@ impl VoteWatch {
 const VOTES_CHECKED_MAX: usize = 200;
 
 /// Reads from the open height of a page, without opening it.
-pub(crate) fn open_height<T>(node: &Node, page: &Id, read: &dyn Fn(&OpenHeight) -> T) -> Option<T> {
+pub(crate) fn read_open_height<T>(node: &Node, page: &Id, read: &dyn Fn(&OpenHeight) -> T) -> Option<T> {
     node.lock_state().open_height(page).map(read)
 }
 
 fn is_open_at(node: &Node, place: &PageHeight) -> bool {
-    let previous = open_height(node, &place.page, &|height| height.peer_exchange_state().previous);
+    let previous = read_open_height(node, &place.page, &|height| height.peer_exchange_state().previous);
     previous == Some(place.previous)
 }
 
 /// The messages that the node would find in the journal of its open height after a power cut.
-fn durable_journal(node: &Node, disk: &FakeDisk, page: &Id) -> Option<RoundMessages> {
+fn read_durable_journal(node: &Node, disk: &FakeDisk, page: &Id) -> Option<RoundMessages> {
     let file = disk.durable_bytes(&node.store.open_height_path(page, &node.key().raw()))?;
     let height = OpenHeight::restore(&node.page(page)?, &node.key(), file.get(HEAD_BYTES..)?);
     Some(height.ok()??.all_messages())

@@ -4,8 +4,8 @@ use serde::Serialize;
 
 use super::{
     figures,
-    network::{Network, STARTS},
-    page::{HOSTS, Stage},
+    network::{ScaleNetwork, START_WINDOW_MS},
+    page::{HOST_COUNT, ChangeStage},
 };
 use crate::{key::PublicKey, limits::PEERS_MAX, sync::How};
 
@@ -13,17 +13,17 @@ use crate::{key::PublicKey, limits::PEERS_MAX, sync::How};
 const ECLIPSE_SPREAD_KEYS: usize = 16;
 /// How long the attacked node runs before its restart, how long it is off, and how long the attack goes on then,
 /// in ms (choice).
-const ECLIPSE_BEFORE: u64 = 1_800_000;
-const ECLIPSE_OFF: u64 = 30_000;
-const ECLIPSE_AFTER: u64 = 1_800_000;
+const ECLIPSE_TIME_BEFORE_RESTART: u64 = 1_800_000;
+const ECLIPSE_DOWNTIME: u64 = 30_000;
+const ECLIPSE_TIME_AFTER_RESTART: u64 = 1_800_000;
 /// How long honest nodes look for each other before the change, in ms (choice).
-const SYBIL_BEFORE: u64 = 3 * 3_600_000;
+const SYBIL_WARMUP_MS: u64 = 3 * 3_600_000;
 /// Nodes of ten that withhold news.
 const SYBILS_OF_TEN: usize = 9;
 /// The longest time for a change to reach a surrounded node, and all honest ones, in ms (choice: a day; and an hour, which
 /// 10,000 nodes take minutes to simulate).
-const PATIENCE: u64 = 86_400_000;
-const SYBIL_PATIENCE: u64 = 3_600_000;
+const ECLIPSE_SPREAD_TIMEOUT: u64 = 86_400_000;
+const SYBIL_SPREAD_TIMEOUT: u64 = 3_600_000;
 
 /// One node that attackers surround, before and after it restarts.
 #[derive(Clone, Debug, Serialize)]
@@ -61,30 +61,30 @@ pub struct Sybil {
 /// # Errors
 /// Why the network could not be made, as a sentence.
 pub fn eclipse(nodes: usize, keys: usize, seed: u64) -> Result<Eclipse, String> {
-    let mut network = Network::new(nodes, seed)?;
+    let mut network = ScaleNetwork::new(nodes, seed)?;
     let victim = nodes - 1;
-    network.start();
-    network.run(STARTS);
+    network.start_honest_nodes();
+    network.run_until(START_WINDOW_MS);
     for n in 0..keys {
         let [.., high, low] = (n as u32).to_be_bytes();
-        network.add([198, 51, high, low], false)?;
+        network.add_node([198, 51, high, low], false)?;
     }
     for n in 0..ECLIPSE_SPREAD_KEYS {
-        network.add([150, n as u8, 0, 1], false)?;
+        network.add_node([150, n as u8, 0, 1], false)?;
     }
-    network.make_decoys(nodes);
-    network.run(network.now + ECLIPSE_BEFORE);
-    attack(&mut network, victim, nodes);
-    network.run(network.now + ECLIPSE_BEFORE);
-    network.restart(victim, ECLIPSE_OFF);
-    network.run(network.now + ECLIPSE_OFF);
-    attack(&mut network, victim, nodes);
-    network.run(network.now + ECLIPSE_AFTER);
+    network.make_decoy_beacon_lists(nodes);
+    network.run_until(network.now + ECLIPSE_TIME_BEFORE_RESTART);
+    surround_node(&mut network, victim, nodes);
+    network.run_until(network.now + ECLIPSE_TIME_BEFORE_RESTART);
+    network.restart_node(victim, ECLIPSE_DOWNTIME);
+    network.run_until(network.now + ECLIPSE_DOWNTIME);
+    surround_node(&mut network, victim, nodes);
+    network.run_until(network.now + ECLIPSE_TIME_AFTER_RESTART);
     let begin = network.now;
-    let author = network.chance.below(victim as u64) as usize;
-    network.change(author, Stage::Voted);
-    while network.nodes[victim].arrival.is_none() && network.now < begin + PATIENCE {
-        network.run(network.now + 1000);
+    let author = network.chance.next_below(victim as u64) as usize;
+    network.inject_change(author, ChangeStage::Voted);
+    while network.nodes[victim].arrival.is_none() && network.now < begin + ECLIPSE_SPREAD_TIMEOUT {
+        network.run_until(network.now + 1000);
     }
     let node = &network.nodes[victim];
     let links = |is_outbound: bool, most: usize| {
@@ -110,10 +110,10 @@ pub fn eclipse(nodes: usize, keys: usize, seed: u64) -> Result<Eclipse, String> 
 }
 
 /// Every attacker connects to the node and makes itself known by each method that it can influence.
-fn attack(network: &mut Network, victim: usize, first: usize) {
+fn surround_node(network: &mut ScaleNetwork, victim: usize, first: usize) {
     for attacker in first..network.nodes.len() {
-        network.announce(attacker, victim, How::Dht);
-        network.join(attacker, victim);
+        network.deliver_beacon(attacker, victim, How::Dht);
+        network.connect_nodes(attacker, victim);
     }
 }
 
@@ -122,42 +122,42 @@ fn attack(network: &mut Network, victim: usize, first: usize) {
 /// # Errors
 /// Why the network could not be made, as a sentence.
 pub fn sybil(nodes: usize, seed: u64) -> Result<Sybil, String> {
-    withhold(nodes, seed, SYBIL_BEFORE, Network::run)
+    run_withholding_attack(nodes, seed, SYBIL_WARMUP_MS, ScaleNetwork::run_until)
 }
 
 /// [`sybil`] with a change after `before` ms. `run` advances the network to a time.
-pub(super) fn withhold(
+pub(super) fn run_withholding_attack(
     nodes: usize,
     seed: u64,
     before: u64,
-    run: impl Fn(&mut Network, u64),
+    run: impl Fn(&mut ScaleNetwork, u64),
 ) -> Result<Sybil, String> {
-    let honest = (nodes / 10).max(2 * HOSTS);
+    let honest = (nodes / 10).max(2 * HOST_COUNT);
     let withholding = honest * SYBILS_OF_TEN;
-    let mut network = Network::new(honest, seed)?;
+    let mut network = ScaleNetwork::new(honest, seed)?;
     for n in 0..withholding {
         let [.., high, low] = (n as u32).to_be_bytes();
-        let group = network.chance.number().to_be_bytes();
-        network.add([120 + group[0] % 60, group[1], high, low], false)?;
+        let group = network.chance.next_u64().to_be_bytes();
+        network.add_node([120 + group[0] % 60, group[1], high, low], false)?;
     }
-    network.make_decoys(honest);
+    network.make_decoy_beacon_lists(honest);
     // They take all inbound places before the honest nodes find each other.
     for n in 0..honest {
         for _ in 0..2 * PEERS_MAX {
-            let from = honest + network.chance.below(withholding as u64) as usize;
-            network.join(from, n);
+            let from = honest + network.chance.next_below(withholding as u64) as usize;
+            network.connect_nodes(from, n);
         }
     }
-    network.start();
-    run(&mut network, STARTS + before);
+    network.start_honest_nodes();
+    run(&mut network, START_WINDOW_MS + before);
     let begin = network.now;
-    let author = network.chance.below(honest as u64) as usize;
-    network.change(author, Stage::Voted);
-    while network.now < begin + SYBIL_PATIENCE && !figures::is_everywhere(&network) {
+    let author = network.chance.next_below(honest as u64) as usize;
+    network.inject_change(author, ChangeStage::Voted);
+    while network.now < begin + SYBIL_SPREAD_TIMEOUT && !figures::has_change_reached_all(&network) {
         let end = network.now + 1000;
         run(&mut network, end);
     }
-    let spread = figures::of_change(&network, author, begin);
+    let spread = figures::compute_spread_figures(&network, author, begin);
     Ok(Sybil {
         honest,
         withholding,

@@ -4,8 +4,8 @@ use std::{cmp::Reverse, collections::BinaryHeap};
 
 use serde::Serialize;
 
-use super::network::{Arrival, Network, Node, Traffic, wire};
-use crate::util::sort::Order as _;
+use super::network::{ChangeArrival, ScaleNetwork, ScaleNode, NodeTraffic, size_on_wire};
+use crate::util::sort::CompactSort as _;
 
 /// How a change reached the nodes.
 #[derive(Clone, Debug, Serialize)]
@@ -38,8 +38,8 @@ pub struct Flood {
 }
 
 /// The traffic of all nodes.
-pub(crate) fn total(network: &Network) -> Traffic {
-    let mut total = Traffic::default();
+pub(crate) fn total_traffic(network: &ScaleNetwork) -> NodeTraffic {
+    let mut total = NodeTraffic::default();
     for node in &network.nodes {
         total.messages += node.all.messages;
         total.sent += node.all.sent;
@@ -49,46 +49,46 @@ pub(crate) fn total(network: &Network) -> Traffic {
 }
 
 /// Whether all honest nodes have the change that spreads.
-pub(crate) fn is_everywhere(network: &Network) -> bool {
+pub(crate) fn has_change_reached_all(network: &ScaleNetwork) -> bool {
     let mut honest = network.nodes.iter().filter(|node| node.engine.is_some());
     honest.all(|node| node.replica.stage() >= network.spreading)
 }
 
 /// The figures of a change that began at `begin`, in ms, at one node.
-pub(crate) fn of_change(network: &Network, from: usize, begin: u64) -> Spread {
+pub(crate) fn compute_spread_figures(network: &ScaleNetwork, from: usize, begin: u64) -> Spread {
     let honest = network.nodes.iter().filter(|node| node.engine.is_some());
     let count = honest.clone().count().max(1) as f64;
-    let arrivals: Vec<Arrival> = honest.clone().filter_map(|node| node.arrival).collect();
+    let arrivals: Vec<ChangeArrival> = honest.clone().filter_map(|node| node.arrival).collect();
     let mut hops: Vec<u32> = arrivals.iter().map(|arrival| arrival.hops).collect();
     let mut times: Vec<u64> = arrivals.iter().map(|arrival| arrival.at - begin).collect();
     hops.order();
     times.order();
-    let seconds = |share| part(&times, share) as f64 / 1000.0;
+    let seconds = |share| percentile(&times, share) as f64 / 1000.0;
     let sent = honest.clone().map(|node| node.changes.sent);
-    let sum = |of: fn(&Node) -> u64| honest.clone().map(of).sum::<u64>();
+    let sum = |of: fn(&ScaleNode) -> u64| honest.clone().map(of).sum::<u64>();
     Spread {
         reached: arrivals.len(),
-        hops: part(&hops, 50),
-        hops_max: part(&hops, 100),
+        hops: percentile(&hops, 50),
+        hops_max: percentile(&hops, 100),
         seconds: seconds(50),
         seconds_99: seconds(99),
         seconds_last: seconds(100),
         bytes: sent.clone().sum::<u64>() as f64 / count,
         bytes_max: sent.max().unwrap_or(0),
         announced_again: sum(|node| node.repeated) as f64 / count,
-        received_again: sum(|node| node.replica.repeated()),
-        flooding: flood(network, from),
+        received_again: sum(|node| node.replica.duplicate_count()),
+        flooding: simulate_flooding(network, from),
     }
 }
 
 /// The element below which this percentage of a sorted list lies.
-pub(crate) fn part<T: Copy + Default>(sorted: &[T], percent: usize) -> T {
+pub(crate) fn percentile<T: Copy + Default>(sorted: &[T], percent: usize) -> T {
     let at = (sorted.len() * percent).div_ceil(100).saturating_sub(1);
     sorted.get(at).copied().unwrap_or_default()
 }
 
 /// Floods the change over the connections as they are.
-fn flood(network: &Network, from: usize) -> Flood {
+fn simulate_flooding(network: &ScaleNetwork, from: usize) -> Flood {
     let mut arrived: Vec<Option<u64>> = vec![None; network.nodes.len()];
     let mut queue = BinaryHeap::from([Reverse((0, from))]);
     let mut copies = 0;
@@ -104,7 +104,7 @@ fn flood(network: &Network, from: usize) -> Flood {
         queue.extend(sent.map(|to| Reverse((at + network.latency(n, *to), *to))));
     }
     let reached = arrived.iter().flatten().count() as u64;
-    let bytes = wire(network.page.change_bytes(network.spreading) as usize);
+    let bytes = size_on_wire(network.page.change_bytes(network.spreading) as usize);
     Flood {
         seconds_last: last as f64 / 1000.0,
         bytes: (copies * bytes) as f64 / network.nodes.len().max(1) as f64,

@@ -8,32 +8,32 @@ use std::{
 };
 
 use super::{
-    super::{people::BEGIN, rng::Chance},
-    page::{HOSTS, LightReplica, SharedPage, Stage},
+    super::{people::SIMULATION_START_TIME, rng::SeededRng},
+    page::{HOST_COUNT, SinglePageReplica, PrecomputedPage, ChangeStage},
 };
 use crate::{
     beacon::Beacon,
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::{BEACON_LIFE, DOORBELL_POLL, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX},
+    limits::{BEACON_LIFE, DOORBELL_POLL_INTERVAL, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX},
     sync::{
         Book, DialAction, Event, Handed, How, Input, Moment, NetworkFacts, Output, SourceReport, SyncEngine,
         answer,
         message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
     },
-    time::millis,
+    time::to_millis,
 };
 
 /// One-way latency between two nodes, in ms: least and most (choice: within a city, and between continents).
-const LATENCY: (u64, u64) = (5, 150);
+const LATENCY_RANGE_MS: (u64, u64) = (5, 150);
 /// Time after which a connection attempt to a wrong address fails, in ms (choice, as in the other simulations).
-const CONNECT_FAILS: u64 = 3_000;
+const CONNECT_TIMEOUT_MS: u64 = 3_000;
 /// Time within which all nodes start, in ms (choice).
-pub(crate) const STARTS: u64 = 60_000;
+pub(crate) const START_WINDOW_MS: u64 = 60_000;
 /// Random nodes that each one knows at first, as from the DHT (choice: one answer of it).
-const KNOWN_AT_FIRST: usize = 8;
+const INITIAL_KNOWN_NODES: usize = 8;
 /// Different lists of beacons that withholding nodes hand out (choice).
-const DECOYS: usize = 64;
+const DECOY_BEACON_LISTS: usize = 64;
 
 /// The bytes of a handshake with its search for the largest packet, and of a call without a response (as captured).
 const HANDSHAKE_BYTES: u64 = 18_000;
@@ -43,7 +43,7 @@ const READERS_PER_REACHABLE: usize = 10;
 
 /// Messages of a node, and their bytes with packet headers.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Traffic {
+pub(crate) struct NodeTraffic {
     pub messages: u64,
     pub sent: u64,
     pub received: u64,
@@ -51,26 +51,26 @@ pub(crate) struct Traffic {
 
 /// How the newest change reached a node.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Arrival {
+pub(crate) struct ChangeArrival {
     pub hops: u32,
     /// In ms of virtual time.
     pub at: u64,
 }
 
 /// One node.
-pub(crate) struct Node {
+pub(crate) struct ScaleNode {
     pub key: PublicKey,
     pub address: SocketAddr,
     pub beacon: Beacon,
     /// None: an attacker, which has an old state, hands out beacons of other attackers, and sends nothing new.
     pub engine: Option<SyncEngine>,
-    pub replica: LightReplica,
+    pub replica: SinglePageReplica,
     /// Connected nodes, and whether this node opened the connection.
     pub links: BTreeMap<usize, bool>,
-    pub arrival: Option<Arrival>,
+    pub arrival: Option<ChangeArrival>,
     /// All messages, and those about changes.
-    pub all: Traffic,
-    pub changes: Traffic,
+    pub all: NodeTraffic,
+    pub changes: NodeTraffic,
     /// Announcements of a change that was here already.
     pub repeated: u64,
     /// Bytes of handshakes, keep-alives and discovery, in both directions.
@@ -79,13 +79,13 @@ pub(crate) struct Node {
     wakes_at: u64,
 }
 
-impl Node {
+impl ScaleNode {
     pub(crate) fn is_settled(&self) -> bool {
         self.engine.as_ref().is_some_and(SyncEngine::is_passive_reader)
     }
 
     /// Tells the engine what the daemon's driver would tell it.
-    fn drive(&mut self) {
+    fn update_engine_like_driver(&mut self) {
         if let Some(engine) = &mut self.engine {
             engine.enable_dial_actions();
             engine.set_network_facts(NetworkFacts {
@@ -96,7 +96,7 @@ impl Node {
     }
 }
 
-enum Happening {
+enum ScaleEvent {
     Input(usize, Input),
     Wake(usize),
     Notice { from: usize, to: usize, notice: Vec<u8> },
@@ -106,52 +106,52 @@ enum Happening {
     Report { from: usize, to: usize, report: Vec<u8> },
 }
 
-/// A scheduled event: its time, its number, and its place in [`Network::slots`].
-type Scheduled = Reverse<(u64, u64, usize)>;
+/// A scheduled event: its time, its number, and its place in [`ScaleNetwork::slots`].
+type EventQueueEntry = Reverse<(u64, u64, usize)>;
 
 /// The nodes, with all messages under way.
-pub(crate) struct Network {
-    pub page: Rc<SharedPage>,
-    pub nodes: Vec<Node>,
-    pub chance: Chance,
+pub(crate) struct ScaleNetwork {
+    pub page: Rc<PrecomputedPage>,
+    pub nodes: Vec<ScaleNode>,
+    pub chance: SeededRng,
     /// Virtual time in ms.
     pub now: u64,
     /// Honest nodes that were reported as liars. There must be none.
     pub accused: u64,
     /// The change that spreads now.
-    pub spreading: Stage,
+    pub spreading: ChangeStage,
     keys: HashMap<PublicKey, usize>,
     addresses: HashMap<SocketAddr, usize>,
-    queue: BinaryHeap<Scheduled>,
-    slots: Vec<Option<Happening>>,
+    queue: BinaryHeap<EventQueueEntry>,
+    slots: Vec<Option<ScaleEvent>>,
     free: Vec<usize>,
     sequence: u64,
     decoys: Vec<Handed>,
 }
 
-fn moment(now: u64) -> Moment {
-    Moment { unix: BEGIN + now / 1000, ticks: now }
+fn moment_at(now: u64) -> Moment {
+    Moment { unix: SIMULATION_START_TIME + now / 1000, ticks: now }
 }
 
-fn secret(n: usize) -> SecretKey {
+fn node_secret_key(n: usize) -> SecretKey {
     SecretKey::from_seed(Id::hash(&[b"djdns/scale/node/", &(n as u64).to_be_bytes()]).as_bytes())
 }
 
 /// The address of an honest node, in one of 25,600 networks.
 fn honest_address(n: usize, seed: u64) -> [u8; 4] {
-    let network = Chance::new(seed ^ (n as u64) << 20).number().to_be_bytes();
+    let network = SeededRng::new(seed ^ (n as u64) << 20).next_u64().to_be_bytes();
     let [.., high, low] = (n as u32).to_be_bytes();
     [11 + network[0] % 100, network[1], high, low]
 }
 
-fn signed(key: &SecretKey, ip: [u8; 4]) -> Result<(SocketAddr, Beacon), String> {
+fn make_address_and_beacon(key: &SecretKey, ip: [u8; 4]) -> Result<(SocketAddr, Beacon), String> {
     let address = SocketAddr::from((ip, crate::limits::PEERS_PORT));
-    let beacon = Beacon::sign(key, &[address], BEGIN + BEACON_LIFE.as_secs());
+    let beacon = Beacon::sign(key, &[address], SIMULATION_START_TIME + BEACON_LIFE.as_secs());
     beacon.map(|beacon| (address, beacon)).map_err(|why| why.to_string())
 }
 
 /// Bytes on the wire.
-pub(crate) fn wire(bytes: usize) -> u64 {
+pub(crate) fn size_on_wire(bytes: usize) -> u64 {
     let bytes = bytes as u64;
     bytes + bytes.div_ceil(PACKET_BYTES).max(1) * PACKET_BESIDE_BYTES
 }
@@ -165,28 +165,28 @@ fn is_about_changes(message: &[u8], is_notice: bool) -> bool {
     }
 }
 
-impl Network {
+impl ScaleNetwork {
     /// Honest nodes, of which the first ones host the page.
     ///
     /// # Errors
     /// Why the page could not be made, as a sentence.
-    pub(crate) fn new(count: usize, seed: u64) -> Result<Network, String> {
-        if count <= HOSTS {
-            return Err(format!("{count} nodes are too few: {HOSTS} of them host the page"));
+    pub(crate) fn new(count: usize, seed: u64) -> Result<ScaleNetwork, String> {
+        if count <= HOST_COUNT {
+            return Err(format!("{count} nodes are too few: {HOST_COUNT} of them host the page"));
         }
-        let hosts = (0..HOSTS).map(|n| {
-            let key = secret(n);
-            let (_, beacon) = signed(&key, honest_address(n, seed))?;
+        let hosts = (0..HOST_COUNT).map(|n| {
+            let key = node_secret_key(n);
+            let (_, beacon) = make_address_and_beacon(&key, honest_address(n, seed))?;
             Ok((key, beacon))
         });
         let hosts: Vec<(SecretKey, Beacon)> = hosts.collect::<Result<_, String>>()?;
-        let mut network = Network {
-            page: Rc::new(SharedPage::new(&hosts)?),
+        let mut network = ScaleNetwork {
+            page: Rc::new(PrecomputedPage::new(&hosts)?),
             nodes: Vec::new(),
-            chance: Chance::new(seed),
+            chance: SeededRng::new(seed),
             now: 0,
             accused: 0,
-            spreading: Stage::Proposed,
+            spreading: ChangeStage::Proposed,
             keys: HashMap::new(),
             addresses: HashMap::new(),
             queue: BinaryHeap::new(),
@@ -196,7 +196,7 @@ impl Network {
             decoys: Vec::new(),
         };
         for n in 0..count {
-            network.add(honest_address(n, seed), true)?;
+            network.add_node(honest_address(n, seed), true)?;
         }
         Ok(network)
     }
@@ -205,71 +205,71 @@ impl Network {
     ///
     /// # Errors
     /// Why its beacon is invalid, as a sentence.
-    pub(crate) fn add(&mut self, ip: [u8; 4], is_honest: bool) -> Result<usize, String> {
+    pub(crate) fn add_node(&mut self, ip: [u8; 4], is_honest: bool) -> Result<usize, String> {
         let n = self.nodes.len();
-        let secret = secret(n);
-        let (address, beacon) = signed(&secret, ip)?;
+        let secret = node_secret_key(n);
+        let (address, beacon) = make_address_and_beacon(&secret, ip)?;
         let key = secret.public();
-        let chance = self.chance.number();
+        let chance = self.chance.next_u64();
         self.keys.insert(key, n);
         self.addresses.insert(address, n);
-        self.nodes.push(Node {
+        self.nodes.push(ScaleNode {
             key,
             address,
             engine: is_honest.then(|| SyncEngine::new(key, chance, Some(beacon.clone()))),
             beacon,
-            replica: LightReplica::new(key, self.page.clone()),
+            replica: SinglePageReplica::new(key, self.page.clone()),
             links: BTreeMap::new(),
             arrival: None,
-            all: Traffic::default(),
-            changes: Traffic::default(),
+            all: NodeTraffic::default(),
+            changes: NodeTraffic::default(),
             repeated: 0,
             upkeep: 0,
             is_reachable: true,
             wakes_at: u64::MAX,
         });
-        self.nodes[n].drive();
+        self.nodes[n].update_engine_like_driver();
         Ok(n)
     }
 
     /// Puts most readers behind routers.
-    pub(crate) fn add_routers(&mut self) {
-        for (n, node) in self.nodes.iter_mut().enumerate().skip(HOSTS) {
+    pub(crate) fn put_readers_behind_routers(&mut self) {
+        for (n, node) in self.nodes.iter_mut().enumerate().skip(HOST_COUNT) {
             node.is_reachable = n.is_multiple_of(READERS_PER_REACHABLE);
-            node.drive();
+            node.update_engine_like_driver();
         }
     }
 
     /// Starts all honest nodes one after the other. Each knows some random nodes.
-    pub(crate) fn start(&mut self) {
+    pub(crate) fn start_honest_nodes(&mut self) {
         for n in 0..self.nodes.len() {
             if self.nodes[n].engine.is_some() {
-                let wait = self.chance.below(STARTS);
-                self.introduce(n, wait);
+                let wait = self.chance.next_below(START_WINDOW_MS);
+                self.introduce_random_peers(n, wait);
             }
         }
     }
 
     /// Gives a node some random peers after a while.
-    pub(crate) fn introduce(&mut self, n: usize, wait: u64) {
-        for _ in 0..KNOWN_AT_FIRST {
-            let other = self.chance.below(self.nodes.len() as u64) as usize;
+    pub(crate) fn introduce_random_peers(&mut self, n: usize, wait: u64) {
+        for _ in 0..INITIAL_KNOWN_NODES {
+            let other = self.chance.next_below(self.nodes.len() as u64) as usize;
             let beacon = self.nodes[other].beacon.clone();
-            self.later(wait, Happening::Input(n, Input::Found { beacon, how: How::Dht }));
+            self.schedule_event(wait, ScaleEvent::Input(n, Input::Found { beacon, how: How::Dht }));
         }
     }
 
     /// Lets a node find the beacon of another one.
-    pub(crate) fn announce(&mut self, n: usize, to: usize, how: How) {
+    pub(crate) fn deliver_beacon(&mut self, n: usize, to: usize, how: How) {
         let beacon = self.nodes[n].beacon.clone();
-        self.input(to, Input::Found { beacon, how });
+        self.deliver_input(to, Input::Found { beacon, how });
     }
 
     /// Makes the lists of beacons that attackers hand out, from nodes `first` on.
-    pub(crate) fn make_decoys(&mut self, first: usize) {
+    pub(crate) fn make_decoy_beacon_lists(&mut self, first: usize) {
         let count = self.nodes.len().saturating_sub(first) as u64;
-        for _ in 0..DECOYS {
-            let some = (0..PEERS_ANSWER_MAX).map(|_| first + self.chance.below(count) as usize);
+        for _ in 0..DECOY_BEACON_LISTS {
+            let some = (0..PEERS_ANSWER_MAX).map(|_| first + self.chance.next_below(count) as usize);
             let beacons = some.map(|n| self.nodes[n].beacon.clone()).collect();
             let handed = Handed::default();
             handed.set_page_beacons(self.page.id, beacons);
@@ -278,35 +278,35 @@ impl Network {
     }
 
     /// Ends a node's connections. It restarts with its address book.
-    pub(crate) fn restart(&mut self, n: usize, downtime: u64) {
+    pub(crate) fn restart_node(&mut self, n: usize, downtime: u64) {
         for other in self.nodes[n].links.keys().copied().collect::<Vec<_>>() {
-            self.part(n, other);
+            self.disconnect_nodes(n, other);
         }
-        let chance = self.chance.number();
+        let chance = self.chance.next_u64();
         let node = &mut self.nodes[n];
         let book = node.engine.as_ref().map(|engine| engine.book().clone());
         let book = book.unwrap_or_else(|| Book::new(node.key, chance));
         let beacon = Some(node.beacon.clone());
         node.engine = Some(SyncEngine::with_book(node.key, chance, beacon, book));
-        node.drive();
+        node.update_engine_like_driver();
         node.wakes_at = u64::MAX;
-        self.later(downtime, Happening::Input(n, Input::Wake));
+        self.schedule_event(downtime, ScaleEvent::Input(n, Input::Wake));
     }
 
     /// Lets a node have a change, as from a local user.
-    pub(crate) fn change(&mut self, n: usize, stage: Stage) {
+    pub(crate) fn inject_change(&mut self, n: usize, stage: ChangeStage) {
         self.spreading = stage;
         for node in &mut self.nodes {
             (node.arrival, node.repeated) = (None, 0);
             (node.all, node.changes) = Default::default();
         }
-        self.nodes[n].replica.begin(stage);
+        self.nodes[n].replica.originate_stage(stage);
         let page = self.page.id;
-        self.input(n, Input::Changed { page });
+        self.deliver_input(n, Input::Changed { page });
     }
 
     /// Runs until `end`, in ms of virtual time.
-    pub(crate) fn run(&mut self, end: u64) {
+    pub(crate) fn run_until(&mut self, end: u64) {
         while let Some(Reverse((at, _, slot))) = self.queue.peek().copied()
             && at <= end
         {
@@ -314,13 +314,13 @@ impl Network {
             self.now = at;
             self.free.push(slot);
             if let Some(happening) = self.slots.get_mut(slot).and_then(Option::take) {
-                self.happen(happening);
+                self.handle_event(happening);
             }
         }
         self.now = end;
     }
 
-    fn later(&mut self, wait: u64, happening: Happening) {
+    fn schedule_event(&mut self, wait: u64, happening: ScaleEvent) {
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
             self.slots.len() - 1
@@ -333,17 +333,17 @@ impl Network {
     /// One-way latency between two nodes, in ms. It is always the same, so messages stay in order.
     pub(crate) fn latency(&self, a: usize, b: usize) -> u64 {
         let pair = (a.min(b) as u64) << 32 | a.max(b) as u64;
-        Chance::new(pair).between(LATENCY.0, LATENCY.1)
+        SeededRng::new(pair).next_between(LATENCY_RANGE_MS.0, LATENCY_RANGE_MS.1)
     }
 
-    fn is_linked(&self, a: usize, b: usize) -> bool {
+    fn are_connected(&self, a: usize, b: usize) -> bool {
         self.nodes[a].links.contains_key(&b)
     }
 
     /// Counts a message, and schedules its arrival.
-    fn send(&mut self, from: usize, to: usize, (bytes, is_change): (usize, bool), what: Happening) {
-        let bytes = wire(bytes);
-        let count = |traffic: &mut Traffic, sent, received| {
+    fn send_message(&mut self, from: usize, to: usize, (bytes, is_change): (usize, bool), what: ScaleEvent) {
+        let bytes = size_on_wire(bytes);
+        let count = |traffic: &mut NodeTraffic, sent, received| {
             traffic.messages += u64::from(sent > 0);
             traffic.sent += sent;
             traffic.received += received;
@@ -355,59 +355,59 @@ impl Network {
                 count(&mut node.changes, sent, received);
             }
         }
-        self.later(self.latency(from, to), what);
+        self.schedule_event(self.latency(from, to), what);
     }
 
-    fn happen(&mut self, happening: Happening) {
+    fn handle_event(&mut self, happening: ScaleEvent) {
         match happening {
-            Happening::Input(n, input) => self.input(n, input),
-            Happening::Wake(n) => {
+            ScaleEvent::Input(n, input) => self.deliver_input(n, input),
+            ScaleEvent::Wake(n) => {
                 if self.nodes[n].wakes_at <= self.now {
                     self.nodes[n].wakes_at = u64::MAX;
-                    self.input(n, Input::Wake);
+                    self.deliver_input(n, Input::Wake);
                 }
             }
-            Happening::Notice { from, to, notice } if self.is_linked(to, from) => {
+            ScaleEvent::Notice { from, to, notice } if self.are_connected(to, from) => {
                 if is_about_changes(&notice, true)
                     && self.nodes[to].replica.stage() >= self.spreading
                 {
                     self.nodes[to].repeated += 1;
                 }
                 let peer = self.nodes[from].key;
-                self.input(to, Input::Told { peer, notice });
+                self.deliver_input(to, Input::Told { peer, notice });
             }
-            Happening::Request { from, to, ask, request } if self.is_linked(to, from) => {
-                self.request(from, to, ask, &request);
+            ScaleEvent::Request { from, to, ask, request } if self.are_connected(to, from) => {
+                self.handle_request(from, to, ask, &request);
             }
-            Happening::Answered { from, to, ask, answer } if self.is_linked(to, from) => {
-                self.input(to, Input::Answered { ask, answer: Ok(answer) });
+            ScaleEvent::Answered { from, to, ask, answer } if self.are_connected(to, from) => {
+                self.deliver_input(to, Input::Answered { ask, answer: Ok(answer) });
             }
-            Happening::Notice { .. } | Happening::Request { .. } | Happening::Answered { .. } => {}
-            Happening::Joined { from, to } => self.join(from, to),
-            Happening::Report { from, to, report } => self.report(from, to, &report),
+            ScaleEvent::Notice { .. } | ScaleEvent::Request { .. } | ScaleEvent::Answered { .. } => {}
+            ScaleEvent::Joined { from, to } => self.connect_nodes(from, to),
+            ScaleEvent::Report { from, to, report } => self.deliver_report(from, to, &report),
         }
     }
 
-    fn request(&mut self, from: usize, to: usize, ask: u64, request: &[u8]) {
+    fn handle_request(&mut self, from: usize, to: usize, ask: u64, request: &[u8]) {
         let asker = &self.nodes[from];
         let node = &self.nodes[to];
         let handed = match &node.engine {
             Some(engine) => engine.handed(),
-            None => self.decoys.get(to % DECOYS).cloned().unwrap_or_default(),
+            None => self.decoys.get(to % DECOY_BEACON_LISTS).cloned().unwrap_or_default(),
         };
         let answer = answer(&asker.key, asker.address, request, &node.replica, &handed);
         let answer = answer.unwrap_or_default();
         let size = (answer.len(), is_about_changes(request, false));
-        self.send(to, from, size, Happening::Answered { from: to, to: from, ask, answer });
+        self.send_message(to, from, size, ScaleEvent::Answered { from: to, to: from, ask, answer });
 
         if let Ok(Request::Rounds(_)) = Request::decode(request) {
-            self.input(to, Input::Changed { page: self.page.id });
+            self.deliver_input(to, Input::Changed { page: self.page.id });
         }
     }
 
     /// Connects two nodes.
-    pub(crate) fn join(&mut self, from: usize, to: usize) {
-        if from == to || self.is_linked(from, to) {
+    pub(crate) fn connect_nodes(&mut self, from: usize, to: usize) {
+        if from == to || self.are_connected(from, to) {
             return;
         }
         self.nodes[from].links.insert(to, true);
@@ -416,59 +416,59 @@ impl Network {
             self.nodes[one].upkeep += HANDSHAKE_BYTES;
             let peer = self.nodes[other].key;
             let address = self.nodes[other].address;
-            if self.is_linked(one, other) {
-                self.input(one, Input::Joined { peer, address, outbound });
+            if self.are_connected(one, other) {
+                self.deliver_input(one, Input::Joined { peer, address, outbound });
             }
         }
     }
 
-    fn part(&mut self, closer: usize, other: usize) {
+    fn disconnect_nodes(&mut self, closer: usize, other: usize) {
         self.nodes[closer].links.remove(&other);
         if self.nodes[other].links.remove(&closer).is_some() {
             let peer = self.nodes[closer].key;
             let wait = self.latency(closer, other);
-            self.later(wait, Happening::Input(other, Input::Left { peer }));
+            self.schedule_event(wait, ScaleEvent::Input(other, Input::Left { peer }));
         }
     }
 
     /// Passes input to a node, and executes the output.
-    fn input(&mut self, n: usize, input: Input) {
+    fn deliver_input(&mut self, n: usize, input: Input) {
         let now = self.now;
         let node = &mut self.nodes[n];
-        let Some(engine) = &mut node.engine else { return self.deceive(n, &input) };
-        let outputs = engine.handle(moment(now), input, &node.replica);
+        let Some(engine) = &mut node.engine else { return self.handle_input_as_attacker(n, &input) };
+        let outputs = engine.handle(moment_at(now), input, &node.replica);
         let calls = engine.take_dial_actions();
         if let Some(at) = engine.wake_at()
             && at < node.wakes_at
         {
             let at = at.max(now + 1);
             node.wakes_at = at;
-            self.later(at - now, Happening::Wake(n));
+            self.schedule_event(at - now, ScaleEvent::Wake(n));
         }
         let replica = &self.nodes[n].replica;
         if replica.stage() >= self.spreading && self.nodes[n].arrival.is_none() {
-            let giver = replica.giver().and_then(|giver| self.keys.get(&giver));
+            let giver = replica.source_peer().and_then(|giver| self.keys.get(&giver));
             let hops = giver.and_then(|giver| self.nodes[*giver].arrival).map(|at| at.hops + 1);
-            self.nodes[n].arrival = Some(Arrival { hops: hops.unwrap_or(0), at: now });
+            self.nodes[n].arrival = Some(ChangeArrival { hops: hops.unwrap_or(0), at: now });
         }
-        outputs.into_iter().for_each(|output| self.carry_out(n, output));
-        calls.into_iter().for_each(|call| self.carry_out_call(n, call));
+        outputs.into_iter().for_each(|output| self.execute_output(n, output));
+        calls.into_iter().for_each(|call| self.execute_call(n, call));
     }
 
-    fn carry_out_call(&mut self, from: usize, call: DialAction) {
+    fn execute_call(&mut self, from: usize, call: DialAction) {
         match call {
             DialAction::Report(peer, report) => {
                 if let Some(&to) = self.keys.get(&peer) {
                     // The response is one more packet.
-                    let bytes = report.len() + wire(1) as usize;
-                    self.send(from, to, (bytes, false), Happening::Report { from, to, report });
+                    let bytes = report.len() + size_on_wire(1) as usize;
+                    self.send_message(from, to, (bytes, false), ScaleEvent::Report { from, to, report });
                 }
             }
             DialAction::Ring(callee) => {
                 let polls =
                     |to: &usize| !self.nodes[*to].is_reachable && !self.nodes[*to].is_settled();
                 if let Some(to) = self.node_at(&callee.addresses).filter(polls) {
-                    self.later(millis(DOORBELL_POLL), Happening::Joined { from, to });
+                    self.schedule_event(to_millis(DOORBELL_POLL_INTERVAL), ScaleEvent::Joined { from, to });
                 }
             }
             // This network has no relays, streams or host names.
@@ -481,7 +481,7 @@ impl Network {
     }
 
     /// A node behind a router needs an introduction by a common peer (N9).
-    fn reaches(&self, from: usize, to: usize) -> bool {
+    fn can_reach(&self, from: usize, to: usize) -> bool {
         let caller = &self.nodes[from];
         let callee = &self.nodes[to];
         let may_ask =
@@ -491,51 +491,51 @@ impl Network {
                 && callee.links.keys().any(|peer| caller.links.contains_key(peer))
     }
 
-    fn report(&mut self, from: usize, to: usize, report: &[u8]) {
-        let Some(report) = SourceReport::decode(report).filter(|_| self.is_linked(to, from)) else {
+    fn deliver_report(&mut self, from: usize, to: usize, report: &[u8]) {
+        let Some(report) = SourceReport::decode(report).filter(|_| self.are_connected(to, from)) else {
             return;
         };
         let peer = self.nodes[from].key;
         if let Some(engine) = &mut self.nodes[to].engine {
-            engine.set_now(moment(self.now));
+            engine.set_now(moment_at(self.now));
             engine.on_report(&peer, report);
-            self.input(to, Input::Wake);
+            self.deliver_input(to, Input::Wake);
         }
     }
 
-    fn carry_out(&mut self, n: usize, output: Output) {
+    fn execute_output(&mut self, n: usize, output: Output) {
         match output {
             Output::Tell { peer, notice } => {
                 if let Some(&to) = self.keys.get(&peer) {
                     let size = (notice.len(), is_about_changes(&notice, true));
-                    self.send(n, to, size, Happening::Notice { from: n, to, notice });
+                    self.send_message(n, to, size, ScaleEvent::Notice { from: n, to, notice });
                 }
             }
             Output::Ask { ask, peer, request, .. } => {
                 if let Some(&to) = self.keys.get(&peer) {
                     let size = (request.len(), is_about_changes(&request, false));
-                    self.send(n, to, size, Happening::Request { from: n, to, ask, request });
+                    self.send_message(n, to, size, ScaleEvent::Request { from: n, to, ask, request });
                 }
             }
             Output::Connect { addresses, key } => {
-                let to = self.node_at(&addresses).filter(|to| self.reaches(n, *to));
+                let to = self.node_at(&addresses).filter(|to| self.can_reach(n, *to));
                 match to.filter(|to| key.is_none_or(|key| self.nodes[*to].key == key)) {
                     // A handshake takes three messages.
                     Some(to) => {
                         let wait = 3 * self.latency(n, to);
-                        self.later(wait, Happening::Joined { from: n, to });
+                        self.schedule_event(wait, ScaleEvent::Joined { from: n, to });
                     }
                     None => {
                         self.nodes[n].upkeep += FAILED_CALL_BYTES;
                         let why = "no node answers there".to_owned();
                         let failed = Input::ConnectFailed { key, addresses, why };
-                        self.later(CONNECT_FAILS, Happening::Input(n, failed));
+                        self.schedule_event(CONNECT_TIMEOUT_MS, ScaleEvent::Input(n, failed));
                     }
                 }
             }
             Output::Close { peer, .. } => {
                 if let Some(&other) = self.keys.get(&peer) {
-                    self.part(n, other);
+                    self.disconnect_nodes(n, other);
                 }
             }
             Output::Event(Event::Lied { peer, .. } | Event::LetGo { peer, .. }) => {
@@ -547,14 +547,14 @@ impl Network {
     }
 
     /// The behaviour of an attacker: it greets each peer, and says that it holds the page in its old state.
-    fn deceive(&mut self, n: usize, input: &Input) {
+    fn handle_input_as_attacker(&mut self, n: usize, input: &Input) {
         let Input::Joined { peer, address, .. } = input else { return };
         let Some(&to) = self.keys.get(peer) else { return };
         let node = &self.nodes[n];
         let hello = Hello {
             version: VERSION,
             program: concat!("djdns/", env!("CARGO_PKG_VERSION")).to_owned(),
-            time: BEGIN + self.now / 1000,
+            time: SIMULATION_START_TIME + self.now / 1000,
             beacon: vec![crate::page::entry::Rdata(node.beacon.bytes().into())],
             seen_as: Address::of(*address),
         };
@@ -563,7 +563,7 @@ impl Network {
         for notice in [Notice::Hello(hello), Notice::Follow(Follow { live: true, standings })] {
             let notice = notice.encode();
             let size = (notice.len(), false);
-            self.send(n, to, size, Happening::Notice { from: n, to, notice });
+            self.send_message(n, to, size, ScaleEvent::Notice { from: n, to, notice });
         }
 
         // It claims to be the best source that a reader could have.
@@ -571,6 +571,6 @@ impl Network {
         report.status.is_reachable = true;
         report.status.is_needed = true;
         report.status.distances.push((self.page.id, 1));
-        self.carry_out_call(n, DialAction::Report(*peer, report.encode()));
+        self.execute_call(n, DialAction::Report(*peer, report.encode()));
     }
 }

@@ -10,8 +10,8 @@ use std::{
 };
 
 use super::{
-    super::people::{self, BEGIN},
-    votes::{Votes, whole_round},
+    super::people::{self, SIMULATION_START_TIME},
+    votes::{VoteGossipState, build_round_messages},
 };
 use crate::{
     beacon::Beacon,
@@ -41,13 +41,13 @@ use crate::{
 };
 
 /// Participants of the page, each with a node of their own that the page names (choice: a small community).
-pub(crate) const HOSTS: usize = 5;
+pub(crate) const HOST_COUNT: usize = 5;
 /// Power of the first participant, whose node seals alone. The others have 1 each.
 const FOUNDER_POWER: u32 = 20;
 
 /// A state of the page. A higher one includes the lower ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Stage {
+pub(crate) enum ChangeStage {
     /// A change is proposed, with one vote.
     Proposed,
     /// A ballot has ratified it.
@@ -57,11 +57,11 @@ pub(crate) enum Stage {
 }
 
 /// The page in all its states.
-pub(crate) struct SharedPage {
+pub(crate) struct PrecomputedPage {
     pub id: Id,
     states: [LocalPage; 3],
     /// Statements and seals, with the state in which a node has them.
-    stored: BTreeMap<Id, (Stage, Vec<u8>)>,
+    stored: BTreeMap<Id, (ChangeStage, Vec<u8>)>,
     /// The statement that leads to each state.
     ballot: Id,
     seal: Id,
@@ -72,24 +72,24 @@ pub(crate) struct SharedPage {
 }
 
 /// The storage of one node, which holds only this page.
-pub(crate) struct LightReplica {
+pub(crate) struct SinglePageReplica {
     me: PublicKey,
-    page: Rc<SharedPage>,
-    stage: Cell<Stage>,
+    page: Rc<PrecomputedPage>,
+    stage: Cell<ChangeStage>,
     /// The peer that gave the newest state.
     giver: Cell<Option<PublicKey>>,
     /// Statements and seals that arrived again.
     repeated: Cell<u64>,
-    votes: RefCell<Votes>,
+    votes: RefCell<VoteGossipState>,
 }
 
-impl SharedPage {
+impl PrecomputedPage {
     /// Makes the page. The first of its hosts seals it.
     ///
     /// # Errors
     /// Why it failed, as a sentence.
-    pub(crate) fn new(hosts: &[(SecretKey, Beacon)]) -> Result<SharedPage, String> {
-        let participant = |n: usize| people::key(&format!("participant {n}"));
+    pub(crate) fn new(hosts: &[(SecretKey, Beacon)]) -> Result<PrecomputedPage, String> {
+        let participant = |n: usize| people::participant_secret_key(&format!("participant {n}"));
         let power = |n: usize| if n == 0 { FOUNDER_POWER } else { 1 };
         let roster = (0..hosts.len()).map(|n| (participant(n).public(), power(n)));
         let name = Name::parse("ff.ct").map_err(|why| why.to_string())?;
@@ -98,7 +98,7 @@ impl SharedPage {
             name.clone(),
             roster_rows(roster),
             Parameters::default(),
-            BEGIN - 86_400,
+            SIMULATION_START_TIME - 86_400,
             salt,
         );
         let (page, _) = Page::found(genesis, []).map_err(|why| why.to_string())?;
@@ -115,46 +115,46 @@ impl SharedPage {
             let name_node = |presence: &mut crate::governance::presence::Presence| {
                 presence.node = vec![host.public().raw()];
             };
-            let body = people::presence(&page, &participant(n), name_node, 1);
-            say(&mut page, Stage::Proposed, body, &participant(n))?;
+            let body = people::build_presence(&page, &participant(n), name_node, 1);
+            say(&mut page, ChangeStage::Proposed, body, &participant(n))?;
         }
         let chain = CertificateChain::new(page.page());
         let said = page.said();
-        let (record, next, chain) = seal(&page, chain, &hosts[0].0, BEGIN - 7200, &said)?;
+        let (record, next, chain) = seal_open_statements(&page, chain, &hosts[0].0, SIMULATION_START_TIME - 7200, &said)?;
         let first_seal = (record.seal.id(), record.encode());
         page = next;
         let owner = Owner::parse("www", &name).map_err(|why| why.to_string())?;
-        let sets = people::addressed([192, 0, 2, 1].into());
-        let body = people::operation((&page, BEGIN), &participant(1), 0, &owner, sets);
-        let change = say(&mut page, Stage::Proposed, body, &participant(1))?;
-        let vote = |n| people::ballot(&participant(n), 1, vec![(change, Choice::Approve)]);
-        say(&mut page, Stage::Proposed, vote(1), &participant(1))?;
-        let proposed = held(&page, &chain);
-        let ballot = say(&mut page, Stage::Voted, vote(0), &participant(0))?;
-        let voted = held(&page, &chain);
+        let sets = people::address_record_sets([192, 0, 2, 1].into());
+        let body = people::build_operation((&page, SIMULATION_START_TIME), &participant(1), 0, &owner, sets);
+        let change = say(&mut page, ChangeStage::Proposed, body, &participant(1))?;
+        let vote = |n| people::build_ballot(&participant(n), 1, vec![(change, Choice::Approve)]);
+        say(&mut page, ChangeStage::Proposed, vote(1), &participant(1))?;
+        let proposed = build_local_page(&page, &chain);
+        let ballot = say(&mut page, ChangeStage::Voted, vote(0), &participant(0))?;
+        let voted = build_local_page(&page, &chain);
         let said = page.said();
-        let (record, sealed, chain) = seal(&page, chain, &hosts[0].0, BEGIN - 3600, &said)?;
-        stored.insert(first_seal.0, (Stage::Proposed, first_seal.1));
-        stored.insert(record.seal.id(), (Stage::Sealed, record.encode()));
-        Ok(SharedPage {
+        let (record, sealed, chain) = seal_open_statements(&page, chain, &hosts[0].0, SIMULATION_START_TIME - 3600, &said)?;
+        stored.insert(first_seal.0, (ChangeStage::Proposed, first_seal.1));
+        stored.insert(record.seal.id(), (ChangeStage::Sealed, record.encode()));
+        Ok(PrecomputedPage {
             id,
-            states: [proposed, voted, held(&sealed, &chain)],
+            states: [proposed, voted, build_local_page(&sealed, &chain)],
             stored,
             ballot,
             seal: record.seal.id(),
-            round: whole_round(&record, &hosts.iter().map(|(key, _)| key).collect::<Vec<_>>()),
+            round: build_round_messages(&record, &hosts.iter().map(|(key, _)| key).collect::<Vec<_>>()),
             beacons: hosts.iter().map(|(_, beacon)| beacon.clone()).collect(),
         })
     }
 
     /// Bytes of the statement or seal that leads to a state.
-    pub(crate) fn change_bytes(&self, stage: Stage) -> u64 {
-        let id = if stage == Stage::Sealed { &self.seal } else { &self.ballot };
+    pub(crate) fn change_bytes(&self, stage: ChangeStage) -> u64 {
+        let id = if stage == ChangeStage::Sealed { &self.seal } else { &self.ballot };
         self.stored.get(id).map_or(0, |(_, bytes)| bytes.len() as u64)
     }
 }
 
-fn held(page: &Governance, chain: &CertificateChain) -> LocalPage {
+fn build_local_page(page: &Governance, chain: &CertificateChain) -> LocalPage {
     let field = Default::default();
     let forks = Forks::default();
     let open = open_set(page, &field, &forks, std::iter::empty()).into();
@@ -162,7 +162,7 @@ fn held(page: &Governance, chain: &CertificateChain) -> LocalPage {
 }
 
 /// Seals the open statements of a page.
-fn seal(
+fn seal_open_statements(
     page: &Governance,
     chain: CertificateChain,
     node: &SecretKey,
@@ -176,44 +176,44 @@ fn seal(
     Ok((record, sealed, chain))
 }
 
-impl LightReplica {
-    pub(crate) fn new(me: PublicKey, page: Rc<SharedPage>) -> LightReplica {
+impl SinglePageReplica {
+    pub(crate) fn new(me: PublicKey, page: Rc<PrecomputedPage>) -> SinglePageReplica {
         let giver = Default::default();
         let repeated = Default::default();
-        LightReplica {
+        SinglePageReplica {
             me,
             page,
-            stage: Cell::new(Stage::Proposed),
+            stage: Cell::new(ChangeStage::Proposed),
             giver,
             repeated,
             votes: RefCell::default(),
         }
     }
 
-    pub(crate) fn stage(&self) -> Stage {
+    pub(crate) fn stage(&self) -> ChangeStage {
         self.stage.get()
     }
 
     /// Casts the ballot, or proposes the seal.
-    pub(crate) fn begin(&self, stage: Stage) {
+    pub(crate) fn originate_stage(&self, stage: ChangeStage) {
         self.giver.set(None);
         match stage {
-            Stage::Sealed => self.votes.borrow_mut().cast(&self.me, &self.page.round),
+            ChangeStage::Sealed => self.votes.borrow_mut().cast_due_votes(&self.me, &self.page.round),
             _ => self.stage.set(stage),
         }
     }
 
     /// The peer that gave the newest state. None: a local user.
-    pub(crate) fn giver(&self) -> Option<PublicKey> {
+    pub(crate) fn source_peer(&self) -> Option<PublicKey> {
         self.giver.get()
     }
 
     /// Statements and seals that arrived again.
-    pub(crate) fn repeated(&self) -> u64 {
+    pub(crate) fn duplicate_count(&self) -> u64 {
         self.repeated.get()
     }
 
-    fn take(&self, stage: Stage, from: &PublicKey) -> bool {
+    fn receive_stage(&self, stage: ChangeStage, from: &PublicKey) -> bool {
         let is_new = self.stage.get() < stage;
         if is_new {
             self.stage.set(stage);
@@ -225,7 +225,7 @@ impl LightReplica {
     }
 }
 
-impl Replica for LightReplica {
+impl Replica for SinglePageReplica {
     fn me(&self) -> PublicKey {
         self.me
     }
@@ -253,7 +253,7 @@ impl Replica for LightReplica {
 
     fn admit(&self, _: &Id, from: &PublicKey, statements: Vec<Vec<u8>>) -> Vec<Verdict> {
         let admit = |bytes: &Vec<u8>| match statement_id(bytes) {
-            Some(id) if id == self.page.ballot && self.take(Stage::Voted, from) => Verdict::New,
+            Some(id) if id == self.page.ballot && self.receive_stage(ChangeStage::Voted, from) => Verdict::New,
             Some(id) if self.page.stored.contains_key(&id) => Verdict::Known,
             _ => Verdict::Fault("the statement does not belong to this simulation".to_owned()),
         };
@@ -263,7 +263,7 @@ impl Replica for LightReplica {
     fn follow(&self, _: &Id, from: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused> {
         let is_next = |sealed: &&Sealed| statement_id(&sealed.record) == Some(self.page.seal);
         match seals.first().filter(is_next) {
-            Some(_) if self.take(Stage::Sealed, from) => Ok(1),
+            Some(_) if self.receive_stage(ChangeStage::Sealed, from) => Ok(1),
             _ => Err(Refused::NotNow("the received seal is not the page's next seal".to_owned())),
         }
     }
@@ -285,7 +285,7 @@ impl Replica for LightReplica {
     }
 
     fn run_rounds(&self, _: &Id) -> Option<OpenRounds> {
-        self.votes.borrow().open_rounds(&self.page.round).filter(|_| self.stage() < Stage::Sealed)
+        self.votes.borrow().open_rounds(&self.page.round).filter(|_| self.stage() < ChangeStage::Sealed)
     }
 
     fn round_news(&self, _: &Id, peer: &PublicKey) -> News {
@@ -293,7 +293,7 @@ impl Replica for LightReplica {
     }
 
     fn round_request(&self, _: &Id, peer: &PublicKey) -> Option<RoundMessages> {
-        Some(self.votes.borrow_mut().send(peer, &self.page.round))
+        Some(self.votes.borrow_mut().take_messages_for_peer(peer, &self.page.round))
     }
 
     fn take_round_messages(
@@ -303,19 +303,19 @@ impl Replica for LightReplica {
         messages: &RoundMessages,
         is_answer: bool,
     ) -> Result<Option<RoundMessages>, String> {
-        if self.stage() == Stage::Sealed {
+        if self.stage() == ChangeStage::Sealed {
             return Ok(None);
         }
 
         let round = &self.page.round;
         let mut votes = self.votes.borrow_mut();
         votes.receive(peer, messages);
-        votes.cast(&self.me, round);
+        votes.cast_due_votes(&self.me, round);
         if votes.is_complete(round) {
-            self.stage.set(Stage::Sealed);
+            self.stage.set(ChangeStage::Sealed);
             self.giver.set(None);
         }
-        Ok((!is_answer).then(|| votes.send(peer, round)))
+        Ok((!is_answer).then(|| votes.take_messages_for_peer(peer, round)))
     }
 
     fn petition(&self, from: SocketAddr, _: &[u8]) -> PetitionAnswer {

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::network::Network;
+use super::network::ScaleNetwork;
 use crate::{limits::*, sync::SyncEngine};
 
 const KEEP_ALIVE_BYTES: u64 = 125;
@@ -13,10 +13,10 @@ const BROADCAST_BYTES: u64 = 520;
 const DHT_QUERY_BYTES: u64 = 450;
 const ADDRESS_CHECK_BYTES: u64 = 190;
 /// Two announcements, and three items in every third slot. Each takes a lookup and a store at the nearest nodes.
-const DHT_QUERIES_PER_SLOT: u64 = 3 * 2 * DHT_BUCKET as u64;
+const DHT_QUERIES_PER_SLOT: u64 = 3 * 2 * DHT_BUCKET_SIZE as u64;
 
 /// Adds the traffic of a span, in which connections and needs stay as they are now.
-pub(crate) fn count(network: &mut Network, span: Duration) {
+pub(crate) fn add_upkeep_traffic(network: &mut ScaleNetwork, span: Duration) {
     let every = |interval: Duration, bytes: u64| bytes * span.as_secs() / interval.as_secs();
     let relaxed: Vec<_> = network
         .nodes
@@ -30,16 +30,16 @@ pub(crate) fn count(network: &mut Network, span: Duration) {
             + every(DHT_SLOT, DHT_QUERIES_PER_SLOT * DHT_QUERY_BYTES);
 
         if !node.is_settled() {
-            bytes += every(ADDRESS_CHECK_EVERY, ADDRESS_CHECK_BYTES);
+            bytes += every(ADDRESS_CHECK_INTERVAL, ADDRESS_CHECK_BYTES);
         }
         if !node.is_settled() && !node.is_reachable {
-            bytes += every(DOORBELL_POLL, DOORBELL_NODES as u64 * DHT_QUERY_BYTES);
+            bytes += every(DOORBELL_POLL_INTERVAL, DOORBELL_NODES_PER_POLL as u64 * DHT_QUERY_BYTES);
         }
         for other in node.links.keys() {
             let is_relaxed = relaxed[n].contains(&network.nodes[*other].key)
                 && relaxed[*other].contains(&node.key);
             bytes += every(
-                NETWORK_KEEP_ALIVE + NETWORK_RELAXED_EXTRA * u32::from(is_relaxed),
+                NETWORK_KEEP_ALIVE + RELAXED_KEEP_ALIVE_EXTRA * u32::from(is_relaxed),
                 KEEP_ALIVE_BYTES,
             );
         }

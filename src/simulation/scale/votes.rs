@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// All messages of the round. The first host proposes.
-pub(crate) fn whole_round(record: &SealRecord, hosts: &[&SecretKey]) -> RoundMessages {
+pub(crate) fn build_round_messages(record: &SealRecord, hosts: &[&SecretKey]) -> RoundMessages {
     let seal = &record.seal;
     let place = PageHeight { page: seal.page, height: seal.height, previous: seal.previous };
     let proposed = Proposed { round: 0, valid_round: None, seal: seal.id() };
@@ -33,14 +33,14 @@ pub(crate) fn whole_round(record: &SealRecord, hosts: &[&SecretKey]) -> RoundMes
 
 /// The marks of the votes that one node has, and that its peers are known to have.
 #[derive(Default)]
-pub(crate) struct Votes {
+pub(crate) struct VoteGossipState {
     own: BTreeSet<u64>,
     of_peers: BTreeMap<PublicKey, BTreeSet<u64>>,
 }
 
-impl Votes {
+impl VoteGossipState {
     /// Casts the votes that are due, if this node is a host.
-    pub(crate) fn cast(&mut self, me: &PublicKey, round: &RoundMessages) {
+    pub(crate) fn cast_due_votes(&mut self, me: &PublicKey, round: &RoundMessages) {
         for vote in round.votes.iter().filter(|vote| vote.node == me.raw()) {
             let mut earlier = round.votes.iter().filter(|other| other.step < vote.step);
             if earlier.all(|other| self.own.contains(&other.mark())) {
@@ -62,7 +62,7 @@ impl Votes {
         })
     }
 
-    fn missing_at<'a>(
+    fn votes_missing_at_peer<'a>(
         &'a self,
         peer: &PublicKey,
         round: &'a RoundMessages,
@@ -77,14 +77,14 @@ impl Votes {
         let news = |vote: &SignedVote| {
             if has_seat && vote.node == me.raw() { News::Own } else { News::OfOthers }
         };
-        self.missing_at(peer, round).map(news).max().unwrap_or(News::None)
+        self.votes_missing_at_peer(peer, round).map(news).max().unwrap_or(News::None)
     }
 
     /// The messages that a peer lacks, which count as sent from now on.
-    pub(crate) fn send(&mut self, peer: &PublicKey, round: &RoundMessages) -> RoundMessages {
+    pub(crate) fn take_messages_for_peer(&mut self, peer: &PublicKey, round: &RoundMessages) -> RoundMessages {
         let is_first = !self.of_peers.contains_key(peer);
         let mut messages = if is_first { round.clone() } else { RoundMessages::new(round.place) };
-        messages.votes = self.missing_at(peer, round).cloned().collect();
+        messages.votes = self.votes_missing_at_peer(peer, round).cloned().collect();
         messages.set_marks(self.own.iter().copied());
 
         self.of_peers.entry(*peer).or_default().extend(&self.own);

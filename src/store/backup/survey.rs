@@ -26,7 +26,7 @@ use crate::{
         journal,
         report::StoreError,
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A backup's verdict on a file.

@@ -151,7 +151,7 @@ fn to_node_row(key: &PublicKey, known: &Known) -> NodeRow {
 
 /// 4 or 16 octets and two of the port.
 fn encode_address(address: &SocketAddr) -> Rdata {
-    Rdata(octets::of_socket((address.ip().to_canonical(), address.port()).into()).into())
+    Rdata(octets::from_socket((address.ip().to_canonical(), address.port()).into()).into())
 }
 
 fn decode_address(raw: &Rdata) -> Result<SocketAddr, BookRefusal> {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{Book, DialAttempts};
 use crate::{
     beacon::web_address::WebAddress, id::Id, key::PublicKey, limits::WEB_ADDRESSES_MAX,
-    page::codec, sync::Moment, time::Tick, util::sort::Order as _,
+    page::codec, sync::Moment, time::Tick, util::sort::CompactSort as _,
 };
 
 /// How long a node is believed to lack a page (choice: a gateway may join the page later).

@@ -4,7 +4,7 @@
 
 use crate::{
     key::PublicKey,
-    limits::{CONNECT_PATIENCE, HOST_CHECK_CALLS_MAX, OTHER_HOST_EVERY, STALE_CHECK_PAUSE},
+    limits::{CONNECT_PATIENCE, HOST_CHECK_CALLS_MAX, HOST_CROSS_CHECK_INTERVAL, STALE_CHECK_PAUSE},
     time::Tick,
     util::backoff::Backoff,
 };
@@ -53,7 +53,7 @@ impl HostCheck {
 
     /// When the next step is due. `is_followed`: the page is checked even without queries.
     pub(crate) fn due_at(&mut self, is_followed: bool, after: JitteredPause) -> Tick {
-        let due_at = *self.due_at.get_or_insert_with(|| after(OTHER_HOST_EVERY));
+        let due_at = *self.due_at.get_or_insert_with(|| after(HOST_CROSS_CHECK_INTERVAL));
         let is_in_use = is_followed || self.is_queried || self.running.is_some();
         if is_in_use { due_at } else { Tick::NEVER }
     }
@@ -102,9 +102,9 @@ impl HostCheck {
     fn finish(&mut self, after: JitteredPause) {
         self.running = None;
 
-        let mut pause = OTHER_HOST_EVERY;
+        let mut pause = HOST_CROSS_CHECK_INTERVAL;
         if self.is_stale {
-            pause = Backoff::new(STALE_CHECK_PAUSE, OTHER_HOST_EVERY).pause(self.stale_checks);
+            pause = Backoff::new(STALE_CHECK_PAUSE, HOST_CROSS_CHECK_INTERVAL).nth_delay(self.stale_checks);
             self.stale_checks = self.stale_checks.saturating_add(1);
         }
         self.due_at = Some(after(pause));
@@ -185,6 +185,6 @@ mod tests {
         }
 
         assert_eq!(asks, [false, true, false, false]);
-        assert_eq!(check.due_at(true, &mut after), Tick::START + OTHER_HOST_EVERY);
+        assert_eq!(check.due_at(true, &mut after), Tick::START + HOST_CROSS_CHECK_INTERVAL);
     }
 }

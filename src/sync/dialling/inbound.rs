@@ -64,7 +64,7 @@ impl SyncEngine {
         visits.push_back(now);
 
         let pause = VISIT_PAUSE_MAX * visits.len() as u32 / VISITS_PER_MINUTE;
-        pause.clamp(VISIT_PAUSE_MAX, VISIT_PAUSE_ASKED_MAX)
+        pause.clamp(VISIT_PAUSE_MAX, REQUESTED_VISIT_PAUSE_MAX)
     }
 
     /// Gives free places to visitors, and disconnects the idle visitors whose time is over.
@@ -74,7 +74,7 @@ impl SyncEngine {
         let mut residents = self.long_term_peers().count();
         for key in visitors {
             let Some(peer) = self.manager.peers.get(&key) else { continue };
-            let ends_at = peer.ties.busy_at.unwrap_or(peer.since.tick()) + VISIT_TIME;
+            let ends_at = peer.ties.busy_at.unwrap_or(peer.since.tick()) + IDLE_VISIT_DURATION;
 
             if residents < self.dialler.places && self.has_capacity_for_address(peer.address) {
                 self.manager.peers.entry(key).and_modify(|peer| peer.ties.visitor_pause = None);
@@ -102,7 +102,7 @@ impl SyncEngine {
         let Some(own) = rate_limit_subnet(address.ip()) else { return true };
         let neighbours =
             self.long_term_peers().filter(|(_, peer)| rate_limit_subnet(peer.address.ip()) == Some(own));
-        is_relayed(address) || neighbours.count() < PLACES_PER_ADDRESS
+        is_relayed(address) || neighbours.count() < INBOUND_PEERS_PER_ADDRESS
     }
 
     fn choose_long_term_peer_to_evict(
@@ -154,7 +154,7 @@ impl SyncEngine {
         };
         let (key, oldest) = self.short_term_peers().min_by_key(|(_, peer)| rank(peer))?;
 
-        let has_had_time = self.manager.now.tick().since(oldest.since.tick()) >= VISIT_TIME_MIN;
+        let has_had_time = self.manager.now.tick().since(oldest.since.tick()) >= VISIT_DURATION_MIN;
         (has_had_time || size(NetworkGroup::from_address(&oldest.address)) > size(network) + 1).then_some(*key)
     }
 }

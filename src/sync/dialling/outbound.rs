@@ -75,7 +75,7 @@ impl SyncEngine {
         let mut pages = self.pages.values().filter(|page| page.supply.role == LocalPageRole::Reader);
         pages.all(|page| {
             page.supply.has_host && !page.light.has_light_copy()
-                || page.seat_calls.recommended.len() >= RECOMMENDED_WANTED
+                || page.seat_calls.recommended.len() >= RECOMMENDED_PEERS_PER_PAGE
         })
     }
 
@@ -201,7 +201,7 @@ impl SyncEngine {
             !is_reserved || self.may_use_reserved_attempts(other.as_ref(), &first)
         };
         let is_tried = self.dialler.connecting.get(&first).is_some_and(blocks);
-        let most = CONNECTING_MAX + if is_reserved { CONNECTING_RESERVED } else { 0 };
+        let most = CONNECTING_MAX + if is_reserved { RESERVED_CONNECT_ATTEMPTS } else { 0 };
         if is_tried || self.dialler.connecting.len() >= most {
             return;
         }

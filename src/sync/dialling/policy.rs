@@ -5,7 +5,7 @@ use crate::{
     limits::{HOST_DISTANCE_MAX, OUTBOUND_WANTED, PAGE_SOURCES_WANTED},
     sync::introduction::ConnectionPath,
     time::Tick,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// What this node is on a page.

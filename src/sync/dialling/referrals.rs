@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use crate::{
     beacon::Beacon,
     id::Id,
-    limits::{RECENT_READER_TIME, RECENT_READERS_MAX},
+    limits::{RECENT_READER_RETENTION, RECENT_READERS_MAX},
     sync::book::NetworkGroup,
     time::Tick,
 };
@@ -26,7 +26,7 @@ pub(crate) struct RecentReader {
 impl RecentReaders {
     /// Keys cost nothing, so each network gets one entry.
     pub(crate) fn add(&mut self, reader: RecentReader, now: Tick) {
-        if now.since(reader.connected_at) >= RECENT_READER_TIME {
+        if now.since(reader.connected_at) >= RECENT_READER_RETENTION {
             return;
         }
 
@@ -41,7 +41,7 @@ impl RecentReaders {
 
     pub(crate) fn beacons_for_page(&self, page: &Id, now: Tick) -> Vec<Beacon> {
         let recent =
-            self.0.iter().filter(|reader| now.since(reader.connected_at) < RECENT_READER_TIME);
+            self.0.iter().filter(|reader| now.since(reader.connected_at) < RECENT_READER_RETENTION);
         recent
             .filter(|reader| reader.pages.contains(page))
             .map(|reader| reader.beacon.clone())

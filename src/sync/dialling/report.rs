@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     id::Id,
     limits::{
-        BEACON_BYTES_MAX, REFERRED_HOSTS, REFERRED_READERS, REPORTED_PAGES_MAX, REQUEST_BYTES_MAX,
+        BEACON_BYTES_MAX, HOSTS_PER_REFERRAL, READERS_PER_REFERRAL, REPORTED_PAGES_MAX, REQUEST_BYTES_MAX,
     },
     page::{
         codec::{self, tagged},
@@ -80,8 +80,8 @@ impl SourceStatus {
 
 impl Referral {
     fn is_within_limits(&self) -> bool {
-        self.hosts.len() <= REFERRED_HOSTS
-            && self.readers.len() <= REFERRED_READERS
+        self.hosts.len() <= HOSTS_PER_REFERRAL
+            && self.readers.len() <= READERS_PER_REFERRAL
             && self
                 .hosts
                 .iter()

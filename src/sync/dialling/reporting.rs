@@ -105,7 +105,7 @@ impl SyncEngine {
 
             let calls = &page.seat_calls;
             let is_complete =
-                calls.recommended.len() >= RECOMMENDED_WANTED && calls.rotate_at > now;
+                calls.recommended.len() >= RECOMMENDED_PEERS_PER_PAGE && calls.rotate_at > now;
             if is_complete && !page.supply.wants_referrals() {
                 continue;
             }
@@ -134,7 +134,7 @@ impl SyncEngine {
             if is_wanted && !peers.is_empty() && self.dialler.check_due_or_schedule(calls.referrals_at, now) {
                 asked.push(peers[self.manager.random_index(peers.len())]);
                 let pause = Backoff::new(REFERRALS_PAUSE_FIRST, REFERRALS_PAUSE_MAX)
-                    .pause(calls.referral_requests);
+                    .nth_delay(calls.referral_requests);
                 calls.referrals_at = self.manager.jittered_deadline(pause);
                 calls.referral_requests = calls.referral_requests.saturating_add(1);
             }
@@ -165,9 +165,9 @@ impl SyncEngine {
             connected.filter_map(reachable_beacon).filter(is_reader).collect();
         connected.retain(|beacon| readers.iter().all(|recent| recent.key() != beacon.key()));
 
-        let mut readers = self.sample_beacons(readers, REFERRED_READERS);
-        readers.extend(self.sample_beacons(connected, REFERRED_READERS - readers.len()));
-        Some(Referral { page: id, hosts: self.sample_beacons(hosts, REFERRED_HOSTS), readers })
+        let mut readers = self.sample_beacons(readers, READERS_PER_REFERRAL);
+        readers.extend(self.sample_beacons(connected, READERS_PER_REFERRAL - readers.len()));
+        Some(Referral { page: id, hosts: self.sample_beacons(hosts, HOSTS_PER_REFERRAL), readers })
     }
 
     fn sample_beacons(&mut self, mut beacons: Vec<Beacon>, count: usize) -> Vec<Rdata> {
@@ -208,7 +208,7 @@ impl SyncEngine {
         if sequence > peer.ties.received_sequence {
             let served = status.distances.iter().filter(|(_, distance)| *distance != NO_DISTANCE);
             let pages: Vec<Id> = served.map(|(id, _)| *id).collect();
-            let pause = Duration::from_secs(status.visit_pause.into()).min(VISIT_PAUSE_ASKED_MAX);
+            let pause = Duration::from_secs(status.visit_pause.into()).min(REQUESTED_VISIT_PAUSE_MAX);
             let is_reachable = status.is_reachable;
             self.manager.book.record_peer_status(key, is_reachable, status.is_crowded);
             peer.ties.received_sequence = sequence;

@@ -19,7 +19,7 @@ use crate::{
         peer_manager::ConnectedPeer,
     },
     time::Tick,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 impl SyncEngine {
@@ -140,11 +140,11 @@ impl SyncEngine {
 
     /// Events come in bursts, and one review covers them all.
     pub(in crate::sync) fn schedule_peer_review(&mut self) {
-        self.dialler.review_at = self.dialler.review_at.min(self.manager.now.tick() + REVIEW_DELAY);
+        self.dialler.review_at = self.dialler.review_at.min(self.manager.now.tick() + SOURCE_REVIEW_DELAY);
     }
 
     pub(in crate::sync) fn review_peers(&mut self) {
-        self.dialler.review_at = self.manager.now.tick() + REVIEW_EVERY;
+        self.dialler.review_at = self.manager.now.tick() + SOURCE_REVIEW_INTERVAL;
         self.promote_or_drop_visitors();
 
         let mut pages: Vec<(Id, LocalPageRole)> =
@@ -190,7 +190,7 @@ impl SyncEngine {
             let lacks_report =
                 self.dialler.calls.is_some() && peer.outbound && ties.received.is_none();
             let is_undecided =
-                lacks_report && !self.dialler.check_due_or_schedule(peer.since.tick() + REPORT_AWAITED, now);
+                lacks_report && !self.dialler.check_due_or_schedule(peer.since.tick() + FIRST_REPORT_TIMEOUT, now);
             if is_undecided || ties.is_short_term_connection() || ties.visitor_pause.is_some() {
                 unusable.insert(*key);
             }
@@ -295,7 +295,7 @@ impl SyncEngine {
             && supply.distance.is_some()
         {
             let since = *calls.short_since.get_or_insert(now);
-            supply.has_enough = !self.dialler.check_due_or_schedule(since + SOURCE_REPLACED_WITHIN, now);
+            supply.has_enough = !self.dialler.check_due_or_schedule(since + SOURCE_REPLACEMENT_TIMEOUT, now);
         }
 
         let before = replace(&mut page.supply, supply);
@@ -310,7 +310,7 @@ impl SyncEngine {
         let has_lost_host = before.has_host && !supply.has_host;
         let has_lost_way = before.distance.is_some() && supply.distance.is_none();
         if supply.has_enough && (has_lost_host || has_lost_way) && calls.restart_at <= now {
-            calls.restart_at = now + SOURCE_REPLACED_WITHIN;
+            calls.restart_at = now + SOURCE_REPLACEMENT_TIMEOUT;
             calls.visits = 0;
             calls.visit_at = calls.visit_at.min(self.manager.jittered_deadline(VISIT_PAUSE_FIRST));
         }
@@ -345,7 +345,7 @@ impl SyncEngine {
                 demand.keeps_only_needed_peers() && (hosts.contains(key) || ties.is_crowded());
             let is_pinned = peer.named_by == Some(NamedBy::User) && !is_interchangeable;
             let is_busy =
-                ties.busy_at.is_some_and(|at| !self.dialler.check_due_or_schedule(at + IDLE_PEER_TIME, now));
+                ties.busy_at.is_some_and(|at| !self.dialler.check_due_or_schedule(at + SPARE_PEER_IDLE_TIMEOUT, now));
             let fills_place =
                 !demand.keeps_only_needed_peers() && (peer.outbound || ties.is_called) && !ties.is_crowded();
 
@@ -388,7 +388,7 @@ impl SyncEngine {
         }
 
         // A command may have opened the connection, and a full node may still find a place.
-        let grace = if ties.is_called && !ties.is_short_term_connection() { VISIT_TIME } else { IDLE_PEER_TIME };
+        let grace = if ties.is_called && !ties.is_short_term_connection() { IDLE_VISIT_DURATION } else { SPARE_PEER_IDLE_TIMEOUT };
         Some(peer.since.tick() + grace)
     }
 

@@ -39,7 +39,7 @@ impl SyncEngine {
             return;
         }
         let is_new = std::mem::replace(&mut calls.standing, standing).is_none();
-        let wait = if is_new { Duration::from_millis(1) } else { BEACONS_READ_AFTER };
+        let wait = if is_new { Duration::from_millis(1) } else { BEACON_REREAD_DELAY };
         calls.read_at = calls.read_at.min(now + wait);
         calls.at = calls.at.min(now + wait);
         match replica.held(id) {
@@ -138,7 +138,7 @@ impl SyncEngine {
 
             // The network or the resolver may not be up yet.
             if page.supply.sources == 0 {
-                calls.read_at = self.manager.jittered_deadline(BEACONS_READ_AFTER);
+                calls.read_at = self.manager.jittered_deadline(BEACON_REREAD_DELAY);
             }
         }
         calls.read_at
@@ -166,7 +166,7 @@ impl SyncEngine {
         if missing == 0 {
             return Tick::NEVER;
         }
-        let free = VISITED_MAX.saturating_sub(self.count_named_outbound_peers() + self.dialler.connecting.len());
+        let free = OUTBOUND_SEAT_PEERS_MAX.saturating_sub(self.count_named_outbound_peers() + self.dialler.connecting.len());
         let (missing, reserved) =
             if is_chosen { (missing, 0) } else { (missing.min(free), SEAT_CALLS_RESERVED) };
         if missing == 0 {
@@ -217,13 +217,13 @@ impl SyncEngine {
         if visit_at > now.tick() {
             return visit_at;
         }
-        let pause = Backoff::new(VISIT_PAUSE_FIRST, VISIT_PAUSE_MAX).pause(calls.visits);
+        let pause = Backoff::new(VISIT_PAUSE_FIRST, VISIT_PAUSE_MAX).nth_delay(calls.visits);
         let next = self.manager.jittered_deadline(pause);
         (calls.visit_at, calls.visits) = (next, calls.visits.saturating_add(1));
         calls.failed_visits = calls.failed_visits.saturating_add(1);
         let is_calling =
             self.dialler.connecting.values().any(|(key, _)| key.as_ref().is_some_and(has_seat));
-        if is_paused || is_calling || self.count_named_outbound_peers() >= VISITED_MAX {
+        if is_paused || is_calling || self.count_named_outbound_peers() >= OUTBOUND_SEAT_PEERS_MAX {
             return next;
         }
         self.dial_unconnected_host(id, &has_seat);
@@ -380,7 +380,7 @@ impl SyncEngine {
         let calls = &mut page.seat_calls;
         calls.failed_visits = 0;
         if calls.connected_at.is_none() {
-            (calls.connected_at, calls.ask_at) = (Some(now), now + VISIT_ASK_AFTER);
+            (calls.connected_at, calls.ask_at) = (Some(now), now + VISIT_PEER_REQUEST_DELAY);
         }
         if calls.ask_at > now {
             return calls.ask_at;
@@ -466,8 +466,8 @@ impl SyncEngine {
 
         let may_rotate = calls.rotate_at <= now || page.supply.distance.is_none();
         if is_recommended && may_rotate && !readers.is_empty() {
-            calls.rotate_at = now + RECOMMENDED_ROTATION;
-            if calls.recommended.len() >= RECOMMENDED_WANTED {
+            calls.rotate_at = now + PEER_ROTATION_INTERVAL_MIN;
+            if calls.recommended.len() >= RECOMMENDED_PEERS_PER_PAGE {
                 let news_at = |key: &PublicKey| {
                     self.manager.peers.get(key).and_then(|peer| peer.gave_news_at)
                 };
@@ -482,7 +482,7 @@ impl SyncEngine {
         };
         calls.spare =
             hosts.iter().filter(has_places).cloned().chain(readers.into_iter().rev()).collect();
-        calls.spare_until = now + REFERRAL_TIME;
+        calls.spare_until = now + REFERRAL_LIFETIME;
         calls.is_spare_recommended = is_recommended;
         if !hosts.is_empty() {
             calls.hosts = hosts;
@@ -503,7 +503,7 @@ impl SyncEngine {
         // A new peer counts as called until it has had time to become a source.
         let peers = &self.manager.peers;
         let is_new = |key: &PublicKey| {
-            peers.get(key).is_none_or(|peer| now.since(peer.since.tick()) < VISIT_ASK_AFTER)
+            peers.get(key).is_none_or(|peer| now.since(peer.since.tick()) < VISIT_PEER_REQUEST_DELAY)
         };
         let is_source = |key: &PublicKey| {
             page.context.peers.contains_key(key)
@@ -516,7 +516,7 @@ impl SyncEngine {
         }
 
         // Beside a host, the recommended peers of one page are enough for all pages.
-        let most = if page.supply.has_host { RECOMMENDED_WANTED } else { RECOMMENDED_MAX };
+        let most = if page.supply.has_host { RECOMMENDED_PEERS_PER_PAGE } else { RECOMMENDED_PEERS_MAX };
         let wants_recommended = calls.is_spare_recommended
             && (page.supply.role == LocalPageRole::Reader || !page.supply.has_host)
             && recommended < most;
@@ -529,7 +529,7 @@ impl SyncEngine {
                     .is_some_and(|next| self.manager.named.has_seat(id, &next.key()));
             let lacks_recommended = wants_recommended
                 && !is_further_host
-                && calls.recommended.len() < RECOMMENDED_WANTED;
+                && calls.recommended.len() < RECOMMENDED_PEERS_PER_PAGE;
             let lacks_sources = page.supply.role == LocalPageRole::Reader
                 && page.supply.good_sources + calls.calling.len() < PAGE_SOURCES_WANTED;
             let Some(beacon) = calls.spare.pop_if(|_| lacks_recommended || lacks_sources) else {
@@ -538,7 +538,7 @@ impl SyncEngine {
             let key = beacon.key();
 
             if !is_linked(&key) && self.manager.connection_refusal_reason(&key).is_none() {
-                if !self.dialler.seat_tokens.take_above(SEAT_CALLS_RESERVED, now) {
+                if !self.dialler.seat_tokens.try_take_above_reserve(SEAT_CALLS_RESERVED, now) {
                     calls.spare.push(beacon);
                     break;
                 }
@@ -553,8 +553,8 @@ impl SyncEngine {
         }
 
         let next = match (calls.calling.is_empty(), calls.spare.is_empty()) {
-            (false, _) => now + VISIT_ASK_AFTER,
-            (true, false) => now + SEAT_CALLS_EVERY,
+            (false, _) => now + VISIT_PEER_REQUEST_DELAY,
+            (true, false) => now + SEAT_CALLS_INTERVAL,
             (true, true) => Tick::NEVER,
         };
         for beacon in chosen {
@@ -571,6 +571,6 @@ impl SyncEngine {
 
     /// Takes a token for a call or a request, if more than `reserved` are left.
     fn try_take_dial_token(&mut self, reserved: u64) -> bool {
-        self.dialler.seat_tokens.take_above(reserved, self.manager.now.tick())
+        self.dialler.seat_tokens.try_take_above_reserve(reserved, self.manager.now.tick())
     }
 }

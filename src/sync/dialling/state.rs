@@ -150,7 +150,7 @@ impl DiallerState {
             has_called: false,
             trials: RateLimiter::new(Rate::one_per(TRIALS_AT_ONCE, TRIAL_EVERY), Tick::START),
             seat_tokens: RateLimiter::new(
-                Rate::one_per(SEAT_CALLS_BURST, SEAT_CALLS_EVERY),
+                Rate::one_per(SEAT_CALLS_BURST, SEAT_CALLS_INTERVAL),
                 Tick::START,
             ),
             turnover_at: Tick::START,

@@ -16,7 +16,7 @@ use crate::{
         page::PageSync,
         peer_manager::ConnectedPeer,
     },
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 impl SyncEngine {
@@ -86,7 +86,7 @@ impl SyncEngine {
             let pages: BTreeSet<Id> = self.pages_of_peer(&key).collect_tree();
             let is_spare =
                 is_stream && pages.is_empty() && source != WebAddressSource::User && self.has_udp();
-            let has_lasted = self.dialler.check_due_or_schedule(since + STREAM_IDLE, now);
+            let has_lasted = self.dialler.check_due_or_schedule(since + STREAM_IDLE_TIMEOUT, now);
             self.manager.book.web.all[at].on_connected(pages, has_lasted, now);
             if is_spare {
                 self.disconnect_peer(key, "this node has returned to UDP");

@@ -24,7 +24,7 @@ use crate::{
         peer_manager::{ConnectedPeer, PeerManager},
     },
     time::Tick,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// Why a peer is disconnected for a new peer.
@@ -93,7 +93,7 @@ impl PeerManager {
         strangers.order_by_key(|(_, peer)| (peer.gave_news_at.is_none(), peer.since.tick()));
         let mut helpers = BTreeMap::new();
         for (key, peer) in strangers {
-            if helpers.len() < HELPERS_KEPT {
+            if helpers.len() < RETAINED_STRANGER_PEERS {
                 helpers.entry(NetworkGroup::from_address(&peer.address)).or_insert(*key);
             }
         }
@@ -144,7 +144,7 @@ impl SyncEngine {
             |page: &PageSync| page.context.local.is_none() || page.context.peers.is_empty();
         // Strangers without a common page will give way.
         let idle = self.manager.outbound_strangers().filter(|(key, peer)| {
-            self.manager.has_been_connected_for(peer, VISIT_TIME) && self.pages_of_peer(key).next().is_none()
+            self.manager.has_been_connected_for(peer, IDLE_VISIT_DURATION) && self.pages_of_peer(key).next().is_none()
         });
         self.pages.values().any(lacks_source) && taken - idle.count() < OUTBOUND_STRANGERS_MAX
     }
@@ -155,7 +155,7 @@ impl SyncEngine {
         let networks: BTreeSet<NetworkGroup> =
             self.manager.relay_helpers().into_keys().chain(called).collect_tree();
         is_global(address.ip())
-            && networks.len() < HELPERS_KEPT
+            && networks.len() < RETAINED_STRANGER_PEERS
             && !networks.contains(&NetworkGroup::from_address(address))
     }
 
@@ -182,7 +182,7 @@ impl SyncEngine {
         if self.manager.peers.get(key).is_some_and(|peer| peer.ties.is_short_term_connection()) {
             return true;
         }
-        lasted < STRANGER_LASTED
+        lasted < STRANGER_CONNECTION_TIME_MIN
             && self.manager.outbound_count() > OUTBOUND_WANTED / 2
             && self.manager.peers.get(key).is_some_and(|peer| peer.named_by.is_none())
             && !self.scarce_source_peers().any(|source| source == key)

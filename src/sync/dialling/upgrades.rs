@@ -6,12 +6,12 @@ use super::state::{DialAction, UpgradeRetry};
 use crate::{
     beacon::Beacon,
     key::PublicKey,
-    limits::{RELAY_DIRECT_FIRST, RELAY_DIRECT_MAX},
+    limits::{RELAY_DIRECT_RETRY_FIRST, RELAY_DIRECT_RETRY_MAX},
     sync::{book::Known, engine::SyncEngine, introduction::ConnectionPath},
     util::{backoff::Backoff, collect::CollectTree as _},
 };
 
-const RELAY_BACKOFF: Backoff = Backoff::new(RELAY_DIRECT_FIRST, RELAY_DIRECT_MAX);
+const RELAY_BACKOFF: Backoff = Backoff::new(RELAY_DIRECT_RETRY_FIRST, RELAY_DIRECT_RETRY_MAX);
 /// Choice: blocked packets cost little.
 const STREAM_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(60));
 
@@ -49,9 +49,9 @@ impl SyncEngine {
         let retry = peer.ties.upgrade.get_or_insert_with(first);
         // A new address on either side may work where the old addresses have failed.
         let attempts = if addresses.is_subset(&retry.addresses) { retry.attempts } else { 0 };
-        if self.dialler.check_due_or_schedule(retry.tried_at + backoff.pause(attempts), now) {
+        if self.dialler.check_due_or_schedule(retry.tried_at + backoff.nth_delay(attempts), now) {
             *retry = UpgradeRetry { addresses, tried_at: now, attempts: attempts + 1 };
-            self.dialler.review_at = self.dialler.review_at.min(now + backoff.pause(attempts + 1));
+            self.dialler.review_at = self.dialler.review_at.min(now + backoff.nth_delay(attempts + 1));
             self.dialler.push_action(DialAction::Upgrade(key, targets));
         }
     }

@@ -7,7 +7,7 @@ use crate::{
     governance::statement::Statement,
     id::Id,
     key::PublicKey,
-    limits::{LIGHT_FETCHED_MAX, LIGHT_WHOLE_RETRY, MISS_SOUGHT},
+    limits::{LIGHT_FETCH_BUCKETS_MAX, LIGHT_FULL_FETCH_RETRY_DELAY, MISS_SOUGHT},
     page::{Page, participant_key, trie},
     sync::{
         LookupTerms, Want,
@@ -42,7 +42,7 @@ impl LightSync {
                 Ok(value) => _ = seats.insert(key, value.map(<[u8]>::to_vec)),
                 Err(want) => wants.push(want),
             }
-            if wants.len() == LIGHT_FETCHED_MAX {
+            if wants.len() == LIGHT_FETCH_BUCKETS_MAX {
                 break;
             }
         }
@@ -81,7 +81,7 @@ impl LightSync {
             Some(if has_signed_presence(seat, key, &page.id) { Want::Anchor } else { Want::Resolve })
         };
         if let Some(why) = keys.iter().filter_map(reason).max() {
-            self.whole_at = manager.jittered_deadline(LIGHT_WHOLE_RETRY);
+            self.whole_at = manager.jittered_deadline(LIGHT_FULL_FETCH_RETRY_DELAY);
             page.lookup = Some(PageLookup::new(
                 LookupTerms::from_want(copy.name.clone(), why),
                 Vec::new(),

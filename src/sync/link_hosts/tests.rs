@@ -93,7 +93,7 @@ fn a_signer_gets_a_place_among_readers_and_keeps_it() {
     assert!(!passed_on(&hosts).contains(&key(19).raw()));
     visit(&mut hosts, 1, NOW);
 
-    let later = Moment { unix: NOW.unix + LINK_HOST_ABSENCE.as_secs(), ..NOW };
+    let later = Moment { unix: NOW.unix + LINK_HOST_REPLACEABLE_AFTER.as_secs(), ..NOW };
     (20..30).for_each(|node| visit(&mut hosts, node, later));
     assert_eq!(passed_on(&hosts)[0], key(1).raw());
     assert_eq!(

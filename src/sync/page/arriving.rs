@@ -2,7 +2,7 @@
 
 use super::PageSync;
 use crate::{
-    limits::ARRIVAL_TIMEOUT,
+    limits::NEW_PAGE_HOLD_BACK_TIMEOUT,
     sync::{
         Event, Pace,
         message::{Follow, Notice},
@@ -43,7 +43,7 @@ impl PageSync {
             return manager.broadcast_notice(&follow);
         }
 
-        self.arriving_until = manager.now.tick() + ARRIVAL_TIMEOUT;
+        self.arriving_until = manager.now.tick() + NEW_PAGE_HOLD_BACK_TIMEOUT;
         manager.emit_event(Event::Ready { page: self.context.id });
 
         // The peers without the page are notified when it has its open statements.

@@ -19,7 +19,7 @@ use crate::{
         message::{Request, StatementsRequest},
         small_page::{self, SmallPage},
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// Why a history was not collected.

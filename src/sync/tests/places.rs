@@ -153,7 +153,7 @@ fn a_full_node_admits_visitors() {
 
     let late = remote(2000);
     assert_eq!(lone.connect(&late, false), Some(late.key()));
-    lone.ticks += VISIT_TIME_MIN.as_millis() as u64;
+    lone.ticks += VISIT_DURATION_MIN.as_millis() as u64;
     assert_eq!(lone.connect(&late, false), Some(remote(PEERS_MAX).key()));
 
     for _ in 0..10 {
@@ -178,7 +178,7 @@ fn one_address_takes_only_its_share() {
     }
     assert!(lone.house.sync.peers().len() < CONNECTIONS_PER_ADDRESS);
 
-    for node in (1000..1000 + PEERS_MAX - PLACES_PER_ADDRESS + 1).map(remote) {
+    for node in (1000..1000 + PEERS_MAX - INBOUND_PEERS_PER_ADDRESS + 1).map(remote) {
         lone.connect(&node, false);
         assert!(lone.has_peer(&node));
     }
@@ -201,7 +201,7 @@ fn nodes_with_seats_are_called_among_strangers() {
         }
         let impostor = Beacon::sign(&node_key(1), friend.addresses(), BEGIN + 86_400).unwrap();
         lone.seat(1, &friend);
-        lone.ticks += BEACONS_READ_AFTER.as_millis() as u64 - 1;
+        lone.ticks += BEACON_REREAD_DELAY.as_millis() as u64 - 1;
         for beacon in [impostor].into_iter().chain((100..1100).map(remote)) {
             lone.input(Input::Found { beacon, how: How::Dht });
         }
@@ -241,11 +241,11 @@ fn strangers_without_a_common_page_give_way() {
         lone.ticks += 1;
         assert_eq!(lone.connect(&node, true), None);
     }
-    lone.ticks += VISIT_TIME.as_millis() as u64;
+    lone.ticks += IDLE_VISIT_DURATION.as_millis() as u64;
     let source = remote(2000);
     let outputs = lone.input(Input::Found { beacon: source.clone(), how: How::Dht });
     assert_eq!(outputs.iter().find_map(called), Some(source.key()));
-    assert_eq!(lone.connect(&source, true), Some(remote(HELPERS_KEPT).key()));
+    assert_eq!(lone.connect(&source, true), Some(remote(RETAINED_STRANGER_PEERS).key()));
 }
 
 /// N7 accepts: three strangers in different networks for hours, although they give no news.
@@ -271,7 +271,7 @@ fn three_strangers_stay_as_helpers() {
         replaced.extend(lone.connect(nodes.iter().find(|node| node.key() == key).unwrap(), true));
     }
     assert!(replaced.contains(&nodes[1].key()));
-    assert!((0..HELPERS_KEPT).all(|n| !replaced.contains(&remote(n).key())));
+    assert!((0..RETAINED_STRANGER_PEERS).all(|n| !replaced.contains(&remote(n).key())));
 }
 
 /// N7 accepts: helpers from the DHT, while named nodes hold all outbound places.
@@ -287,7 +287,7 @@ fn helpers_are_called_beyond_the_default_places() {
     }
     let found = (100..200).map(|n| Input::Found { beacon: remote(n), how: How::Dht });
     let outputs: Vec<Output> = found.flat_map(|found| lone.input(found)).collect();
-    assert_eq!(outputs.iter().filter_map(called).count(), HELPERS_KEPT);
+    assert_eq!(outputs.iter().filter_map(called).count(), RETAINED_STRANGER_PEERS);
 }
 
 /// N7 accepts: peers that a node with a seat recommends during a visit.
@@ -315,7 +315,7 @@ fn a_follower_calls_recommended_peers() {
     lone.ticks += 1;
     let keys: Vec<PublicKey> = lone.input(Input::Wake).iter().filter_map(called).collect();
     let chosen: Vec<&Beacon> = others.iter().filter(|node| keys.contains(&node.key())).collect();
-    assert_eq!(chosen.len(), RECOMMENDED_WANTED);
+    assert_eq!(chosen.len(), RECOMMENDED_PEERS_PER_PAGE);
     lone.connect(chosen[1], true);
     lone.follow(chosen[1]);
     lone.fail(chosen[0]);

@@ -379,7 +379,7 @@ fn a_recommended_inbound_peer_is_not_replaced() {
     (1..4).for_each(|n| lone.source(&remote(n), 1));
     lone.wait(2000);
 
-    let readers = (0..REFERRED_READERS).map(|n| Rdata(remote(n).bytes().into())).collect();
+    let readers = (0..READERS_PER_REFERRAL).map(|n| Rdata(remote(n).bytes().into())).collect();
     let referral = Referral { page: lone.page(), hosts: Vec::new(), readers };
     lone.report(&host, 0, |report| report.referrals.push(referral));
 

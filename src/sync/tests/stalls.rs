@@ -1,7 +1,7 @@
 //! Which peers' word counts when nothing arrives (N3).
 
 use super::{people::*, town::*};
-use crate::{governance::Governance, limits::SYNC_STALL_TIME, sync::Input};
+use crate::{governance::Governance, limits::SYNC_STALL_TIMEOUT, sync::Input};
 
 const HOST: usize = 0;
 const MAILBOX: usize = 1;
@@ -26,7 +26,7 @@ fn town_with_silent_mailbox(page: &Governance) -> Town {
 }
 
 fn is_stalled_after_a_while(town: &mut Town) -> bool {
-    town.run(SYNC_STALL_TIME.as_millis() as u64 + 20_000);
+    town.run(SYNC_STALL_TIMEOUT.as_millis() as u64 + 20_000);
     let stalls = town.houses[LAPTOP].sync.stalled_pages();
 
     assert!(stalls.iter().all(|(_, stall)| stall.peer == node_key(MAILBOX).public()));

@@ -8,7 +8,7 @@ use super::{people::*, town::*};
 use crate::{
     governance::{Governance, attest::Attestation, statement::Statement},
     id::Id,
-    limits::{NETWORK_SILENT, PEER_REQUESTS_BURST, PEER_REQUESTS_EVERY},
+    limits::{NETWORK_SILENT, PEER_REQUESTS_BURST, PEER_REQUESTS_INTERVAL},
     sync::{
         Event, Input, Moment, Pace, Replica, Wish,
         message::{Follow, Notice, Standing},
@@ -94,7 +94,7 @@ fn many_pages_ask_for_peers_within_a_limit() {
         town.houses.iter().for_each(|house| house.shelf.put(&page));
     }
     town.join(0, 1);
-    town.run(PEER_REQUESTS_EVERY.as_millis() as u64 / 2);
+    town.run(PEER_REQUESTS_INTERVAL.as_millis() as u64 / 2);
     for house in &town.houses {
         assert!((1..=PEER_REQUESTS_BURST).contains(&(house.asked as u64)), "{}", house.asked);
     }

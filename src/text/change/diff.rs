@@ -22,7 +22,7 @@ use crate::{
         shell_word::{shell_quote, quote_page_name},
         truncate_with_length,
     },
-    util::plural::{counted, percent, size},
+    util::plural::{format_count, format_percent, size},
 };
 
 /// Lines of a diff, and characters of each (choice: a large entry must keep a list readable and a
@@ -135,7 +135,7 @@ fn describe_link_grant(diff: &ChangeDiff) -> Option<[DiffLine; 3]> {
     let page = diff.grant.as_ref()?;
     let owner = &diff.entry.owner;
     let name = quote_page_name(owner.at(&page.name).ok()?);
-    let votes = percent(page.track2_bp);
+    let votes = format_percent(page.track2_bp);
     let page = quote_page_name(&page.name);
     let label = shell_quote(owner);
     let notes = [
@@ -153,7 +153,7 @@ pub(crate) fn describe_site_change(site: &SiteChange) -> Vec<DiffLine> {
     let SiteChange::Published { files, bytes, .. } = site else {
         return vec![DiffLine::remark("the site and all its files are removed")];
     };
-    let size = DiffLine::remark(format!("site: {}, {}", counted(*files, "file"), size(*bytes)));
+    let size = DiffLine::remark(format!("site: {}, {}", format_count(*files, "file"), size(*bytes)));
     [size].into_iter().chain(describe_site_files(site)).collect()
 }
 
@@ -194,7 +194,7 @@ pub(crate) fn describe_external_hosts(hosts: &ExternalHosts) -> Vec<String> {
         lines.push(format!("the site's links and scripts mention other hosts: {list}"));
     }
     if hosts.unsearched_files > 0 {
-        let files = counted(hosts.unsearched_files, "large or compressed file");
+        let files = format_count(hosts.unsearched_files, "large or compressed file");
         lines.push(format!("{files} could not be searched for other hosts"));
     }
     lines

@@ -12,7 +12,7 @@ use crate::{
         grants, member_batch, seats,
         sentence::{format_number, words},
     },
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// The most people that the sentence itself names (choice: one line). More people are listed below it.
@@ -82,7 +82,7 @@ fn note_not_vanished(NotVanished { named, count }: &NotVanished, description: &m
 
     let names = named.iter().map(|key| RichText::from(SentencePart::Person(key.to_string())));
     let names = RichText::list(names, count.saturating_sub(named.len()), "and");
-    let verb = agree(*count, "has", "have");
+    let verb = singular_or_plural(*count, "has", "have");
     description.warn(words![
         format!("As far as this machine knows, {} of them {verb} not vanished: ", format_number(*count)),
         names,

@@ -7,7 +7,7 @@ use crate::{
         sentence::{ChangeReview, RichText, SentencePart},
     },
     text::{sentence::words, shell_word::quote_page_name},
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// The sentences about a setback: first what happened, then why. Who has voted is left to the [`build_review`].
@@ -92,7 +92,7 @@ pub(crate) const OBJECTION_HEADING: &str = "Your proposal has an objection. It c
 /// How much of a batch has taken effect, if any has.
 fn describe_batch_progress(own: &ProposalWithSetback) -> Option<RichText> {
     let BatchOutcomeCounts { total, in_effect, .. } = own.parts;
-    let are = agree(in_effect, "is", "are");
+    let are = singular_or_plural(in_effect, "is", "are");
     (in_effect > 0).then(|| {
         format!("Only {in_effect} of the {total} changes of its batch {are} in effect.").into()
     })

@@ -20,7 +20,7 @@ use crate::{
     time::lasted,
     util::{
         collect::CollectTree as _,
-        plural::{agree, percent, size},
+        plural::{singular_or_plural, format_percent, size},
     },
 };
 
@@ -237,11 +237,11 @@ impl<'a> EntryDescriber<'a> {
     /// Records with their noun: "the addresses 192.0.2.1 and 192.0.2.2".
     fn format_records_with_noun(&self, rtype: RecordType, records: &[TypedRdata<'_>]) -> RichText {
         let noun = match rtype {
-            RecordType::A => agree(records.len(), "address", "addresses").to_owned(),
+            RecordType::A => singular_or_plural(records.len(), "address", "addresses").to_owned(),
             RecordType::CNAME => "alias for".to_owned(),
             RecordType::DNAME => "redirection to".to_owned(),
             RecordType::PAGE => "link to".to_owned(),
-            _ => record_type_noun(rtype) + agree(records.len(), "", "s"),
+            _ => record_type_noun(rtype) + singular_or_plural(records.len(), "", "s"),
         };
         words![format!("the {noun} "), self.format_values(records)]
     }
@@ -307,7 +307,7 @@ impl<'a> EntryDescriber<'a> {
 
 /// Says what a link to a subpage grants (U1).
 pub(super) fn warn_of_link(page: &PageContext, owner: &Owner, description: &mut ChangeDescription) {
-    let votes = percent(page.track2_bp);
+    let votes = format_percent(page.track2_bp);
     description.warn(words![
         "The owner of that page then controls ",
         domain_name_part(&page.name, owner),

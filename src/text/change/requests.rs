@@ -17,7 +17,7 @@ use crate::{
         request::zone_sender_note,
         sentence::{format_number_with_noun, words},
     },
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// Adds a note for each request, and for the votes by rule.
@@ -32,7 +32,7 @@ pub(super) fn describe(page: &Name, requests: &CitedRequests, description: &mut 
     }
     if !requests.by_rule.is_empty() {
         let voters = RichText::list(requests.by_rule.iter().map(|key| person_part(*key).into()), 0, "and");
-        let machines = agree(requests.by_rule.len(), "The machine of ", "The machines of ");
+        let machines = singular_or_plural(requests.by_rule.len(), "The machine of ", "The machines of ");
         description.note(words![machines, voters, " voted by rule, without a person."]);
     }
 }

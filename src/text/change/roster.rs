@@ -16,7 +16,7 @@ use crate::{
         grants,
         sentence::{format_number_with_noun, format_number, words},
     },
-    util::plural::percent,
+    util::plural::format_percent,
 };
 
 pub(super) fn describe_link_change(page: &PageContext, link: &SetLink) -> ChangeDescription {
@@ -169,7 +169,7 @@ pub(super) fn add_forecast_notes(outlook: &RosterForecast, description: &mut Cha
         description.note(words!["Until the founding ends, only ", founder, " vote decides."]);
     }
     if let Some((key, share)) = outlook.share {
-        let share = format!(" vote then has {} of all vote power.", percent(share));
+        let share = format!(" vote then has {} of all vote power.", format_percent(share));
         description.note(words![SentencePart::Possessive(format_key(key)), share]);
     }
     add_threshold_notes(&outlook.thresholds, description);
@@ -234,8 +234,8 @@ fn format_rules(parameters: &Parameters) -> [(&'static str, String); 6] {
         open_operations_max,
     } = parameters;
     [
-        ("the share of votes for a change of names", percent(*track1_bp)),
-        ("the share of votes for a change of members or rules", percent(*track2_bp)),
+        ("the share of votes for a change of names", format_percent(*track1_bp)),
+        ("the share of votes for a change of members or rules", format_percent(*track2_bp)),
         ("the minimum number of people who must agree", format_number(*min_voters as usize)),
         ("the time until changes become final", format_exact_duration(*seal_interval)),
         ("the cache time of changes that are not final", format_exact_duration(*soft_ttl_max)),

@@ -13,7 +13,7 @@ use crate::{
         sentence::{format_number_with_noun, words},
         shell_word::quote_page_name,
     },
-    util::{plural::agree, sort::Order as _},
+    util::{plural::singular_or_plural, sort::CompactSort as _},
 };
 
 /// The people that the first line of a warning names (choice: the line stays short).
@@ -50,7 +50,7 @@ pub(crate) fn describe_by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Rich
         let places = own.iter().take(REVIEW_VALUES_MAX).map(|work| describe_name_or_files(page, work));
         texts.push(words![
             SentencePart::Possessive(author.to_string()),
-            agree(own.len(), " change of ", " changes of "),
+            singular_or_plural(own.len(), " change of ", " changes of "),
             RichText::list(places, own.len().saturating_sub(REVIEW_VALUES_MAX), "and")
         ]);
     }

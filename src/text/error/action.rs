@@ -16,7 +16,7 @@ use crate::{
         self,
         shell_word::{shell_quote, quote_full_name, quote_page_name},
     },
-    util::plural::{counted, percent},
+    util::plural::{format_count, format_percent},
 };
 
 /// How other processes name the holder of a lock.
@@ -105,7 +105,7 @@ impl Display for ActionError {
             DamagedMusicInBackup { files } => format!(
                 "the backup has {}, which `djdns restore` will skip\n\
                  `djdns track verify` lists the damaged music",
-                counted(*files, "damaged music file")
+                format_count(*files, "damaged music file")
             ),
 
             NotAKey { text } => format!(
@@ -188,8 +188,8 @@ impl Display for ActionError {
                 "{1} to join {0}, but it has {2} left\n\
                  Anyone who has the invitation can send a request. Name the people that you know: `djdns admit {0} NAME…`",
                 quote_page_name(page),
-                counted(*applicants, "request"),
-                counted(*places, "place")
+                format_count(*applicants, "request"),
+                format_count(*places, "place")
             ),
             InvitationToDemonstration { page } => format!(
                 "{page} is a demonstration page. Its keys are public, so it never leaves this machine\n\
@@ -368,7 +368,7 @@ impl Display for SlotIncreaseProposal {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let page = shell_quote(&self.page);
         let slots = self.slots;
-        let needed = percent(self.needed_bp);
+        let needed = format_percent(self.needed_bp);
         write!(
             f,
             "`djdns propose {page} params open_operations_max={slots}`, which needs {needed} of the votes"

@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Formatter};
 
 use crate::{
     api::error::increment::IncrementError,
-    limits::INCREMENT_BYTES_MAX,
+    limits::INCREMENTAL_BUNDLE_BYTES_MAX,
     text::{display_page_name, shell_word::quote_page_name},
     util::plural::size,
 };
@@ -69,7 +69,7 @@ impl Display for IncrementError {
                 f,
                 "the changes after that height have more than {}\n\
                  First write the whole page with `djdns page export {} --format bundle -o FILE`, and then give a higher height",
-                size(INCREMENT_BYTES_MAX as u64),
+                size(INCREMENTAL_BUNDLE_BYTES_MAX as u64),
                 quote_page_name(name)
             ),
             NotStored { is_disk_full: true } => write!(

@@ -8,7 +8,7 @@ use crate::{
         display_domain,
         shell_word::{shell_quote, quote_page_name},
     },
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// A note as text. `person` returns the reader's name for a key.
@@ -97,7 +97,7 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
 
 fn describe_hosting_remedy(page: &str, members: &str, step: &HostingRemedy) -> String {
     let so_far =
-        |count: usize| format!("so far {count} {} chosen a machine", agree(count, "has", "have"));
+        |count: usize| format!("so far {count} {} chosen a machine", singular_or_plural(count, "has", "have"));
     let signed = format!("once the machines of {members} have signed");
     let rest = match step {
         HostingRemedy::HostAsOthers { chosen } => format!(

@@ -7,7 +7,7 @@ use crate::{
     governance::petition::request::PARTS_MAX,
     id::Id,
     text::{plain_text::sanitize, shell_word::shell_quote},
-    util::plural::agree,
+    util::plural::singular_or_plural,
 };
 
 /// The participants whose rejections are quoted (choice: a few lines).
@@ -92,5 +92,5 @@ impl fmt::Display for RequestNote {
 
 fn format_own_request_ids(requests: &[Id]) -> String {
     let ids: Vec<String> = requests.iter().map(Id::short).collect();
-    format!("your {} {}", agree(ids.len(), "request", "requests"), ids.join(", "))
+    format!("your {} {}", singular_or_plural(ids.len(), "request", "requests"), ids.join(", "))
 }

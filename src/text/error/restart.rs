@@ -6,7 +6,7 @@ use crate::{
     api::error::restart::RestartError,
     os::systemd,
     text::{problem::RESTART_COMMAND, shell_word::shell_quote},
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 impl Display for RestartError {
@@ -42,13 +42,13 @@ impl Display for RestartError {
             ),
             Failed { cause } => write!(f, "the daemon was not restarted: {cause}"),
             CommandFailed { command, cause } => {
-                let command = joined(command.iter().map(shell_quote), " ");
+                let command = join_displayed(command.iter().map(shell_quote), " ");
                 write!(f, "the daemon was not restarted, because `{command}` has failed\n{cause}")
             }
             NotStarted { arguments, cause } => write!(
                 f,
                 "the daemon has stopped, and did not start again\n{cause}\nAfter you have fixed that, run `{}`",
-                joined(["djdns".to_owned()].iter().chain(arguments).map(shell_quote), " ")
+                join_displayed(["djdns".to_owned()].iter().chain(arguments).map(shell_quote), " ")
             ),
             NotResponding => write!(
                 f,

@@ -9,7 +9,7 @@ use crate::{
         display_domain,
         shell_word::{shell_quote, quote_page_name},
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 impl fmt::Display for SuccessorError {
@@ -86,7 +86,7 @@ impl fmt::Display for SuccessorError {
             HasRivals { page, count } => format!(
                 "members endorse {} already, so your new page is a rival\n\
                  Compare them with `djdns page successors {}`",
-                counted(*count, "other page"),
+                format_count(*count, "other page"),
                 page.short()
             ),
             NoMissedChanges { name } => {

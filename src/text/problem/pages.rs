@@ -11,7 +11,7 @@ use crate::{
         shell_word::quote_page_name,
     },
     time::lasted,
-    util::plural::progress_percent,
+    util::plural::format_progress_percent,
 };
 
 pub(super) fn explain_withheld_seal(page: &Name, reason: &HeldBack) -> Advice {
@@ -99,7 +99,7 @@ impl FetchProgress {
                 Advice::quoting(cause).and(". It is fetched again later")
             }
             FetchProgress::Running { bytes, thousandths } => {
-                advice!("{bytes} bytes fetched, about {}", progress_percent(*thousandths))
+                advice!("{bytes} bytes fetched, about {}", format_progress_percent(*thousandths))
             }
             FetchProgress::SendsRefused => {
                 advice!("this machine is not allowed to send to other machines")

@@ -9,7 +9,7 @@ use crate::{
         people::DisplayNames,
         shell_word::quote_page_name,
     },
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 /// How a node gets a key of its own.
@@ -54,7 +54,7 @@ impl PeerProblem {
                 "One of them has to be stopped and given a key of its own: {NEW_NODE_KEY_HINT}"
             ),
             SymmetricRouter { ip, seen_ports, port } => advice!(
-                "this node's router gives it another port for each peer ({ip}, ports {})", joined(seen_ports, ", ");
+                "this node's router gives it another port for each peer ({ip}, ports {})", join_displayed(seen_ports, ", ");
                 "Nodes behind other routers therefore often connect through a relay, which is slower\n\
                  For direct connections turn on UPnP in the router, forward UDP port {port} to this machine, or use IPv6"
             ),

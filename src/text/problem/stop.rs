@@ -12,7 +12,7 @@ use crate::{
         shell_word::{shell_quote, quote_page_name},
     },
     time::lasted,
-    util::plural::{agree, joined},
+    util::plural::{singular_or_plural, join_displayed},
 };
 
 /// The awaited members that a message names (choice: one line).
@@ -80,12 +80,12 @@ fn describe_awaited_witnesses(page: &Name, members: &[PublicKey], people: &Displ
     }
 
     let mut names =
-        joined(members.iter().take(LISTED_MEMBERS_MAX).map(|member| people.person(member)), ", ");
+        join_displayed(members.iter().take(LISTED_MEMBERS_MAX).map(|member| people.person(member)), ", ");
     if members.len() > LISTED_MEMBERS_MAX {
         names += &format!(" and {} more", members.len() - LISTED_MEMBERS_MAX);
     }
     advice!(
-        "{} makes no changes final until this machine has met {} of {names}", display_domain(page), agree(members.len(), "the machine", "more machines");
+        "{} makes no changes final until this machine has met {} of {names}", display_domain(page), singular_or_plural(members.len(), "the machine", "more machines");
         "{cause}\n\
          Connect to them, together or one by one, to learn what it has signed. A mailbox or a file is not enough\n\
          If that is impossible, {risk}"

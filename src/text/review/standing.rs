@@ -26,7 +26,7 @@ use crate::{
         shell_word::{shell_quote, quote_page_name},
     },
     time::{Timestamp, lasted, left},
-    util::plural::{agree, counted, joined},
+    util::plural::{singular_or_plural, format_count, join_displayed},
 };
 
 /// The state of a proposal, as the words after its id.
@@ -94,14 +94,14 @@ pub(crate) fn warn_of_partial_vote(batch: Id, changes: usize) -> String {
     format!(
         "your vote covers only {} of {}, because its other changes were withdrawn or have failed\n\
          Its author can propose the missing changes again",
-        counted(changes, "change"),
+        format_count(changes, "change"),
         batch.short()
     )
 }
 
 /// The failure of a command whose approval covers only a part of these batches.
 pub(crate) fn describe_partial_approval(batches: &[Id]) -> String {
-    let batches = joined(batches.iter().map(Id::short), ", ");
+    let batches = join_displayed(batches.iter().map(Id::short), ", ");
     format!("your approval was cast, but for only a part of {batches}")
 }
 
@@ -296,7 +296,7 @@ fn build_obstacle_advice(when: &str, obstacle: &QuorumObstacle, reader: ReaderCo
     if lost.count > 0 {
         lines.push(format!(
             "Start the {} of {}",
-            agree(lost.count, "machine", "machines"),
+            singular_or_plural(lost.count, "machine", "machines"),
             names(lost)
         ));
         lines.push(format!("If a machine is lost for good, its member runs `{host} --old-node-lost` on another machine"));
@@ -322,7 +322,7 @@ fn build_obstacle_advice(when: &str, obstacle: &QuorumObstacle, reader: ReaderCo
         lines.push(format!(
             "{} still {} to run `{host}`{after}",
             names(unnamed),
-            agree(unnamed.count, "has", "have")
+            singular_or_plural(unnamed.count, "has", "have")
         ));
     }
     Advice::new(fact, lines.join("\n"))

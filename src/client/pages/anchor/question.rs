@@ -7,7 +7,7 @@ use crate::{
         replacement::{ReplacementComparison, NameSource, RosterComparison, KeySample},
     },
     client::signing::KeyNames,
-    util::{plural::counted, sort::Order as _},
+    util::{plural::format_count, sort::CompactSort as _},
 };
 
 /// Both pages, and which participants of the page in use have signed the new page.
@@ -56,7 +56,7 @@ fn describe_signers(rosters: &RosterComparison, people: &KeyNames) -> Vec<String
     }
     lines.push(format!(
         "The new page lists {}, {shared} from the page in use. Anyone can list any key",
-        counted(*listed, "participant")
+        format_count(*listed, "participant")
     ));
     if *is_older {
         lines.push("The new page is dated before the page in use, and may be obsolete".to_owned());

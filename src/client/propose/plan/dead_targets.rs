@@ -7,7 +7,7 @@ use crate::{
     control::calls,
     page::relations::{NameReference, loses_addresses, find_references},
     text::display_domain,
-    util::{plural::counted, sort::Order as _},
+    util::{plural::format_count, sort::CompactSort as _},
 };
 
 /// The most references that get a warning of their own (choice: half a screen).
@@ -33,7 +33,7 @@ pub(super) fn warn_of_dangling_references(client: &mut Client, plan: &EditPlan, 
         client.warn(PlanNote::DeadTarget(page.clone(), reference.clone()));
     }
     if found.len() > WARNINGS_MAX {
-        let more = counted(found.len() - WARNINGS_MAX, "more record");
+        let more = format_count(found.len() - WARNINGS_MAX, "more record");
         client.warn(format!("{more} of {} lose their targets too", display_domain(page)));
     }
 }

@@ -9,7 +9,7 @@ use crate::{
         name::{Name, Owner},
         relations::find_targets_in_page,
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The longest chain of targets that is put in order (choice: resolvers follow about as many aliases).

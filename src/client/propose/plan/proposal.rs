@@ -40,7 +40,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::{BATCH_ROWS_MAX, OPEN_OPERATIONS_MAX},
     page::record::RecordType,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Changed records that are listed with the result (choice: a screenful; `--dry-run` lists all).
@@ -109,7 +109,7 @@ pub(super) fn dry_run(
     if !work.replaced.is_empty() {
         client.show_note(format!(
             "this would replace {} of yours: {}",
-            counted(work.replaced.len(), "open change"),
+            format_count(work.replaced.len(), "open change"),
             work.format_replaced_names()
         ));
     }
@@ -259,7 +259,7 @@ impl ProposalBuilder<'_> {
         }
 
         if let (1.., Some(id)) = (kept, batch.batches.first()) {
-            let kept = counted(kept, "other change");
+            let kept = format_count(kept, "other change");
             client.show_note(format!(
                 "the new batch {} also has {kept} of your earlier batch",
                 id.short()
@@ -388,7 +388,7 @@ impl ProposalBuilder<'_> {
         let result = match batch.proposals.is_empty() {
             // The rest of a rename removes the old name.
             true if !work.rest.is_empty() => {
-                let rest = counted(work.rest.len(), "other change");
+                let rest = format_count(work.rest.len(), "other change");
                 format!("withdrew {earlier}. Your batch still proposes {rest}")
             }
             true => {
@@ -614,7 +614,7 @@ fn warn_of_withdrawal(client: &Client, withdrawn: &[Id], work: &ClassifiedSteps)
         work.new.iter().flat_map(|step| NameChange::from_diff(&step.change).diff).collect();
     client.warn(format!(
         "withdrew {} of yours, but the correction is not proposed\nStill to propose: {}",
-        counted(withdrawn.len(), "open change"),
+        format_count(withdrawn.len(), "open change"),
         format_first_names(lines.iter().map(String::as_str))
     ));
 }

@@ -26,7 +26,7 @@ use crate::{
     limits::REASON_BYTES_MAX,
     page::{entry::RecordSet, name::Owner},
     time::Timestamp,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The bytes of an earlier message that a later request keeps. The rest of its words is for its part and its edit.
@@ -328,7 +328,7 @@ fn is_replaceable_request(request: &Petition, plan: &EditPlan, key: &SecretKey) 
     // A request whose vote is unknown here may have been decided long ago.
     let is_undecided = match request.proposal {
         Some(_) => request.is_undecided(),
-        None => clock::timestamp() < request.expires_at,
+        None => clock::wall_clock_now() < request.expires_at,
     };
     is_own && is_for_records && is_undecided && request.is_whole && request.can_be_withdrawn()
 }

@@ -15,7 +15,7 @@ use crate::{
     limits::BASIS_POINTS,
     text::{display_domain, seats},
     time,
-    util::plural::percent,
+    util::plural::format_percent,
 };
 
 /// One delegate of the form.
@@ -66,7 +66,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         let known = KeyNames::load(client);
         let parts = delegates.iter().map(|(key, share)| match *share {
             BASIS_POINTS => known.display_name(key),
-            share => format!("{} ({})", known.display_name(key), percent(share)),
+            share => format!("{} ({})", known.display_name(key), format_percent(share)),
         });
         let parts = parts.collect::<Vec<_>>().join(" and ");
         Ok(format!("You lent your vote on {} to {parts}.", display_domain(&update.page)))
@@ -94,7 +94,7 @@ fn parse_delegate_rows(form: &FormSubmission<'_>) -> Result<Vec<DelegateRow>, Fo
         } else {
             share = parse::parse_percentage(text).at_field(share_field)?;
             left = left.checked_sub(share).ok_or_else(|| {
-                FormRefusal::for_field(share_field, format!("only {} of your vote is left", percent(left)))
+                FormRefusal::for_field(share_field, format!("only {} of your vote is left", format_percent(left)))
             })?;
         }
         rows.push(DelegateRow { field, member, share });

@@ -3,12 +3,12 @@
 use crate::{
     api::public_names::PortalRequest,
     console::server::submission::{FormParseResult, FormSubmission, accept_with_action},
-    limits::PORTAL_DEFAULT,
+    limits::PORTAL_DURATION_DEFAULT,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let request = match form.get("act") {
-        "portal-on" => PortalRequest::Start(PORTAL_DEFAULT),
+        "portal-on" => PortalRequest::Start(PORTAL_DURATION_DEFAULT),
         "portal-off" => PortalRequest::End,
         _ => return Ok(None),
     };

@@ -25,7 +25,7 @@ use crate::{
         change::{diff::format_rdata, full_name},
         record_kinds::RecordFormKind,
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
@@ -176,7 +176,7 @@ fn remove_name(
             _ => format!("You proposed to remove {} and the names below it.", target.name),
         };
         if batch.left_out > 0 {
-            let left = counted(batch.left_out, "name");
+            let left = format_count(batch.left_out, "name");
             result += &format!(
                 "\nYou have no free slots for {left}. Remove the rest when this is final."
             );

@@ -9,7 +9,7 @@ use crate::{
             submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
         },
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// The requests that are left out and listed with their cause (choice: a few lines).
@@ -52,12 +52,12 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             .collect();
         if result.failed.len() > FAILURES_SHOWN {
             failed
-                .push(format!("In all, {} are left out.", counted(result.failed.len(), "request")));
+                .push(format!("In all, {} are left out.", format_count(result.failed.len(), "request")));
         }
         if result.decided.is_empty() {
             return Err(FormRefusal::new(failed.join("\n")));
         }
-        let headline = format!("You {verb} {}.", counted(result.decided.len(), "request"));
+        let headline = format!("You {verb} {}.", format_count(result.decided.len(), "request"));
         failed.insert(
             0,
             match result.batch.or(result.proposals.first().copied()) {

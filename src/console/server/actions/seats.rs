@@ -15,7 +15,7 @@ use crate::{
     },
     key::PublicKey,
     text::{capitalize, member_batch, seats as text},
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
@@ -45,7 +45,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         sentences.extend(member_batch::duration(members.len(), size.seal_interval));
         sentences.extend(size.waiting.map(|waiting| waiting.to_string()));
         let lines = sentences.iter().flat_map(|sentence| sentence.lines());
-        Ok(joined(lines.map(|line| capitalize(line) + "."), "\n"))
+        Ok(join_displayed(lines.map(|line| capitalize(line) + "."), "\n"))
     })
 }
 

@@ -26,7 +26,7 @@ use crate::{
     governance::founding::FRIENDS_MAX,
     page::icann,
     text::{advice::Advice, display_domain, capitalize, founding::warn_if_https_impossible, links::format_parent_name, display_page_name},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// The actions of people who may never have seen a terminal.
@@ -174,7 +174,7 @@ fn create_page(client: &mut Client, name: Name, participants: &[(String, u32)]) 
     let result = format!(
         "You founded {} with {}.\n{}",
         display_page_name(&created.page.name),
-        counted(created.page.participants, "member"),
+        format_count(created.page.participants, "member"),
         created.survival.describe()
     );
     Ok((created.page.id, result))
@@ -328,7 +328,7 @@ fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
             form.back = build_url("page", &[("id", &page.to_string())]);
         } else {
             form.back = invitation_view_url(&page.to_string());
-            result += &format!(" Now invite your {}.", counted(founded.friends, "friend"));
+            result += &format!(" Now invite your {}.", format_count(founded.friends, "friend"));
         }
 
         if wants_link {
@@ -398,7 +398,7 @@ fn admit_all(form: &mut FormSubmission<'_>) -> FormParseResult {
 
         let verb =
             if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
-        let friends = counted(applicants.len(), "friend");
+        let friends = format_count(applicants.len(), "friend");
         Ok(format!(
             "You {verb} {friends}.\n{}{waiting}",
             describe_step_after_admission(&admitted.page, admitted.founding)
@@ -512,7 +512,7 @@ fn describe_step_after_admission(page: &Name, founding: FoundingState) -> String
     let page = display_page_name(page);
     match founding {
         FoundingState::Open { places } => {
-            format!("{page} expects {}.", counted(places, "more friend"))
+            format!("{page} expects {}.", format_count(places, "more friend"))
         }
         FoundingState::Closing => format!(
             "The founding of {page} is ending. \

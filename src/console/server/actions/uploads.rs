@@ -6,7 +6,7 @@ use crate::{
     client::{ClientError, NoteKind},
     console::server::submission::{FieldErrorExt, FormRefusal, FormSubmission},
     text::advice::Advice,
-    util::{mutex::lock, plural::counted},
+    util::{mutex::lock, plural::format_count},
 };
 
 /// Remarks about a folder that are shown (choice: a few lines).
@@ -39,7 +39,7 @@ pub(crate) fn filter_upload_notes(form: &FormSubmission<'_>, folder: &Path) {
     if kept.len() > NOTES_SHOWN {
         let more = kept.len() - NOTES_SHOWN;
         kept.truncate(NOTES_SHOWN);
-        kept.push((NoteKind::Result, format!("and {}", counted(more, "more remark")).into()));
+        kept.push((NoteKind::Result, format!("and {}", format_count(more, "more remark")).into()));
     }
     *notes = kept;
 }

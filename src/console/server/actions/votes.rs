@@ -14,7 +14,7 @@ use crate::{
         outcome,
         submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
@@ -126,7 +126,7 @@ fn propose_revert(
             [id] => outcome::describe_new_proposal(client, page, id),
             _ => format!(
                 "You proposed to undo the changes of {}.",
-                counted(batch.changes.len(), "name")
+                format_count(batch.changes.len(), "name")
             ),
         },
     };

@@ -16,7 +16,7 @@ use crate::{
         UPLOAD_PATH_BYTES_MAX,
     },
     os::{file_names, file_system, permissions, platform::Platform},
-    util::plural::{exact_size, size},
+    util::plural::{format_exact_byte_size, size},
 };
 
 /// The beginning of the folder's name.
@@ -58,7 +58,7 @@ impl UploadFolder {
             return too_much(format!("{UPLOAD_FILES_MAX} files"));
         }
         if bytes > UPLOAD_BYTES_MAX {
-            return too_much(exact_size(UPLOAD_BYTES_MAX));
+            return too_much(format_exact_byte_size(UPLOAD_BYTES_MAX));
         }
         if let Ok(free) = file_system::free_bytes(parent)
             && free < bytes + UPLOAD_FREE_BYTES_MIN

@@ -17,7 +17,7 @@ use crate::{
         presence::Presence,
         statement::{Body, Statement},
     },
-    limits::{FOLLOW_ABSENCE, KEPT_SUBPAGE_BYTES_MIN, KEPT_SUBPAGE_LOGS_BYTES_MAX},
+    limits::{FOLLOW_REMOVAL_DELAY, KEPT_SUBPAGE_BYTES_MIN, KEPT_SUBPAGE_LOGS_BYTES_MAX},
     node::{
         addresses::AddressEvidence,
         env::Environment,
@@ -183,10 +183,10 @@ fn a_name_follows_only_real_changes() {
     check(interfaces(&both), "[9.9.9.1, 2001:db8::2]", false);
     for _ in 0..2 {
         check(interfaces(&[]), "[9.9.9.1, 2001:db8::2]", false);
-        machine.wait(FOLLOW_ABSENCE.as_secs());
+        machine.wait(FOLLOW_REMOVAL_DELAY.as_secs());
     }
-    assert_eq!(check(seen(2, &ipv4), "[9.9.9.2, 2001:db8::2]", true), Some(FOLLOW_ABSENCE));
-    machine.wait(FOLLOW_ABSENCE.as_secs());
+    assert_eq!(check(seen(2, &ipv4), "[9.9.9.2, 2001:db8::2]", true), Some(FOLLOW_REMOVAL_DELAY));
+    machine.wait(FOLLOW_REMOVAL_DELAY.as_secs());
     check(seen(2, &ipv4), "[9.9.9.2]", true);
     assert_eq!(find_problems(&node), []);
     set_address_following(Api::offline(&node), &name("pc.lab"), None).unwrap();

@@ -19,7 +19,7 @@ use crate::{
     node::{Node, log::roster_changes::SealedRosterChange},
     page::genesis::Parameters,
     store::Cursor,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The newest change of the roster, if the changes since the proposal have left it further from being accepted.

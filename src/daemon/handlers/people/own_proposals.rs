@@ -31,7 +31,7 @@ use crate::{
     key::PublicKey,
     limits::{INBOX_OPERATIONS_MAX, SUPERSEDED_TOLD_MAX},
     node::{Node, log::roster_changes::SealedRosterChange},
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// An operation or a batch, before it is described.

@@ -13,7 +13,7 @@ use crate::{
     limits::SOFT_CHAIN_MAX,
     node::{Node, log::versions::EntryVersionLog},
     page::{delta::EntryDelta, entry::RecordSets},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The change of an operation, or the changes of a batch in the order in which they build on each other.

@@ -19,7 +19,7 @@ use crate::{
     key::PublicKey,
     node::Node,
     page::{codec, delta::EntryDelta, entry::RecordSets, name::Owner, record::RecordType},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 pub(super) fn names_with_open_changes(page: &Governance, author: &PublicKey) -> Vec<Owner> {

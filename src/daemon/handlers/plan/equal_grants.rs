@@ -7,7 +7,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     node::{Node, petitions::inbox::objections},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The open operations by which one participant grants a request.

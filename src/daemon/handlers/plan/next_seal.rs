@@ -10,7 +10,7 @@ use crate::{
         Governance, seal_date::OperationAgeSource, sealing::Unready, statement::Statement, tally::voters_needed,
     },
     key::PublicKey,
-    limits::{BASE_AGE_MAX, BASE_SEAL_TIMEOUT},
+    limits::{BASE_SEAL_AGE_MAX, BASE_SEAL_TIMEOUT},
     page::genesis::reaches,
 };
 
@@ -43,7 +43,7 @@ pub(super) fn assess_next_seal(api: Api<'_>, page: &Governance, author: &PublicK
         && reaches(power.into(), parameters.track1_bp, roster.total().into());
 
     NextSealEffects {
-        renews_base: age > BASE_AGE_MAX.as_secs()
+        renews_base: age > BASE_SEAL_AGE_MAX.as_secs()
             && !page.page().is_demonstration()
             && !page.would_expire_recent(clock, clock, OperationAgeSource::Arrival),
         frees_slots: page.seal_frees_slots(author),

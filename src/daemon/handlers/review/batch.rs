@@ -21,7 +21,7 @@ use crate::{
         rdata::ServiceRecord,
         record::RecordType,
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The changed entries by name. Empty unless a record of an owner is among them.

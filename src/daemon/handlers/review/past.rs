@@ -41,14 +41,14 @@ use crate::{
     id::{Id, Kind},
     key::PublicKey,
     limits::{
-        REVIEW_CITING_VOTERS_MAX, REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, REVIEW_OWN_VOTES_MAX,
+        REVIEW_CITING_VOTERS_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_HISTORY_READS_MAX, REVIEW_OWN_VOTES_MAX,
         REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES, REVIEW_REQUESTS_MAX,
     },
     node::{Node, sentence},
     page::entry::RecordSets,
     store::Cursor,
     time::Timestamp,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A seal that applied something.
@@ -124,7 +124,7 @@ impl LogTail {
         let Ok(SealRecord { seal, contents, .. }) = SealRecord::decode(bytes) else { return };
         self.heights.push(seal.height);
         let Contents { operations, presences, batches: mut support, ballots } = contents;
-        support.extend(ballots.into_iter().take(REVIEW_ENDED_MAX));
+        support.extend(ballots.into_iter().take(REVIEW_ENDED_OPERATIONS_MAX));
         if !operations.is_empty() || !presences.is_empty() {
             self.seals.push(AppliedSeal {
                 id: seal.id(),
@@ -250,7 +250,7 @@ impl LogTail {
             let cast = ids.first().and_then(|id| self.ballots.get(id));
             cast.is_some_and(|cast| cast.values().any(|(.., ballot)| cites_request(ballot)))
         };
-        ids.len() <= REVIEW_ENDED_MAX || ids.len() <= 2 * REVIEW_REQUESTS_MAX && is_cited()
+        ids.len() <= REVIEW_ENDED_OPERATIONS_MAX || ids.len() <= 2 * REVIEW_REQUESTS_MAX && is_cited()
     }
 
     /// The approvals of ended operations, the approvals by their author first.
@@ -378,7 +378,7 @@ pub(super) fn build_timeline(
 ) -> Result<Timeline<ChangeDetails>, Failure> {
     let node = api.node;
     let id = page.page().id();
-    let count = count.clamp(1, REVIEW_ENDED_MAX);
+    let count = count.clamp(1, REVIEW_ENDED_OPERATIONS_MAX);
     let is_meant = |seal: &&AppliedSeal| below.is_none_or(|below| seal.height < below);
     let mut tail = LogTail::read(node, &id)?;
     // The changes that are asked for are below this height. The first seal has height 1.
@@ -415,7 +415,7 @@ pub(super) fn build_timeline(
         None => (!tail.covers_entire_log() && unread_below > 1).then_some(unread_below),
     };
     let mut reviewer = ChangeDescriber::new(api, page);
-    let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_MAX));
+    let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_OPERATIONS_MAX));
     let small = groups.filter(|(_, ids)| tail.is_small_enough_to_describe(ids));
     reviewer.load_ended_operations(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
     let mut changes = Vec::new();
@@ -438,12 +438,12 @@ fn list_final_changes_of_seal(
     groups: &[(Id, Vec<Id>)],
 ) -> Vec<FinalChange<ChangeDetails>> {
     let mut changes = Vec::new();
-    for (id, ids) in groups.iter().take(REVIEW_ENDED_MAX) {
+    for (id, ids) in groups.iter().take(REVIEW_ENDED_OPERATIONS_MAX) {
         changes.extend(build_final_change(reviewer, tail, seal, *id, ids));
     }
     if let Some(last) = changes.last_mut() {
         last.review.more_in_seal =
-            groups.iter().skip(REVIEW_ENDED_MAX).map(|(_, ids)| ids.len()).sum();
+            groups.iter().skip(REVIEW_ENDED_OPERATIONS_MAX).map(|(_, ids)| ids.len()).sum();
     }
     for id in seal.presences.iter().take(REVIEW_PARTS_MAX) {
         let Some(statement) = reviewer.find_statement(id) else { continue };

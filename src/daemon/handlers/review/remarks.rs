@@ -16,7 +16,7 @@ use crate::{
         record::RecordType,
         relations::{NameReference, loses_addresses, find_references, find_targets_in_page},
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A page with the changes of one proposal.

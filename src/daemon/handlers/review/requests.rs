@@ -32,7 +32,7 @@ use crate::{
         },
     },
     page::{entry::RecordSet, name::Owner},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The whole requests for records in a page's inbox.

@@ -14,7 +14,7 @@ use crate::{
     },
     key::PublicKey,
     limits::{BASIS_POINTS, LARGE_PAGE_MEMBERS, REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// All that the missing votes of a proposal depend on.

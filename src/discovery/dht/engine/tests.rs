@@ -94,9 +94,9 @@ fn announce(token: Vec<u8>) -> KrpcQuery {
 #[test]
 fn announcements_are_found_until_they_expire() {
     let mut world = World::new(60);
-    assert_eq!(world.store(60, KEY, announce), DHT_BUCKET);
+    assert_eq!(world.store(60, KEY, announce), DHT_BUCKET_SIZE);
     assert_eq!(world.peers(3), [address(60)]);
-    world.now += DHT_ANNOUNCEMENT_LIFE.as_millis() as u64;
+    world.now += DHT_ANNOUNCEMENT_LIFETIME.as_millis() as u64;
     assert_eq!(world.peers(3), []);
 }
 
@@ -106,7 +106,7 @@ fn a_repeated_lookup_queries_only_the_closest() {
     world.peers(60);
     world.sent.clear();
     world.peers(60);
-    assert_eq!(world.sent.iter().filter(|(_, from, ..)| *from == 60).count(), DHT_BUCKET);
+    assert_eq!(world.sent.iter().filter(|(_, from, ..)| *from == 60).count(), DHT_BUCKET_SIZE);
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn servers_take_bep_42_ids_and_list_no_client() {
     let world = World::of(30, DhtRole::Server);
     let last = world.engines[29].routing_table();
     assert_eq!(derive_bep42_id(ip(29), last.own_id()), last.own_id());
-    assert!(last.responsive_nodes().count() >= DHT_BUCKET);
+    assert!(last.responsive_nodes().count() >= DHT_BUCKET_SIZE);
     let mut listed = world.engines.iter().flat_map(|engine| engine.table.responsive_nodes());
     assert!(listed.all(|contact| contact.address != address(30)));
 }
@@ -185,8 +185,8 @@ fn responses_lead_only_where_the_node_may_go() {
     let [DhtOutput::Send(_, query)] = &engine.advance(Tick(0))[..] else { panic!("one query") };
     let named = ["127.0.0.1:31417", "192.168.1.1:31417", "11.0.0.7:6881", "11.0.0.8:31417"];
     let named: [SocketAddr; 4] = named.map(|text| text.parse().unwrap());
-    let nodes = Some(named.map(|at| [&KEY[..], &octets::of_socket(at)].concat()).concat().into());
-    let values = Some(named.map(|at| octets::of_socket(at).into()).into());
+    let nodes = Some(named.map(|at| [&KEY[..], &octets::from_socket(at)].concat()).concat().into());
+    let values = Some(named.map(|at| octets::from_socket(at).into()).into());
     let body = KrpcBody { id: Some([1; 20].into()), nodes, values, ..KrpcBody::default() };
     let reply = KrpcMessage::new_reply(KrpcMessage::decode(query).unwrap().t, address(0), Ok(body));
     engine.on_datagram(&reply.encode(), address(1), Tick(1));

@@ -30,7 +30,7 @@ use crate::{
         },
         query_name::QueryName,
     },
-    limits::{DNSSEC_BACKGROUND_TIMEOUT, DNSSEC_CHAINS_AT_ONCE, FORWARD_CHECK_TIMEOUT},
+    limits::{DNSSEC_BACKGROUND_TIMEOUT, DNSSEC_PARALLEL_CHAINS_MAX, FORWARD_CHECK_TIMEOUT},
     page::record::RecordType,
     util::mutex::lock,
 };
@@ -227,7 +227,7 @@ impl Validator {
 
         let steps = self.split_into_steps(route, asked, qtype, kept)?;
         let mut checked = ValidatedResponse::new(kept, self.verify_context(route));
-        for group in steps.chunks(DNSSEC_CHAINS_AT_ONCE) {
+        for group in steps.chunks(DNSSEC_PARALLEL_CHAINS_MAX) {
             let mut walks = Vec::with_capacity(group.len());
             for step in group {
                 walks.push(Box::pin(self.find_signing_zone(route, step)));

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::ValidationFault;
-use crate::{limits::DNSSEC_WORK_MAX, time::Timestamp};
+use crate::{limits::DNSSEC_SIGNATURE_CHECKS_MAX, time::Timestamp};
 
 /// The work that a question has taken, counted in checks of a signature.
 #[derive(Default)]
@@ -17,7 +17,7 @@ impl WorkBudget {
     }
 
     pub(crate) fn is_exhausted(&self) -> bool {
-        self.0.load(Ordering::Relaxed) > DNSSEC_WORK_MAX
+        self.0.load(Ordering::Relaxed) > DNSSEC_SIGNATURE_CHECKS_MAX
     }
 }
 

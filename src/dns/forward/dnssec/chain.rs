@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     dns::{forward::reply::Kept, query_name::QueryName},
-    limits::{DNSSEC_LABELS_AT_ONCE, FORWARD_FAILURE_TTL, FORWARD_PROBE_EVERY, FORWARD_TTL_MAX},
+    limits::{DNSSEC_PARALLEL_LABELS_MAX, FORWARD_FAILURE_TTL, FORWARD_PROBE_EVERY, FORWARD_TTL_MAX},
     page::record::RecordType,
     util::mutex::lock,
 };
@@ -275,7 +275,7 @@ impl Validator {
 /// Most unsigned zones begin right below a top-level domain, so queries for deeper names would be wasted.
 fn prefetch_label_range(first: usize, labels: usize, expects_unsigned: bool) -> RangeInclusive<usize> {
     let lowest = if expects_unsigned { first.min(labels.saturating_sub(2)) } else { 0 };
-    lowest.max((first + 1).saturating_sub(DNSSEC_LABELS_AT_ONCE))..=first
+    lowest.max((first + 1).saturating_sub(DNSSEC_PARALLEL_LABELS_MAX))..=first
 }
 
 /// Asks for the DS and DNSKEY records of a name at once. It does not wait for the keys of a name that has no DS.
@@ -306,7 +306,7 @@ mod tests {
     #[test]
     fn batches_are_bounded() {
         assert_eq!(prefetch_label_range(3, 3, false), 0..=3);
-        assert_eq!(prefetch_label_range(34, 34, false), 35 - DNSSEC_LABELS_AT_ONCE..=34);
+        assert_eq!(prefetch_label_range(34, 34, false), 35 - DNSSEC_PARALLEL_LABELS_MAX..=34);
 
         // From the root to the second level, or else only the first unknown label.
         assert_eq!(prefetch_label_range(5, 5, true), 3..=5);

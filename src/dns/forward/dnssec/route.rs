@@ -13,7 +13,7 @@ use crate::{
         query_name::QueryName,
         zone_resolver::{AttemptBudget, DelegatedZone},
     },
-    limits::{DELEGATED_QUERY_LIFETIME, QUERY_LIFETIME},
+    limits::{DELEGATED_QUERY_TIMEOUT, UPSTREAM_QUERY_TIMEOUT},
     page::record::RecordType,
 };
 
@@ -47,7 +47,7 @@ impl<'a> ValidationRoute<'a> {
 
     /// How long one query may take.
     pub(crate) fn query_timeout(self) -> Duration {
-        if self.goes_to_upstreams() { QUERY_LIFETIME } else { DELEGATED_QUERY_LIFETIME }
+        if self.goes_to_upstreams() { UPSTREAM_QUERY_TIMEOUT } else { DELEGATED_QUERY_TIMEOUT }
     }
 
     /// Asks for records with their signatures. `skipped` has the indexes of servers that are not asked.

@@ -514,7 +514,7 @@ fn all_sets_of_a_question_share_one_budget() {
     let set = SignedRecordSet::find(&records, path("www").wire(), RecordType::A).unwrap();
 
     let question = context();
-    for _ in 0..crate::limits::DNSSEC_WORK_MAX {
+    for _ in 0..crate::limits::DNSSEC_SIGNATURE_CHECKS_MAX {
         assert!(zone.verify_record_set(&set, &[], question).is_ok());
     }
     assert_eq!(zone.verify_record_set(&set, &[], question).err().unwrap().fault, ValidationFault::TooLarge);

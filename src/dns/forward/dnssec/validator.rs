@@ -16,8 +16,8 @@ use tokio::sync::Semaphore;
 
 use super::{BogusError, ValidationSettings, forgeries::ForgeryDetector, zone::VerifiedZone};
 use crate::{
-    limits::{DNSSEC_BACKGROUND_MAX, DNSSEC_KEYS_REFETCH, DNSSEC_ZONES_MAX},
-    time::{Clock, Tick},
+    limits::{DNSSEC_BACKGROUND_MAX, DNSSEC_KEYS_REFETCH_AGE, DNSSEC_ZONES_MAX},
+    time::{MonotonicClock, Tick},
     util::mutex::lock,
 };
 
@@ -25,7 +25,7 @@ use crate::{
 pub(crate) struct Validator {
     pub(super) settings: ValidationSettings,
     /// Returns milliseconds on a monotonic clock.
-    pub(super) ticks: Clock,
+    pub(super) ticks: MonotonicClock,
     /// By the cache key of a name, which its route gives.
     slots: Mutex<LruCache<Box<[u8]>, ZoneCutSlot, RandomState>>,
     /// Permits for validations that continue after their client's timeout.
@@ -59,7 +59,7 @@ pub(super) enum ZoneCut {
 }
 
 impl Validator {
-    pub(crate) fn new(settings: ValidationSettings, upstreams: usize, ticks: Clock) -> Validator {
+    pub(crate) fn new(settings: ValidationSettings, upstreams: usize, ticks: MonotonicClock) -> Validator {
         let most = NonZeroUsize::new(DNSSEC_ZONES_MAX).unwrap_or(NonZeroUsize::MIN);
         Validator {
             settings,
@@ -97,7 +97,7 @@ impl Validator {
         let mut slots = lock(&self.slots);
         let Some(slot) = slots.get_mut(key) else { return true };
 
-        slot.known.take_if(|known| now >= known.since + DNSSEC_KEYS_REFETCH);
+        slot.known.take_if(|known| now >= known.since + DNSSEC_KEYS_REFETCH_AGE);
         slot.known.is_none()
     }
 

@@ -41,7 +41,7 @@ use crate::{
     limits::FORWARD_MISMATCHES_MAX,
     os::{sockets, udp},
     page::name::Name,
-    time::Clock,
+    time::MonotonicClock,
 };
 
 /// How long TCP may take, after a server has changed the letter case or sent an invalid response over UDP.
@@ -170,7 +170,7 @@ impl Plain {
     pub(in crate::dns::forward) fn for_upstream(
         server: SocketAddr,
         case: LetterCase,
-        clock: Clock,
+        clock: MonotonicClock,
     ) -> Plain {
         Plain { case, ports: UdpSocketPool::new(clock), ..Plain::new(server) }
     }

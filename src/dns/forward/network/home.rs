@@ -23,9 +23,9 @@ use crate::{
         },
         query_name::QueryName,
     },
-    limits::{HOME_FAILURES_REPORTED, HOME_TIMEOUT},
+    limits::{HOME_FAILURES_BEFORE_REPORT, HOME_RESOLVER_TIMEOUT},
     page::record::RecordType,
-    util::{mutex::lock, plural::texts},
+    util::{mutex::lock, plural::to_strings},
 };
 
 /// The home's zones and resolvers in one network.
@@ -91,7 +91,7 @@ impl ResolverGroup {
     async fn query_resolvers(&self, question: &Question) -> Option<Kept> {
         let order = self.servers.query_order();
         let response =
-            timeout(HOME_TIMEOUT, self.servers.query_until_answered(&order, question, QueryPurpose::Lookup)).await;
+            timeout(HOME_RESOLVER_TIMEOUT, self.servers.query_until_answered(&order, question, QueryPurpose::Lookup)).await;
         let response = response.unwrap_or(Err(NoAnswerReason::Timeout));
 
         if matches!(response, Ok(_) | Err(NoAnswerReason::BareRefusal(_))) || self.has_refused() {
@@ -165,7 +165,7 @@ impl ForwardingState {
 
     /// Why a name of the home has no answer.
     pub(super) fn home_failure_text(&self, name: &QueryName) -> Cow<'static, str> {
-        let resolvers = texts(self.home_resolvers(name)).join(", ");
+        let resolvers = to_strings(self.home_resolvers(name)).join(", ");
         format!("no resolver of this network answers for this name: {resolvers}").into()
     }
 
@@ -196,7 +196,7 @@ impl ForwardingState {
     /// The network's resolvers, if they do not respond to queries for the home's names.
     pub(crate) fn unresponsive_home_resolvers(&self) -> Vec<Upstream> {
         let group = &self.home.announced;
-        let is_silent = group.failures.load(Ordering::Relaxed) >= HOME_FAILURES_REPORTED;
+        let is_silent = group.failures.load(Ordering::Relaxed) >= HOME_FAILURES_BEFORE_REPORT;
         if is_silent { group.resolvers.clone() } else { Vec::new() }
     }
 

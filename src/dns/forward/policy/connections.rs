@@ -27,7 +27,7 @@ impl SilenceTimer {
 
     /// Whether every query that began the silence has ended, so that the connection is of no use.
     pub(crate) fn is_connection_dead(&self, now: Tick) -> bool {
-        self.exceeds(QUERY_LIFETIME, now)
+        self.exceeds(UPSTREAM_QUERY_TIMEOUT, now)
     }
 
     fn exceeds(&self, limit: Duration, now: Tick) -> bool {

@@ -12,7 +12,7 @@ use crate::{
 };
 
 const SEEDS: Range<u64> = 1..21;
-const LIFETIME: u64 = QUERY_LIFETIME.as_millis() as u64;
+const LIFETIME: u64 = UPSTREAM_QUERY_TIMEOUT.as_millis() as u64;
 
 /// SplitMix64.
 struct Dice(u64);
@@ -635,7 +635,7 @@ fn a_delegated_server_gets_three_sends() {
         let zone = Scenario { is_delegated: true, order: UpstreamOrder::Fastest, ..silent };
         let run = simulate(&zone, &lookups_at(&[0]), 1);
 
-        assert_eq!(u128::from(run.slowest()), DELEGATED_QUERY_LIFETIME.as_millis());
+        assert_eq!(u128::from(run.slowest()), DELEGATED_QUERY_TIMEOUT.as_millis());
         for server in 0..upstreams.len() {
             assert_eq!(run.sends(0, server).len(), 3);
             assert_eq!(run.pool.servers()[server].trouble(), Some("it did not respond in time"));

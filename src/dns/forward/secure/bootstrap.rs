@@ -32,7 +32,7 @@ use crate::{
     },
     limits::*,
     page::{name::Name, record::RecordType},
-    time::Clock,
+    time::MonotonicClock,
     util::mutex::lock,
 };
 
@@ -79,7 +79,7 @@ impl HostnameConnector {
         for address in plain.chain(&upstreams.home.resolvers).map(|upstream| upstream.address) {
             if resolvers.iter().all(|(known, _)| *known != address) {
                 let case = LetterCase::for_server(address.ip(), false);
-                let resolver = Plain::for_upstream(address, case, Clock(ambient.now));
+                let resolver = Plain::for_upstream(address, case, MonotonicClock(ambient.now));
                 resolvers.push((address, Arc::new(resolver)));
             }
         }

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{dns::transfer::Algorithm, page::apex};
 
-const LAG: u64 = SECONDARY_LAG.as_millis() as u64;
+const LAG: u64 = SECONDARY_LAG_MAX.as_millis() as u64;
 
 fn key() -> Arc<Key> {
     Arc::new(Key::new(page(), Algorithm::Sha256, &[7; 32]).unwrap())

@@ -93,9 +93,9 @@ impl Client {
         let mut sent = Delivery::from_report(self.call(calls::send(from, &to, text))?)?;
 
         // Other nodes take copies while the recipient's node is still being called.
-        let deadline = clock::tick() + MAIL_DELIVERY_TIMEOUT;
+        let deadline = clock::monotonic_now() + MAIL_DELIVERY_TIMEOUT;
         while sent.state != DeliveryState::Delivered
-            && clock::tick() < deadline
+            && clock::monotonic_now() < deadline
             && self.daemon_runs()?
         {
             clock::pause(POLL_INTERVAL);

@@ -55,7 +55,7 @@ pub struct Task {
 impl Task {
     /// Whether other nodes store it, and the agent's node has had the time to respond.
     pub(crate) fn is_agent_offline(&self) -> bool {
-        self.stored_by > 0 && clock::timestamp() >= Timestamp(self.created) + MAIL_DELIVERY_TIMEOUT
+        self.stored_by > 0 && clock::wall_clock_now() >= Timestamp(self.created) + MAIL_DELIVERY_TIMEOUT
     }
 
     /// The state as tables and JSON name it.

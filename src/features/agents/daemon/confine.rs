@@ -158,7 +158,7 @@ struct ResourceMonitor<'a> {
 impl ResourceMonitor<'_> {
     fn watch_until_exit(&self, processes: &mut ConfinedProcesses) -> Result<i32, TerminationReason> {
         const SIGKILL: i32 = 9;
-        let begun = clock::tick();
+        let begun = clock::monotonic_now();
         loop {
             // The daemon never writes to standard input, it only closes it.
             if stdio::wait_for_input(JOB_MEASURED_EVERY) {
@@ -173,7 +173,7 @@ impl ResourceMonitor<'_> {
                 Some(ExitReason::Signal(signal)) => return Err(TerminationReason::Signal(signal)),
                 None => {}
             }
-            if clock::tick().since(begun) > self.limits.time {
+            if clock::monotonic_now().since(begun) > self.limits.time {
                 return Err(TerminationReason::Time(self.limits.time));
             }
             // Processes that end during a measurement pass their share of memory on, so it can count twice.

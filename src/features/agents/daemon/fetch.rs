@@ -46,7 +46,7 @@ pub(super) fn fetch_attachment(
     peers.start_or_join_download(&content_to_track(content), Pin::Task).wait_blocking(
         TASK_FILE_PATIENCE,
         &mut |_, idle| {
-            let now = clock::tick();
+            let now = clock::monotonic_now();
             let is_due = dialed_at.is_none_or(|at| now.since(at).min(idle) > REDIAL_INTERVAL);
             if let Some(from) = from.filter(|_| is_due) {
                 dialed_at = Some(now);

@@ -18,7 +18,7 @@ use crate::{
     key::PublicKey,
     node::Node,
     os::{permissions, process},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The hidden command that runs a program within limits.

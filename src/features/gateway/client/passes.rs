@@ -40,7 +40,7 @@ impl Client {
     /// Signs a pass for the gateway at this domain. The gateway is not contacted.
     pub(crate) fn issue_pass(&mut self, domain: &Name, key: Option<&str>) -> Result<IssuedPass> {
         let key = signing::unlock_signer(self, key)?;
-        let issued = clock::timestamp();
+        let issued = clock::wall_clock_now();
         if self.list_clubs_of_key(&key.public()).is_ok_and(|clubs| clubs.is_empty()) {
             self.warn("this key is a member of no club on this machine. A gateway accepts only members' passes");
         }

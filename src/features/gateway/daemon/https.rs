@@ -168,7 +168,7 @@ impl HttpsServer {
         let mut problems = lock(&self.state).problems.clone();
         let signers = self.certificates.signers.load();
         let authorities = signers.iter().map(|signer| &signer.authority);
-        let expiring = authorities.filter(|authority| authority.needs_renewal(clock::timestamp()));
+        let expiring = authorities.filter(|authority| authority.needs_renewal(clock::wall_clock_now()));
         problems.extend(expiring.map(|authority| HttpsProblem::RootExpiring {
             label: authority.label.clone(),
             expires: authority.expires.0,
@@ -293,7 +293,7 @@ impl ResolvesServerCert for CertificateResolver {
         let signer = signers.iter().find(|signer| signer.covers_host(host))?;
         match crate::features::web::dns::look_up_web_name(&self.view.load(), &Name::parse(host).ok()?) {
             // A name that has just lost its site is still in caches, and gets the gateway's error page.
-            WebLookupResult::Found(_) | WebLookupResult::NotAWebName => signer.get_or_sign_leaf(host, clock::timestamp()),
+            WebLookupResult::Found(_) | WebLookupResult::NotAWebName => signer.get_or_sign_leaf(host, clock::wall_clock_now()),
             WebLookupResult::NoSuchName | WebLookupResult::PageMissing { .. } => None,
         }
     }

@@ -14,7 +14,7 @@ use crate::{
         advice::{Advice, advice, display_advice},
         shell_word::quote_page_name,
     },
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 display_advice!(GatewayProblem);
@@ -138,8 +138,8 @@ impl Display for SetupCheckResult {
                 write!(f, "{}", GatewayProblem::PageMissing(name.clone()))
             }
             Page(PublicPageStatus { name, sites, services, .. }) => {
-                let sites = counted(sites.len(), "site");
-                let services = counted(services.len(), "service");
+                let sites = format_count(sites.len(), "site");
+                let services = format_count(services.len(), "service");
                 write!(f, "{} has {sites} and {services}", quote_page_name(name))
             }
         }

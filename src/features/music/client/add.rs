@@ -34,7 +34,7 @@ use crate::{
     text::advice::advice,
     util::{
         collect::CollectTree as _,
-        plural::{agree, counted, size},
+        plural::{singular_or_plural, format_count, size},
     },
 };
 
@@ -153,11 +153,11 @@ fn report_albums_that_fit(
     let fitting = count_that_fit(changed.iter().map(|album| album.len() as u64), slots.fits as u64);
     if albums.len() > 1 {
         let bytes: u64 = added_files(&found.groups).map(|file| file.track.size).sum();
-        let tracks = counted(added_files(&found.groups).count(), "track");
+        let tracks = format_count(added_files(&found.groups).count(), "track");
         let state = match changed.len() {
             0 => String::new(),
             count if count == albums.len() => String::new(),
-            count => format!(". {count} {} new or changed", agree(count, "album is", "albums are")),
+            count => format!(". {count} {} new or changed", singular_or_plural(count, "album is", "albums are")),
         };
         let all_fit = match fitting == changed.len() && fitting > 1 {
             true => format!(". All {fitting} fit in your free slots"),
@@ -170,8 +170,8 @@ fn report_albums_that_fit(
     if let Some(raise) = slots.raise {
         client.show_note(format!(
             "{fitting} of {} {} in your free slots, and can be proposed now\nTo get more slots: {raise}",
-            counted(changed.len(), "album"),
-            agree(fitting, "fits", "fit"),
+            format_count(changed.len(), "album"),
+            singular_or_plural(fitting, "fits", "fit"),
         ));
     }
     let new_bytes = |merged: &MergedAlbum| -> u64 {
@@ -183,7 +183,7 @@ fn report_albums_that_fit(
     if free < needed {
         client.warn_with_remedy(advice!(
             "the new files need {}, and the storage limit leaves {}: enough for {}",
-            size(needed), size(free), counted(count_that_fit(albums.iter().map(new_bytes), free), "album");
+            size(needed), size(free), format_count(count_that_fit(albums.iter().map(new_bytes), free), "album");
             "Unless the files are already stored, raise `max-size` in [content] of the configuration first"
         ));
     }
@@ -262,7 +262,7 @@ fn confirm_replacements(
         lines.truncate(NAMED_REPLACEMENTS_MAX);
         lines.push(format!("  and {} more; --dry-run shows all", count - NAMED_REPLACEMENTS_MAX));
     }
-    let text = format!("{} would be replaced:\n{}", counted(count, "track"), lines.join("\n"));
+    let text = format!("{} would be replaced:\n{}", format_count(count, "track"), lines.join("\n"));
     if options.dry_run || options.yes || !client.may_ask(QuestionKind::Consent) {
         client.show_note_of_kind(NoteKind::Result, text);
     } else if !client.confirm(&format!("{text}\nPropose this?"))? {

@@ -15,7 +15,7 @@ use crate::{
     id::Id,
     limits::CONTENT_STORE_BYTES,
     text::{plain_text::sanitize, shell_word::quote_page_name},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// The first version whose daemon knows which copies are the last.
@@ -96,7 +96,7 @@ impl Client {
         if result.last > 0 && policy == LastCopyPolicy::Stop {
             self.confirm_last_copies(&format!(
                 "{} beyond the limit",
-                counted(result.last, "file")
+                format_count(result.last, "file")
             ))?;
             return self.call(calls::choose_copies(page, copies, bytes_max, LastCopyPolicy::Delete));
         }

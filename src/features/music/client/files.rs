@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     client::{Client, ClientError, Result},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A file with its tags.

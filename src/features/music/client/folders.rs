@@ -19,7 +19,7 @@ use crate::{
     },
     id::Id,
     page::rdata::Track,
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The files that are being added, and the other files of their albums.

@@ -9,7 +9,7 @@ use crate::{
     limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
     os::file_system,
     page::entry::Rdata,
-    util::plural::exact_size,
+    util::plural::format_exact_byte_size,
 };
 
 /// Bytes that are sent to the node in one request.
@@ -35,7 +35,7 @@ impl FileImporter {
         let size = file.metadata().map_err(failed)?.len();
         if size > CONTENT_BYTES_MAX {
             let path = path.display();
-            let most = exact_size(CONTENT_BYTES_MAX);
+            let most = format_exact_byte_size(CONTENT_BYTES_MAX);
             return Err(ClientError::refused(format!(
                 "{path} is too large\nThe limit for a track is {most}"
             )));

@@ -23,7 +23,7 @@ use crate::{
         rdata::Track,
         record::RecordType,
     },
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// A page as it will be when its open proposals of music are accepted.

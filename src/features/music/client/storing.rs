@@ -18,7 +18,7 @@ use crate::{
     },
     id::Id,
     page::rdata::Track,
-    util::{collect::CollectTree as _, plural::counted},
+    util::{collect::CollectTree as _, plural::format_count},
 };
 
 /// Albums whose tracks are named while they are stored (choice: more would scroll past unread).
@@ -93,7 +93,7 @@ pub(crate) fn store_files(client: &mut Client, found: &mut GroupedFiles, dry_run
         }
         if count > NAMED_ALBUMS_MAX && number.is_multiple_of(count.div_ceil(PROGRESS_NOTES)) {
             progress = client.start_progress();
-            client.show_note(format!("{past} {number} of {}", counted(count, "album")));
+            client.show_note(format!("{past} {number} of {}", format_count(count, "album")));
         }
     }
     drop(progress);

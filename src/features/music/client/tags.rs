@@ -35,7 +35,7 @@ use unicode_normalization::UnicodeNormalization;
 pub(crate) use self::audio::AudioFileError;
 use self::{audio::AudioInfo, chapters::ChapterHidingReader, source::AudioFileReader};
 use crate::{
-    limits::CONTENT_PICTURE_BYTES_MAX, text::plain_text::is_bidi_control, util::sort::Order as _,
+    limits::CONTENT_PICTURE_BYTES_MAX, text::plain_text::is_bidi_control, util::sort::CompactSort as _,
 };
 
 /// The formats that are read, for messages.

@@ -10,7 +10,7 @@ use super::tags::{self, AudioFileError};
 use crate::{
     client::{ClientError, Result},
     features::music::limits::MUSIC_FOLDER_DEPTH_MAX,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// How the names of files end that djdns reads.

@@ -7,7 +7,7 @@ use crate::{
         submission::{FormParseResult, FormSubmission, accept_with_action},
     },
     features::music::client::AddOptions,
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// Parses the form that adds an uploaded folder.
@@ -31,13 +31,13 @@ pub(crate) fn parse_add_music_form(form: &mut FormSubmission<'_>) -> FormParseRe
         let mut result = match batch.vote_on[..] {
             [id] => outcome::describe_new_proposal(client, &page, id),
             _ => {
-                format!("You proposed {}.", counted(batch.groups - batch.groups_left_out, "album"))
+                format!("You proposed {}.", format_count(batch.groups - batch.groups_left_out, "album"))
             }
         };
         if batch.groups_left_out > 0 {
             result += &format!(
                 "\n{} did not fit, because you have too many open proposals. Add the folder again after the vote.",
-                counted(batch.groups_left_out, "album")
+                format_count(batch.groups_left_out, "album")
             );
         }
         Ok(result)

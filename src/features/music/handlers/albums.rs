@@ -16,7 +16,7 @@ use crate::{
     limits::CONTROL_PART_BYTES,
     page::{name::Owner, record::RecordType},
     store::content::{ContentStore, Pin},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The details that TAGS records add to an album's row.

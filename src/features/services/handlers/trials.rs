@@ -26,7 +26,7 @@ pub(super) async fn try_shares(node: &Node, connector: &ShareConnector, shares: 
     let trial = |share: Share| async move {
         let trial = ShareTrial { connector: connector.clone(), share: share.clone(), node: node.key() };
         let visit = trial.run().await;
-        node.shared_services().record_visit(&share, visit, clock::tick());
+        node.shared_services().record_visit(&share, visit, clock::monotonic_now());
     };
     let trials: Vec<_> =
         shares.into_iter().filter(|share| !share.is_unchecked).map(trial).collect();
@@ -51,7 +51,7 @@ async fn run_trial_loop(node: Arc<Node>, connector: ShareConnector) {
     let mut pause = TRIAL_INTERVAL_AFTER_FAILURE;
     loop {
         let mut due = services.list();
-        let now = clock::tick();
+        let now = clock::monotonic_now();
         due.retain(|share| services.visits.is_trial_due(share, now));
         try_shares(&node, &connector, due).await;
         let fails =
@@ -59,7 +59,7 @@ async fn run_trial_loop(node: Arc<Node>, connector: ShareConnector) {
         let has_fault = services.list().iter().any(fails);
         pause = tokio::select! {
             () = services.visits.wanted.notified() => TRIAL_INTERVAL_AFTER_FAILURE,
-            () = sleep(pause), if has_fault => Backoff::new(TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_RETRY_PAUSE_MAX).after(pause),
+            () = sleep(pause), if has_fault => Backoff::new(TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_RETRY_PAUSE_MAX).next_delay(pause),
         };
     }
 }

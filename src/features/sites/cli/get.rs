@@ -16,7 +16,7 @@ use crate::{
     clock,
     features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED_MAX},
     page::name::Name,
-    util::plural::{agree, counted},
+    util::plural::{singular_or_plural, format_count},
 };
 
 /// Copy the files of a site into a new folder.
@@ -60,7 +60,7 @@ impl SiteGetCommand {
         }
         context.show_note(format!(
             "copied {} of {} to {} ({})",
-            counted(copy.files, "file"),
+            format_count(copy.files, "file"),
             self.name.to_host(),
             self.folder.display(),
             version.state_label().to_lowercase()
@@ -78,7 +78,7 @@ impl SiteGetCommand {
             "To fetch from other machines, start the daemon with `djdns serve`. Then use a new folder"
         };
         let count = copy.missing.len();
-        let are = agree(copy.missing.len(), "file is", "files are");
+        let are = singular_or_plural(copy.missing.len(), "file is", "files are");
         Err(Failure::unreachable(format!("{count} {are} missing\n{remedy}")).into())
     }
 }
@@ -91,7 +91,7 @@ impl SiteVersionsCommand {
         }
         let people = KeyNames::load(context);
         for version in &versions {
-            let facts = version.format_summary(&|key| people.name_or_abbreviation(key), clock::timestamp());
+            let facts = version.format_summary(&|key| people.name_or_abbreviation(key), clock::wall_clock_now());
             let id = version.record.root.short();
             output::print(&sanitize(&format!("{id}  {}: {facts}\n", version.state_label())))?;
         }

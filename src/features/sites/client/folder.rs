@@ -22,7 +22,7 @@ use crate::{
         },
     },
     os::file_system,
-    util::{plural::exact_size, sort::Order as _},
+    util::{plural::format_exact_byte_size, sort::CompactSort as _},
 };
 
 /// A file or a folder that a site does not include.
@@ -149,7 +149,7 @@ impl SiteFolder {
         self.bytes = self.bytes.saturating_add(size);
         let limit = match self.files.len() > SITE_FILES_MAX {
             true => format!("{SITE_FILES_MAX} files"),
-            false if self.bytes > SITE_BYTES_MAX => exact_size(SITE_BYTES_MAX),
+            false if self.bytes > SITE_BYTES_MAX => format_exact_byte_size(SITE_BYTES_MAX),
             false => return Ok(()),
         };
         Err(ClientError::refused(format!(

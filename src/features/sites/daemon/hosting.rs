@@ -78,7 +78,7 @@ async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<S
     loop {
         let earlier: Vec<String> = lock(&sites.proposed).keys().cloned().collect();
         let tidying = node.clone();
-        let begun = clock::tick();
+        let begun = clock::monotonic_now();
         let planned = spawn_blocking(move || {
             let plan = tidying.update_site_retention();
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
@@ -100,7 +100,7 @@ async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<S
             is_new
         });
         // A page with very many open proposals must not keep a processor busy.
-        let rest = (clock::tick().since(begun) * 4).clamp(SITE_CLEANUP_INTERVAL_MIN, CONTENT_COPIES_REST);
+        let rest = (clock::monotonic_now().since(begun) * 4).clamp(SITE_CLEANUP_INTERVAL_MIN, CONTENT_COPIES_REST);
         let rested = sleep(rest);
         let changed = node.wait_for_site_change();
         match plan.next_expiry.map(|at| at.since(node.timestamp())) {
@@ -166,7 +166,7 @@ async fn fetch_missing_versions(
 
 /// Waits for a new peer, or for a pause that doubles.
 async fn wait_for_retry(sites: &SiteManager, pause: &mut Duration) {
-    *pause = Backoff::new(CONTENT_ASKED_EVERY, SITE_RETRY_DELAY_MAX).after(*pause);
+    *pause = Backoff::new(CONTENT_ASKED_EVERY, SITE_RETRY_DELAY_MAX).next_delay(*pause);
     match sites.parts.peers.get() {
         Some(peers) => _ = timeout(*pause, peers.wait_for_new_peer()).await,
         None => sleep(*pause).await,

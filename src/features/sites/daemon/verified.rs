@@ -94,14 +94,14 @@ impl VerifiedFiles {
     /// The file of a part and the CRC of its bytes, if it was verified recently and has not been written since.
     fn open_unchanged(&self, part: &SitePart, path: &Path) -> Option<(File, u32)> {
         let known = lock(&self.0).get(part).copied();
-        let known = known.filter(|known| clock::tick().since(known.at) < SITE_VERIFICATION_TTL)?;
+        let known = known.filter(|known| clock::monotonic_now().since(known.at) < SITE_VERIFICATION_TTL)?;
         let file = File::open(path).ok().filter(|file| read_change_stamp(file) == Some(known.stamp))?;
         Some((file, known.crc))
     }
 
     /// `stamp` is from before the bytes were read.
     fn record_verified(&self, part: SitePart, stamp: FileChangeStamp, bytes: &[u8]) {
-        let verification = VerifiedFileState { stamp, crc: crc32fast::hash(bytes), at: clock::tick() };
+        let verification = VerifiedFileState { stamp, crc: crc32fast::hash(bytes), at: clock::monotonic_now() };
         lock(&self.0).put(part, verification);
     }
 }

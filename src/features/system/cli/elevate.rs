@@ -8,7 +8,7 @@ use crate::{
     config,
     os::{platform::Platform, privileges, process},
     text::shell_word::shell_quote,
-    util::plural::joined,
+    util::plural::join_displayed,
 };
 
 /// At a terminal the command replaces this process, and asks for the password. A script only gets the command.
@@ -22,7 +22,7 @@ pub(crate) fn run_as_root(context: &mut CommandContext) -> Result<()> {
     }
 
     let words = build_root_command_line(context)?;
-    let line = joined(words.iter().map(|word| shell_quote(word.display())), " ");
+    let line = join_displayed(words.iter().map(|word| shell_quote(word.display())), " ");
     let refusal =
         |command| ClientError::refused(format!("{}. Run: {command}", ClientError::RootRequired));
     let Some(tool) = privileges::find_elevation_program() else {

@@ -49,8 +49,8 @@ pub(crate) fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send +
 
 /// Keeps systemd's watchdog quiet while large pages are opened. The daemon does that itself once it has written its list.
 fn extend_watchdog(list: &Path) {
-    let start = clock::tick();
-    while !list.exists() && clock::tick().since(start) < SERVICE_START_TIMEOUT {
+    let start = clock::monotonic_now();
+    while !list.exists() && clock::monotonic_now().since(start) < SERVICE_START_TIMEOUT {
         notify::ping_watchdog();
         clock::pause(ROUTES_UPDATE_INTERVAL);
     }

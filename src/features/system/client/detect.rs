@@ -13,7 +13,7 @@ use crate::{
     config::{
         file,
         resolved_conf::{self, OURS, ResolvedConf, is_ours},
-        system_dns::{self, asks_resolved},
+        system_dns::{self, nsswitch_uses_resolved},
     },
     limits::TEXT_FILE_BYTES_MAX,
     os::file_system::MOUNT_TABLE,
@@ -153,7 +153,7 @@ pub(crate) fn detect_resolver_setup(root: &FilesystemRoot, sight: &OriginalFiles
         network_manager_part: file_name_sorting_last(NETWORK_MANAGER_DIRS.iter().flat_map(|dir| root.list_dir(dir))),
         resolved_beside: manager != ResolvConfManager::Resolved
             && root.exists("/run/systemd/resolve/resolv.conf")
-            && asks_resolved(&sight.read_text("/etc/nsswitch.conf")?),
+            && nsswitch_uses_resolved(&sight.read_text("/etc/nsswitch.conf")?),
         kept: is_auto_resume_enabled(root),
         other_negative_anchors: negative
             .into_iter()

@@ -19,7 +19,7 @@ use crate::{
     limits::TEXT_FILE_BYTES_MAX,
     os::{file_system, permissions, platform::Platform},
     store::disk::sync_dir,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The file, link or nothing at a path.

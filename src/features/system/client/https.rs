@@ -284,7 +284,7 @@ impl Client {
                 daemon.data_dir.display()
             )));
         }
-        let now = clock::timestamp();
+        let now = clock::wall_clock_now();
         let mut keys = Vec::new();
         for label in &labels {
             let is_usable = |authority: &LabelAuthority| !authority.needs_renewal(now) && has_key(&authority.file_stem());

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     client::Result,
-    config::{resolv_conf::ResolvConf, system_dns::REPLACED},
+    config::{resolv_conf::ResolvConf, system_dns::SAVED_RESOLV_CONF},
     features::system::api::SystemAdvice,
 };
 
@@ -40,9 +40,9 @@ pub(crate) fn plan_changes(found: &ResolverSetup, desired: &DesiredSetup) -> Res
 /// Adds the new file to a plan, and the old file or link, from which djdns reads the network's servers.
 pub(crate) fn plan_resolv_conf_replacement(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut SetupPlan) -> Result<()> {
     match &found.original {
-        PathEntry::Symlink { .. } => plan.files.push((REPLACED.to_owned(), found.original.clone())),
+        PathEntry::Symlink { .. } => plan.files.push((SAVED_RESOLV_CONF.to_owned(), found.original.clone())),
         file if file.to_text().is_empty() => {}
-        file => plan.add_file(REPLACED, file.to_text()),
+        file => plan.add_file(SAVED_RESOLV_CONF, file.to_text()),
     }
     plan.add_file(RESOLV_CONF, build_resolv_conf(&found.text, desired)?);
     Ok(())

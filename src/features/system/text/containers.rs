@@ -7,14 +7,14 @@ use crate::{
         advice::{Advice, advice},
         plain_text::sanitize,
     },
-    util::plural::{agree, joined},
+    util::plural::{singular_or_plural, join_displayed},
 };
 
 impl CutOffNetworks {
     pub(super) fn advice(&self) -> Advice {
         let engine = self.engine.name();
-        let noun = agree(self.networks.len(), "network", "networks");
-        let networks = joined(self.networks.iter().map(BlockedContainerNetwork::describe), ", ");
+        let noun = singular_or_plural(self.networks.len(), "network", "networks");
+        let networks = join_displayed(self.networks.iter().map(BlockedContainerNetwork::describe), ", ");
         let mut advice = advice!(
             "containers in {engine}'s {noun} {networks} may resolve no names";
             "They cannot reach {CONTAINER_NAMESERVER}, the nameserver that they get at their start"

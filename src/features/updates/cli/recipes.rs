@@ -140,7 +140,7 @@ fn build_dyndns_recipes(new: &NewSecret, places: &DaemonEndpoints, [has_v4, has_
         client: "router_config",
         heading: format!(
             "For a router, set these at the top of {}, and restart djdns",
-            file.as_deref().unwrap_or(crate::config::directories::DEFAULTS.own_file)
+            file.as_deref().unwrap_or(crate::config::directories::DEFAULT_PATHS.own_file)
         ),
         lines: format!("http = \"{listener}\"\nallow = [\"{router}/32\"]\n"),
     };

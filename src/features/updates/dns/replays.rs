@@ -92,7 +92,7 @@ impl ReplayWindow {
 
     /// Whether the window protects nothing: its signatures have expired, or were accepted while the clock was far ahead.
     fn is_obsolete(&self, now: Timestamp) -> bool {
-        self.newest.distance(now) > 2 * TSIG_FUDGE
+        self.newest.abs_diff(now) > 2 * TSIG_FUDGE
     }
 }
 
@@ -125,7 +125,7 @@ impl ReplayGuard {
             Some(Some(first))
                 if first.source.0 == source.0
                     && (first.source.1 == source.1 || window.last == stamp)
-                    && first.received.distance(now) <= UPDATE_RETRANSMISSION_WINDOW =>
+                    && first.received.abs_diff(now) <= UPDATE_RETRANSMISSION_WINDOW =>
             {
                 return ReplayVerdict::Retransmission;
             }

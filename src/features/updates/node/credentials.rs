@@ -23,7 +23,7 @@ use crate::{
     limits::NOTE_BYTES_MAX,
     node::{Node, name_keys::NameKey, sentence},
     page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType},
-    util::{collect::CollectTree as _, mutex::lock, sort::Order as _},
+    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 /// A credential as the file has it.

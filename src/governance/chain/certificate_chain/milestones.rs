@@ -28,7 +28,7 @@ use crate::{
         parameters_key,
         trie::Excerpt,
     },
-    util::{collect::CollectTree as _, sort::Order as _},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The milestones of a page (choice: a change of people or machines every week for twenty years).

@@ -102,8 +102,8 @@ fn a_minority_waits_for_the_whole_search() {
     assert_eq!(support(&[(7, true, 0), (5, false, 30)], after(PeerSearchStage::Begun)), Split(Searching));
     assert_eq!(support(&[(7, true, 0), (5, false, 30)], after(PeerSearchStage::Settled)), Remaining);
 
-    assert_eq!(PeerSearchStage::from_uptime(HEARD_LISTENED_MIN / 2, true), PeerSearchStage::Settled);
-    assert_eq!(PeerSearchStage::from_uptime(HEARD_LISTENED_MIN, true), PeerSearchStage::Complete);
+    assert_eq!(PeerSearchStage::from_uptime(LAST_SEEN_UPTIME_MIN / 2, true), PeerSearchStage::Settled);
+    assert_eq!(PeerSearchStage::from_uptime(LAST_SEEN_UPTIME_MIN, true), PeerSearchStage::Complete);
 }
 
 #[test]

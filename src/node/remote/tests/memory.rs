@@ -4,7 +4,7 @@ use super::{capacity::large, network::TestNetwork, *};
 use crate::{
     control::remarks,
     daemon::handlers::Api,
-    limits::{ROOM_WAIT_MAX, TOO_LARGE},
+    limits::{ROOM_WAIT_MAX, TOO_LARGE_MESSAGE},
     node::memory::estimate_for_page_log,
     sync::Event,
 };
@@ -32,7 +32,7 @@ fn pages_share_the_memory_limit() {
         let imported = limited.node.admit_page(page_log(raw), quiet).map(drop);
         let founded = limited.node.found_page(page_log(raw), quiet).map(drop);
         for message in [imported, founded].map(|refused| refused.unwrap_err().message) {
-            assert!(message.contains(TOO_LARGE) && message.ends_with(remedy), "{message}");
+            assert!(message.contains(TOO_LARGE_MESSAGE) && message.ends_with(remedy), "{message}");
         }
     };
     check_refused(&large("huge.ct", 600).1, "for this page");
@@ -54,7 +54,7 @@ fn a_fetch_beyond_the_memory_limit_is_given_up() {
     network.want(1, huge, "club.ct");
     network.want(1, small, "duo.ct");
     network.run(ROOM_WAIT_MAX.as_secs() / 10);
-    let is_refusal = |event: &&Event| matches!(event, Event::GaveUp { page, why } if *page == huge && why.contains(TOO_LARGE));
+    let is_refusal = |event: &&Event| matches!(event, Event::GaveUp { page, why } if *page == huge && why.contains(TOO_LARGE_MESSAGE));
     let events = &network.members[1].events;
     assert_eq!(events.iter().filter(is_refusal).count(), 1, "{events:?}");
     assert_eq!(network.members[1].home.node.store.pages().unwrap(), [small]);
@@ -74,7 +74,7 @@ fn a_stored_page_beyond_the_limit_is_left_alone() {
         assert!(notices(&narrow).contains(expect), "{}", notices(&narrow));
         let row = narrow.node.damaged()[0].row().described();
         assert!(row.is_too_large());
-        assert_eq!(remarks::of(&row.summary), TOO_LARGE);
+        assert_eq!(remarks::of(&row.summary), TOO_LARGE_MESSAGE);
         assert!(narrow.node.pages_to_refetch().is_empty());
         let fetched = Replica::stash(&*narrow.node, &huge, Some(&huge_raw.genesis), &[]);
         assert!(fetched.unwrap_err().starts_with(expect));
@@ -98,15 +98,15 @@ fn a_page_stops_growing_at_the_memory_limit() {
     });
     let (said, verdicts) = refused.unwrap();
     let is_refusal =
-        |verdict: &Verdict| matches!(verdict, Verdict::NotNow(why) if why.contains(TOO_LARGE));
+        |verdict: &Verdict| matches!(verdict, Verdict::NotNow(why) if why.contains(TOO_LARGE_MESSAGE));
     assert!(verdicts.iter().all(is_refusal), "{verdicts:?}");
-    assert!(narrow.node.submit(&said).unwrap_err().message.contains(TOO_LARGE));
+    assert!(narrow.node.submit(&said).unwrap_err().message.contains(TOO_LARGE_MESSAGE));
     assert!(notices(&narrow).contains("club.ct. is almost too large"), "{}", notices(&narrow));
 
     wide.host(&id);
     let followed = narrow.node.follow(&id, &from, vec![wide.sealed(&id)]);
     assert!(
-        matches!(&followed, Err(Refused::Here(why)) if why.contains(TOO_LARGE)),
+        matches!(&followed, Err(Refused::Here(why)) if why.contains(TOO_LARGE_MESSAGE)),
         "{followed:?}"
     );
 

@@ -8,7 +8,7 @@ use crate::{
         operation::{NewParticipant, RosterChange, SetRoster, accept},
         rounds::progress::AwaitedEvent,
     },
-    limits::ROUND_LONG_TIME,
+    limits::ROUND_NO_QUORUM_TIMEOUT,
     page::codec,
     store::page_files::PageFile,
 };
@@ -220,7 +220,7 @@ fn a_lost_proposer_costs_a_week() {
         (0..4 * count).for_each(|n| friends.meet(&[left[n % 4], left[(n + 1) % 4]]));
     };
     tours(&mut friends, 1);
-    friends.wait(ROUND_LONG_TIME.as_secs() - 3600);
+    friends.wait(ROUND_NO_QUORUM_TIMEOUT.as_secs() - 3600);
     tours(&mut friends, 1);
     let awaited = friends.homes[left[0]].again().node.seal_progress(&friends.id).unwrap().awaited;
     let node = Some(friends.homes[lost].node.key().raw());

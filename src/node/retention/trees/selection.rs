@@ -9,7 +9,7 @@ use crate::{
     dns::Lacking,
     id::Id,
     limits::{TREE_LINKS_MAX, TREE_PAGES_MAX},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// A page with the pages below it.

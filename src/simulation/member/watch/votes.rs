@@ -14,24 +14,24 @@ use crate::{
 
 /// The nodes that have cast each vote.
 #[derive(Default)]
-pub(crate) struct Votes(BTreeMap<Vote, BTreeSet<RawKey>>);
+pub(crate) struct HeightVoteTally(BTreeMap<Vote, BTreeSet<RawKey>>);
 
 /// The seats of a page, with every node that has spoken for them at one height (S2).
 #[derive(Default)]
-pub(crate) struct Seats {
-    seats: BTreeMap<PublicKey, Seat>,
+pub(crate) struct SeatRegistry {
+    seats: BTreeMap<PublicKey, SeatPowerAndNodes>,
     quorum: u64,
 }
 
 #[derive(Default)]
-struct Seat {
+struct SeatPowerAndNodes {
     power: u64,
     nodes: BTreeSet<RawKey>,
 }
 
-impl Votes {
-    pub(crate) fn new(messages: &RoundMessages) -> Votes {
-        let mut votes = Votes::default();
+impl HeightVoteTally {
+    pub(crate) fn new(messages: &RoundMessages) -> HeightVoteTally {
+        let mut votes = HeightVoteTally::default();
         votes.add(messages);
         votes
     }
@@ -55,7 +55,7 @@ impl Votes {
     }
 
     /// The power of the nodes that have cast any vote of a kind.
-    pub(crate) fn power(&self, electorate: &Electorate, is_counted: &dyn Fn(&Vote) -> bool) -> u64 {
+    pub(crate) fn power_of_matching(&self, electorate: &Electorate, is_counted: &dyn Fn(&Vote) -> bool) -> u64 {
         self.voters(is_counted).into_iter().filter_map(|node| electorate.power.get(node)).sum()
     }
 
@@ -80,17 +80,17 @@ impl Votes {
     }
 
     /// The votes for a seal that have a quorum in this step, newest first.
-    pub(crate) fn quorums(&self, step: Step, electorate: &Electorate) -> Vec<Vote> {
+    pub(crate) fn votes_with_quorum(&self, step: Step, electorate: &Electorate) -> Vec<Vote> {
         let for_seals = self.iter().rev().filter(|vote| vote.step == step && vote.seal.is_some());
         let has_quorum =
-            |vote: &Vote| self.power(electorate, &|other| other == vote) >= electorate.quorum;
+            |vote: &Vote| self.power_of_matching(electorate, &|other| other == vote) >= electorate.quorum;
         for_seals.filter(has_quorum).collect()
     }
 }
 
-impl Seats {
+impl SeatRegistry {
     /// Adds the nodes that speak for the seats now, and their sealed nodes.
-    pub(crate) fn add(&mut self, page: &Governance) {
+    pub(crate) fn add_current_speakers(&mut self, page: &Governance) {
         self.quorum = page.seal_quorum();
 
         for (participant, power) in page.page().roster().iter() {
@@ -104,7 +104,7 @@ impl Seats {
     }
 
     /// Whether seats with a quorum have cast this vote, each through any of its nodes.
-    pub(crate) fn show_quorum(&self, vote: &Vote, votes: &Votes) -> bool {
+    pub(crate) fn has_quorum_for(&self, vote: &Vote, votes: &HeightVoteTally) -> bool {
         let Some(voters) = votes.0.get(vote) else { return false };
         let seats = self.seats.values().filter(|seat| !seat.nodes.is_disjoint(voters));
         seats.map(|seat| seat.power).sum::<u64>() >= self.quorum

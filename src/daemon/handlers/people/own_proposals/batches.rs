@@ -17,7 +17,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::INBOX_OPERATIONS_MAX,
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// The setback of an operation outside batches, or of a whole batch.

@@ -11,7 +11,7 @@ use crate::{
     daemon::handlers::{Api, operations::closed_state},
     governance::{Governance, history::Outcome, statement::Statement},
     id::Id,
-    limits::REVIEW_ENDED_MAX,
+    limits::REVIEW_ENDED_OPERATIONS_MAX,
     node::{Node, sentence},
     store::Cursor,
 };
@@ -82,7 +82,7 @@ fn read_tail_containing(node: &Node, page: &Id, events: &[Id]) -> Result<LogTail
 fn list_final_changes(reviewer: &mut ChangeDescriber<'_>, tail: &LogTail) -> Result<Vec<(Id, ChangeDetails)>, Failure> {
     let seals = Vec::from_iter(tail.seals.iter().map(|seal| (seal, tail.group_operations_by_batch(seal))));
 
-    let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_MAX));
+    let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_OPERATIONS_MAX));
     let small = groups.filter(|(_, ids)| tail.is_small_enough_to_describe(ids));
     reviewer.load_ended_operations(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
 

@@ -11,7 +11,7 @@ use crate::{
     governance::{Governance, ballot::Choice, petition::citation::RequestCitation},
     id::Id,
     key::PublicKey,
-    limits::{REVIEW_ENDED_MAX, REVIEW_HISTORY_READS_MAX, UNSEEN_PAGES_MAX},
+    limits::{REVIEW_ENDED_OPERATIONS_MAX, REVIEW_HISTORY_READS_MAX, UNSEEN_PAGES_MAX},
 };
 
 /// The unseen changes of each club of these keys that has had a seal since its mark.
@@ -40,7 +40,7 @@ pub(in crate::daemon::handlers::review) fn list_unseen_changes(
 
         let admission = api.node.first_admission(&page, &[*key]).map(|sealed| sealed.id);
         let member = ReadingMember { key: *key, own: &own, height, admission };
-        pages.extend(member.find_unseen_changes(api, &page, count.clamp(1, REVIEW_ENDED_MAX))?);
+        pages.extend(member.find_unseen_changes(api, &page, count.clamp(1, REVIEW_ENDED_OPERATIONS_MAX))?);
         if pages.len() == UNSEEN_PAGES_MAX {
             break;
         }

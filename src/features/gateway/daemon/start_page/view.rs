@@ -26,7 +26,7 @@ use crate::{
     key::PublicKey,
     page::name::Name,
     time::{Timestamp, date},
-    util::plural::counted,
+    util::plural::format_count,
 };
 
 /// The path that takes a pass.
@@ -136,7 +136,7 @@ fn render_greeting(member: &MemberSection) -> Markup {
         p .dim {
             "Pass of " bdi { (name.unwrap_or_else(|| member.key.stub())) } ", valid until " (&date(member.expires.0)[..10])
         }
-        @if count > 0 { p { a .badge href="#votes" { (counted(count, "vote")) " waiting" } } }
+        @if count > 0 { p { a .badge href="#votes" { (format_count(count, "vote")) " waiting" } } }
     }
 }
 

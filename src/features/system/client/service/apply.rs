@@ -129,9 +129,9 @@ pub(crate) fn wait_until(
     timeout: Duration,
     mut is_done: impl FnMut() -> anyhow::Result<bool>,
 ) -> anyhow::Result<bool> {
-    let start = clock::tick();
+    let start = clock::monotonic_now();
     while !is_done()? {
-        if clock::tick().since(start) > timeout {
+        if clock::monotonic_now().since(start) > timeout {
             return Ok(false);
         }
         clock::pause(SERVICE_POLL_INTERVAL);
@@ -246,7 +246,7 @@ pub(crate) fn stop_user_daemon(client: &Client, data_dir: &str) -> Result<()> {
 }
 
 fn await_daemon(machine: &ServiceMachineState) -> anyhow::Result<()> {
-    let mut last_running = clock::tick();
+    let mut last_running = clock::monotonic_now();
     let responds = wait_until(SERVICE_CHANGE_TIMEOUT, || {
         if let Some(list) = machine.read_suffix_list() {
             if !routes::is_usable_server_address(machine.platform(), list.address) {
@@ -259,9 +259,9 @@ fn await_daemon(machine: &ServiceMachineState) -> anyhow::Result<()> {
             return Ok(probe::query_a_rcode(list.address, "localhost").is_ok());
         }
         if machine.is_running(ServiceKind::Daemon)? {
-            last_running = clock::tick();
+            last_running = clock::monotonic_now();
         } else if machine.daemon_file(DAEMON_LOG).exists()
-            || clock::tick().since(last_running) > SERVICE_SETTLE_TIMEOUT
+            || clock::monotonic_now().since(last_running) > SERVICE_SETTLE_TIMEOUT
         {
             bail!("It stopped while it was starting");
         }

@@ -11,7 +11,7 @@ use crate::{
     },
     os::platform::Platform,
     page::{icann, name::Name, outside_use::RESERVED_TLDS, reverse_name},
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// How the registry keys of the NRPT rules of djdns begin. A number follows.

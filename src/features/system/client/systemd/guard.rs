@@ -19,7 +19,7 @@ use super::{
 use crate::{
     client::{ClientError, Result},
     clock,
-    config::system_dns::REPLACED,
+    config::system_dns::SAVED_RESOLV_CONF,
     daemon::systemd::notify,
     features::system::{
         api::FileState,
@@ -247,7 +247,7 @@ fn outdated_files<'r>(
         }
         if old.path != new.path
             || state == FileState::Edited
-            || ![RESOLV_CONF, REPLACED].contains(&&*new.path)
+            || ![RESOLV_CONF, SAVED_RESOLV_CONF].contains(&&*new.path)
         {
             return Ok(None);
         }
@@ -259,9 +259,9 @@ fn outdated_files<'r>(
 /// Keeps the set-up of the last boot while the daemon starts, so that no page name goes to the network.
 fn await_daemon(root: &FilesystemRoot) {
     let held = ChangeRecord::load(root).unwrap_or_default();
-    let start = clock::tick();
+    let start = clock::monotonic_now();
 
-    while clock::tick().since(start) < BOOT_TIMEOUT && !reports::has_daemon_ended(root) {
+    while clock::monotonic_now().since(start) < BOOT_TIMEOUT && !reports::has_daemon_ended(root) {
         // This fails until systemd-resolved runs.
         let has_link = held.as_ref().is_none_or(|held| link::apply(root, &held.desired).is_ok());
         if has_link && reports::suffix_list_if_responding(root).is_some() {

@@ -8,7 +8,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use super::{record::ServiceRecord, reports};
 use crate::{
     client::Client,
-    config::{resolved_conf::ResolvedConf, system_dns::asks_resolved},
+    config::{resolved_conf::ResolvedConf, system_dns::nsswitch_uses_resolved},
     daemon::ports::{DNS_FALLBACK, SECOND_LOOPBACK},
     features::system::{
         api::other_server::OtherServerProblem,
@@ -45,7 +45,7 @@ fn programs_use_systemd_resolved(root: &FilesystemRoot) -> bool {
 
     // Without the stub, resolv.conf lists the servers of `DNS=`. It would lose them when djdns replaces that setting.
     parse_nameservers(&found.text).contains(&"127.0.0.53")
-        || (asks_resolved(&root.read_text("/etc/nsswitch.conf"))
+        || (nsswitch_uses_resolved(&root.read_text("/etc/nsswitch.conf"))
             && ResolvedConf::read(&root.real_path("/")).servers.is_empty())
 }
 

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     config::{
         resolv_conf::ResolvConf,
-        system_dns::{REPLACED, RESOLVED_LINKS},
+        system_dns::{SAVED_RESOLV_CONF, RESOLVED_LINKS},
     },
     dns::icann,
     features::system::{
@@ -134,7 +134,7 @@ fn find_pre_vpn_servers(root: &FilesystemRoot) -> Option<NameserverProblem> {
         .into_iter()
         .rfind(|name| name.starts_with("resolv.conf.djdns-edited-"))?;
     let original = plain::recover_original_text(&root.read_text(&format!("/etc/{copy}")))?;
-    let present = root.read_text(if root.exists(REPLACED) { REPLACED } else { RESOLV_CONF });
+    let present = root.read_text(if root.exists(SAVED_RESOLV_CONF) { SAVED_RESOLV_CONF } else { RESOLV_CONF });
 
     let server = (*parse_nameservers(&original).first()?).to_owned();
     (!parse_nameservers(&present).contains(&&*server))

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use super::{commands::output_with_timeout, record::ServiceRecord, relay};
 use crate::{
     api::upstream::CONTAINER_NAMESERVER,
-    config::system_dns::REPLACED,
+    config::system_dns::SAVED_RESOLV_CONF,
     features::system::{
         api::{SystemAdvice, RelayBarrier, BlockedContainerNetwork, CutOffNetworks, ContainerEngine, NameserverProblem},
         client::{
@@ -138,7 +138,7 @@ fn engines_using_relay(root: &FilesystemRoot, is_listed: bool) -> Vec<EngineInst
 
 /// The machine's previous nameserver, unless that runs on this machine, or else the router.
 fn find_external_nameserver(root: &FilesystemRoot) -> Option<IpAddr> {
-    let text = root.read_text(if root.exists(REPLACED) { REPLACED } else { RESOLV_CONF });
+    let text = root.read_text(if root.exists(SAVED_RESOLV_CONF) { SAVED_RESOLV_CONF } else { RESOLV_CONF });
     let mut servers = parse_nameservers(&text).into_iter().filter_map(|server| server.parse::<IpAddr>().ok());
     let is_outside = |ip: &IpAddr| *ip != CONTAINER_NAMESERVER && !interfaces::is_local(*ip);
 

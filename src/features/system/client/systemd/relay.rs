@@ -116,7 +116,7 @@ fn upstream_servers(root: &FilesystemRoot) -> Vec<SocketAddr> {
     let held = held.filter(|held| held.manager != ResolvConfManager::Resolved.name());
     let mut servers = held.map_or(Vec::new(), |held| held.desired.addresses);
 
-    for server in system_dns::listed_servers(&root.real_path("/")) {
+    for server in system_dns::resolv_conf_servers(&root.real_path("/")) {
         if !servers.contains(&server) {
             servers.push(server);
         }

@@ -23,7 +23,7 @@ pub(crate) type Heartbeat = (SuffixList, SystemTime);
 /// `None` if the daemon does not run, or this user cannot read its directory.
 pub(crate) fn read_heartbeat(root: &FilesystemRoot) -> Option<Heartbeat> {
     let path = root.real_path(DAEMON_DIR).join(SUFFIX_LIST_FILE);
-    let mut list = SuffixList::parse(&file::read_unless_link(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
+    let mut list = SuffixList::parse(&file::read_refusing_symlink(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
 
     // A dead address would leave the containers of the default bridge without any nameserver.
     list.with_relay &= relay::is_running(root);
@@ -39,7 +39,7 @@ pub(crate) fn suffix_list_if_responding(root: &FilesystemRoot) -> Option<SuffixL
 /// A short file of the daemon or the guard.
 fn read_report_file(root: &FilesystemRoot, dir: &str, name: &str) -> Option<String> {
     let path = root.real_path(dir).join(name);
-    let bytes = file::read_unless_link(&path, SERVICE_REPORT_BYTES_MAX).ok()?;
+    let bytes = file::read_refusing_symlink(&path, SERVICE_REPORT_BYTES_MAX).ok()?;
     Some(sanitize(String::from_utf8_lossy(&bytes).trim()))
 }
 

@@ -119,7 +119,7 @@ fn running_daemon_options(invocation: &Invocation, config: Option<String>) -> Re
     if !invocation.arguments.iter().any(|word| word == "serve") {
         return Err(SystemError::EmbeddedDaemon.into());
     }
-    let variables = variables::list(&|name| invocation.env_variable(name));
+    let variables = variables::list_set_variables(&|name| invocation.env_variable(name));
     if !variables.is_empty() {
         let names = variables.into_iter().map(|(name, _)| name).collect();
         return Err(SystemError::DaemonHasVariables { names }.into());

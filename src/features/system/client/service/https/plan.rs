@@ -13,7 +13,7 @@ use crate::{
         },
         system::{api::SystemAdvice, client::service::plan::ServiceFileLayout},
     },
-    util::sort::Order as _,
+    util::sort::CompactSort as _,
 };
 
 /// What a machine has. Keys and roots are listed by [`LabelAuthority::file_stem`].
