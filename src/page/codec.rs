@@ -100,8 +100,8 @@ macro_rules! tagged {
 
         impl<'de> serde::Deserialize<'de> for $name {
             fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                struct Tagged;
-                impl<'de> serde::de::Visitor<'de> for Tagged {
+                struct TaggedVisitor;
+                impl<'de> serde::de::Visitor<'de> for TaggedVisitor {
                     type Value = $name;
                     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
                         f.write_str(concat!("a tagged ", stringify!($name)))
@@ -118,7 +118,7 @@ macro_rules! tagged {
                         }
                     }
                 }
-                deserializer.deserialize_tuple(2, Tagged)
+                deserializer.deserialize_tuple(2, TaggedVisitor)
             }
         }
     };
