@@ -5,7 +5,7 @@ mod settled;
 
 use std::{
     cell::{OnceCell, RefCell},
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
 };
 
 use self::batches::GroupedSetback;
@@ -125,8 +125,8 @@ struct ProposalHistory<'a> {
     old_height: Option<u64>,
     /// The sealed changes of the roster, read at the first use.
     roster: OnceCell<Vec<SealedRosterChange>>,
-    /// The fingerprints of the changes of the roster that are on their way.
-    pending_roster_changes: OnceCell<BTreeSet<Id>>,
+    /// The changes of the roster that are on their way, by their fingerprints.
+    pending_roster_changes: OnceCell<BTreeMap<Id, Vec<Id>>>,
     /// The last result of [`more_votes::find_causing_roster_change`], which may read the log. It holds for the like operations of a batch.
     last_vote_count: RefCell<Option<(VoteCount, Option<Id>)>>,
 }

@@ -1,6 +1,6 @@
 //! Finds the failed operations about which their author has nothing to do.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{ProposalHistory, SetbackRow};
 use crate::{
@@ -118,10 +118,14 @@ impl ProposalHistory<'_> {
         let page = self.page;
 
         let pending = self.pending_roster_changes.get_or_init(|| {
-            let pending = page.proposals_on(&Register::Roster).filter(|open| self.is_pending(open));
-            pending.map(|open| fingerprint(&open.operation().change)).collect_tree()
+            let mut pending: BTreeMap<Id, Vec<Id>> = BTreeMap::new();
+            for open in page.proposals_on(&Register::Roster).filter(|open| self.is_pending(open)) {
+                let change = fingerprint(&open.operation().change);
+                pending.entry(change).or_default().push(open.statement().id());
+            }
+            pending
         });
-        if pending.contains(&fingerprint(failed)) {
+        if pending.get(&fingerprint(failed)).into_iter().flatten().any(|other| *other != id) {
             return true;
         }
 
