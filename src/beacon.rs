@@ -38,7 +38,9 @@ pub use invitation::{Invitation, InvitationRefusal};
 pub use pages::{
     beacons_among, beacons_at, beacons_of, beacons_of_link, beacons_of_node, texts_of_record,
 };
-pub(crate) use pages::{find_host_names, join_link_strings, split_into_link_strings, find_web_addresses};
+pub(crate) use pages::{
+    find_host_names, find_web_addresses, join_link_strings, split_into_link_strings,
+};
 pub use verified::Verified;
 
 /// A well-formed beacon with a valid signature: its node claims that it can be reached at these

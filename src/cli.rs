@@ -301,10 +301,11 @@ fn parse_arguments(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Erro
 
     if default_club::is_page_omitted(&matches) {
         let global = GlobalOptions { quiet: true, ..GlobalOptions::from_arg_matches(&matches)? };
-        command = match CommandContext::new(&global, "djdns", LogBuffer::default()).resolve_club(None) {
-            Ok(club) => default_club::set_default_page(strict(), club.leak()),
-            Err(_) => strict(),
-        };
+        command =
+            match CommandContext::new(&global, "djdns", LogBuffer::default()).resolve_club(None) {
+                Ok(club) => default_club::set_default_page(strict(), club.leak()),
+                Err(_) => strict(),
+            };
         matches = command.try_get_matches_from_mut(&arguments)?;
     }
 
@@ -341,7 +342,8 @@ fn print_usage(error: &clap::Error) {
 
 /// clap wraps descriptions, but not usage lines, errors or our lists of commands.
 fn print_fitted(error: &clap::Error) -> std::io::Result<()> {
-    let style = if error.use_stderr() { TerminalStyle::of_stderr() } else { TerminalStyle::for_stdout() };
+    let style =
+        if error.use_stderr() { TerminalStyle::of_stderr() } else { TerminalStyle::for_stdout() };
     match style.fit_help(&error.render()) {
         Some(text) if error.use_stderr() => std::io::stderr().write_all(text.as_bytes()),
         Some(text) => std::io::stdout().write_all(text.as_bytes()),

@@ -208,7 +208,10 @@ impl Config {
     pub fn transfer_rules(&self) -> Result<Option<Rules>, transfer::TransferError> {
         let public = || self.public.keys().map(|zone| (zone.0.clone(), self.nameservers(&zone.0)));
         // If the file cannot be read again, its limit is unknown, and the key may copy nothing.
-        let pages = || PublicSettings::load(self).map_or(Some(Default::default()), |settings| settings.transferable_pages());
+        let pages = || {
+            PublicSettings::load(self)
+                .map_or(Some(Default::default()), |settings| settings.transferable_pages())
+        };
         let rules = self.transfer.rules()?;
         Ok(rules.map(|rules| rules.with_public(public().collect_tree()).with_pages(pages())))
     }

@@ -54,7 +54,7 @@ mod why;
 pub(crate) use autostart::NoticeSettingsState;
 pub(crate) use form::RefusedForm;
 pub(crate) use joining::PendingJoin;
-pub(crate) use markup::{strip_root_dot, build_url, abbreviate_id, shell_quote_line};
+pub(crate) use markup::{abbreviate_id, build_url, shell_quote_line, strip_root_dot};
 pub(crate) use this_machine::MachineDnsSetup;
 
 pub(crate) use crate::text::people::DisplayNames;
@@ -310,7 +310,10 @@ impl<'s> Console<'s> {
     }
 
     /// Loads a part of a view. After a failure the part is empty, and the view shows the failure.
-    pub(crate) fn load_or_default<T: Default>(&mut self, read: impl FnOnce(&mut Client) -> Result<T>) -> T {
+    pub(crate) fn load_or_default<T: Default>(
+        &mut self,
+        read: impl FnOnce(&mut Client) -> Result<T>,
+    ) -> T {
         read(self.client).unwrap_or_else(|error| {
             self.failure.get_or_insert(error);
             T::default()
@@ -325,7 +328,9 @@ impl<'s> Console<'s> {
             ConsoleRoute::Found => Ok(founding::view(self)),
             ConsoleRoute::Join => Ok(joining::form_view(self, query)),
             ConsoleRoute::Joining => joining::steps_view(self, query),
-            ConsoleRoute::Namesake => recovery::render_name_clash_view(self, query.get("id"), query.get("name")),
+            ConsoleRoute::Namesake => {
+                recovery::render_name_clash_view(self, query.get("id"), query.get("name"))
+            }
             ConsoleRoute::Recover => Ok(recovery::render_enter_code_view(self, query)),
             ConsoleRoute::Returning => recovery::render_lost_machines_view(self, query),
             ConsoleRoute::Key => Ok(recovery::key_view(self)),

@@ -46,7 +46,7 @@ use crate::{
         control_socket,
         interfaces::NetworkChanges,
         open_files,
-        signals::{HangupHandler, SignalRequest, SignalHandlers},
+        signals::{HangupHandler, SignalHandlers, SignalRequest},
     },
     peers::{self, PeersService, handle::PeersHandle},
     random,
@@ -183,7 +183,13 @@ pub(crate) fn serve_until_shutdown(
     let shared_runtime = SharedRuntime::start().context("starting the shared runtime")?;
     let shared = shared_runtime.spawner();
     let network = NetworkChanges::subscribe(shared);
-    let mut setup = PeerSetup::new(node, &mut bound, options, public_address.effective_value(), network.clone());
+    let mut setup = PeerSetup::new(
+        node,
+        &mut bound,
+        options,
+        public_address.effective_value(),
+        network.clone(),
+    );
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
         node.start_seal_delay();
@@ -247,8 +253,8 @@ pub(crate) fn serve_until_shutdown(
         let dns = addresses.clone();
         let _features =
             Features::serve(shared, node, &daemon, &started_peers, &config, sockets, dns)?;
-        let http =
-            http.map(|http| http.with_proxy_names(config.http_names.clone()).with_endpoint(endpoint));
+        let http = http
+            .map(|http| http.with_proxy_names(config.http_names.clone()).with_endpoint(endpoint));
         let http =
             http.map(|http| http::serve(node, &daemon, http, config.access.clone(), console));
         let _http = http.transpose().context("serving HTTP")?;
@@ -275,7 +281,9 @@ pub(crate) fn serve_until_shutdown(
         let announced = node.clone();
         let dns = addresses.clone();
         let quiet = options.quiet;
-        shared.spawn_blocking(move || print_dns_addresses(Api::new(&announced, &daemon), &dns, quiet));
+        shared.spawn_blocking(move || {
+            print_dns_addresses(Api::new(&announced, &daemon), &dns, quiet)
+        });
         let status = format!("answering DNS on {}", join_displayed(&addresses, " and "));
         notify::report_ready(&status);
         let applied = config.clone();
@@ -454,7 +462,8 @@ impl PeerSetup {
                 .unwrap_or(true)
                 .then(crate::network::upnp::Routers::default),
             asked_max: retention::QUERIED_PAGE_LIMITS,
-            dht: peers::dht::DhtSettings::from_config(chosen).map(|dht| dht.with_fallback_port(bound.dht_port)),
+            dht: peers::dht::DhtSettings::from_config(chosen)
+                .map(|dht| dht.with_fallback_port(bound.dht_port)),
         };
         Some(PeerSetup {
             sockets,
@@ -494,8 +503,15 @@ fn start_peers(
             connections,
             network_changes,
         } = setup;
-        let peers =
-            PeersService::start(runtime, node, sockets, known, options, connections, network_changes)?;
+        let peers = PeersService::start(
+            runtime,
+            node,
+            sockets,
+            known,
+            options,
+            connections,
+            network_changes,
+        )?;
         peers.set_public_address(public_address);
         peers.transfers().set_rates(content.rates());
         peers.set_relay_limits(relay);
@@ -573,15 +589,23 @@ fn print_dns_addresses(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     log_output::flush();
     let of_features = api.daemon.map(Features::startup_message_lines).unwrap_or_default();
     // The reader of standard output may be gone. The daemon goes on.
-    let _ = io::stdout().write_all(format_startup_message(&status, addresses, of_features).as_bytes());
+    let _ =
+        io::stdout().write_all(format_startup_message(&status, addresses, of_features).as_bytes());
 }
 
 const UNOPTIMISED_BUILD_NOTICE: &str =
     "This build is unoptimised and slow. For daily use, run `cargo install --locked --path .`";
 
-fn format_startup_message(status: &NodeStatus, addresses: &[SocketAddr], of_features: Vec<String>) -> String {
-    let mut lines =
-        vec![format!("djdns {} answers DNS on {}", status.version, join_displayed(addresses, " and "))];
+fn format_startup_message(
+    status: &NodeStatus,
+    addresses: &[SocketAddr],
+    of_features: Vec<String>,
+) -> String {
+    let mut lines = vec![format!(
+        "djdns {} answers DNS on {}",
+        status.version,
+        join_displayed(addresses, " and ")
+    )];
     if status.is_demonstration {
         lines.push(DEMO_ROOT_WARNING.to_owned());
     }

@@ -94,7 +94,10 @@ pub fn found_from_sources() -> anyhow::Result<Vec<(String, Vec<u8>)>> {
 }
 
 /// The PAGE entries of `name` for its direct subpages.
-fn build_subpage_links(name: &Name, founded: &[(Name, Id)]) -> anyhow::Result<Vec<(Owner, RecordSets)>> {
+fn build_subpage_links(
+    name: &Name,
+    founded: &[(Name, Id)],
+) -> anyhow::Result<Vec<(Owner, RecordSets)>> {
     let below = founded.iter().filter(|(page, _)| page.parent().as_ref() == Some(name));
     below
         .map(|(page, id)| {

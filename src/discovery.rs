@@ -15,9 +15,11 @@ use std::{net::SocketAddr, sync::Arc};
 
 use crate::{beacon::Beacon, os::refused_sends::SendRefusal, runtime, sync::How};
 
-pub(crate) use crate::os::interfaces::{NetworkChanges, DefaultRoute, default_routes};
+pub(crate) use crate::os::interfaces::{DefaultRoute, NetworkChanges, default_routes};
 pub use interfaces::own_addresses;
-pub(crate) use interfaces::{beacon_addresses, is_on_container_bridge, publishable_addresses, public_ipv6};
+pub(crate) use interfaces::{
+    beacon_addresses, is_on_container_bridge, public_ipv6, publishable_addresses,
+};
 
 /// The parser of broadcast datagrams, for tests and fuzzing.
 pub use broadcast::packet::{Packet, PacketRefusal};
@@ -87,7 +89,9 @@ impl Discovery {
     ) -> (Discovery, Vec<DiscoveryError>) {
         let mut errors = Vec::new();
         let mut keep = |error: DiscoveryError| errors.push(error);
-        let lan = options.lan.then(|| lan::MdnsDiscovery::start(&options, found.clone(), network.clone()));
+        let lan = options
+            .lan
+            .then(|| lan::MdnsDiscovery::start(&options, found.clone(), network.clone()));
         let lan = lan.and_then(|lan| lan.map_err(&mut keep).ok());
         let broadcast = options
             .broadcast

@@ -134,7 +134,11 @@ pub(crate) struct PreSiteRoutes {
 pub(crate) trait FeatureEndpoint: Send + Sync {
     fn serves_path(&self, path: &str) -> bool;
 
-    fn handle_request<'a>(&'a self, request: &'a Request<Bytes>, client: IpAddr) -> EndpointFuture<'a>;
+    fn handle_request<'a>(
+        &'a self,
+        request: &'a Request<Bytes>,
+        client: IpAddr,
+    ) -> EndpointFuture<'a>;
 }
 
 /// The response of an [`FeatureEndpoint`], once it is known.
@@ -240,7 +244,12 @@ impl Drop for Serving {
 }
 
 /// Answers one request.
-async fn serve_connection(client: AcceptedConnection, site: Arc<dyn SiteHandler>, routes: PreSiteRoutes, patience: Duration) {
+async fn serve_connection(
+    client: AcceptedConnection,
+    site: Arc<dyn SiteHandler>,
+    routes: PreSiteRoutes,
+    patience: Duration,
+) {
     let AcceptedConnection { stream, peer: client, local: here, slot } = client;
     let service = service_fn(|mut request: Request<Incoming>| {
         slot.activity.begin_request();
@@ -284,7 +293,9 @@ async fn dispatch_request(
         return endpoint.handle_request(&request, client).await;
     }
     static HANDLER_PERMITS: Semaphore = Semaphore::const_new(HTTP_CONNECTIONS_MAX);
-    let answered = spawn_blocking_with_permit(&HANDLER_PERMITS, move || site.handle_request(&request, here)).await;
+    let answered =
+        spawn_blocking_with_permit(&HANDLER_PERMITS, move || site.handle_request(&request, here))
+            .await;
     answered.unwrap_or_else(|error| {
         tracing::error!(%error, "an HTTP request failed");
         plain_text_response(StatusCode::INTERNAL_SERVER_ERROR, HandlerPanicError.to_string())
@@ -303,7 +314,8 @@ fn answer_status_request<B>(
         return refused;
     }
     if ![Method::GET, Method::HEAD].contains(request.method()) {
-        let mut response = plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned());
+        let mut response =
+            plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned());
         response.headers_mut().insert(header::ALLOW, HeaderValue::from_static("GET, HEAD"));
         return response;
     }
@@ -329,7 +341,9 @@ fn answer_status_request<B>(
             };
             match shown.console(&asked) {
                 Some(page) => page,
-                None if path == "/" => status_page::render_status_page(&shown.health(), &shown.lists()),
+                None if path == "/" => {
+                    status_page::render_status_page(&shown.health(), &shown.lists())
+                }
                 None => {
                     let words = "Not found. Use /, /metrics or /health.\n";
                     plain_text_response(StatusCode::NOT_FOUND, words.to_owned())
@@ -355,7 +369,10 @@ pub(crate) fn is_prefetch(headers: &hyper::HeaderMap) -> bool {
 }
 
 /// Refuses requests that do not name this machine or name several, and prefetches.
-pub(crate) fn refuse_bad_host_or_prefetch<B>(request: &Request<B>, here: IpAddr) -> Option<Response<Full<Bytes>>> {
+pub(crate) fn refuse_bad_host_or_prefetch<B>(
+    request: &Request<B>,
+    here: IpAddr,
+) -> Option<Response<Full<Bytes>>> {
     if request.headers().get_all(header::HOST).iter().nth(1).is_some() {
         // Programs would disagree on which of them counts (RFC 9112 section 3.2).
         let words = "The request has more than one Host header.\n";
@@ -367,8 +384,9 @@ pub(crate) fn refuse_bad_host_or_prefetch<B>(request: &Request<B>, here: IpAddr)
             "This page is not loaded in advance.\n".to_owned(),
         ));
     }
-    (!is_host_allowed(request, here))
-        .then(|| plain_text_response(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST_MESSAGE.to_owned()))
+    (!is_host_allowed(request, here)).then(|| {
+        plain_text_response(StatusCode::MISDIRECTED_REQUEST, WRONG_HOST_MESSAGE.to_owned())
+    })
 }
 
 pub(crate) const WRONG_HOST_MESSAGE: &str = "Wrong host name. Use localhost or the address of this machine.\n\
@@ -395,7 +413,11 @@ pub(crate) fn plain_text_response(status: StatusCode, text: String) -> Response<
     build_response(status, "text/plain; charset=utf-8", text)
 }
 
-fn build_response(status: StatusCode, content_type: &'static str, body: String) -> Response<Full<Bytes>> {
+fn build_response(
+    status: StatusCode,
+    content_type: &'static str,
+    body: String,
+) -> Response<Full<Bytes>> {
     let policy = "default-src 'none'; style-src 'unsafe-inline'";
     build_uncached_response(status, content_type, policy, Full::new(body.into()))
 }
@@ -493,7 +515,9 @@ mod tests {
             let request = Request::builder().uri("/").header("host", "localhost");
             let request = request.header("sec-fetch-site", site).header("sec-fetch-dest", dest);
             let here = "127.0.0.1".parse().unwrap();
-            let found = answer_status_request(&request.body(()).unwrap(), here, &Sample(true)).status().as_u16();
+            let found = answer_status_request(&request.body(()).unwrap(), here, &Sample(true))
+                .status()
+                .as_u16();
             assert_eq!(found, expect, "{site} {dest}");
         };
         check("none", "document", 200);
@@ -521,7 +545,8 @@ mod tests {
     fn proxies_and_long_cookies_are_accepted() {
         use std::io::{Read, Write};
         let names = ProxyNames::default();
-        let http = Http::bind("127.0.0.1:0".parse().unwrap()).unwrap().with_proxy_names(names.clone());
+        let http =
+            Http::bind("127.0.0.1:0".parse().unwrap()).unwrap().with_proxy_names(names.clone());
         let serving = http.serve(Arc::new(Sample(true)), Arc::new(|_| true)).unwrap();
         let status = |host: &str, cookie_bytes: usize| {
             let mut stream = std::net::TcpStream::connect(serving.address()).unwrap();

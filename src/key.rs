@@ -121,7 +121,8 @@ impl PublicKey {
             None => decode_non_weak_key(raw)?,
         };
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-        let verified = point.verify_strict(&build_signing_input(kind.word(), page, body), &signature);
+        let verified =
+            point.verify_strict(&build_signing_input(kind.word(), page, body), &signature);
         verified.map_err(|_| WrongSignature)?;
         Ok(PublicKey(raw.0))
     }
@@ -227,7 +228,10 @@ impl PublicKey {
         body: &[u8],
         signature: &Signature,
     ) -> Result<(), WrongSignature> {
-        self.verify_bytes(&build_signing_input(PORT_SEARCH_NOTE_KIND, &Id::from_bytes(to.0), body), signature)
+        self.verify_bytes(
+            &build_signing_input(PORT_SEARCH_NOTE_KIND, &Id::from_bytes(to.0), body),
+            signature,
+        )
     }
 
     fn verify_bytes(&self, bytes: &[u8], signature: &Signature) -> Result<(), WrongSignature> {
@@ -285,7 +289,11 @@ impl SecretKey {
 
     /// Signs the body of a note of a port search, for one recipient (P3).
     pub(crate) fn sign_port_search_note(&self, to: &PublicKey, body: &[u8]) -> Signature {
-        Signature(self.0.sign(&build_signing_input(PORT_SEARCH_NOTE_KIND, &Id::from_bytes(to.0), body)).to_bytes())
+        Signature(
+            self.0
+                .sign(&build_signing_input(PORT_SEARCH_NOTE_KIND, &Id::from_bytes(to.0), body))
+                .to_bytes(),
+        )
     }
 
     /// Signs a mutable item of the DHT (BEP 44). The signed bytes begin with `4:salt`, so they are never a statement.

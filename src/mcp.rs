@@ -51,7 +51,8 @@ pub(crate) fn serve(
     thread::scope(|scope| {
         let served = (|| {
             while let Some(line) = read_line(input)? {
-                let ParsedLine { steps, is_batch } = protocol::parse_line(&line, &|| toolbox.describe_tools());
+                let ParsedLine { steps, is_batch } =
+                    protocol::parse_line(&line, &|| toolbox.describe_tools());
                 let responses =
                     Arc::new(PendingResponses { ready: Mutex::default(), is_batch, send: &send });
                 for step in steps {
@@ -133,9 +134,9 @@ fn register_call(
         return Err(reply.invalid_request_response("a call with this id is still running"));
     }
     if calls.len() >= MCP_CALLS_MAX {
-        return Err(
-            reply.invalid_request_response(&format!("{MCP_CALLS_MAX} calls are running. Retry when one has ended"))
-        );
+        return Err(reply.invalid_request_response(&format!(
+            "{MCP_CALLS_MAX} calls are running. Retry when one has ended"
+        )));
     }
     Ok(calls.entry(id).or_default().clone())
 }

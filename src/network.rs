@@ -38,10 +38,10 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::{
         INTRODUCTION_PORT_MIN, NETWORK_ANSWER_BYTES_MAX, NETWORK_FAREWELL, NETWORK_HEARD_EVERY,
-        NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX, RELAXED_KEEP_ALIVE_EXTRA,
-        NETWORK_STREAM_WINDOW_BYTES, NETWORK_STREAMS_MAX, NETWORK_UNACKNOWLEDGED_BYTES,
-        NETWORK_WAITING_BYTES, NETWORK_WAITING_BYTES_ALL, NETWORK_WAITING_MAX,
-        NETWORK_WINDOW_BYTES, NETWORK_WORKED_ON_MAX, RELAY_RECEIVE_BUFFER_BYTES,
+        NETWORK_KEEP_ALIVE, NETWORK_LONG_ANSWERS_MAX, NETWORK_STREAM_WINDOW_BYTES,
+        NETWORK_STREAMS_MAX, NETWORK_UNACKNOWLEDGED_BYTES, NETWORK_WAITING_BYTES,
+        NETWORK_WAITING_BYTES_ALL, NETWORK_WAITING_MAX, NETWORK_WINDOW_BYTES,
+        NETWORK_WORKED_ON_MAX, RELAXED_KEEP_ALIVE_EXTRA, RELAY_RECEIVE_BUFFER_BYTES,
         RELAY_SEND_BUFFER_BYTES,
     },
     runtime,
@@ -269,7 +269,11 @@ impl Network {
         });
         runtime::spawn(table::dispatch_events(handler, news));
         for listening in &shared.sockets {
-            runtime::spawn(handshake::accept_connections(shared.clone(), listening.endpoint.clone(), None));
+            runtime::spawn(handshake::accept_connections(
+                shared.clone(),
+                listening.endpoint.clone(),
+                None,
+            ));
         }
         runtime::spawn(shared.clone().accept_relayed());
         runtime::spawn(stream::accept_connections(shared.clone()));
@@ -331,7 +335,8 @@ impl Network {
 
         let asking = pin!(live.send_request(&self.0, &request, answer_bytes_max, on_progress));
         let bytes_max = request.len() + answer_bytes_max;
-        let answer = transfer::run_with_min_rate(&live.connection, patience, bytes_max, asking).await;
+        let answer =
+            transfer::run_with_min_rate(&live.connection, patience, bytes_max, asking).await;
         answer.unwrap_or(Err(AskError::TimedOut(patience)))
     }
 
@@ -352,7 +357,9 @@ impl Network {
     /// The bytes that all sockets have received and sent.
     pub(crate) fn traffic_bytes(&self) -> (u64, u64) {
         let each = self.0.sockets.iter().map(|socket| socket.shared.traffic_bytes());
-        each.fold(self.0.found.traffic_bytes(), |sum, traffic| (sum.0 + traffic.0, sum.1 + traffic.1))
+        each.fold(self.0.found.traffic_bytes(), |sum, traffic| {
+            (sum.0 + traffic.0, sum.1 + traffic.1)
+        })
     }
 
     /// All peers, ordered by key.
@@ -400,7 +407,9 @@ impl NetworkState {
     }
 
     fn socket_for(&self, address: SocketAddr) -> Option<&ListenSocket> {
-        let fit = |socket: &&ListenSocket| sockets::score_socket_for_address(socket.address, socket.both, address);
+        let fit = |socket: &&ListenSocket| {
+            sockets::score_socket_for_address(socket.address, socket.both, address)
+        };
         let fitting = self.sockets.iter().filter(|socket| fit(socket).is_some());
 
         // The first socket is the socket whose port other nodes learn. They call back no port of another service, such as 443.

@@ -25,7 +25,7 @@ use env::Environment;
 use follow_policy::FollowPolicies;
 
 use load::PendingLoads;
-use log::read_ahead::{Checkpoints, CheckpointPrefetcher};
+use log::read_ahead::{CheckpointPrefetcher, Checkpoints};
 use petitions::{inbox::Inboxes, outbox::Outboxes};
 use publish::{built, with_entries, with_page};
 use retention::last_queried::LastQueryTimes;
@@ -293,7 +293,8 @@ impl Node {
         let mut images = BTreeMap::new();
         let by_images = matches!(opening, LoadMode::ByImages);
         let mut read_ahead = None;
-        let mut takes = |page: &Id, octets: Bytes| load::load_page_image(&mut images, page, &octets);
+        let mut takes =
+            |page: &Id, octets: Bytes| load::load_page_image(&mut images, page, &octets);
         let (store, notices) = Store::open_with(
             disk.clone(),
             data_dir,
@@ -438,10 +439,11 @@ impl Node {
                 .fold(settings, |view, (name, page)| view.with_anchor(name, *page));
             let now = self.timestamp();
             let copies = state.light.copies.values();
-            let anchored =
-                copies.fold(anchored, |view, copy| light::update_view_with_copy(&view, None, copy, now));
-            let view =
-                state.stored_pages().fold(anchored, |view, (_, page)| with_page(&view, built(page), page));
+            let anchored = copies
+                .fold(anchored, |view, copy| light::update_view_with_copy(&view, None, copy, now));
+            let view = state
+                .stored_pages()
+                .fold(anchored, |view, (_, page)| with_page(&view, built(page), page));
             let damaged =
                 state.pages.iter().filter(|(_, page)| page.recovery.is_damaged_or_in_repair());
             let view = damaged.fold(view, |view, (id, _)| view.with_trouble(id, Trouble::Damaged));
@@ -634,7 +636,12 @@ impl Node {
     }
 
     /// Shows a stored page whose answers have changed at these owners.
-    pub(crate) fn publish_changed_page(&self, state: &mut NodeState, page: Governance, changed: &[Owner]) {
+    pub(crate) fn publish_changed_page(
+        &self,
+        state: &mut NodeState,
+        page: Governance,
+        changed: &[Owner],
+    ) {
         if state.is_shown {
             self.view.store(Arc::new(with_entries(&self.view.load(), &page, changed)));
         }

@@ -279,7 +279,10 @@ impl Page {
         Page::from_genesis_state(genesis, state)
     }
 
-    fn from_genesis_and_entries(genesis: Genesis, entries: &[Box<[u8]>]) -> Result<Page, PageRefusal> {
+    fn from_genesis_and_entries(
+        genesis: Genesis,
+        entries: &[Box<[u8]>],
+    ) -> Result<Page, PageRefusal> {
         let state = initial_state(&genesis, entries)?;
         Page::from_genesis_state(genesis, state)
     }
@@ -333,7 +336,8 @@ impl Page {
     /// A deleted entry keeps its version: if the origin version returned, an old operation on it
     /// would count once more, with its old ballots.
     fn put_entry(&mut self, owner: &Owner, version: Id, sets: &RecordSets) {
-        let was_deleted = self.entry_including_deleted(owner).is_some_and(|entry| entry.sets.is_empty());
+        let was_deleted =
+            self.entry_including_deleted(owner).is_some_and(|entry| entry.sets.is_empty());
         self.deleted -= usize::from(was_deleted);
         self.deleted += usize::from(sets.is_empty());
         let entry = Entry { owner: owner.clone(), version, sets: sets.clone() };
@@ -354,7 +358,8 @@ impl Page {
             self.put_seat(&key, &Seat { power, ..self.seat(&key).unwrap_or(new) });
         }
 
-        self.state.insert(parameters_key(), encode_parameters_leaf(parameters, roster.total(), version));
+        self.state
+            .insert(parameters_key(), encode_parameters_leaf(parameters, roster.total(), version));
         self.roster = Arc::new(roster.clone());
         self.parameters = Arc::new(parameters.clone());
         self.roster_version = version;
@@ -568,7 +573,10 @@ impl Roll {
     }
 }
 
-fn read_leaf<T: Serialize + DeserializeOwned>(kind: LeafKind, value: &[u8]) -> Result<T, RollRefusal> {
+fn read_leaf<T: Serialize + DeserializeOwned>(
+    kind: LeafKind,
+    value: &[u8],
+) -> Result<T, RollRefusal> {
     match value.split_first() {
         Some((tag, value)) if *tag == kind as u8 => {
             codec::decode(value, ENTRY_BYTES_MAX).map_err(|_| RollRefusal::OtherLeaf)
@@ -730,7 +738,8 @@ impl Founding {
             let founder = Seat { power, joined_by: None, presence: None };
             leaves.push(participant_key(key), &[&encode_participant_leaf(key, &founder)]);
         }
-        let parameters = encode_parameters_leaf(&genesis.raw().parameters, roster.total(), Id::ZERO);
+        let parameters =
+            encode_parameters_leaf(&genesis.raw().parameters, roster.total(), Id::ZERO);
         leaves.push(parameters_key(), &[&parameters]);
         leaves.finish()
     }
@@ -741,10 +750,13 @@ pub(crate) fn encode_participant_leaf(key: &PublicKey, seat: &Seat) -> Box<[u8]>
     let power = seat.power;
     let presence: Vec<Rdata> = seat.presence.iter().map(|bytes| Rdata(bytes.clone())).collect();
     match seat.joined_by {
-        None => encode_leaf(LeafKind::Founder, &codec::encode(&RawFounder { key, power, presence })),
-        Some(joined_by) => {
-            encode_leaf(LeafKind::Joined, &codec::encode(&RawJoinedParticipant { key, power, joined_by, presence }))
+        None => {
+            encode_leaf(LeafKind::Founder, &codec::encode(&RawFounder { key, power, presence }))
         }
+        Some(joined_by) => encode_leaf(
+            LeafKind::Joined,
+            &codec::encode(&RawJoinedParticipant { key, power, joined_by, presence }),
+        ),
     }
 }
 
@@ -754,7 +766,8 @@ pub(crate) fn read_seat(value: &[u8]) -> Result<(RawKey, Seat), RollRefusal> {
         let RawFounder { key, power, presence } = read_leaf(LeafKind::Founder, value)?;
         return Ok((key, Seat { power, joined_by: None, presence: one(presence) }));
     }
-    let RawJoinedParticipant { key, power, joined_by, presence } = read_leaf(LeafKind::Joined, value)?;
+    let RawJoinedParticipant { key, power, joined_by, presence } =
+        read_leaf(LeafKind::Joined, value)?;
     Ok((key, Seat { power, joined_by: Some(joined_by), presence: one(presence) }))
 }
 

@@ -323,7 +323,11 @@ impl PeersService {
 
 impl PeersContext {
     /// Starts all background tasks besides the sync engine.
-    fn start_background_tasks(self: Arc<Self>, options: PeersOptions, network_changes: NetworkChanges) {
+    fn start_background_tasks(
+        self: Arc<Self>,
+        options: PeersOptions,
+        network_changes: NetworkChanges,
+    ) {
         self.set_contacts(options.contacts);
         let network = self.watch_network(network_changes);
         self.clone().start_lan_discovery(options.lan, &network);
@@ -335,7 +339,8 @@ impl PeersContext {
         self.runtime.spawn(async move { renewing.maintain_beacon(network, options.lan).await });
         self.runtime.spawn(self.clone().resolve_public_address());
         self.runtime.spawn(async move { calling.refresh_contacts().await });
-        self.runtime.spawn(async move { evicting.enforce_page_cache_limits(options.asked_max).await });
+        self.runtime
+            .spawn(async move { evicting.enforce_page_cache_limits(options.asked_max).await });
         let runtime = self.runtime.clone();
         Features::start_peer_tasks(&self);
         runtime.spawn(self.clone().maintain_relaying());
@@ -357,7 +362,10 @@ impl PeersContext {
             .into_iter()
             .filter(|copy| self.node.light_choice(&copy.id()) == Some(false))
         {
-            self.request_page_urgently(FetchReason::Chosen, Lacking { page: copy.id(), name: copy.name });
+            self.request_page_urgently(
+                FetchReason::Chosen,
+                Lacking { page: copy.id(), name: copy.name },
+            );
         }
         for (name, page) in self.node.anchors() {
             if self.node.page(&page).is_none() && !self.node.is_damaged(&page) {
@@ -405,7 +413,9 @@ impl PeersContext {
 
     /// Wants a page for a person.
     fn request_page_urgently(&self, reason: FetchReason, page: Lacking) {
-        self.update_wanted_pages(|wanted| wanted.request_urgently(reason, reason.demand_for_page(page), clock::monotonic_now()));
+        self.update_wanted_pages(|wanted| {
+            wanted.request_urgently(reason, reason.demand_for_page(page), clock::monotonic_now())
+        });
     }
 
     /// Forgets why a page could not be fetched.
@@ -453,7 +463,9 @@ impl PeersContext {
                 tracing::info!(page = %page.short(), "page cannot be fetched: {why}");
                 self.lock_wanted_pages().on_failed(&page, clock::monotonic_now());
                 self.selection_due.notify_one();
-                self.update_engine_status(|facts| record_page_message(&mut facts.given_up, page, why));
+                self.update_engine_status(|facts| {
+                    record_page_message(&mut facts.given_up, page, why)
+                });
             }
             Event::Stuck { page, why } => {
                 tracing::warn!(page = %page.short(), "page is not in sync: {why}");

@@ -43,8 +43,8 @@ pub mod scale;
 pub mod scenario;
 
 use invariants::{
-    SealsByHeight, invariant_a_restart_changes_nothing, invariant_honest_nodes_converge,
-    invariant_what_is_served_was_signed, check_page_invariants,
+    SealsByHeight, check_page_invariants, invariant_a_restart_changes_nothing,
+    invariant_honest_nodes_converge, invariant_what_is_served_was_signed,
 };
 use lines::SlowLinks;
 use member::SimulatedNode;
@@ -284,11 +284,17 @@ impl<'s> ScenarioWorld<'s> {
                 When::Between([from, to]) => self.chance.next_between(from * 1000, to * 1000),
             };
             for time in 0..u64::from(event.times) {
-                self.schedule_event(at + time * event.every * 1000, ScheduledEvent::Deed(event.deed.clone()));
+                self.schedule_event(
+                    at + time * event.every * 1000,
+                    ScheduledEvent::Deed(event.deed.clone()),
+                );
             }
         }
         for (n, expected) in self.scenario.expect.iter().enumerate() {
-            expected.at.into_iter().for_each(|at| self.schedule_event(at * 1000, ScheduledEvent::Expected(n)));
+            expected
+                .at
+                .into_iter()
+                .for_each(|at| self.schedule_event(at * 1000, ScheduledEvent::Expected(n)));
         }
         self.schedule_event(SEAL_CHECK_INTERVAL_MS, ScheduledEvent::Tick);
         self.schedule_event(IDLE_TIMEOUT_MS, ScheduledEvent::Fade);
@@ -298,8 +304,9 @@ impl<'s> ScenarioWorld<'s> {
     /// Gives a node the beacons of the nodes that it knows.
     fn give_known_beacons(&mut self, n: usize) {
         let plan = &self.scenario.nodes[&self.members[n].plan];
-        let is_known =
-            |other: &&SimulatedNode| plan.knows.as_ref().is_none_or(|knows| knows.contains(&other.plan));
+        let is_known = |other: &&SimulatedNode| {
+            plan.knows.as_ref().is_none_or(|knows| knows.contains(&other.plan))
+        };
         let others = self.members.iter().enumerate().filter(|(other, _)| *other != n);
         let known = others.map(|(_, other)| other).filter(is_known);
         let beacons: Vec<_> = known.filter_map(SimulatedNode::beacon).collect();
@@ -389,7 +396,8 @@ impl<'s> ScenarioWorld<'s> {
         let changed = self.members[n].take_changed_pages();
         for page in changed {
             if self.members[n].is_honest
-                && let Err(failure) = check_page_invariants(&mut self.members[n], &page, &mut self.seals)
+                && let Err(failure) =
+                    check_page_invariants(&mut self.members[n], &page, &mut self.seals)
             {
                 self.failure.get_or_insert(failure);
                 return;
@@ -458,7 +466,10 @@ impl<'s> ScenarioWorld<'s> {
         let mut most: BTreeMap<Id, u64> = BTreeMap::new();
         for member in self.members.iter().filter(|member| member.is_honest) {
             for page in member.node.iter().flat_map(|node| Replica::pages(&**node)) {
-                let count = member.node.as_ref().map_or(0, |node| invariants::count_sealed_changes(node, &page));
+                let count = member
+                    .node
+                    .as_ref()
+                    .map_or(0, |node| invariants::count_sealed_changes(node, &page));
                 let most = most.entry(page).or_default();
                 *most = count.max(*most);
             }
@@ -474,7 +485,8 @@ impl<'s> ScenarioWorld<'s> {
 
     /// Checks what has to hold at the end.
     fn check_final_state(&mut self) -> Result<(), String> {
-        let honest: Vec<&SimulatedNode> = self.members.iter().filter(|member| member.is_honest).collect();
+        let honest: Vec<&SimulatedNode> =
+            self.members.iter().filter(|member| member.is_honest).collect();
         for member in &honest {
             if let Some(node) = &member.node {
                 invariant_nothing_acknowledged_is_lost(member, node)?;
@@ -539,7 +551,11 @@ impl<'s> ScenarioWorld<'s> {
         liars.find(|liar| peers.iter().any(|peer| peer.key == liar.key))
     }
 
-    fn check_expectation_on_node(&self, member: &SimulatedNode, expected: &Expectation) -> Result<(), String> {
+    fn check_expectation_on_node(
+        &self,
+        member: &SimulatedNode,
+        expected: &Expectation,
+    ) -> Result<(), String> {
         let name = &member.name;
         if expected.nodes.as_ref().is_some_and(|nodes| !nodes.contains(&member.plan)) {
             return Ok(());

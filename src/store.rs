@@ -62,13 +62,13 @@ use std::{
 use bytes::Bytes;
 
 use disk::{Access, Disk};
-use extents::{RecordExtent, ExtentCache};
-use frame::{FileHead, LogPosition, FrameRecords};
-use index::{RecordIndex, IndexFault};
+use extents::{ExtentCache, RecordExtent};
+use frame::{FileHead, FrameRecords, LogPosition};
+use index::{IndexFault, RecordIndex};
 use lock::DataDirLock;
-use log::{WriteAheadLog, RecordLocation};
+use log::{RecordLocation, WriteAheadLog};
 use pinned_dir::PinnedDir;
-use scan::{POINT_READ_BYTES, SEQUENTIAL_READ_BYTES, LogScanner, ScanStep};
+use scan::{LogScanner, POINT_READ_BYTES, SEQUENTIAL_READ_BYTES, ScanStep};
 
 #[doc(hidden)]
 pub use crate::compat::paths::store::*;
@@ -312,7 +312,9 @@ impl Store {
         let founded = self.create_temporary_log(&new, FileHead { page: *page, nonce }, records);
         let (log, named) = founded
             .and_then(|founded| {
-                self.disk.rename(&new, &self.page_dir(page)).map_err(io_error_context("rename", &new))?;
+                self.disk
+                    .rename(&new, &self.page_dir(page))
+                    .map_err(io_error_context("rename", &new))?;
                 Ok(founded)
             })
             .inspect_err(|_| self.discard_failed_write(&new))?;
@@ -347,8 +349,9 @@ impl Store {
         let end = log.end();
         found.acknowledged_bytes()?.store(end.offset, Ordering::Release);
         let named = (0u32..).zip(records).filter(|(_, record)| record.is_named());
-        let spots: Vec<(Id, RecordLocation)> =
-            named.map(|(position, record)| (record.id, RecordLocation { offset, position })).collect();
+        let spots: Vec<(Id, RecordLocation)> = named
+            .map(|(position, record)| (record.id, RecordLocation { offset, position }))
+            .collect();
         // Still under the log's mutex, so that the index does not skip a change.
         owner.with_index(|index| index.add(page, &spots, &end));
         Ok(())
@@ -392,7 +395,9 @@ impl Store {
     /// can verify on their own.
     pub fn first_unchecked(&self, page: &Id) -> Option<Record> {
         let path = self.log_path(page);
-        LogScanner::open(&*self.disk, &path, page, SEQUENTIAL_READ_BYTES).ok()?.read_first_record_unchecked()
+        LogScanner::open(&*self.disk, &path, page, SEQUENTIAL_READ_BYTES)
+            .ok()?
+            .read_first_record_unchecked()
     }
 
     /// Reads a page and checks every byte of it.
@@ -480,7 +485,8 @@ impl Store {
     /// The bytes of a page's log, image and checkpoint.
     pub(crate) fn disk_bytes(&self, page: &Id) -> u64 {
         let length = |name| self.disk.open(&self.page_dir(page).join(name), Access::Read)?.length();
-        let caches = [IMAGE_FILE, checkpoint::CHECKPOINT_FILE].map(|name| length(name).unwrap_or(0));
+        let caches =
+            [IMAGE_FILE, checkpoint::CHECKPOINT_FILE].map(|name| length(name).unwrap_or(0));
         self.bytes(page).unwrap_or(0) + caches.iter().sum::<u64>()
     }
 
@@ -509,7 +515,9 @@ impl Store {
         owner.remove(page);
         owner.with_index(|index| index.remove_page(page));
         self.disk.sync_dir(&pages).map_err(io_error_context("sync", &pages))?;
-        atomic_file::ignore_busy_error(self.disk.remove(&old).map_err(io_error_context("remove", &old)))?;
+        atomic_file::ignore_busy_error(
+            self.disk.remove(&old).map_err(io_error_context("remove", &old)),
+        )?;
         owner.is_full.store(false, Ordering::Relaxed);
         self.disk.sync_dir(&pages).map_err(io_error_context("sync", &pages))
     }
@@ -529,7 +537,9 @@ impl Store {
             match &done {
                 Ok(_) => owner.is_full.store(false, Ordering::Relaxed),
                 Err(StoreError::DiskFull { .. }) => owner.is_full.store(true, Ordering::Relaxed),
-                Err(error) if read_only::is_read_only_error(error) => return Err(StoreError::ReadOnly),
+                Err(error) if read_only::is_read_only_error(error) => {
+                    return Err(StoreError::ReadOnly);
+                }
                 Err(_) => {}
             }
         }
@@ -585,7 +595,10 @@ impl Store {
     }
 
     /// Runs a lookup in the index. Returns `None` if there is no working index.
-    fn query_index<T>(&self, call: impl FnOnce(&RecordIndex) -> Result<T, IndexFault>) -> Option<T> {
+    fn query_index<T>(
+        &self,
+        call: impl FnOnce(&RecordIndex) -> Result<T, IndexFault>,
+    ) -> Option<T> {
         let owner = self.owner.as_ref()?;
         let _same_logs = owner.swapping.read().unwrap_or_else(PoisonError::into_inner);
         owner.with_index(call)
@@ -735,7 +748,11 @@ pub(crate) fn read_records(
         for record in FrameRecords::from_frame(frame) {
             let Ok(record) = record else {
                 let what = FaultKind::Record;
-                return Err(LogFault { sequence: before.sequence, offset, ..scan.fault_at_position(what) });
+                return Err(LogFault {
+                    sequence: before.sequence,
+                    offset,
+                    ..scan.fault_at_position(what)
+                });
             };
             visit(offset, record);
         }

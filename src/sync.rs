@@ -93,9 +93,9 @@ pub use engine::SyncEngine;
 pub(crate) use failure_log::FLOW_TARGET;
 pub(crate) use ladder::{
     HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, PARTS_BYTES, decode_proofs,
-    respond as respond_to_ladder, local_seat_excerpts,
+    local_seat_excerpts, respond as respond_to_ladder,
 };
-pub(crate) use link_hosts::{LinkedPageHosts, HostlessPage, SealSigners};
+pub(crate) use link_hosts::{HostlessPage, LinkedPageHosts, SealSigners};
 pub(crate) use page_lookup::LookupTerms;
 pub(crate) use peer_state::is_seal_due;
 pub use reconcile::{open_set, open_set_with};

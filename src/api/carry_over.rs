@@ -118,7 +118,9 @@ impl PageBoundItem {
             GrantedRight::Gateway { service: name, .. } | GrantedRight::PublicService { name } => {
                 Some(PageBoundItem::Share { name: name.clone() })
             }
-            GrantedRight::AgentTasks { agent } => Some(PageBoundItem::Agent { name: agent.clone() }),
+            GrantedRight::AgentTasks { agent } => {
+                Some(PageBoundItem::Agent { name: agent.clone() })
+            }
             GrantedRight::Pass { .. } => Some(PageBoundItem::GatewaySetting),
             // These are in the successor's genesis, or in the member's first presence.
             GrantedRight::Vote { .. }

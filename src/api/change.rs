@@ -185,7 +185,12 @@ pub enum ChangeContent {
     /// A request to take the place of a lost key.
     Rejoin { lost: RawKey },
     /// A ballot. `target` is the proposal of a ballot with only one vote, and `choice` is `None` if the votes differ.
-    Ballot { votes: usize, choice: Option<Choice>, target: Option<Box<ChangeDetails>>, reason: String },
+    Ballot {
+        votes: usize,
+        choice: Option<Choice>,
+        target: Option<Box<ChangeDetails>>,
+        reason: String,
+    },
     /// A presence, and the author's previous presence.
     Presence { before: Option<Box<Presence>>, after: Box<Presence> },
     /// A presence whose predecessor is older than the part of the log that was read.
@@ -233,19 +238,32 @@ impl OperationSubject {
     /// `before` has the records that a change of an entry replaces.
     pub fn of(change: &operation::Change, before: Option<&RecordSets>) -> OperationSubject {
         match change {
-            operation::Change::SetEntry(set) => OperationSubject::from_record_sets(&set.owner, before, &set.sets),
-            operation::Change::SetLink(link) => {
-                OperationSubject::Link { owner: link.owner.clone(), page: link.page.first().copied() }
+            operation::Change::SetEntry(set) => {
+                OperationSubject::from_record_sets(&set.owner, before, &set.sets)
             }
-            operation::Change::SetRoster(set) => OperationSubject::Roster(Box::new(set.change.clone())),
+            operation::Change::SetLink(link) => OperationSubject::Link {
+                owner: link.owner.clone(),
+                page: link.page.first().copied(),
+            },
+            operation::Change::SetRoster(set) => {
+                OperationSubject::Roster(Box::new(set.change.clone()))
+            }
         }
     }
 
     pub fn of_entry(change: &EntryChange) -> OperationSubject {
-        OperationSubject::from_record_sets(&change.owner, change.before.as_ref(), change.after.as_slice())
+        OperationSubject::from_record_sets(
+            &change.owner,
+            change.before.as_ref(),
+            change.after.as_slice(),
+        )
     }
 
-    fn from_record_sets(owner: &Owner, before: Option<&RecordSets>, sets: &[RecordSet]) -> OperationSubject {
+    fn from_record_sets(
+        owner: &Owner,
+        before: Option<&RecordSets>,
+        sets: &[RecordSet],
+    ) -> OperationSubject {
         let new =
             sets.iter().filter(|new| before.is_some_and(|old| old.get(new.rtype) != Some(*new)));
         let old = before.into_iter().flat_map(|old| old.iter()).map(|old| old.rtype);
@@ -260,7 +278,9 @@ impl OperationSubject {
     /// `None` for a change of participants or parameters.
     pub fn owner(&self) -> Option<&Owner> {
         match self {
-            OperationSubject::Entry { owner, .. } | OperationSubject::Link { owner, .. } => Some(owner),
+            OperationSubject::Entry { owner, .. } | OperationSubject::Link { owner, .. } => {
+                Some(owner)
+            }
             OperationSubject::Roster(_) => None,
         }
     }

@@ -16,7 +16,9 @@ pub(crate) const SERVICE_CHANGES_FILE: &str = "/var/lib/djdns-system/service.jso
 
 /// Whether `djdns system enable` is in effect on Linux. While its service is stopped, only the service has a record.
 pub(crate) fn is_system_nameserver() -> bool {
-    [SYSTEM_CHANGES_FILE, SERVICE_CHANGES_FILE].iter().any(|record| std::path::Path::new(record).exists())
+    [SYSTEM_CHANGES_FILE, SERVICE_CHANGES_FILE]
+        .iter()
+        .any(|record| std::path::Path::new(record).exists())
 }
 
 /// A request about the stored files. The response is a [`FilesReport`].

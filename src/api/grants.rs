@@ -221,11 +221,13 @@ impl GrantedRight {
     pub(crate) fn revocation_method(&self) -> RevocationMethod {
         match self {
             GrantedRight::Vote { .. } | GrantedRight::Pass { .. } => RevocationMethod::WithSeat,
-            GrantedRight::Machine { .. } | GrantedRight::BorrowedSeats { .. } => RevocationMethod::ByPresence,
-            GrantedRight::ClaimedName { .. } => RevocationMethod::ByLinkVote,
-            GrantedRight::OwnedName { .. } | GrantedRight::Service { .. } | GrantedRight::Agent { .. } => {
-                RevocationMethod::ByRecordVote
+            GrantedRight::Machine { .. } | GrantedRight::BorrowedSeats { .. } => {
+                RevocationMethod::ByPresence
             }
+            GrantedRight::ClaimedName { .. } => RevocationMethod::ByLinkVote,
+            GrantedRight::OwnedName { .. }
+            | GrantedRight::Service { .. }
+            | GrantedRight::Agent { .. } => RevocationMethod::ByRecordVote,
             GrantedRight::Gateway { .. }
             | GrantedRight::PublicService { .. }
             | GrantedRight::AgentTasks { .. }
@@ -275,14 +277,20 @@ mod tests {
         let ending = [
             grant(GrantedRight::Vote { power: 1 }, &club, GrantHolder::Key(eve), eve),
             grant(machine.clone(), &club, GrantHolder::Node(node), eve),
-            grant(GrantedRight::PublicService { name: name.clone() }, &club, GrantHolder::Anyone, eve),
+            grant(
+                GrantedRight::PublicService { name: name.clone() },
+                &club,
+                GrantHolder::Anyone,
+                eve,
+            ),
         ];
         let lasting = [
             grant(GrantedRight::Vote { power: 1 }, &subpage, GrantHolder::Key(eve), eve),
             grant(GrantedRight::Service { name }, &club, GrantHolder::Node(node), eve),
             grant(machine, &club, GrantHolder::Node(node), ben),
         ];
-        let grants = GrantList { listed: [ending, lasting.clone()].concat(), ..GrantList::default() };
+        let grants =
+            GrantList { listed: [ending, lasting.clone()].concat(), ..GrantList::default() };
         let holdings = MemberGrants { page: club, member: eve, takes_part: true, grants };
 
         assert_eq!(holdings.grants_surviving_removal(), lasting);

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    api::problem::Problem, governance::route::BundleRoute, id::Id, page::name::Name, time::Timestamp,
+    api::problem::Problem, governance::route::BundleRoute, id::Id, page::name::Name,
+    time::Timestamp,
 };
 
 /// The result of reading or writing an incremental bundle.

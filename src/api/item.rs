@@ -37,7 +37,10 @@ impl<'r> VotableItem<'r> {
     }
 
     /// All proposals if they are few. Otherwise one screen: the most approved proposals first, and each author in turn.
-    pub(crate) fn list_for_one_screen(batches: &'r [Batch], operations: &'r [Proposal]) -> Vec<VotableItem<'r>> {
+    pub(crate) fn list_for_one_screen(
+        batches: &'r [Batch],
+        operations: &'r [Proposal],
+    ) -> Vec<VotableItem<'r>> {
         let mut items = VotableItem::list_all(batches, operations, &[]);
         if items.len() <= SHORT_LIST_ROWS {
             return items;
@@ -109,7 +112,9 @@ impl<'r> VotableItem<'r> {
 
     pub(crate) fn awaits_votes(self) -> bool {
         let is_open = match self {
-            VotableItem::Batch(batch) => batch.states.iter().any(|(state, _)| *state == ProposalState::Open),
+            VotableItem::Batch(batch) => {
+                batch.states.iter().any(|(state, _)| *state == ProposalState::Open)
+            }
             VotableItem::Operation(operation) => operation.state == ProposalState::Open,
             VotableItem::Petition(_) => false,
         };

@@ -160,7 +160,12 @@ pub enum LinkProofResult {
 
 impl LinkProofResult {
     pub fn is_valid(&self) -> bool {
-        !matches!(self, LinkProofResult::NoParent { .. } | LinkProofResult::OtherPage { .. } | LinkProofResult::Refused { .. })
+        !matches!(
+            self,
+            LinkProofResult::NoParent { .. }
+                | LinkProofResult::OtherPage { .. }
+                | LinkProofResult::Refused { .. }
+        )
     }
 }
 

@@ -53,7 +53,8 @@ impl MemberMachines {
             let listed = list.machines.iter().map(|ListedMachine { node, name, added, .. }| {
                 (node, name.as_str(), Some(Timestamp(added / 1000)))
             });
-            let name = if presence.has_stamps() { SEALING_MACHINE_NAME } else { LEGACY_MACHINE_NAME };
+            let name =
+                if presence.has_stamps() { SEALING_MACHINE_NAME } else { LEGACY_MACHINE_NAME };
             let unlisted = presence
                 .node
                 .iter()

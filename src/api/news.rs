@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::people::{ProposalWithSetback, ProposalSetback};
+use super::people::{ProposalSetback, ProposalWithSetback};
 use crate::{
     id::Id,
     key::PublicKey,

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use super::freshness::{PageFreshness, FreshnessReason};
+pub(crate) use super::freshness::{FreshnessReason, PageFreshness};
 use super::{
     excerpt::PageExcerpt,
     light::LightCopyReport,

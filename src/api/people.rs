@@ -169,6 +169,11 @@ impl ProposalSetback {
 
     /// Whether the proposal needs nothing but votes.
     pub fn awaits_votes(self) -> bool {
-        matches!(self, ProposalSetback::NeedsMoreVotes | ProposalSetback::VoteWithdrawn | ProposalSetback::PartlyInEffect)
+        matches!(
+            self,
+            ProposalSetback::NeedsMoreVotes
+                | ProposalSetback::VoteWithdrawn
+                | ProposalSetback::PartlyInEffect
+        )
     }
 }

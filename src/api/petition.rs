@@ -277,7 +277,12 @@ impl Petition {
 #[cfg(test)]
 impl Petition {
     /// A waiting request of the key with the seed `author`.
-    pub(crate) fn example_for(id: u8, author: u8, name: &str, standing: AuthorRelation) -> Petition {
+    pub(crate) fn example_for(
+        id: u8,
+        author: u8,
+        name: &str,
+        standing: AuthorRelation,
+    ) -> Petition {
         let example = Petition::example(id, PetitionState::Waiting);
         let owner = Owner::parse(name, &example.page).unwrap();
         let parts = vec![RequestPart::new(example.id, owner.clone())];

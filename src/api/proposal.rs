@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     change::{ChangeDetails, DiffLine, OperationSubject},
-    quorum::{QuorumObstacle, QuorumWarning, QuorumShortfall},
+    quorum::{QuorumObstacle, QuorumShortfall, QuorumWarning},
     report::{Away, Power},
 };
 use crate::{
@@ -361,6 +361,9 @@ pub(crate) fn any_awaits_seal(batches: &[Batch], proposals: &[Proposal]) -> bool
 }
 
 /// The ids to vote on: first of the batches, and then of the proposals.
-pub(crate) fn vote_target_ids<'a>(batches: &'a [Batch], proposals: &'a [Proposal]) -> impl Iterator<Item = Id> + 'a {
+pub(crate) fn vote_target_ids<'a>(
+    batches: &'a [Batch],
+    proposals: &'a [Proposal],
+) -> impl Iterator<Item = Id> + 'a {
     batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id))
 }

@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::shares::PowerShares;
-pub(crate) use crate::governance::successors::readers::{NotOfferedReason, MemberActivity, SuccessorSupport};
+pub(crate) use crate::governance::successors::readers::{
+    MemberActivity, NotOfferedReason, SuccessorSupport,
+};
 use crate::{governance::successors::comparison::SuccessorComparison, id::Id, page::name::Name};
 
 /// A page and its endorsed successors, in brief.

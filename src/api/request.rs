@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     admissions::OpenAdmissions,
-    excerpt::{PageExcerpt, ExcerptQuery},
+    excerpt::{ExcerptQuery, PageExcerpt},
     internal::{InternalAnswer, InternalRequest},
     report::{
         connections::ConnectionsReport,
@@ -28,7 +28,7 @@ pub use super::{
 };
 use crate::{
     api::{
-        lookup::{NameExplanation, LookupResult},
+        lookup::{LookupResult, NameExplanation},
         page::{PageAnswer, PageRow},
         peers::PeerList,
         status::NodeStatus,
@@ -56,7 +56,8 @@ use crate::{
 };
 
 /// The response to a request for reviews, as data.
-pub(crate) type ChangeReviewAnswer = ReviewAnswer<crate::api::change::ChangeDetails, crate::api::proposal::VotedProposals>;
+pub(crate) type ChangeReviewAnswer =
+    ReviewAnswer<crate::api::change::ChangeDetails, crate::api::proposal::VotedProposals>;
 
 /// A request. Long ones report progress (see [`crate::control::Reply::Progress`]).
 #[derive(Clone, Debug, Serialize, Deserialize)]

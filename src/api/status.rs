@@ -109,7 +109,10 @@ pub(super) mod addresses {
 
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
-    pub(crate) fn serialize<S: Serializer>(all: &[SocketAddr], serializer: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(
+        all: &[SocketAddr],
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(all.iter().map(ToString::to_string))
     }
 

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{draft::PageSelector, error::successor::SuccessorError, shares::PowerShares};
 pub(crate) use crate::governance::successors::comparison::{
-    SuccessorComparison, GenesisDifferences, RecordDifference, TruncatedList,
+    GenesisDifferences, RecordDifference, SuccessorComparison, TruncatedList,
 };
 use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
@@ -158,13 +158,18 @@ impl Succession {
     }
 
     /// The successor whose id begins with these digits. Without digits, the chosen or the only successor.
-    pub(crate) fn select_successor(&self, digits: Option<&str>) -> Result<&Successor, Box<SuccessorError>> {
+    pub(crate) fn select_successor(
+        &self,
+        digits: Option<&str>,
+    ) -> Result<&Successor, Box<SuccessorError>> {
         if let Some(chosen) = self.chosen_successor().filter(|_| digits.is_none()) {
             return Ok(chosen);
         }
 
         let is_meant = |successor: &&Successor| {
-            digits.map_or(self.canonical_successor_id(successor) == successor.page, |digits| successor.page.has_hex_prefix(digits))
+            digits.map_or(self.canonical_successor_id(successor) == successor.page, |digits| {
+                successor.page.has_hex_prefix(digits)
+            })
         };
         let found: Vec<&Successor> = self.successors.first.iter().filter(is_meant).collect();
         let error = match (&found[..], digits) {
@@ -184,7 +189,9 @@ impl Succession {
     /// Whether a compared successor differs from this page only in the members that it leaves out.
     pub(crate) fn only_drops_members(&self, successor: &Successor) -> bool {
         let namesake = successor.stored.as_ref().filter(|stored| stored.name == self.name);
-        namesake.and_then(|stored| stored.comparison.as_ref()).is_some_and(|comparison| !comparison.has_changes())
+        namesake
+            .and_then(|stored| stored.comparison.as_ref())
+            .is_some_and(|comparison| !comparison.has_changes())
     }
 
     /// Whether the user stays on a page whose members' machines have stopped signing for it.
@@ -199,7 +206,8 @@ impl Succession {
 
     /// Whether the club has gone on without the user. A minority's page is a split, which she follows only with her explicit consent.
     pub(crate) fn can_rejoin(&self, successor: &Successor) -> bool {
-        let has_support = successor.power > self.total_power / 2 || !self.needs_replace_option(successor);
+        let has_support =
+            successor.power > self.total_power / 2 || !self.needs_replace_option(successor);
         self.is_member() && successor.leaves_user_out() && has_support
     }
 
@@ -227,7 +235,11 @@ impl Succession {
         let is_unsealed = successor.stored.as_ref().is_some_and(|stored| stored.height == 0);
         let own = founding(successor).filter(|_| is_unsealed);
 
-        let first = self.successors.first.iter().find(|candidate| own.is_some() && founding(candidate) == own);
+        let first = self
+            .successors
+            .first
+            .iter()
+            .find(|candidate| own.is_some() && founding(candidate) == own);
         first.unwrap_or(successor).page
     }
 

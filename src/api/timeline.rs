@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     change::{ChangeDetails, UndoneWork},
     proposal::ProposalState,
-    review::{FinalChange, VoterGroup, ReplacedKey},
+    review::{FinalChange, ReplacedKey, VoterGroup},
     sentence::ChangeReview,
 };
 use crate::{

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{draft::PageSelector, failure::Failure, links::NewLink};
 use crate::{
-    governance::known_seal::{KnownSealAgreement, KnownSeal},
+    governance::known_seal::{KnownSeal, KnownSealAgreement},
     id::Id,
     key::PublicKey,
     page::name::Name,

@@ -87,8 +87,9 @@ impl InstalledItem {
 impl Installation {
     /// Whether root has to undo the set-up of the system first. Without its daemon, the machine would resolve no names.
     pub(crate) fn needs_root_first(&self) -> bool {
-        let is_set_up =
-            |item: &&InstalledItem| matches!(item.kind, InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot);
+        let is_set_up = |item: &&InstalledItem| {
+            matches!(item.kind, InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot)
+        };
         self.items.iter().filter(is_set_up).any(|item| item.obstacle.is_some())
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     limits::TEXT_FILE_BYTES_MAX,
-    store::files::{FileClass, FileSpec, BackupPolicy, beside_keys},
+    store::files::{BackupPolicy, FileClass, FileSpec, beside_keys},
 };
 
 /// The folder of the watcher's files.

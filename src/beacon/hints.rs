@@ -43,10 +43,12 @@ impl ConnectionHints {
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let kind =
-            |address: &SocketAddr| if address.is_ipv4() { INTRODUCER_V4_TAG } else { INTRODUCER_V6_TAG };
+        let kind = |address: &SocketAddr| {
+            if address.is_ipv4() { INTRODUCER_V4_TAG } else { INTRODUCER_V6_TAG }
+        };
         let introducers = self.introducers.iter().map(|address| (kind(address), *address));
-        let rows = introducers.chain(self.dht_nodes.iter().map(|node| (DHT_NODE_TAG, (*node).into())));
+        let rows =
+            introducers.chain(self.dht_nodes.iter().map(|node| (DHT_NODE_TAG, (*node).into())));
         let ticket = self.ticket.iter().flat_map(|ticket| [&[TICKET_TAG], &ticket.0[..]].concat());
         rows.flat_map(|(kind, address)| [&[kind], &octets::from_socket(address)[..]].concat())
             .chain(ticket)
@@ -94,7 +96,11 @@ impl ConnectionHints {
 impl fmt::Display for ConnectionHints {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bytes = self.encode();
-        write!(f, "{HINTS_PREFIX}{}", BASE32_NOPAD.encode(&[&checksum(&bytes)[..], &bytes].concat()))
+        write!(
+            f,
+            "{HINTS_PREFIX}{}",
+            BASE32_NOPAD.encode(&[&checksum(&bytes)[..], &bytes].concat())
+        )
     }
 }
 
@@ -133,7 +139,10 @@ mod tests {
         let line = format!("{invitation} {}", hints());
         let folded = format!("> {}\n> {}. Bye", &line[..line.len() - 20], &line[line.len() - 20..]);
         for text in [&line, &folded.to_lowercase()] {
-            assert_eq!((text.parse().as_ref(), ConnectionHints::find_in_text(text)), (Ok(&invitation), hints()));
+            assert_eq!(
+                (text.parse().as_ref(), ConnectionHints::find_in_text(text)),
+                (Ok(&invitation), hints())
+            );
         }
         let code = qrcode::QrCode::with_error_correction_level(&line, qrcode::EcLevel::L).unwrap();
         assert!(line.len() < 640 && code.width() <= 77, "{} {}", line.len(), code.width());
@@ -142,7 +151,9 @@ mod tests {
     #[test]
     fn damaged_hints_are_ignored() {
         let word = hints().to_string();
-        (0..word.len()).for_each(|end| assert!(ConnectionHints::find_in_text(&word[..end]).is_empty(), "{end}"));
+        (0..word.len()).for_each(|end| {
+            assert!(ConnectionHints::find_in_text(&word[..end]).is_empty(), "{end}")
+        });
         let addresses = ConnectionHints { ticket: None, ..hints() };
         assert_eq!(ConnectionHints::decode(&addresses.encode().repeat(50)), addresses);
         assert!(ConnectionHints::decode(&[INTRODUCER_V4_TAG, 224, 0, 0, 1, 0, 1, 9, 9]).is_empty());

@@ -11,7 +11,7 @@ use crate::{
     key::PublicKey,
     limits::{
         BEACON_ENTRIES_READ_MAX, BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, BEACONS_OF_PAGE_MAX,
-        INTRODUCTION_PORT_MIN, HOSTS_PER_REFERRAL, WEB_ADDRESSES_SENT_MAX,
+        HOSTS_PER_REFERRAL, INTRODUCTION_PORT_MIN, WEB_ADDRESSES_SENT_MAX,
     },
     page::{
         entry::RecordSets,
@@ -30,8 +30,10 @@ pub fn beacons_of(page: &Governance, verified: &mut Verified) -> Vec<Beacon> {
     let of_apex = extract_beacon_texts(&page.ratified(&Owner::default()).0);
     let soft = page.soft_owners().map(|owner| page.ratified(owner).0);
     let sealed = page.page().entries().map(|entry| entry.sets);
-    let of_entries =
-        soft.chain(sealed).take(BEACON_ENTRIES_READ_MAX).flat_map(|sets| extract_beacon_texts(&sets));
+    let of_entries = soft
+        .chain(sealed)
+        .take(BEACON_ENTRIES_READ_MAX)
+        .flat_map(|sets| extract_beacon_texts(&sets));
     beacons_among(of_presences.chain(of_apex).chain(of_entries), verified)
 }
 
@@ -85,7 +87,9 @@ pub fn beacons_among(
     for text in long.take(BEACON_TEXTS_READ_MAX) {
         let Some(beacon) = verified.read(&text) else { continue };
         match places.get(&beacon.key()) {
-            Some(&at) if verified.rank_beacon(&beacon) > verified.rank_beacon(&found[at]) => found[at] = beacon,
+            Some(&at) if verified.rank_beacon(&beacon) > verified.rank_beacon(&found[at]) => {
+                found[at] = beacon
+            }
             None if found.len() < BEACONS_OF_PAGE_MAX => {
                 places.insert(beacon.key(), found.len());
                 found.push(beacon);
@@ -112,8 +116,9 @@ pub fn beacons_of_node(
                 continue;
             }
             let Some(beacon) = verified.read(&text) else { continue };
-            let older =
-                found.get(&owner).is_none_or(|best| verified.rank_beacon(best) < verified.rank_beacon(&beacon));
+            let older = found
+                .get(&owner)
+                .is_none_or(|best| verified.rank_beacon(best) < verified.rank_beacon(&beacon));
             if beacon.key() == *key && older {
                 found.insert(owner.clone(), beacon);
             }
@@ -146,7 +151,8 @@ pub(crate) fn find_web_addresses(page: &Governance) -> Vec<WebAddress> {
 
     let entries =
         page.presences().filter_map(Statement::as_presence).flat_map(|presence| &presence.beacons);
-    let urls = entries.take(BEACON_ENTRIES_READ_MAX).filter(|entry| WebAddress::looks_like_url(entry));
+    let urls =
+        entries.take(BEACON_ENTRIES_READ_MAX).filter(|entry| WebAddress::looks_like_url(entry));
     found.extend(urls.filter_map(|url| url.parse::<WebAddress>().ok()));
 
     found.dedup();

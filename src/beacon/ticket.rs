@@ -33,7 +33,10 @@ impl InvitationTicket {
 
     fn derive_with_expiry(day: [u8; 2], inviter: &SecretKey, page: &Id) -> InvitationTicket {
         let seed = Zeroizing::new(inviter.seed());
-        InvitationTicket(pack_day_and_hash(day, Id::hash(&[b"djdns/1/ticket/", &*seed, page.as_bytes(), &day])))
+        InvitationTicket(pack_day_and_hash(
+            day,
+            Id::hash(&[b"djdns/1/ticket/", &*seed, page.as_bytes(), &day]),
+        ))
     }
 
     /// Only the inviter can verify the last day. So a ticket that outlasts a new ticket by more than a day is not valid either.
@@ -43,7 +46,10 @@ impl InvitationTicket {
     }
 
     pub(crate) fn proof_for(&self, holder: &PublicKey) -> TicketProof {
-        TicketProof(pack_day_and_hash(read_expiry_day(&self.0), Id::hash(&[b"djdns/1/ticket/proof/", &self.0, holder.as_bytes()])))
+        TicketProof(pack_day_and_hash(
+            read_expiry_day(&self.0),
+            Id::hash(&[b"djdns/1/ticket/proof/", &self.0, holder.as_bytes()]),
+        ))
     }
 }
 
@@ -58,7 +64,8 @@ impl TicketProof {
     ) -> bool {
         let ticket = InvitationTicket::derive_with_expiry(read_expiry_day(&self.0), inviter, page);
         // Comparing hashes reveals nothing about the expected proof through its duration.
-        let [given, expected] = [*self, ticket.proof_for(holder)].map(|proof| Id::hash(&[&proof.0]));
+        let [given, expected] =
+            [*self, ticket.proof_for(holder)].map(|proof| Id::hash(&[&proof.0]));
         given == expected && ticket.is_valid(now)
     }
 }

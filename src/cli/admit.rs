@@ -101,7 +101,8 @@ impl AdmitCommand {
         let applicants = applicants?;
         let asks =
             !self.all && !self.done && names.is_empty() && context.may_ask(QuestionKind::Dialogue);
-        let mut chosen = if self.all { applicants.clone() } else { select_applicants(&applicants, &names)? };
+        let mut chosen =
+            if self.all { applicants.clone() } else { select_applicants(&applicants, &names)? };
         for applicant in chosen.clone() {
             let Some(warning) = describe_name_clash(&applicant) else { continue };
             let is_wanted = match applicant.lost_key() {
@@ -138,8 +139,9 @@ impl AdmitCommand {
             applicants.iter().filter(|applicant| self.done && !chosen.contains(applicant));
         let left_out = left_out.map(describe_applicant).collect::<Vec<_>>().join(", ");
         if !left_out.is_empty() {
-            context
-                .show_note(format!("warning: --done does not admit these waiting people: {left_out}"));
+            context.show_note(format!(
+                "warning: --done does not admit these waiting people: {left_out}"
+            ));
             if context.may_ask(QuestionKind::Consent)
                 && !context.confirm("End the founding without them?")?
             {
@@ -169,7 +171,8 @@ impl AdmitCommand {
             let lines = applicants.iter().map(|applicant| {
                 let aim =
                     if applicant.lost_key().is_some() { "replace a lost key" } else { "join" };
-                let warning = describe_name_clash(applicant).map(|warning| format!("  {warning}\n"));
+                let warning =
+                    describe_name_clash(applicant).map(|warning| format!("  {warning}\n"));
                 format!(
                     "{} requested to {aim}\n{}",
                     describe_applicant(applicant),
@@ -189,9 +192,13 @@ impl AdmitCommand {
 ///
 /// # Errors
 /// If the reply cannot be read.
-pub(crate) fn confirm_applicant(context: &mut CommandContext, applicant: &Applicant) -> Result<bool> {
-    let warning =
-        describe_name_clash(applicant).map(|warning| format!("warning: {warning}\n")).unwrap_or_default();
+pub(crate) fn confirm_applicant(
+    context: &mut CommandContext,
+    applicant: &Applicant,
+) -> Result<bool> {
+    let warning = describe_name_clash(applicant)
+        .map(|warning| format!("warning: {warning}\n"))
+        .unwrap_or_default();
     let question = match applicant.lost_key() {
         Some(lost) => format!("Replace the key of {}?", describe_replaced_member(applicant, lost)),
         None => format!("Admit {}?", describe_applicant(applicant)),
@@ -207,7 +214,9 @@ fn describe_replaced_member(applicant: &Applicant, lost: PublicKey) -> String {
 /// The warning for voters about an applicant who has the name of a member.
 fn describe_name_clash(applicant: &Applicant) -> Option<String> {
     let Some(lost) = applicant.lost_key() else {
-        return applicant.has_taken_name.then(|| warn_of_duplicate_name(&sanitize(&applicant.name)));
+        return applicant
+            .has_taken_name
+            .then(|| warn_of_duplicate_name(&sanitize(&applicant.name)));
     };
     Some(format!(
         "The sender takes over the vote of {}, and anyone can send this request. \
@@ -231,8 +240,9 @@ pub(crate) fn admit_applicants(
     let name = quote_page_name(&admitted.page);
     let people = chosen.iter().zip(&admitted.proposals);
     if context.json {
-        let people =
-            people.map(|(applicant, id)| applicant_to_json(applicant, Some(id.to_string()))).collect();
+        let people = people
+            .map(|(applicant, id)| applicant_to_json(applicant, Some(id.to_string())))
+            .collect();
         return print_json(context, page, people, admitted.batch, admitted.founding);
     }
     for (applicant, proposal) in people {
@@ -267,7 +277,11 @@ pub(crate) fn admit_applicants(
         return Ok(());
     }
 
-    let subject = if chosen.iter().all(|applicant| applicant.lost_key().is_some()) { "key" } else { "member" };
+    let subject = if chosen.iter().all(|applicant| applicant.lost_key().is_some()) {
+        "key"
+    } else {
+        "member"
+    };
     context.show_note(match admitted.founding {
         FoundingState::Open { places } => {
             format!(
@@ -295,8 +309,11 @@ fn print_json(
     batch: Option<Id>,
     founding: FoundingState,
 ) -> Result<()> {
-    let waiting =
-        context.applicants(page)?.iter().map(|applicant| applicant_to_json(applicant, None)).collect();
+    let waiting = context
+        .applicants(page)?
+        .iter()
+        .map(|applicant| applicant_to_json(applicant, None))
+        .collect();
     let founding = match founding {
         FoundingState::Open { .. } => "open",
         FoundingState::Closing => "closing",

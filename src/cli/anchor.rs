@@ -15,9 +15,14 @@ pub(crate) fn print_trusted_page(context: &CommandContext, trusted: &TrustedPage
     let name = &trusted.name;
     let page = trusted.page;
     output::print(&match trusted.is_here() {
-        true if !context.details => format!("this machine now has the names of {}\n", display_domain(name)),
+        true if !context.details => {
+            format!("this machine now has the names of {}\n", display_domain(name))
+        }
         false if !context.details => {
-            format!("{} has not arrived yet. Its names will resolve when it arrives\n", display_domain(name))
+            format!(
+                "{} has not arrived yet. Its names will resolve when it arrives\n",
+                display_domain(name)
+            )
         }
         true => format!("{name} and all names below it now come from the page {page}\n"),
         false => format!(
@@ -35,7 +40,9 @@ pub(crate) fn print_trusted_page(context: &CommandContext, trusted: &TrustedPage
             true => "the demonstration".to_owned(),
             false => format!("the page {before}"),
         };
-        context.show_note(format!("until now these names came from {source}\nTo go back: `{way_back}`"));
+        context.show_note(format!(
+            "until now these names came from {source}\nTo go back: `{way_back}`"
+        ));
     }
     Ok(())
 }

@@ -14,7 +14,10 @@ use clap::{
 };
 
 pub(crate) use crate::{
-    client::parse::{parse_key_and_power, parse_name, parse_page_selector, parse_id_prefix, parse_duration, format_duration},
+    client::parse::{
+        format_duration, parse_duration, parse_id_prefix, parse_key_and_power, parse_name,
+        parse_page_selector,
+    },
     config::size::{size, size_words},
 };
 use crate::{
@@ -58,7 +61,11 @@ pub(crate) fn parse_assignment(text: &str) -> Result<(String, String), String> {
 /// # Errors
 /// A sentence.
 pub(crate) fn parse_key_with_power(text: &str) -> Result<(String, u32), String> {
-    if text.contains('=') { parse_key_and_power(text) } else { Err(format!("`{text}` has no `=POWER`")) }
+    if text.contains('=') {
+        parse_key_and_power(text)
+    } else {
+        Err(format!("`{text}` has no `=POWER`"))
+    }
 }
 
 /// Marks data of records that begins with a minus sign, as in `set @ TXT v=spf1 mx -all`, so that it is not read as

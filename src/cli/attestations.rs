@@ -5,7 +5,7 @@ use clap::Args;
 use super::{
     args,
     context::CommandContext,
-    output::{self, TextColor, TerminalStyle, sanitize},
+    output::{self, TerminalStyle, TextColor, sanitize},
     table::{TextTable, number_cell, text_cell},
 };
 use crate::{
@@ -15,7 +15,7 @@ use crate::{
     },
     client::{Result, signing::KeyNames, text::abbreviate_id},
     time::date,
-    util::plural::{join_displayed, format_padded_percent},
+    util::plural::{format_padded_percent, join_displayed},
 };
 
 /// Show whether other nodes confirm that a page is up to date.
@@ -88,7 +88,8 @@ fn describe_candidate_seal(candidate: &CandidateReport, report: &FieldReport) ->
 
 /// The line for one node's attestation, below the seal that it names.
 fn format_attestation(voice: &VoiceReport, known: &KeyNames) -> String {
-    let mut seats: Vec<String> = voice.seats.iter().map(|key| known.name_or_abbreviation(key)).collect();
+    let mut seats: Vec<String> =
+        voice.seats.iter().map(|key| known.name_or_abbreviation(key)).collect();
     if voice.seats_count > seats.len() {
         seats.push(format!("{} more", voice.seats_count - seats.len()));
     }
@@ -104,7 +105,8 @@ fn format_attestation(voice: &VoiceReport, known: &KeyNames) -> String {
 }
 
 fn describe_contradiction(contradiction: &Contradiction) -> String {
-    let seal = |(height, seal): &(u64, String)| format!("{} at height {height}", abbreviate_id(seal));
+    let seal =
+        |(height, seal): &(u64, String)| format!("{} at height {height}", abbreviate_id(seal));
     format!(
         "- {} contradicted itself at {}: it confirmed {}. A copy of its key may be in use\n",
         contradiction.node,

@@ -19,7 +19,7 @@ use crate::{
         signing::KeyNames,
     },
     clock, time,
-    util::plural::{singular_or_plural, join_displayed},
+    util::plural::{join_displayed, singular_or_plural},
 };
 
 /// Export the history of a page, with hashes that reveal changed rows.
@@ -70,7 +70,9 @@ impl AuditCommand {
         if let Some(file) = &self.check {
             let log = context.audit_log(&self.page)?;
             let checked = log.check(file, &input::read(file, input_size_limit(&log.rows))?)?;
-            return output::print(&(describe_row_range(checked.into_inner(), log.rows.len()) + "\n"));
+            return output::print(
+                &(describe_row_range(checked.into_inner(), log.rows.len()) + "\n"),
+            );
         }
         let bound = |text: &Option<String>| {
             text.as_deref().map(|text| time::past(text, clock::now())).transpose()
@@ -85,8 +87,14 @@ impl AuditCommand {
             Format::Json => AuditFormat::Json,
             Format::Csv => AuditFormat::Csv,
             Format::Table => {
-                let rows = HistoryPager::new(&self.page, &HistoryOptions::default()).fetch_remaining(context)?;
-                let text = render_table(&rows, times, &KeyNames::load_with_key_suffixes(context), context.style);
+                let rows = HistoryPager::new(&self.page, &HistoryOptions::default())
+                    .fetch_remaining(context)?;
+                let text = render_table(
+                    &rows,
+                    times,
+                    &KeyNames::load_with_key_suffixes(context),
+                    context.style,
+                );
                 return context.print_paged(&text);
             }
         };
@@ -95,7 +103,12 @@ impl AuditCommand {
 }
 
 /// The rows within these times, oldest first. `rows` is the whole history, newest first.
-fn render_table(rows: &[HistoryRow], times: Range<u64>, known: &KeyNames, style: TerminalStyle) -> String {
+fn render_table(
+    rows: &[HistoryRow],
+    times: Range<u64>,
+    known: &KeyNames,
+    style: TerminalStyle,
+) -> String {
     let mut table = TextTable::new(["ROW", "WHEN", "WHAT", "ID", "BY", "CONTENT"]);
     let numbered = (1u64..).zip(rows.iter().rev());
     for (n, row) in numbered.filter(|(_, row)| times.contains(&row.time.map_or(0, |time| time.0))) {

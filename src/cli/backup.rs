@@ -129,7 +129,12 @@ impl BackupCommand {
         self.print_report(context, &BackupContentsReport::new(&self.file, contents), is_piped)
     }
 
-    fn print_report(&self, context: &CommandContext, contents: &BackupContentsReport, is_piped: bool) -> Result<()> {
+    fn print_report(
+        &self,
+        context: &CommandContext,
+        contents: &BackupContentsReport,
+        is_piped: bool,
+    ) -> Result<()> {
         if context.json {
             return output::print_json(contents);
         }
@@ -139,7 +144,8 @@ impl BackupCommand {
             false => output::print(&table)?,
         }
         if self.keys {
-            context.show_note("this file has secret keys: keep it where no other person can read it");
+            context
+                .show_note("this file has secret keys: keep it where no other person can read it");
         } else if let Some(name) = Keyring::open(context)?.names()?.first() {
             context.show_note(format!(
                 "your keys are not in this file, and without them you lose your votes\n\
@@ -159,6 +165,7 @@ fn open_binary_stdout() -> Result<BufWriter<File>> {
         ));
     }
     let out = stdio::output_file();
-    let out = out.map_err(|error| ClientError::from_file_error("written", Path::new("-"), &error))?;
+    let out =
+        out.map_err(|error| ClientError::from_file_error("written", Path::new("-"), &error))?;
     Ok(BufWriter::with_capacity(BACKUP_CHUNK_BYTES, out))
 }

@@ -104,9 +104,13 @@ impl BeaconCommand {
         let long = beacon.long.as_ref().filter(|_| self.long || self.qr);
         let code = long.unwrap_or(&beacon.short);
         if peers_are_off {
-            context.show_note(format!("note: other nodes cannot use this code, because {PEERS_OFF_MESSAGE}"));
+            context.show_note(format!(
+                "note: other nodes cannot use this code, because {PEERS_OFF_MESSAGE}"
+            ));
         } else if self.qr && beacon.long.is_none() {
-            context.show_note("note: this is the short form, because no address of this node is known");
+            context.show_note(
+                "note: this is the short form, because no address of this node is known",
+            );
         }
         if self.qr {
             output::print(&qr::draw(code, context.style)?)?;

@@ -6,7 +6,8 @@ use clap::Args;
 
 use super::{context::CommandContext, terminal};
 use crate::client::{
-    ClientError, QuestionKind, Result, keys::ring::Keyring, location::LocationSource, presence::parse_person_name,
+    ClientError, QuestionKind, Result, keys::ring::Keyring, location::LocationSource,
+    presence::parse_person_name,
 };
 
 /// The options that `found` and `join` share.
@@ -104,7 +105,10 @@ pub(crate) fn is_yes(reply: Option<String>) -> bool {
 ///
 /// # Errors
 /// If the reply cannot be read.
-pub(crate) fn ask_user_name(context: &CommandContext, given: Option<String>) -> Result<Option<String>> {
+pub(crate) fn ask_user_name(
+    context: &CommandContext,
+    given: Option<String>,
+) -> Result<Option<String>> {
     if given.is_some()
         || !context.may_ask(QuestionKind::Dialogue)
         || !Keyring::open(context)?.names()?.is_empty()

@@ -46,10 +46,12 @@ fn add_candidates(command: Command, parent: &str) -> Command {
             && !NAMING_COMMANDS.contains(&command_name);
 
         match arg.get_value_names().and_then(<[_]>::first).map(clap::builder::Str::as_str) {
-            Some("PAGE" | "CLUB") => {
-                arg.add(ArgValueCandidates::new(|| complete_pages(&mut create_client(&command_line_words()))))
+            Some("PAGE" | "CLUB") => arg.add(ArgValueCandidates::new(|| {
+                complete_pages(&mut create_client(&command_line_words()))
+            })),
+            Some("PROPOSAL") => {
+                arg.add(ArgValueCandidates::new(|| complete_proposals(&command_line_words())))
             }
-            Some("PROPOSAL") => arg.add(ArgValueCandidates::new(|| complete_proposals(&command_line_words()))),
             _ if is_member => arg.add(ArgValueCandidates::new(|| members(&command_line_words()))),
             _ if is_name => arg.add(ArgValueCompleter::new(names)),
             _ => arg,
@@ -139,7 +141,8 @@ fn complete_proposals(words: &[String]) -> Vec<CompletionCandidate> {
     let Some(page) = chosen_page(&mut client, words) else { return Vec::new() };
     let Ok(open) = client.list_proposals_from_offset(&page, false, 0) else { return Vec::new() };
     let batches = open.batches.iter().map(|batch| (batch.id, "a batch of changes".to_owned()));
-    let operations = open.proposals.iter().map(|proposal| (proposal.id, sanitize(&proposal.summary)));
+    let operations =
+        open.proposals.iter().map(|proposal| (proposal.id, sanitize(&proposal.summary)));
     let candidate = |(id, summary): (Id, String)| {
         CompletionCandidate::new(id.short()).help(Some(summary.into()))
     };

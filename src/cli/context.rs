@@ -13,7 +13,8 @@ use super::{
 };
 use crate::{
     client::{
-        Client, Options, OutputMode, Proposal, Result, attendance::MemberListLength, signing::KeyNames,
+        Client, Options, OutputMode, Proposal, Result, attendance::MemberListLength,
+        signing::KeyNames,
     },
     daemon::log_buffer::LogBuffer,
 };
@@ -64,7 +65,11 @@ impl CommandContext {
     }
 
     /// [`CommandContext::load_key_names`] for these operations of a page, at a cost that other pages do not raise.
-    pub(crate) fn key_names_for_proposals(&mut self, page: &str, operations: &[Proposal]) -> KeyNames {
+    pub(crate) fn key_names_for_proposals(
+        &mut self,
+        page: &str,
+        operations: &[Proposal],
+    ) -> KeyNames {
         if self.details {
             self.load_key_names()
         } else {

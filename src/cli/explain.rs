@@ -11,7 +11,7 @@ use super::{
 use crate::{
     api::{
         excerpt::{ExcerptQuery, ExcerptSubject},
-        lookup::{NameExplanation, LookupResult, AnswerReason},
+        lookup::{AnswerReason, LookupResult, NameExplanation},
         problem::ProblemKind,
         sentence::ChangeReview,
     },
@@ -25,7 +25,10 @@ use crate::{
     },
     hooks::Features,
     page::{name::Name, record::RecordType},
-    text::{answer_source, display_domain, plain_text::format_list_item, record_kinds, shell_word::shell_quote},
+    text::{
+        answer_source, display_domain, plain_text::format_list_item, record_kinds,
+        shell_word::shell_quote,
+    },
 };
 
 /// Explain why a name is answered as it is.
@@ -51,7 +54,9 @@ impl ExplainCommand {
         let (lookup, mut explained) = context.look_up_and_explain(name, *rtype, false)?;
         // Only a query shows which upstream resolver answers.
         if explained.status == AnswerStatus::OutsidePages && explained.code.is_none() {
-            explained.reasons.push(AnswerReason::Extended(answer_source::describe_query_result(&lookup)));
+            explained
+                .reasons
+                .push(AnswerReason::Extended(answer_source::describe_query_result(&lookup)));
         }
 
         if context.json {
@@ -93,7 +98,11 @@ impl ExplainCommand {
         }
     }
 
-    fn show(context: &mut CommandContext, explanation: &NameExplanation, lookup: &LookupResult) -> Result<()> {
+    fn show(
+        context: &mut CommandContext,
+        explanation: &NameExplanation,
+        lookup: &LookupResult,
+    ) -> Result<()> {
         // Such as `localhost`.
         let is_built_in =
             explanation.page.is_none() && explanation.code == Some(ResponseCode::NoError);
@@ -128,14 +137,23 @@ impl ExplainCommand {
             out.extend(last.row.map(|row| cards.render_final_change(&row)));
         }
         if !explanation.operations.is_empty() {
-            out += &proposals::render_operations(&explanation.operations, &known, style, &ReviewsById::default());
+            out += &proposals::render_operations(
+                &explanation.operations,
+                &known,
+                style,
+                &ReviewsById::default(),
+            );
         }
         context.print_paged(&out)
     }
 }
 
 /// The records of the name, and the end of its aliases.
-fn render_answer(context: &mut CommandContext, explained: &NameExplanation, lookup: &LookupResult) -> String {
+fn render_answer(
+    context: &mut CommandContext,
+    explained: &NameExplanation,
+    lookup: &LookupResult,
+) -> String {
     let sets = context.entry_records(explained);
     let mut table = TextTable::new(["", "", ""]);
     let mut records = Vec::new();
@@ -147,20 +165,28 @@ fn render_answer(context: &mut CommandContext, explained: &NameExplanation, look
             .extend(set.rdata.iter().filter_map(|data| record_kinds::describe(set.rtype, &data.0)));
     }
     for record in record_kinds::sort_for_listing(records.iter()) {
-        table.add_row([text_cell(""), text_cell(record.label.to_lowercase()), text_cell(sanitize(&record.value_with_detail()))]);
+        table.add_row([
+            text_cell(""),
+            text_cell(record.label.to_lowercase()),
+            text_cell(sanitize(&record.value_with_detail())),
+        ]);
     }
     for record in lookup.records.iter().filter(|record| {
         sets.iter().all(|set| set.rtype != record.rtype) || record.name != lookup.name
     }) {
         let kind = if record.rtype == RecordType::A { "address" } else { "alias" };
-        table.add_row([text_cell(""), text_cell(kind), text_cell(sanitize(record.data.trim_end_matches('.')))]);
+        table.add_row([
+            text_cell(""),
+            text_cell(kind),
+            text_cell(sanitize(record.data.trim_end_matches('.'))),
+        ]);
     }
 
-    let fault = lookup
-        .missing_alias_target()
-        .map(|target| format_list_item(&format!("the alias leads nowhere: {target} does not exist")));
-    let fault =
-        fault.or_else(|| lookup.has_alias_loop().then(|| format_list_item("the aliases form a loop")));
+    let fault = lookup.missing_alias_target().map(|target| {
+        format_list_item(&format!("the alias leads nowhere: {target} does not exist"))
+    });
+    let fault = fault
+        .or_else(|| lookup.has_alias_loop().then(|| format_list_item("the aliases form a loop")));
     table.render(context.style) + &fault.unwrap_or_default()
 }
 
@@ -185,21 +211,31 @@ fn render_decision(context: &mut CommandContext, explained: &NameExplanation) ->
     let unsealed = served.filter(|_| explained.set_by().is_none());
     let ids = waiting.iter().map(|proposal| proposal.deciding_batch().unwrap_or(proposal.id));
     let reviews = &context.fetch_reviews(&page, ids.chain(unsealed)).unwrap_or_default();
-    let cards = TerminalCardRenderer { known: &context.load_key_names(), reviews, style: context.style };
+    let cards =
+        TerminalCardRenderer { known: &context.load_key_names(), reviews, style: context.style };
     let mut out = match unsealed.map(|id| (id, reviews.get(id))) {
-        Some((_, Some(review))) => cards.render_change(review) + &render_lent_votes(review, cards.known),
+        Some((_, Some(review))) => {
+            cards.render_change(review) + &render_lent_votes(review, cards.known)
+        }
         Some((id, None)) => format!("set by the proposal {}\n", id.short()),
         None => render_last_changes(context, explained, &cards),
     };
     out.extend(waiting.iter().filter_map(|proposal| cards.render_operation(proposal)));
 
     let seal = cards::fetch_next_seal_status(context, &page, &[], &explained.operations)?;
-    out.extend(seal.and_then(|seal| cards::describe_finality_delay(&seal, cards.known)).map(|why| format_list_item(&why)));
+    out.extend(
+        seal.and_then(|seal| cards::describe_finality_delay(&seal, cards.known))
+            .map(|why| format_list_item(&why)),
+    );
     Ok(out)
 }
 
 /// The rows of the timeline that have set or removed the name.
-fn render_last_changes(context: &mut CommandContext, explained: &NameExplanation, cards: &TerminalCardRenderer<'_>) -> String {
+fn render_last_changes(
+    context: &mut CommandContext,
+    explained: &NameExplanation,
+    cards: &TerminalCardRenderer<'_>,
+) -> String {
     let mut out = String::new();
     for last in timeline::fetch_last_changes(context, explained) {
         out += &match &last.row {
@@ -225,8 +261,10 @@ fn render_last_changes(context: &mut CommandContext, explained: &NameExplanation
 fn render_lent_votes(review: &ChangeReview, known: &KeyNames) -> String {
     let voters =
         review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
-    let names: Vec<String> =
-        voters.filter(|voter| voter.has_lent_power).map(|voter| known.name_or_abbreviation(&voter.key)).collect();
+    let names: Vec<String> = voters
+        .filter(|voter| voter.has_lent_power)
+        .map(|voter| known.name_or_abbreviation(&voter.key))
+        .collect();
     if names.is_empty() {
         String::new()
     } else {
@@ -247,17 +285,24 @@ fn render_other_reasons(context: &mut CommandContext, explained: &NameExplanatio
         }
         _ => true,
     });
-    rest.sentences(context.load_key_names().people()).iter().map(|sentence| format_list_item(sentence)).collect()
+    rest.sentences(context.load_key_names().people())
+        .iter()
+        .map(|sentence| format_list_item(sentence))
+        .collect()
 }
 
 /// Whether the name is in a real page, and the system's resolver cannot be using this node.
-fn is_bypassed_by_system(context: &mut CommandContext, explained: &NameExplanation) -> Result<bool> {
+fn is_bypassed_by_system(
+    context: &mut CommandContext,
+    explained: &NameExplanation,
+) -> Result<bool> {
     let Some(step) = &explained.page else { return Ok(false) };
     if Features::is_nameserver(&context.data_dir()?)
         || context.node_status()?.dns.iter().any(|address| address.port() == 53)
     {
         return Ok(false);
     }
-    let excerpt = context.fetch_page_excerpt(ExcerptQuery::only(&step.page.to_string(), ExcerptSubject::Overview));
+    let excerpt = context
+        .fetch_page_excerpt(ExcerptQuery::only(&step.page.to_string(), ExcerptSubject::Overview));
     Ok(!excerpt.is_ok_and(|excerpt| excerpt.page.is_some_and(|page| page.summary.demonstration)))
 }

@@ -16,16 +16,15 @@ use crate::{
     api::links::ParentPage,
     client::{
         AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, QuestionKind,
-        Result, ZoneFile, founding::FoundingSpec, links::LinkSubmission, pages::lookup, participant,
-        presence::parse_person_name, propose::hosts::SuffixPolicy,
+        Result, ZoneFile, founding::FoundingSpec, links::LinkSubmission, pages::lookup,
+        participant, presence::parse_person_name, propose::hosts::SuffixPolicy,
     },
     clock,
     page::outside_use::OutsideUse,
     text::{
-        display_domain,
+        display_domain, display_page_name,
         founding::warn_if_https_impossible,
-        links::{link_command, format_parent_name},
-        display_page_name,
+        links::{format_parent_name, link_command},
         shell_word::quote_page_name,
     },
     util::plural::format_count,
@@ -211,7 +210,9 @@ fn parse_page_name(text: &str) -> std::result::Result<Name, String> {
         let suggestion = text.split_whitespace().collect::<Vec<_>>().join("-").to_lowercase();
 
         match args::parse_name(&suggestion) {
-            Ok(name) if !suggestion.is_empty() => format!("{refusal}. Try {}", quote_page_name(&name)),
+            Ok(name) if !suggestion.is_empty() => {
+                format!("{refusal}. Try {}", quote_page_name(&name))
+            }
             _ => refusal.to_string(),
         }
     })
@@ -271,13 +272,18 @@ fn offer_link(context: &mut CommandContext, founded: &FoundedPage) -> Result<boo
         ParentPage::Stored { .. } => return Ok(false),
     };
 
-    let aim = format!("{} resolves for all readers of {}", display_domain(name), format_parent_name(name));
+    let aim = format!(
+        "{} resolves for all readers of {}",
+        display_domain(name),
+        format_parent_name(name)
+    );
     let question = format!("With a link, {aim}. Request the link? [Y/n]");
     if context.may_ask(QuestionKind::Dialogue) && beginning::is_yes(terminal::prompt(&question)?) {
         return Ok(true);
     }
 
-    let own_keys = participant::own_participant_keys(context, &parent.to_string()).unwrap_or_default();
+    let own_keys =
+        participant::own_participant_keys(context, &parent.to_string()).unwrap_or_default();
     let verb = if own_keys.is_empty() { "request" } else { "propose" };
     let command = link_command(verb, name, founded.invitation.page);
     context.show_note(format!("with a link, {aim}\nTo {verb} the link: `{command}`"));
@@ -305,7 +311,9 @@ fn explain_link(context: &CommandContext, name: &Name, link: &LinkSubmission) {
     let id = link.id().short();
 
     context.show_note(match link {
-        LinkSubmission::Proposed(_) => format!("you proposed the link in {parent}, as proposal {id}"),
+        LinkSubmission::Proposed(_) => {
+            format!("you proposed the link in {parent}, as proposal {id}")
+        }
         LinkSubmission::Requested(_) => format!(
             "you asked {parent} for the link. `djdns request status {id}` shows the decision"
         ),

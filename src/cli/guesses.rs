@@ -28,7 +28,8 @@ const STATUS: CommandTip = ("to see what needs attention", "djdns status");
 const CONSOLE_TIP: CommandTip = ("to open the console in a browser", "djdns open");
 const AUTOSTART_TIP: CommandTip = ("to start djdns now and at each login", "djdns autostart");
 const SETTINGS_TIP: CommandTip = ("to see how to change that setting", "djdns config set --help");
-const RELOAD_TIP: CommandTip = ("to make the daemon read its configuration again", "djdns config reload");
+const RELOAD_TIP: CommandTip =
+    ("to make the daemon read its configuration again", "djdns config reload");
 const MACHINES_TIP: CommandTip = ("to list your machines", "djdns machines");
 const RECORDS_TIP: CommandTip = ("to list your names", "djdns names");
 const UPGRADE_TIP: CommandTip =
@@ -206,7 +207,8 @@ pub(super) fn add_tips(
 
 fn command_tips(command: Command, arguments: &[OsString]) -> Option<&'static [CommandTip]> {
     let word = find_unknown_command(command, arguments)?.to_ascii_lowercase();
-    let (_, tips) = TIPS_BY_GUESSED_WORD.iter().find(|(words, _)| words.contains(&word.as_str()))?;
+    let (_, tips) =
+        TIPS_BY_GUESSED_WORD.iter().find(|(words, _)| words.contains(&word.as_str()))?;
     Some(tips)
 }
 

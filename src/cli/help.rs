@@ -61,7 +61,10 @@ const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
 ];
 
 /// The commands of a group, in order.
-fn commands_in_group<'a>(command: &'a Command, (title, names): &(&str, &[&str])) -> Vec<&'a Command> {
+fn commands_in_group<'a>(
+    command: &'a Command,
+    (title, names): &(&str, &[&str]),
+) -> Vec<&'a Command> {
     let of_features = FeatureCommand::GROUPS.iter().filter(|(group, _)| group == title);
     let mut all = Vec::new();
     for name in *names {

@@ -11,7 +11,7 @@ use serde::Serialize;
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
-    output::{self, TextColor, TerminalStyle},
+    output::{self, TerminalStyle, TextColor},
     page::successors::{self, SuccessionJson},
     proposals::{self, cards::TerminalCardRenderer, single},
     requests, retry,
@@ -39,7 +39,7 @@ use crate::{
         plain_text::format_list_item,
         quorum,
         review::standing,
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
     },
     time::date,
     util::plural::join_displayed,
@@ -158,18 +158,31 @@ impl InboxCommand {
             }
             for page in &inbox.pages {
                 let ids = Vec::from_iter(page.ids());
-                reviews.extend(context.fetch_reviews_for_viewers(&page.page_id.to_string(), &ids, &viewers)?);
+                reviews.extend(context.fetch_reviews_for_viewers(
+                    &page.page_id.to_string(),
+                    &ids,
+                    &viewers,
+                )?);
             }
         }
 
         let is_at_terminal = context.may_ask(QuestionKind::Dialogue) && io::stdout().is_terminal();
-        let asked = if is_at_terminal { review::filter_signable_inboxes(context, &inboxes)? } else { Vec::new() };
+        let asked = if is_at_terminal {
+            review::filter_signable_inboxes(context, &inboxes)?
+        } else {
+            Vec::new()
+        };
 
         let mut text = successors::render_waiting(context, &renewals)?;
         let keys = context.selected_or_own_keys(self.author.key.as_deref())?;
         let cards = TerminalCardRenderer::new(&known, context.style);
         text.extend(setbacks.iter().map(|own| cards.render_setback(own)));
-        text.extend(context.objected_proposals(&keys)?.iter().map(|own| cards.render_objected_proposal(own)));
+        text.extend(
+            context
+                .objected_proposals(&keys)?
+                .iter()
+                .map(|own| cards.render_objected_proposal(own)),
+        );
 
         let mut shown = HashSet::new();
         let view = InboxRenderer {
@@ -199,7 +212,11 @@ impl InboxCommand {
         // Only a person at a terminal sees changes. A script must not use them up.
         let mut changes = Vec::new();
         if is_at_terminal {
-            changes = timeline::fetch_unseen_changes(context, self.author.key.as_deref(), unseen::CHANGES_PER_PAGE_MAX)?;
+            changes = timeline::fetch_unseen_changes(
+                context,
+                self.author.key.as_deref(),
+                unseen::CHANGES_PER_PAGE_MAX,
+            )?;
         }
         text += &unseen::render(&changes, &view, !text.is_empty());
         if !text.is_empty() {
@@ -250,10 +267,19 @@ struct InboxRenderer<'a> {
 
 impl InboxRenderer<'_> {
     /// The pages and notices of an inbox. If the user `is_asked` about its items, they come later, each with its question.
-    fn render_inbox(&self, inbox: &client::Inbox, is_asked: bool, shown: &mut HashSet<Id>) -> String {
+    fn render_inbox(
+        &self,
+        inbox: &client::Inbox,
+        is_asked: bool,
+        shown: &mut HashSet<Id>,
+    ) -> String {
         let mut parts = Vec::new();
         for page in &inbox.pages {
-            parts.push(if is_asked { self.render_overview(page) } else { self.render_page(page, shown) });
+            parts.push(if is_asked {
+                self.render_overview(page)
+            } else {
+                self.render_page(page, shown)
+            });
         }
         parts.push(self.render_notices(inbox));
 
@@ -270,13 +296,17 @@ impl InboxRenderer<'_> {
             }
         });
         let reader = inbox.key.to_string();
-        let notices = (inbox.removed.iter().map(|removal| describe_key_removal(removal, removal.by == reader, self.known)))
-            .chain(obstacles)
-            .chain(inbox.unhosted.iter().map(|page| unhosted_problem(page).to_string()))
-            .chain(inbox.offered.iter().map(describe_offered_page));
+        let notices = (inbox
+            .removed
+            .iter()
+            .map(|removal| describe_key_removal(removal, removal.by == reader, self.known)))
+        .chain(obstacles)
+        .chain(inbox.unhosted.iter().map(|page| unhosted_problem(page).to_string()))
+        .chain(inbox.offered.iter().map(describe_offered_page));
 
-        let mut out: String =
-            notices.map(|text| self.style.paint(TextColor::Notice, &format_list_item(&text))).collect();
+        let mut out: String = notices
+            .map(|text| self.style.paint(TextColor::Notice, &format_list_item(&text)))
+            .collect();
         if !inbox.offered.is_empty() {
             out += &(self.style.paint(TextColor::Dim, COMPARE_ID_ADVICE) + "\n");
         }
@@ -297,7 +327,9 @@ impl InboxRenderer<'_> {
         if !repeated.is_empty() {
             out += &format!("shown above: {}\n", join_displayed(&repeated, ", "));
         }
-        out + &describe_unlisted(page) + &self.render_next_steps(suggest_commands(page)) + &self.render_next_steps(suggest_bulk_commands(page))
+        out + &describe_unlisted(page)
+            + &self.render_next_steps(suggest_commands(page))
+            + &self.render_next_steps(suggest_bulk_commands(page))
     }
 
     /// What the questions about the items of a page do not tell. Usually empty.
@@ -345,7 +377,10 @@ fn describe_unlisted(page: &PageInbox) -> String {
     match page.more {
         0 => String::new(),
         more => {
-            format!("and {more} more proposals: see `djdns proposals {}`\n", quote_page_name(&page.page))
+            format!(
+                "and {more} more proposals: see `djdns proposals {}`\n",
+                quote_page_name(&page.page)
+            )
         }
     }
 }

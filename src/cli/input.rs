@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::{
     client::{
         ClientError, Result,
-        input::{InputSource, InputLimit},
+        input::{InputLimit, InputSource},
     },
     os::stdio,
 };

@@ -94,7 +94,8 @@ impl JoinCommand {
         join::parse_invitation(&self.line)?;
         let loan = self.lend_to.as_deref().map(|to| LoanChoice::new(to, self.allow_concentration));
         let loan = loan.transpose()?;
-        let code = self.returning.recover.then(|| returning::read_recovery_code(context)).transpose()?;
+        let code =
+            self.returning.recover.then(|| returning::read_recovery_code(context)).transpose()?;
         let needs_name = !self.only_follow && code.is_none();
         let name = if needs_name { beginning::ask_user_name(context, self.name)? } else { None };
         self.beginning.offer_to_start_daemon(context)?;
@@ -164,7 +165,11 @@ impl JoinCommand {
 }
 
 /// Asks a user at a terminal for an invitation that is missing, or for the rest of one that the shell has cut off.
-fn prompt_for_invitation(context: &CommandContext, lines: &mut Vec<String>, recovers: bool) -> Result<()> {
+fn prompt_for_invitation(
+    context: &CommandContext,
+    lines: &mut Vec<String>,
+    recovers: bool,
+) -> Result<()> {
     let is_cut_off = lines.join(" ").parse::<Invitation>() == Err(InvitationRefusal::Damaged);
 
     if (lines.is_empty() || is_cut_off) && context.may_ask(QuestionKind::Consent) {
@@ -191,9 +196,16 @@ fn prompt_for_invitation(context: &CommandContext, lines: &mut Vec<String>, reco
     Ok(())
 }
 
-fn explain_missing_page(context: &mut CommandContext, trusted: &TrustedPage, is_inviter_reachable: bool) {
+fn explain_missing_page(
+    context: &mut CommandContext,
+    trusted: &TrustedPage,
+    is_inviter_reachable: bool,
+) {
     let Some(joining) = trusted.joining.as_ref().filter(|_| !trusted.is_here()) else { return };
-    context.show_note(format!("{}\n`djdns status` shows when the page is here", sanitize(&joining.words)));
+    context.show_note(format!(
+        "{}\n`djdns status` shows when the page is here",
+        sanitize(&joining.words)
+    ));
     if !is_inviter_reachable && context.find_send_denied_problem().is_none() {
         context.show_note(format!(
             "this invitation does not lead to a machine that is online\n\

@@ -8,7 +8,7 @@ use super::{output::print_json, retry::ReportWithSetbacks};
 use crate::{
     api::{
         light::LightCopyReport,
-        lookup::{NameExplanation, LookupResult},
+        lookup::{LookupResult, NameExplanation},
         peers::PeerList,
         report::{Status, connections::ConnectionsReport},
     },

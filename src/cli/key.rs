@@ -153,7 +153,9 @@ impl KeyCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.what {
             KeySubcommand::New { name, passphrase } => {
-                let key = context.new_key_with_passphrase(&name, &mut || prompt_optional_passphrase(&name, passphrase))?;
+                let key = context.new_key_with_passphrase(&name, &mut || {
+                    prompt_optional_passphrase(&name, passphrase)
+                })?;
                 show_key(context, &key)?;
                 context.show_note(format!(
                     "share the public key. Keep the key file secret\n\
@@ -162,7 +164,9 @@ impl KeyCommand {
                 Ok(())
             }
             KeySubcommand::List => list_keys(context),
-            KeySubcommand::Code { name, key } => recovery::print_recovery_code(context, name.or(key).as_deref()),
+            KeySubcommand::Code { name, key } => {
+                recovery::print_recovery_code(context, name.or(key).as_deref())
+            }
             KeySubcommand::Replace { name, stolen, keep, resume, yes } => {
                 let asks = !yes && context.may_ask(QuestionKind::Dialogue);
                 let answers = TheftAnswers { stolen, kept: keep, asks };
@@ -193,10 +197,17 @@ impl KeyCommand {
                 let passphrase = &mut || prompt_optional_passphrase(&name, passphrase);
                 show_key(
                     context,
-                    &context.import_key_with_passphrase(&name, &file, &mut open_file_or_stdin(&file)?, passphrase)?,
+                    &context.import_key_with_passphrase(
+                        &name,
+                        &file,
+                        &mut open_file_or_stdin(&file)?,
+                        passphrase,
+                    )?,
                 )
             }
-            KeySubcommand::Export { name, output: None } => output::print(&context.export_key(&name)?),
+            KeySubcommand::Export { name, output: None } => {
+                output::print(&context.export_key(&name)?)
+            }
             KeySubcommand::Export { name, output: Some(path) } => {
                 context.export_key_to(&name, &path)?;
                 // A USB stick usually has no permissions that would protect the file.
@@ -218,7 +229,9 @@ fn open_file_or_stdin(file: &Path) -> Result<Box<dyn io::Read>> {
     if file.as_os_str() == "-" {
         return Ok(Box::new(io::stdin().lock()));
     }
-    Ok(Box::new(File::open(file).map_err(|error| ClientError::from_file_error("read", file, &error))?))
+    Ok(Box::new(
+        File::open(file).map_err(|error| ClientError::from_file_error("read", file, &error))?,
+    ))
 }
 
 fn list_keys(context: &CommandContext) -> Result<()> {
@@ -232,7 +245,11 @@ fn list_keys(context: &CommandContext) -> Result<()> {
     let mut table = TextTable::new(["NAME", "KEY", "ENCRYPTED"]);
     for key in &keys {
         let encrypted = if key.is_encrypted { "yes" } else { "no" };
-        table.add_row([text_cell(&key.name).with_color(TextColor::Bold), text_cell(key.key), text_cell(encrypted)]);
+        table.add_row([
+            text_cell(&key.name).with_color(TextColor::Bold),
+            text_cell(key.key),
+            text_cell(encrypted),
+        ]);
     }
     output::print(&table.render(context.style))
 }

@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::{
     context::CommandContext,
-    output::{self, TextColor, TerminalStyle, sanitize},
+    output::{self, TerminalStyle, TextColor, sanitize},
     status::client_despite_config_error,
     terminal::TerminalUi,
 };
@@ -46,7 +46,8 @@ impl LogsCommand {
             if context.json {
                 return output::print_json(&part);
             }
-            let text: String = part.lines.iter().map(|line| format_log_line(line, context.style)).collect();
+            let text: String =
+                part.lines.iter().map(|line| format_log_line(line, context.style)).collect();
             return context.print_paged(&text);
         }
         loop {
@@ -85,6 +86,9 @@ mod tests {
             target: "djdns".into(),
             message: "a\x1b[2J\nb".into(),
         };
-        assert_eq!(format_log_line(&line, TerminalStyle::plain()), "2027-01-15T08:00:00Z warn  a\u{fffd}[2J. b\n");
+        assert_eq!(
+            format_log_line(&line, TerminalStyle::plain()),
+            "2027-01-15T08:00:00Z warn  a\u{fffd}[2J. b\n"
+        );
     }
 }

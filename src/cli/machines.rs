@@ -136,7 +136,9 @@ impl MachinesCommand {
         }
 
         let club = match &self.action {
-            Some(MachinesSubcommand::Add { club, .. } | MachinesSubcommand::Remove { club, .. }) => club.clone(),
+            Some(
+                MachinesSubcommand::Add { club, .. } | MachinesSubcommand::Remove { club, .. },
+            ) => club.clone(),
             None => None,
         };
         // `list` is no subcommand, because a club may have that name.
@@ -158,9 +160,17 @@ impl MachinesCommand {
         }
         let lists = match self.action {
             None if context.json => lists,
-            None => return output::print(&render_machine_lists(context, &lists, clock::wall_clock_now())?),
+            None => {
+                return output::print(&render_machine_lists(
+                    context,
+                    &lists,
+                    clock::wall_clock_now(),
+                )?);
+            }
             Some(MachinesSubcommand::Add { name, .. }) => add(context, &lists, name.as_deref())?,
-            Some(MachinesSubcommand::Remove { name, lost, .. }) => remove(context, &lists, &name, lost)?,
+            Some(MachinesSubcommand::Remove { name, lost, .. }) => {
+                remove(context, &lists, &name, lost)?
+            }
         };
         if context.json {
             let mut clubs = Vec::new();
@@ -221,7 +231,11 @@ fn list_club_machines(
     Ok((machines.collect(), members.len().saturating_sub(MEMBERS_LISTED_MAX)))
 }
 
-fn render_machine_lists(context: &mut CommandContext, lists: &[MemberMachines], now: Timestamp) -> Result<String> {
+fn render_machine_lists(
+    context: &mut CommandContext,
+    lists: &[MemberMachines],
+    now: Timestamp,
+) -> Result<String> {
     let details = context.details;
     let mut lines = Vec::new();
     for list in lists {
@@ -252,7 +266,10 @@ fn render_machine_lists(context: &mut CommandContext, lists: &[MemberMachines], 
             let state = state.map(|state| format!("; {state}")).unwrap_or_default();
             let label = label(machine);
             let padding = " ".repeat(width - super::wrap::display_width(&label));
-            lines.push(format!("  {label}{padding}  {}{state}", text::describe_machine(machine, now)));
+            lines.push(format!(
+                "  {label}{padding}  {}{state}",
+                text::describe_machine(machine, now)
+            ));
             lines.extend(details.then(|| format!("    {}", machine.node)));
         }
         if list.this_machine().is_none() {
@@ -306,7 +323,8 @@ fn remove(
     is_lost: bool,
 ) -> Result<Vec<MemberMachines>> {
     let all = || lists.iter().flat_map(|list| &list.machines);
-    let mut named = all().filter(|machine| is_same_name(&machine.name, &normalize_typed_name(name)));
+    let mut named =
+        all().filter(|machine| is_same_name(&machine.name, &normalize_typed_name(name)));
     let Some(node) = named.next().map(|machine| machine.node) else {
         return Err(ClientError::not_found(format!(
             "you have no machine called `{}`\n`djdns machines` lists your machines",

@@ -43,14 +43,19 @@ struct MemberProposalsJson {
 }
 
 /// The names of the command line, followed by the lines of a file.
-pub(crate) fn append_names_from_file(mut names: Vec<String>, file: Option<&Path>) -> Result<Vec<String>> {
+pub(crate) fn append_names_from_file(
+    mut names: Vec<String>,
+    file: Option<&Path>,
+) -> Result<Vec<String>> {
     if let Some(file) = file {
         let lines = read_lines(file)?;
         let is_header = |text: &str| {
             ["name", "names", "member", "members", "key"].contains(&text.to_lowercase().as_str())
         };
         let has_header = lines.len() > 1 && is_header(&normalize_typed_name(&lines[0].1));
-        names.extend(lines.iter().skip(has_header.into()).map(|(_, line)| normalize_typed_name(line)));
+        names.extend(
+            lines.iter().skip(has_header.into()).map(|(_, line)| normalize_typed_name(line)),
+        );
     }
     Ok(names)
 }
@@ -83,7 +88,10 @@ fn read_lines(file: &Path) -> Result<Vec<(usize, String)>> {
 }
 
 /// The people of a file that has `KEY[=POWER] CODE` on each line.
-pub(crate) fn read_newcomers(context: &mut CommandContext, file: &Path) -> Result<Vec<NewParticipant>> {
+pub(crate) fn read_newcomers(
+    context: &mut CommandContext,
+    file: &Path,
+) -> Result<Vec<NewParticipant>> {
     let mut people = Vec::new();
 
     for (number, line) in read_lines(file)? {
@@ -120,7 +128,11 @@ pub(crate) fn describe_unlisted(listed: usize, members: usize) -> String {
 }
 
 /// Prints the ids to vote on to standard output, and the proposal to standard error.
-pub(crate) fn print_proposed_members(context: &mut CommandContext, page: &str, proposed: &ProposedMembers) -> Result<()> {
+pub(crate) fn print_proposed_members(
+    context: &mut CommandContext,
+    page: &str,
+    proposed: &ProposedMembers,
+) -> Result<()> {
     if context.json {
         return output::print_json(&MemberProposalsJson {
             page: proposed.page.to_string(),
@@ -134,7 +146,11 @@ pub(crate) fn print_proposed_members(context: &mut CommandContext, page: &str, p
 }
 
 /// Says what these proposals and batches do, and how the other members vote on them.
-pub(crate) fn print_proposal_details(context: &mut CommandContext, page: &str, ids: &[Id]) -> Result<()> {
+pub(crate) fn print_proposal_details(
+    context: &mut CommandContext,
+    page: &str,
+    ids: &[Id],
+) -> Result<()> {
     if context.quiet {
         return Ok(());
     }
@@ -143,7 +159,8 @@ pub(crate) fn print_proposal_details(context: &mut CommandContext, page: &str, i
     let reviews = context.fetch_reviews(page, ids.iter().copied())?;
     let mut needs_votes = false;
     for review in ids.iter().filter_map(|id| reviews.get(*id)) {
-        context.show_note(sentences::render_review(review, &known, TerminalStyle::plain()).trim_end());
+        context
+            .show_note(sentences::render_review(review, &known, TerminalStyle::plain()).trim_end());
 
         if let Some(votes) = &review.votes {
             context.show_note(format!("  {}", sanitize(&votes.line(known.reader()))));

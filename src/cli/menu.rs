@@ -40,7 +40,8 @@ impl MenuCommand {
             })?;
             context.show_note(format!("added djdns to the menu of programs ({})", file.display()));
         } else if let Some(file) = menu::entry(&program) {
-            menu::remove(&file).map_err(|error| ClientError::from_file_error("removed", &file, &error))?;
+            menu::remove(&file)
+                .map_err(|error| ClientError::from_file_error("removed", &file, &error))?;
             context.show_note("removed djdns from the menu of programs");
         } else {
             context.show_note("the menu of programs has no entry that this program has added");

@@ -94,7 +94,9 @@ impl NamesCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let list_changes = !context.json;
         match self.action {
-            None | Some(NamesSubcommand::List) => list(context, self.page, &self.find.unwrap_or_default()),
+            None | Some(NamesSubcommand::List) => {
+                list(context, self.page, &self.find.unwrap_or_default())
+            }
             Some(NamesSubcommand::Rename { old, new, casting }) => {
                 let options = ProposeOptions { list_changes, ..casting.options() };
                 let proposed = rename(context, &old, &new, &options).map_err(|error| {
@@ -203,15 +205,18 @@ fn render_table(context: &mut CommandContext, page: &str, names: &[ListedName]) 
         let mut lines: Vec<(String, String)> = name
             .descriptions()
             .iter()
-            .map(|record| (record.label.to_lowercase(), format!("{}{state}", record.value_with_detail())))
+            .map(|record| {
+                (record.label.to_lowercase(), format!("{}{state}", record.value_with_detail()))
+            })
             .collect();
         if name.more > 0 {
             lines.push((String::new(), format!("and {} more", name.more)));
         }
         lines.extend(name.fault.clone().map(|fault| ("dead".to_owned(), fault)));
         for id in &name.proposals {
-            let aim =
-                reviews.get(*id).map(|review| sentences::render_text(&review.description.aim(), &known));
+            let aim = reviews
+                .get(*id)
+                .map(|review| sentences::render_text(&review.description.aim(), &known));
             lines.push((
                 "proposed".to_owned(),
                 format!("{} waits for votes {}", id.short(), aim.unwrap_or_default()),
@@ -219,7 +224,11 @@ fn render_table(context: &mut CommandContext, page: &str, names: &[ListedName]) 
         }
 
         for (kind, value) in lines {
-            table.add_row([text_cell(display_domain(&name.name)), text_cell(kind), text_cell(output::sanitize(&value))]);
+            table.add_row([
+                text_cell(display_domain(&name.name)),
+                text_cell(kind),
+                text_cell(output::sanitize(&value)),
+            ]);
         }
     }
     Ok(table.render(context.style))

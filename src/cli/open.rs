@@ -55,7 +55,8 @@ impl OpenCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(name) = &self.name {
             let url = Features::web_url(context, name)?;
-            if let Some(web) = context.find_web_target(name)?.filter(|web| web.trouble().is_some()) {
+            if let Some(web) = context.find_web_target(name)?.filter(|web| web.trouble().is_some())
+            {
                 context.warn(web.lines(&name.to_host()));
             }
             if context.json {

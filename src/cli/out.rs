@@ -53,8 +53,13 @@ impl OutputDestination {
             _ => {}
         }
 
-        let file = PendingFile::begin_replacement(path, create_with_default_mode).map_err(failed)?;
-        Ok(OutputDestination::File { path: path.to_owned(), file: BufWriter::new(file), replaces: true })
+        let file =
+            PendingFile::begin_replacement(path, create_with_default_mode).map_err(failed)?;
+        Ok(OutputDestination::File {
+            path: path.to_owned(),
+            file: BufWriter::new(file),
+            replaces: true,
+        })
     }
 
     /// Begins a file whose name djdns has chosen. [`OutputDestination::finish`] fails if anything has that name.
@@ -64,7 +69,11 @@ impl OutputDestination {
     pub(crate) fn create_new(path: &Path) -> Result<OutputDestination> {
         let file = PendingFile::begin(path, create_with_default_mode)
             .map_err(|error| ClientError::from_file_error("written", path, &error))?;
-        Ok(OutputDestination::File { path: path.to_owned(), file: BufWriter::new(file), replaces: false })
+        Ok(OutputDestination::File {
+            path: path.to_owned(),
+            file: BufWriter::new(file),
+            replaces: false,
+        })
     }
 
     /// Whether it is a terminal.
@@ -79,12 +88,12 @@ impl OutputDestination {
     pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<()> {
         match self {
             OutputDestination::Stdout => output::print_bytes(bytes),
-            OutputDestination::Through { path, file } => {
-                file.write_all(bytes).map_err(|error| ClientError::from_file_error("written", path, &error))
-            }
-            OutputDestination::File { file, path, .. } => {
-                file.write_all(bytes).map_err(|error| ClientError::from_file_error("written", path, &error))
-            }
+            OutputDestination::Through { path, file } => file
+                .write_all(bytes)
+                .map_err(|error| ClientError::from_file_error("written", path, &error)),
+            OutputDestination::File { file, path, .. } => file
+                .write_all(bytes)
+                .map_err(|error| ClientError::from_file_error("written", path, &error)),
         }
     }
 
@@ -157,7 +166,10 @@ mod tests {
         assert!(OutputDestination::open(Some(&at("circle"))).is_err());
         assert!(OutputDestination::open(Some(dir.path())).is_err());
         let null = Path::new("/dev/null");
-        assert!(matches!(OutputDestination::open(Some(null)), Ok(OutputDestination::Through { .. })));
+        assert!(matches!(
+            OutputDestination::open(Some(null)),
+            Ok(OutputDestination::Through { .. })
+        ));
         let pipe = at("pipe");
         assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
         let reader = std::thread::spawn({

@@ -183,7 +183,8 @@ pub(crate) fn print_paged_parts(parts: impl Iterator<Item = Result<String>>) -> 
         let mut taken = String::new();
         let mut failure = None;
         let paged = write_through_pager(&mut |pager| {
-            let parts = parts.by_ref().map_while(|part| part.map_err(|error| failure = Some(error)).ok());
+            let parts =
+                parts.by_ref().map_while(|part| part.map_err(|error| failure = Some(error)).ok());
             parts
                 .inspect(|text| taken.push_str(text))
                 .try_for_each(|text| pager.write_all(text.as_bytes()))
@@ -249,7 +250,9 @@ pub(crate) fn exit_code(error: &ClientError) -> u8 {
 fn print_error(message: &str) {
     // A message may repeat a huge argument. Paths and invitations are shorter than WORD_BYTES_MAX.
     let cut = |word: &str| match word.len() > WORD_BYTES_MAX {
-        true => truncate_with_length(word.trim_end().to_owned(), 40) + &word[word.trim_end().len()..],
+        true => {
+            truncate_with_length(word.trim_end().to_owned(), 40) + &word[word.trim_end().len()..]
+        }
         false => word.to_owned(),
     };
     let message: String = message.split_inclusive([' ', '\n']).map(cut).collect();
@@ -392,6 +395,9 @@ mod tests {
     #[test]
     fn plain_style_adds_nothing() {
         assert_eq!(TerminalStyle::plain().paint(TextColor::Bad, "no"), "no");
-        assert_eq!(TerminalStyle { colour: true, width: None }.paint(TextColor::Bold, "x"), "\x1b[1mx\x1b[0m");
+        assert_eq!(
+            TerminalStyle { colour: true, width: None }.paint(TextColor::Bold, "x"),
+            "\x1b[1mx\x1b[0m"
+        );
     }
 }

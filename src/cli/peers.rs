@@ -7,7 +7,7 @@ use clap::Args;
 use super::{
     context::CommandContext,
     json,
-    output::{TextColor, TerminalStyle, sanitize},
+    output::{TerminalStyle, TextColor, sanitize},
     table::{TextTable, key_cell, number_cell, text_cell},
 };
 use crate::{
@@ -21,7 +21,7 @@ use crate::{
     client::{Result, signing::KeyNames},
     text::{peers::describe_no_peers, people::DisplayWithNames, plain_text::format_list_item},
     time::{lasted, since},
-    util::plural::{singular_or_plural, join_displayed},
+    util::plural::{join_displayed, singular_or_plural},
 };
 
 /// Show the peers of this node.
@@ -55,20 +55,34 @@ impl PeersCommand {
         let mut text =
             render(&peers, &connections.unwrap_or_default(), crate::clock::now(), context.style);
         for problem in &peers.problems {
-            text += &context.style.paint(TextColor::Notice, &format_list_item(&problem.to_string_with_names(known.people())));
+            text += &context.style.paint(
+                TextColor::Notice,
+                &format_list_item(&problem.to_string_with_names(known.people())),
+            );
         }
         context.print_paged(&text)
     }
 }
 
-fn render(peers: &PeerList, connections: &ConnectionsReport, now: u64, style: TerminalStyle) -> String {
+fn render(
+    peers: &PeerList,
+    connections: &ConnectionsReport,
+    now: u64,
+    style: TerminalStyle,
+) -> String {
     let beacon =
         peers.beacon.as_deref().unwrap_or("no beacon, because other nodes cannot reach this node");
     let mut out = format!("this node is {}\n  {beacon}\n", peers.node);
     let network = &peers.network;
-    out +=
-        &format!("  listens on {}\n  {}\n", join_displayed(&network.listening, ", "), network.reachability);
-    network.router.iter().for_each(|router| out += &format!("  {}\n", sanitize(&router.to_string())));
+    out += &format!(
+        "  listens on {}\n  {}\n",
+        join_displayed(&network.listening, ", "),
+        network.reachability
+    );
+    network
+        .router
+        .iter()
+        .for_each(|router| out += &format!("  {}\n", sanitize(&router.to_string())));
     out += &format!(
         "  DHT: {}\n",
         network.dht.as_ref().map_or_else(|| "off".to_owned(), ToString::to_string)
@@ -165,7 +179,7 @@ mod tests {
     use super::*;
     use crate::{
         api::{
-            peers::{DhtStatus, DhtState, NetworkStatus, PortMapping, RouterPorts},
+            peers::{DhtState, DhtStatus, NetworkStatus, PortMapping, RouterPorts},
             report::connections::PeerRoute,
         },
         key::SecretKey,
@@ -187,7 +201,9 @@ mod tests {
 
     #[test]
     fn a_node_without_peers_says_how_to_connect() {
-        let shown = |state| render(&report(state), &ConnectionsReport::default(), 0, TerminalStyle::plain());
+        let shown = |state| {
+            render(&report(state), &ConnectionsReport::default(), 0, TerminalStyle::plain())
+        };
         let said = shown(DhtState::Joining);
         assert!(said.contains("DMCT:0.5428:31415:a3f2c8b9\n"), "{said}");
         assert!(said.contains("`djdns connect`"), "{said}");

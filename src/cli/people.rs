@@ -47,7 +47,8 @@ pub(crate) struct InviteCommand {
 
 impl InviteCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        invite::PageInviteCommand { page: context.resolve_club(self.club)?, qr: self.qr }.run(context)
+        invite::PageInviteCommand { page: context.resolve_club(self.club)?, qr: self.qr }
+            .run(context)
     }
 }
 
@@ -164,19 +165,25 @@ impl PeopleCommand {
         let club = context.resolve_club(self.club)?;
         match self.action.unwrap_or(PeopleSubcommand::List) {
             PeopleSubcommand::List => list(context, &club),
-            PeopleSubcommand::Lending { author } => lending::show(context, &club, author.key.as_deref()),
+            PeopleSubcommand::Lending { author } => {
+                lending::show(context, &club, author.key.as_deref())
+            }
             PeopleSubcommand::Show { name } => grants::show(context, &club, &name),
             PeopleSubcommand::Remove { names, file, end_grants, signing } => {
                 let options = signing.options();
                 match (&names[..], file) {
-                    ([name], None) => grants::remove_member(context, &club, name, end_grants, &options),
+                    ([name], None) => {
+                        grants::remove_member(context, &club, name, end_grants, &options)
+                    }
                     (_, file) => {
                         let names = members::append_names_from_file(names, file.as_deref())?;
                         grants::remove_members(context, &club, &names, end_grants, &options)
                     }
                 }
             }
-            PeopleSubcommand::Prune { author } => super::seats::prune_vanished_members(context, &club, author.key.as_deref()),
+            PeopleSubcommand::Prune { author } => {
+                super::seats::prune_vanished_members(context, &club, author.key.as_deref())
+            }
             PeopleSubcommand::End { name, only, signing } => {
                 grants::revoke_grants(context, &club, &name, &only, &signing.options())
             }
@@ -213,9 +220,12 @@ fn list(context: &mut CommandContext, club: &str) -> Result<()> {
     let page = context.page_attendance(club, listing)?;
     let list = context.proposals(club, false)?;
     let mut batches = list.batches;
-    batches.retain(|batch| batch.first.iter().any(|proposal| matches!(proposal.subject, OperationSubject::Roster(_))));
+    batches.retain(|batch| {
+        batch.first.iter().any(|proposal| matches!(proposal.subject, OperationSubject::Roster(_)))
+    });
     let open = list.proposals.into_iter().filter(|proposal| {
-        proposal.name.is_none() && matches!(proposal.state, ProposalState::Open | ProposalState::Passed)
+        proposal.name.is_none()
+            && matches!(proposal.state, ProposalState::Open | ProposalState::Passed)
     });
     let proposals: Vec<_> = open.collect();
     let mut requests = context.petitions(club, false)?.petitions;
@@ -262,7 +272,8 @@ fn list(context: &mut CommandContext, club: &str) -> Result<()> {
     out += &table.render(style);
     out += &members::describe_unlisted(page.participants.len(), page.members);
 
-    let ids = batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id));
+    let ids =
+        batches.iter().map(|batch| batch.id).chain(proposals.iter().map(|proposal| proposal.id));
     let ids: Vec<_> = ids.collect();
     let reviews = context.fetch_reviews(club, ids.iter().copied())?;
     let cards = TerminalCardRenderer::new(&known, style);

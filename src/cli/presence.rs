@@ -164,7 +164,8 @@ impl HostCommand {
 
 impl UnhostCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let said = PresenceJson::from_update(&context.unhost(&self.page, self.author.key.as_deref())?);
+        let said =
+            PresenceJson::from_update(&context.unhost(&self.page, self.author.key.as_deref())?);
         said.print(context, |said| {
             format!("you withdrew your choice of a machine for {}", display_domain(&said.page))
         })
@@ -203,7 +204,8 @@ impl DelegateCommand {
             seats::offer_seat_loan(context, &self.page, key.public(), &to, &mut options)?;
         }
 
-        let update = context.delegate_with_key(&self.page, &to, &options, &key, SeatControl::Flag)?;
+        let update =
+            context.delegate_with_key(&self.page, &to, &options, &key, SeatControl::Flag)?;
         if !self.back {
             warn_if_all_must_vote(context, &self.page);
         }
@@ -232,7 +234,11 @@ impl PresenceJson {
         }
     }
 
-    fn print(self, context: &CommandContext, sentence: impl FnOnce(&PresenceJson) -> String) -> Result<()> {
+    fn print(
+        self,
+        context: &CommandContext,
+        sentence: impl FnOnce(&PresenceJson) -> String,
+    ) -> Result<()> {
         if context.json {
             return output::print_json(&self);
         }

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{
     args,
     context::CommandContext,
-    output::{self, TextColor, TerminalStyle, sanitize},
+    output::{self, TerminalStyle, TextColor, sanitize},
     sentences,
     table::{TextTable, number_cell, text_cell},
 };
@@ -31,7 +31,7 @@ use crate::{
     page::{change::ChangeKind, name::Owner},
     text::{
         display_domain,
-        people::{DisplayWithNames, DisplayNames},
+        people::{DisplayNames, DisplayWithNames},
         proposal as words,
         review::standing::INCOMPLETE_BATCH_LABEL,
         shell_word::shell_quote,
@@ -144,7 +144,8 @@ impl ProposalsCommand {
             reviews: context.fetch_reviews(&self.page, vote_target_ids(&batches, &proposals))?,
             next_seal: cards::fetch_next_seal_status(context, &self.page, &batches, &proposals)?,
         };
-        let mut text = render_proposal_list(context, &self.page, &batches, &proposals, &descriptions);
+        let mut text =
+            render_proposal_list(context, &self.page, &batches, &proposals, &descriptions);
         if more > 0 {
             text += &format!("and {more} more: --json lists all\n");
         }
@@ -170,10 +171,17 @@ pub(crate) fn render_proposal_list(
 ) -> String {
     let style = context.style;
     if !context.details
-        && let Some(cards) = (TerminalCardRenderer { known, reviews, style }).render_all(page, batches, operations, &[])
+        && let Some(cards) = (TerminalCardRenderer { known, reviews, style }).render_all(
+            page,
+            batches,
+            operations,
+            &[],
+        )
     {
-        let delay = next_seal.as_ref().and_then(|machines| cards::describe_finality_delay(machines, known));
-        return cards + &delay.map_or(String::new(), |why| style.paint(TextColor::Notice, &why) + "\n");
+        let delay =
+            next_seal.as_ref().and_then(|machines| cards::describe_finality_delay(machines, known));
+        return cards
+            + &delay.map_or(String::new(), |why| style.paint(TextColor::Notice, &why) + "\n");
     }
 
     render_batches(page, batches, known, style, reviews)
@@ -188,7 +196,8 @@ pub(crate) fn render_batches(
     style: TerminalStyle,
     reviews: &ReviewsById,
 ) -> String {
-    let mut table = TextTable::new(["BATCH", "YES", "NO", "MISSING", "EXPIRES", "BY", "OPERATIONS"]);
+    let mut table =
+        TextTable::new(["BATCH", "YES", "NO", "MISSING", "EXPIRES", "BY", "OPERATIONS"]);
     for batch in batches {
         table.add_row([
             text_cell(batch.id.short()).with_color(TextColor::Bold),
@@ -205,16 +214,23 @@ pub(crate) fn render_batches(
         let mut out = sentences::render_indented_review(review, known, style);
         if let Some(votes) = review.and_then(|review| review.votes.as_ref()) {
             let summary = votes.cast().into_iter().chain(votes.outlook());
-            let summary: Vec<String> = summary.map(|text| sentences::render_text(&text, known)).collect();
+            let summary: Vec<String> =
+                summary.map(|text| sentences::render_text(&text, known)).collect();
             out += &format!("    {}\n", style.paint(TextColor::Dim, &summary.join(" ")));
         }
-        out + &render_conflicts(&batch.rivals, known, style) + &render_first_changes(page, batch, style, review)
+        out + &render_conflicts(&batch.rivals, known, style)
+            + &render_first_changes(page, batch, style, review)
     };
     table.render_with_row_details(batches.iter().map(below), style)
 }
 
 /// The first changes of a batch, and the command that shows the others.
-fn render_first_changes(page: &str, batch: &Batch, style: TerminalStyle, review: Option<&ChangeReview>) -> String {
+fn render_first_changes(
+    page: &str,
+    batch: &Batch,
+    style: TerminalStyle,
+    review: Option<&ChangeReview>,
+) -> String {
     let mut out = String::new();
     let page = shell_quote(page);
     let id = batch.id.short();
@@ -268,7 +284,9 @@ pub(crate) fn render_operations(
             text_cell(operation.subject.named(known.people())),
         ]);
     }
-    let below = operations.iter().map(|operation| render_operation_details(operation, reviews.get(operation.id), known, style));
+    let below = operations.iter().map(|operation| {
+        render_operation_details(operation, reviews.get(operation.id), known, style)
+    });
     let mut out = table.render_with_row_details(below, style);
     // The obstacle to a page's seal is the same for all of its operations.
     let mut missing: Vec<String> = Vec::new();
@@ -299,7 +317,8 @@ fn render_operation_details(
         out += &format!("    {}\n", render_diff_line(&line, style));
     }
     for ballot in &operation.votes {
-        let reason = match review.map_or(&*ballot.reason, |_| RequestCitation::strip_from_reason(&ballot.reason))
+        let reason = match review
+            .map_or(&*ballot.reason, |_| RequestCitation::strip_from_reason(&ballot.reason))
         {
             "" => String::new(),
             reason => format!(": {reason}"),
@@ -319,9 +338,11 @@ fn render_operation_details(
     let outlook = review.and_then(|review| review.votes.as_ref()).map(VoteSummary::outlook);
     let is_open = operation.state == ProposalState::Open;
     let standing = match outlook.filter(|_| is_open && operation.votes_needed.is_none()) {
-        Some(texts) => {
-            texts.iter().map(|text| sentences::render_text(text, known)).collect::<Vec<_>>().join(" ")
-        }
+        Some(texts) => texts
+            .iter()
+            .map(|text| sentences::render_text(text, known))
+            .collect::<Vec<_>>()
+            .join(" "),
         None => explain_proposal_state(operation, known.people()),
     };
     for line in [&standing, &describe_missing_voters(operation, known)] {
@@ -368,7 +389,12 @@ fn describe_rival(rival: &RivalProposal, known: &KeyNames) -> String {
 }
 
 /// Warns that a new operation competes with open ones, and says how to have both changes.
-pub(crate) fn warn_of_rivals(context: &CommandContext, page: &str, operation: &Proposal, known: &KeyNames) {
+pub(crate) fn warn_of_rivals(
+    context: &CommandContext,
+    page: &str,
+    operation: &Proposal,
+    known: &KeyNames,
+) {
     // An equal operation on track 2 has a warning of its own.
     let others = operation
         .rivals
@@ -403,7 +429,11 @@ fn format_rival_subject(owner: Option<&Owner>, page: &str) -> String {
 }
 
 /// Prints the node's warning about what a change would cause.
-pub(crate) fn print_proposal_warning(context: &CommandContext, operation: &Proposal, known: &KeyNames) {
+pub(crate) fn print_proposal_warning(
+    context: &CommandContext,
+    operation: &Proposal,
+    known: &KeyNames,
+) {
     if let Some(warning) = operation.warning_text(known.people()) {
         context.show_note(format!("warning: {}", sanitize(&warning)));
     }
@@ -429,7 +459,8 @@ pub(crate) fn format_missing_voters<K: ToString>(
     let name = |key: &K| {
         let key = &key.to_string();
         let lends = away.iter().find(|away| away.participant == *key);
-        known.name_or_abbreviation(key) + &lends.map_or(String::new(), |away| format_delegates(away, known))
+        known.name_or_abbreviation(key)
+            + &lends.map_or(String::new(), |away| format_delegates(away, known))
     };
     let mut names: Vec<String> = awaited.iter().map(name).collect();
     if more > 0 {
@@ -440,7 +471,9 @@ pub(crate) fn format_missing_voters<K: ToString>(
 
 /// The delegates of a participant who is away.
 fn format_delegates(away: &Away, known: &KeyNames) -> String {
-    let share = |(key, bp): &(String, u16)| format!("{} to {}", format_percent(*bp), known.name_or_abbreviation(key));
+    let share = |(key, bp): &(String, u16)| {
+        format!("{} to {}", format_percent(*bp), known.name_or_abbreviation(key))
+    };
     format!(" (away, lends {})", away.to.iter().map(share).collect::<Vec<_>>().join(" and "))
 }
 
@@ -481,7 +514,7 @@ fn state_color(state: ProposalState) -> TextColor {
 pub(crate) mod tests {
     use super::*;
     use crate::{
-        api::proposal::{ProposalStateCause, FinalityDelay, Vote, VotesNeeded},
+        api::proposal::{FinalityDelay, ProposalStateCause, Vote, VotesNeeded},
         client::{Choice, Id, Name, RecordType},
         key::SecretKey,
         limits::POWER_UNITS,
@@ -495,7 +528,10 @@ pub(crate) mod tests {
     #[test]
     fn a_warning_names_what_competing_operations_change() {
         assert_eq!(format_rival_subject(Some(&owner("www")), "club."), "`www` has");
-        assert_eq!(format_rival_subject(None, "club."), "the participants and parameters of club. have");
+        assert_eq!(
+            format_rival_subject(None, "club."),
+            "the participants and parameters of club. have"
+        );
     }
 
     /// An operation of alice's that another participant has yet to vote on.
@@ -510,7 +546,12 @@ pub(crate) mod tests {
             id: Id::from_bytes([1; 32]),
             track: 1,
             author: alice,
-            subject: OperationSubject::Entry { owner: owner("a"), is_deletion: false, set, removed },
+            subject: OperationSubject::Entry {
+                owner: owner("a"),
+                is_deletion: false,
+                set,
+                removed,
+            },
             lines: vec![
                 DiffLine { kind: Some(ChangeKind::Removed), text: "a 300 A 192.0.2.42".to_owned() },
                 DiffLine { kind: Some(ChangeKind::Added), text: "a 300 A 203.0.113.5".to_owned() },
@@ -569,7 +610,15 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
     not voted yet: KEY (away, lends 60 % to demo:alice), 2 more
 ";
         let expect = expect.replace("KEY", &operation().awaited[0].stub());
-        assert_eq!(render_operations(&[operation()], &known, TerminalStyle::plain(), &ReviewsById::default()), expect);
+        assert_eq!(
+            render_operations(
+                &[operation()],
+                &known,
+                TerminalStyle::plain(),
+                &ReviewsById::default()
+            ),
+            expect
+        );
     }
 
     fn batch() -> Batch {
@@ -603,12 +652,27 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
     to vote on all of them: `djdns vote ct. 24242424`
 ";
         assert_eq!(
-            render_batches("ct.", &[batch()], &known, TerminalStyle::plain(), &ReviewsById::default()),
+            render_batches(
+                "ct.",
+                &[batch()],
+                &known,
+                TerminalStyle::plain(),
+                &ReviewsById::default()
+            ),
             expect
         );
-        assert_eq!(render_batches("ct.", &[], &known, TerminalStyle::plain(), &ReviewsById::default()), "");
+        assert_eq!(
+            render_batches("ct.", &[], &known, TerminalStyle::plain(), &ReviewsById::default()),
+            ""
+        );
         let rejected = Batch { rejecting: [Power(0), Power(POWER_UNITS)], ..batch() };
-        let shown = render_batches("ct.", &[rejected], &known, TerminalStyle::plain(), &ReviewsById::default());
+        let shown = render_batches(
+            "ct.",
+            &[rejected],
+            &known,
+            TerminalStyle::plain(),
+            &ReviewsById::default(),
+        );
         assert!(shown.contains("1–2  0–1"), "{shown}");
     }
 
@@ -631,7 +695,10 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
             page::name::Name,
         };
         let check = |seal_due: Option<Timestamp>, expect: &str| {
-            let found = explain_proposal_state(&Proposal { seal_due, ..operation() }, &DisplayNames::default());
+            let found = explain_proposal_state(
+                &Proposal { seal_due, ..operation() },
+                &DisplayNames::default(),
+            );
             assert_eq!(found, format!("1 more vote is needed{expect}"));
         };
         check(None, "");
@@ -640,7 +707,8 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
         let bob = crate::demo::key("bob").unwrap().public();
         let next = NextSigner::Turn(AlternativeSigners { first: vec![bob], more: 0 });
         let progress = SealProgress { page: Name::root(), percent: None, next };
-        let delay = FinalityDelay::Sealing(Box::new(Problem::new(ProblemKind::SealPending(progress))));
+        let delay =
+            FinalityDelay::Sealing(Box::new(Problem::new(ProblemKind::SealPending(progress))));
         let held = Proposal { seal_due: Some(Timestamp(1)), delay: Some(delay), ..operation() };
         assert_eq!(
             explain_proposal_state(&held, KeyNames::just(bob, "bob").people()),

@@ -39,7 +39,7 @@ use crate::{
     text::{
         self,
         change::diff,
-        people::{DisplayWithNames, DisplayNames},
+        people::{DisplayNames, DisplayWithNames},
     },
 };
 
@@ -325,19 +325,28 @@ impl ProposeCommand {
                     Reverted::Batch(proposed) => batch::show(context, &proposed, false),
                 }
             }
-            (Some(ProposeSubcommand::One(SingleOperationSubcommand::Delete { owner, rtype: None, below })), None) => {
-                removal::run(context, &page, owner, below, &options)
-            }
-            (Some(ProposeSubcommand::One(SingleOperationSubcommand::Participant { change })), None) => {
-                change.run(context, &page, &options)
-            }
+            (
+                Some(ProposeSubcommand::One(SingleOperationSubcommand::Delete {
+                    owner,
+                    rtype: None,
+                    below,
+                })),
+                None,
+            ) => removal::run(context, &page, owner, below, &options),
+            (
+                Some(ProposeSubcommand::One(SingleOperationSubcommand::Participant { change })),
+                None,
+            ) => change.run(context, &page, &options),
             (Some(ProposeSubcommand::One(what)), None) => {
                 let proposal = context.propose(&page, &what.to_change()?, &options)?;
                 print_proposal(context, &page, &proposal)
             }
             (None, Some(petition)) => {
-                let key =
-                    crate::client::participant::unlock_participant_key(context, &page, options.key.as_deref())?;
+                let key = crate::client::participant::unlock_participant_key(
+                    context,
+                    &page,
+                    options.key.as_deref(),
+                )?;
                 match context.propose_petition_as_batch(&page, &petition, &options, &key)? {
                     (proposal, None) => print_proposal(context, &page, &proposal),
                     (_, Some(proposed)) => batch::show(context, &proposed, false),
@@ -360,7 +369,9 @@ impl SingleOperationSubcommand {
         Ok(match self {
             SingleOperationSubcommand::Set(record) => Change::Set(record.to_record()?),
             SingleOperationSubcommand::Add(record) => Change::Add(record.to_record()?),
-            SingleOperationSubcommand::Delete { owner, rtype, .. } => Change::Delete { name: owner, rtype },
+            SingleOperationSubcommand::Delete { owner, rtype, .. } => {
+                Change::Delete { name: owner, rtype }
+            }
             SingleOperationSubcommand::Link(subpage) => subpage.to_link_change(),
             SingleOperationSubcommand::Relink(subpage) => subpage.to_relink_change(),
             SingleOperationSubcommand::Unlink { label } => Change::Unlink { label },
@@ -393,7 +404,8 @@ impl ParticipantSubcommand {
                         members.push(key);
                     }
                 }
-                if !seats::confirm_removal(context, page, LeavingMember::Several(&members), signer)? {
+                if !seats::confirm_removal(context, page, LeavingMember::Several(&members), signer)?
+                {
                     return Ok(());
                 }
                 context.remove_members(page, &members, options)?
@@ -420,7 +432,9 @@ impl ParticipantSubcommand {
             ParticipantSubcommand::Remove { mut keys } => {
                 Change::RemoveParticipant { key: keys.pop().ok_or_else(missing)?.into() }
             }
-            ParticipantSubcommand::Power { key: (key, power) } => Change::SetPower { key: key.into(), power },
+            ParticipantSubcommand::Power { key: (key, power) } => {
+                Change::SetPower { key: key.into(), power }
+            }
             ParticipantSubcommand::Replace { old, new, acceptance } => Change::ReplaceParticipant {
                 old: old.into(),
                 new: new.into(),
@@ -473,7 +487,11 @@ pub(crate) fn apply_zone_file(
 }
 
 /// Prints only the id to standard output, for scripts, and the proposal to standard error.
-pub(crate) fn print_proposal(context: &mut CommandContext, page: &str, operation: &Proposal) -> Result<()> {
+pub(crate) fn print_proposal(
+    context: &mut CommandContext,
+    page: &str,
+    operation: &Proposal,
+) -> Result<()> {
     if context.json {
         return output::print_json(&OperationReport::from(operation));
     }
@@ -496,7 +514,9 @@ pub(crate) fn print_proposal(context: &mut CommandContext, page: &str, operation
         if let Some(card) = cards.render_operation(operation) {
             context.show_note(card.trim_end());
             let machines = cards::fetch_next_seal_status(context, page, &[], operations)?;
-            if let Some(why) = machines.and_then(|machines| cards::describe_finality_delay(&machines, &known)) {
+            if let Some(why) =
+                machines.and_then(|machines| cards::describe_finality_delay(&machines, &known))
+            {
                 context.show_note(why);
             }
             return Ok(());
@@ -519,14 +539,21 @@ pub(crate) fn print_proposal(context: &mut CommandContext, page: &str, operation
 }
 
 /// The size, the changed files and the preview of a proposed site.
-fn describe_proposed_site(context: &mut CommandContext, page: &str, operation: &Proposal) -> Result<Vec<DiffLine>> {
+fn describe_proposed_site(
+    context: &mut CommandContext,
+    page: &str,
+    operation: &Proposal,
+) -> Result<Vec<DiffLine>> {
     // An ended operation has no changed files, and its review would read the log.
     if operation.end_height().is_some() || !operation.changes_records() {
         return Ok(Vec::new());
     }
     let reviews = context.fetch_reviews(page, [operation.id])?;
     let site = reviews.get(operation.id).and_then(|review| review.diffs.first()?.site.as_ref());
-    Ok(site.filter(|site| !matches!(site, SiteChange::Removed)).map(diff::describe_site_change).unwrap_or_default())
+    Ok(site
+        .filter(|site| !matches!(site, SiteChange::Removed))
+        .map(diff::describe_site_change)
+        .unwrap_or_default())
 }
 
 /// The change, its state and what is missing, in a sentence.

@@ -62,12 +62,16 @@ mod tests {
         // 25 squares for 26 letters, in 33 rows of which two share a line.
         assert_eq!(lines.len(), 17);
         for line in &lines {
-            let squares = line.strip_prefix(DARK_ON_LIGHT).and_then(|l| l.strip_suffix(COLOR_RESET));
+            let squares =
+                line.strip_prefix(DARK_ON_LIGHT).and_then(|l| l.strip_suffix(COLOR_RESET));
             let squares = squares.unwrap_or_else(|| panic!("{line:?} has its colours"));
             assert_eq!(squares.chars().count(), 33);
             assert!(squares.starts_with("    ") && squares.ends_with("    "), "{squares:?}");
         }
-        assert!(!draw(SHORT, TerminalStyle::plain()).unwrap().contains('\x1b'), "a pipe has no colours");
+        assert!(
+            !draw(SHORT, TerminalStyle::plain()).unwrap().contains('\x1b'),
+            "a pipe has no colours"
+        );
         let plain = |text: &str| draw(text, TerminalStyle::plain()).unwrap();
         assert_eq!(plain(SHORT), plain(&SHORT.to_uppercase()));
     }

@@ -86,6 +86,7 @@ fn repair_from_backup(context: &mut CommandContext, backup: &Path) -> Result<Rep
     if backup.as_os_str() == "-" {
         return context.repair_from_backup(backup, io::stdin().lock());
     }
-    let file = File::open(backup).map_err(|error| ClientError::from_file_error("read", backup, &error))?;
+    let file =
+        File::open(backup).map_err(|error| ClientError::from_file_error("read", backup, &error))?;
     context.repair_from_backup(backup, file)
 }

@@ -314,7 +314,9 @@ impl RequestCommand {
                     Some(report) => show_sent(context, &report),
                     None if context.json => output::print_json(&()),
                     None => {
-                        context.show_note(format!("{page} already equals the file. Nothing to request"));
+                        context.show_note(format!(
+                            "{page} already equals the file. Nothing to request"
+                        ));
                         Ok(())
                     }
                 }
@@ -323,9 +325,14 @@ impl RequestCommand {
                 let change = RequestedChange::Zone { text: zone::read(&file)?, file };
                 send(context, &page, change, author, message)
             }
-            (Some(page), RequestSubcommand::Delete { owner: name, rtype, rdata: data, message }) => {
+            (
+                Some(page),
+                RequestSubcommand::Delete { owner: name, rtype, rdata: data, message },
+            ) => {
                 let change = match rtype.filter(|_| !data.is_empty()) {
-                    Some(rtype) => RequestedChange::Remove(NewRecord { name, rtype, data, ttl: None }),
+                    Some(rtype) => {
+                        RequestedChange::Remove(NewRecord { name, rtype, data, ttl: None })
+                    }
                     None => RequestedChange::Change(Change::Delete { name, rtype }),
                 };
                 send(context, &page, change, author, message)
@@ -334,12 +341,20 @@ impl RequestCommand {
                 let change = subpage.to_link_change();
                 send(context, &page, RequestedChange::Change(change), author, message)
             }
-            (Some(page), RequestSubcommand::Relink { subpage, message }) => {
-                send(context, &page, RequestedChange::Change(subpage.to_relink_change()), author, message)
-            }
-            (Some(page), RequestSubcommand::Unlink { label, message }) => {
-                send(context, &page, RequestedChange::Change(Change::Unlink { label }), author, message)
-            }
+            (Some(page), RequestSubcommand::Relink { subpage, message }) => send(
+                context,
+                &page,
+                RequestedChange::Change(subpage.to_relink_change()),
+                author,
+                message,
+            ),
+            (Some(page), RequestSubcommand::Unlink { label, message }) => send(
+                context,
+                &page,
+                RequestedChange::Change(Change::Unlink { label }),
+                author,
+                message,
+            ),
             (Some(page), RequestSubcommand::HandOver { name, heir, message }) => {
                 let heir = Some(signing::resolve_key_with_demo_note(context, &heir)?);
                 send(context, &page, RequestedChange::Owner { name, heir }, author, message)
@@ -417,7 +432,8 @@ fn show_own_requests(context: &mut CommandContext) -> Result<()> {
         return Ok(());
     }
     let known = KeyNames::load(context);
-    let pages: BTreeSet<String> = own.iter().map(|petition| petition.page.to_string()).collect_tree();
+    let pages: BTreeSet<String> =
+        own.iter().map(|petition| petition.page.to_string()).collect_tree();
     let of = |page: String| -> String {
         let asked: Vec<Petition> =
             own.iter().filter(|petition| petition.page.to_string() == page).cloned().collect();

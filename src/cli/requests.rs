@@ -9,7 +9,7 @@ use self::decide::BulkDecision;
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
-    output::{self, TextColor, TerminalStyle, sanitize},
+    output::{self, TerminalStyle, TextColor, sanitize},
     proposals::render_diff_line,
     sentences,
     table::{TextTable, text_cell},
@@ -118,7 +118,11 @@ struct MarkedRequestJson {
 impl From<&Petition> for MarkedRequestJson {
     fn from(petition: &Petition) -> MarkedRequestJson {
         let related = to_strings(petition.related.iter().map(|other| other.id));
-        MarkedRequestJson { report: petition.into(), mark: petition.triage_mark().map(TriageMark::as_str), related }
+        MarkedRequestJson {
+            report: petition.into(),
+            mark: petition.triage_mark().map(TriageMark::as_str),
+            related,
+        }
     }
 }
 
@@ -141,7 +145,8 @@ impl RequestsCommand {
         petitions.retain(|petition| filter.matches(petition));
         if self.approve || self.refuse {
             let options = SignOptions { key: self.author.key, reason: self.reason };
-            let decision = BulkDecision { is_approval: self.approve, options, limit, yes: self.yes };
+            let decision =
+                BulkDecision { is_approval: self.approve, options, limit, yes: self.yes };
             return decision.run(context, &self.page, &filter, petitions);
         }
         petitions.truncate(limit);
@@ -170,7 +175,11 @@ impl RequestsCommand {
         });
         Ok(RequestFilter {
             name: name.transpose()?,
-            author: self.by.as_ref().map(|key| signing::resolve_public_key(context, key)).transpose()?,
+            author: self
+                .by
+                .as_ref()
+                .map(|key| signing::resolve_public_key(context, key))
+                .transpose()?,
             ids: self.ids.clone(),
             mark: self.only.as_deref().and_then(TriageMark::parse),
             text: self.find.clone().unwrap_or_default(),
@@ -187,7 +196,9 @@ impl RequestsCommand {
             petitions.retain(|petition| filter.matches(petition));
             let new = filter_changed_petitions(&mut seen, petitions);
             if context.json {
-                new.iter().try_for_each(|petition| output::print_json(&MarkedRequestJson::from(petition)))?;
+                new.iter().try_for_each(|petition| {
+                    output::print_json(&MarkedRequestJson::from(petition))
+                })?;
             } else if !new.is_empty() {
                 output::print_wrapped(&render(&new, &known, context.style, is_first))?;
             }
@@ -198,7 +209,10 @@ impl RequestsCommand {
 }
 
 /// The petitions that are new or have changed their state.
-fn filter_changed_petitions(seen: &mut BTreeMap<Id, PetitionState>, petitions: Vec<Petition>) -> Vec<Petition> {
+fn filter_changed_petitions(
+    seen: &mut BTreeMap<Id, PetitionState>,
+    petitions: Vec<Petition>,
+) -> Vec<Petition> {
     let is_new =
         |petition: &Petition| seen.insert(petition.id, petition.state) != Some(petition.state);
     let mut new = petitions;
@@ -207,7 +221,12 @@ fn filter_changed_petitions(seen: &mut BTreeMap<Id, PetitionState>, petitions: V
 }
 
 /// A table of petitions, each with its records, message and responses below.
-pub(crate) fn render(petitions: &[Petition], known: &KeyNames, style: TerminalStyle, heads: bool) -> String {
+pub(crate) fn render(
+    petitions: &[Petition],
+    known: &KeyNames,
+    style: TerminalStyle,
+    heads: bool,
+) -> String {
     render_with_reviews(petitions, known, style, heads, &ReviewsById::default())
 }
 
@@ -256,15 +275,21 @@ fn render_petition_details(
     }
     out += &sentences::render_notes(&request::build_request_notes(petition), "    ", known, style);
     if !petition.message.is_empty() {
-        out +=
-            &format!("    {}: {}\n", known.display_name(&petition.author), to_one_line(&petition.message));
+        out += &format!(
+            "    {}: {}\n",
+            known.display_name(&petition.author),
+            to_one_line(&petition.message)
+        );
     }
     for word in petition.responses.iter().filter(|word| is_informative(word, petition)) {
         let said = describe_host_response(word, petition, known, clock::wall_clock_now());
         out += &format!("    {}\n", style.paint(TextColor::Dim, &to_one_line(&said)));
     }
-    let results =
-        [describe_outcome(petition, known), request::describe_partial_result(petition), describe_refusal(petition, known)];
+    let results = [
+        describe_outcome(petition, known),
+        request::describe_partial_result(petition),
+        describe_refusal(petition, known),
+    ];
     for fate in results.into_iter().flatten() {
         out += &format!("    {}\n", style.paint(TextColor::Dim, &to_one_line(&fate)));
     }
@@ -370,9 +395,15 @@ fn to_one_line(words: &str) -> String {
 fn state_cell(petition: &Petition) -> (&'static str, TextColor) {
     let progress = petition.progress();
     let paint = match progress {
-        RequestProgress::BeingVotedOn | RequestProgress::Proposed | RequestProgress::Granted => TextColor::Good,
-        RequestProgress::NotAccepted | RequestProgress::Refused | RequestProgress::Withdrawn => TextColor::Bad,
-        RequestProgress::Replaced | RequestProgress::Other(PetitionState::Waiting) => TextColor::Plain,
+        RequestProgress::BeingVotedOn | RequestProgress::Proposed | RequestProgress::Granted => {
+            TextColor::Good
+        }
+        RequestProgress::NotAccepted | RequestProgress::Refused | RequestProgress::Withdrawn => {
+            TextColor::Bad
+        }
+        RequestProgress::Replaced | RequestProgress::Other(PetitionState::Waiting) => {
+            TextColor::Plain
+        }
         RequestProgress::NotDelivered | RequestProgress::Other(_) => TextColor::Notice,
     };
     (progress.label(), paint)
@@ -437,7 +468,8 @@ REQUEST   STATE           EXPIRES  BY             ASKS TO
         let mut seen = BTreeMap::new();
         let mut check = |now: &[(u8, PetitionState)], expect: &[u8]| {
             let petitions = now.iter().map(|(id, state)| Petition::example(*id, *state)).collect();
-            let ids: Vec<Id> = filter_changed_petitions(&mut seen, petitions).into_iter().map(|p| p.id).collect();
+            let ids: Vec<Id> =
+                filter_changed_petitions(&mut seen, petitions).into_iter().map(|p| p.id).collect();
             let expect: Vec<Id> = expect.iter().map(|id| Id::from_bytes([*id; 32])).collect();
             assert_eq!(ids, expect);
         };

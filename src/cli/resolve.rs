@@ -8,12 +8,14 @@ use super::{
     args,
     context::CommandContext,
     json,
-    output::{self, TextColor, TerminalStyle, sanitize},
+    output::{self, TerminalStyle, TextColor, sanitize},
     table::{TextTable, label_cell, text_cell},
 };
 use crate::{
     api::{
-        lookup::{AnswerRecord, ForwardTrace, LookupResult, AnswerNote, AnswerOrigin, LookupPathPage},
+        lookup::{
+            AnswerNote, AnswerOrigin, AnswerRecord, ForwardTrace, LookupPathPage, LookupResult,
+        },
         request::Failure,
     },
     client::{ClientError, ResponseCode, Result},
@@ -83,7 +85,11 @@ impl ResolveCommand {
 }
 
 /// The name and the type to look up. An IP address means the PTR record of its reverse name.
-pub(super) fn build_question(context: &CommandContext, name: Name, rtype: RecordType) -> (Name, RecordType) {
+pub(super) fn build_question(
+    context: &CommandContext,
+    name: Name,
+    rtype: RecordType,
+) -> (Name, RecordType) {
     let reverse = name.to_host().parse().ok().and_then(|address: IpAddr| {
         Name::parse(&hickory_proto::rr::Name::from(address).to_ascii()).ok()
     });
@@ -97,7 +103,11 @@ pub(super) fn build_question(context: &CommandContext, name: Name, rtype: Record
 }
 
 /// Names the club's name that a single label may mean. Programs get no answer for that label, so the lookup still fails.
-pub(super) fn suggest_full_name(context: &mut CommandContext, name: &Name, lookup: &LookupResult) -> bool {
+pub(super) fn suggest_full_name(
+    context: &mut CommandContext,
+    name: &Name,
+    lookup: &LookupResult,
+) -> bool {
     if lookup.code == ResponseCode::NoError {
         return false;
     }
@@ -121,7 +131,10 @@ fn render(lookup: &LookupResult, trace: bool, style: TerminalStyle) -> String {
     if trace {
         out.extend(lookup.pages.iter().map(|step| render_trace_page(step, style, true)));
         out.extend(lookup.forwarded.iter().map(describe_forwarding));
-        out += &style.paint(TextColor::Bold, &format!("{} {}\n", lookup.code, describe_answer_status(lookup)));
+        out += &style.paint(
+            TextColor::Bold,
+            &format!("{} {}\n", lookup.code, describe_answer_status(lookup)),
+        );
     }
     for AnswerRecord { name, rtype, ttl, data } in &lookup.records {
         out += &sanitize(&format!("{name} {ttl} IN {rtype} {data}\n"));
@@ -151,10 +164,16 @@ fn format_notes(lookup: &LookupResult) -> String {
 }
 
 /// A page on the way to a name.
-pub(crate) fn render_trace_page(step: &LookupPathPage, style: TerminalStyle, with_seal: bool) -> String {
+pub(crate) fn render_trace_page(
+    step: &LookupPathPage,
+    style: TerminalStyle,
+    with_seal: bool,
+) -> String {
     let mut out = style.paint(TextColor::Bold, &sanitize(&step.name.to_string())) + "\n";
     let mut table = TextTable::new(["", "", ""]);
-    let mut row = |what: &str, value: String| table.add_row([text_cell(""), label_cell(what), text_cell(value)]);
+    let mut row = |what: &str, value: String| {
+        table.add_row([text_cell(""), label_cell(what), text_cell(value)])
+    };
     row("page", step.page.short());
     if with_seal {
         row("seal", format!("{} at height {}", step.seal.short(), step.height));
@@ -296,7 +315,10 @@ a.ct. 60 IN A 192.0.2.1
                 notes: vec![AnswerNote::Extended("it is silent".into())],
                 ..resolution()
             };
-            assert_eq!(render(&shown, true, TerminalStyle::plain()).lines().collect::<Vec<_>>(), expect);
+            assert_eq!(
+                render(&shown, true, TerminalStyle::plain()).lines().collect::<Vec<_>>(),
+                expect
+            );
         };
         check(AnswerOrigin::Upstream, ["answered by 192.0.2.53", "NOERROR forwarded, fresh"]);
         check(
@@ -305,6 +327,9 @@ a.ct. 60 IN A 192.0.2.1
         );
         let expired = "from the cache, expired: answered by 192.0.2.53, 7 s ago";
         check(AnswerOrigin::Expired, [expired, "NOERROR forwarded, expired (stale)"]);
-        check(AnswerOrigin::Failed, ["no upstream resolver responds", "NOERROR no answer: it is silent"]);
+        check(
+            AnswerOrigin::Failed,
+            ["no upstream resolver responds", "NOERROR no answer: it is silent"],
+        );
     }
 }

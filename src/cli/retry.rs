@@ -11,7 +11,7 @@ use super::{
     propose::{self, batch},
 };
 use crate::{
-    api::people::{ProposalWithSetback, ProposalSetback},
+    api::people::{ProposalSetback, ProposalWithSetback},
     client::{ClientError, Result, propose::retry::RetryOutcome, signing::KeyNames},
     util::plural::to_strings,
 };
@@ -36,8 +36,9 @@ pub(crate) struct RetryCommand {
 impl RetryCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let mut failed = context.list_setbacks(self.author.as_deref())?;
-        failed
-            .retain(|own| own.can_retry() && self.id.as_ref().is_none_or(|id| own.has_id_prefix(id)));
+        failed.retain(|own| {
+            own.can_retry() && self.id.as_ref().is_none_or(|id| own.has_id_prefix(id))
+        });
         let own = match (&failed[..], &self.id) {
             ([own], _) => own,
             ([], None) => return Err(ClientError::not_found("you have no failed proposal")),
@@ -57,7 +58,9 @@ impl RetryCommand {
             }
         };
         match context.retry_proposal(own, self.author.as_deref())? {
-            RetryOutcome::Operation(operation) => propose::print_proposal(context, &own.page.short(), &operation),
+            RetryOutcome::Operation(operation) => {
+                propose::print_proposal(context, &own.page.short(), &operation)
+            }
             RetryOutcome::Members(proposed) => {
                 super::members::print_proposed_members(context, &own.page.short(), &proposed)
             }
@@ -77,7 +80,10 @@ pub(crate) struct ReportWithSetbacks<T> {
 
 impl<T> ReportWithSetbacks<T> {
     pub(crate) fn new(report: T, setbacks: &[ProposalWithSetback]) -> ReportWithSetbacks<T> {
-        ReportWithSetbacks { report, setbacks: setbacks.iter().map(SetbackJson::from_proposal).collect() }
+        ReportWithSetbacks {
+            report,
+            setbacks: setbacks.iter().map(SetbackJson::from_proposal).collect(),
+        }
     }
 }
 

@@ -4,9 +4,10 @@ use super::{context::CommandContext, members, output};
 use crate::{
     api::seats::DepartureForecast,
     client::{
-        ClientError, DelegateOptions, JoinRequest, ProposeOptions, QuestionKind, Result, TrustedPage,
+        ClientError, DelegateOptions, JoinRequest, ProposeOptions, QuestionKind, Result,
+        TrustedPage,
         propose::batch_size::Pruning,
-        seats::{LeavingMember, planned::LoanChoice, pick_seat_delegate},
+        seats::{LeavingMember, pick_seat_delegate, planned::LoanChoice},
         signing::{self, KeyNames},
     },
     key::PublicKey,
@@ -118,7 +119,11 @@ pub(super) fn confirm_departure(
 }
 
 /// `djdns people prune`.
-pub(super) fn prune_vanished_members(context: &mut CommandContext, page: &str, key: Option<&str>) -> Result<()> {
+pub(super) fn prune_vanished_members(
+    context: &mut CommandContext,
+    page: &str,
+    key: Option<&str>,
+) -> Result<()> {
     let pruning = context.plan_pruning(page, key, &[])?;
     if let Some(Pruning { members, size }) = &pruning
         && !members.is_empty()
@@ -134,7 +139,8 @@ pub(super) fn prune_vanished_members(context: &mut CommandContext, page: &str, k
     let summary = propose_removing_vanished(context, page, pruning.as_ref(), key)?;
     if context.json {
         let members = pruning.map(|pruning| pruning.members).unwrap_or_default();
-        let report = serde_json::json!({ "proposed": members.len(), "members": to_strings(&members) });
+        let report =
+            serde_json::json!({ "proposed": members.len(), "members": to_strings(&members) });
         return output::print_json(&report);
     }
 

@@ -16,7 +16,7 @@ use crate::{
         ClientError, Options, Result, background,
         hooks::ClientHooks,
         location::LocationSource,
-        session::{LOCK_RETRY_DELAY, LOCK_ATTEMPTS_MAX, daemon_status, read_env_var},
+        session::{LOCK_ATTEMPTS_MAX, LOCK_RETRY_DELAY, daemon_status, read_env_var},
     },
     clock, compat,
     config::{
@@ -29,7 +29,7 @@ use crate::{
     },
     daemon::{
         self, ServeOptions, Startup, log_output,
-        ports::{self, ListenerAddresses, FallbackPorts},
+        ports::{self, FallbackPorts, ListenerAddresses},
         sockets,
         systemd::notify,
     },
@@ -188,7 +188,8 @@ fn start_in_background(context: &CommandContext, data_dir: &Path) -> Result<()> 
     command.args(env::args_os().skip(1).filter(|word| word != "--background"));
 
     let process = background::start_daemon(command, data_dir)?;
-    context.show_note(format!("the daemon runs as process {process}. `djdns status` shows its state"));
+    context
+        .show_note(format!("the daemon runs as process {process}. `djdns status` shows its state"));
     Ok(())
 }
 
@@ -212,7 +213,12 @@ fn context_for_user_node(context: &CommandContext) -> Result<CommandContext> {
     ));
 
     let config = context.options().config_file.clone();
-    let global = GlobalOptions { data_dir: Some(own), config, quiet: context.quiet, ..GlobalOptions::default() };
+    let global = GlobalOptions {
+        data_dir: Some(own),
+        config,
+        quiet: context.quiet,
+        ..GlobalOptions::default()
+    };
     Ok(CommandContext::new(&global, LOCK_HOLDER_NAME, context.recent.clone()))
 }
 
@@ -237,7 +243,8 @@ impl ServeCommand {
             let config = config_file.filter(|file| {
                 Platform::CURRENT == Platform::Linux || !matches!(file.try_exists(), Ok(false))
             });
-            let global = GlobalOptions { data_dir, config, quiet: true, ..GlobalOptions::default() };
+            let global =
+                GlobalOptions { data_dir, config, quiet: true, ..GlobalOptions::default() };
             let serve = move || self.serve(&CommandContext::new(&global, LOCK_HOLDER_NAME, recent));
             return Features::run_service(&dir, serve);
         }
@@ -254,7 +261,9 @@ impl ServeCommand {
     }
 
     fn serve_unless_running(self, context: &mut CommandContext) -> Result<()> {
-        if context.options().data_dir.is_none() && context.location()?.source == LocationSource::Service {
+        if context.options().data_dir.is_none()
+            && context.location()?.source == LocationSource::Service
+        {
             return self.serve_unless_running(&mut context_for_user_node(context)?);
         }
 
@@ -333,7 +342,8 @@ impl ServeCommand {
 
         let mut config = if is_service {
             let file = context.options().config_file.as_deref();
-            last_good::load_with_fallback(file, &data_dir, &read_env_var).map_err(ClientError::refused)?
+            last_good::load_with_fallback(file, &data_dir, &read_env_var)
+                .map_err(ClientError::refused)?
         } else {
             context.config()?
         };
@@ -378,9 +388,10 @@ impl ServeCommand {
             let mut progress = context.start_progress();
             let mut tries = 0;
             loop {
-                let opened = Node::open_to_serve(&data_dir, LOCK_HOLDER_NAME, &mut |label, done, total| {
-                    progress.update(label, done, total);
-                });
+                let opened =
+                    Node::open_to_serve(&data_dir, LOCK_HOLDER_NAME, &mut |label, done, total| {
+                        progress.update(label, done, total);
+                    });
                 // A command has the lock only briefly, so that waiting helps; a daemon keeps it.
                 if tries == LOCK_ATTEMPTS_MAX || !opened.as_ref().is_err_and(is_locked_by_command) {
                     break opened.map_err(sockets::about_rights)?;

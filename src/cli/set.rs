@@ -102,7 +102,9 @@ impl DeleteCommand {
 
         // A second name is read as the target of an alias.
         let ending = format!(".{}", display_domain(&page.name));
-        if submitted.is_err() && value.first().is_some_and(|word| display_domain(word).ends_with(&ending)) {
+        if submitted.is_err()
+            && value.first().is_some_and(|word| display_domain(word).ends_with(&ending))
+        {
             context.show_hint(
                 "`djdns delete` takes one name, and then its values. Run it once for each name",
             );

@@ -47,8 +47,13 @@ impl CompletionsCommand {
         let shell = shells
             .completer(&name)
             .ok_or_else(|| ClientError::invalid(format!("there is no completion for {name}")))?;
-        let written =
-            shell.write_registration(complete::COMPLETION_ENV_VAR, "djdns", "djdns", "djdns", &mut text);
+        let written = shell.write_registration(
+            complete::COMPLETION_ENV_VAR,
+            "djdns",
+            "djdns",
+            "djdns",
+            &mut text,
+        );
         written.map_err(|error| {
             ClientError::refused(format!("cannot make the completion script: {error}"))
         })?;

@@ -181,7 +181,10 @@ fn list_scenarios(context: &mut CommandContext) -> Result<()> {
         let about = Scenario::embedded(name).map_err(ClientError::refused)?.about;
         listed.push(ScenarioRow { name: name.to_owned(), about });
     }
-    listed.push(ScenarioRow { name: life::SCENARIO_NAME.to_owned(), about: life::SCENARIO_DESCRIPTION.to_owned() });
+    listed.push(ScenarioRow {
+        name: life::SCENARIO_NAME.to_owned(),
+        about: life::SCENARIO_DESCRIPTION.to_owned(),
+    });
     if context.json {
         return output::print_json(&listed);
     }

@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::{
     context::CommandContext,
-    output::{self, TextColor, TerminalStyle},
+    output::{self, TerminalStyle, TextColor},
     table::{TextTable, number_cell, text_cell},
 };
 pub(super) use crate::util::plural::size;
@@ -69,7 +69,10 @@ fn render(stats: &Report, style: TerminalStyle) -> String {
     out += &render_forwarding(stats, style);
     out += &render_upstreams(&stats.upstreams, style);
     out += &stats.peers.as_ref().map_or_else(String::new, |numbers| render_peers(numbers, style));
-    out += &stats.mirrors.as_ref().map_or_else(String::new, |numbers| render_zone_transfers(numbers, style));
+    out += &stats
+        .mirrors
+        .as_ref()
+        .map_or_else(String::new, |numbers| render_zone_transfers(numbers, style));
     out += &render_music_traffic(&stats.content, style);
     out + &render_pages(stats, style)
 }
@@ -82,7 +85,8 @@ fn render_music_traffic(content: &ContentStats, style: TerminalStyle) -> String 
     let [here, received, sent] =
         [content.held_bytes, content.downloaded_bytes, content.uploaded_bytes].map(size);
     let tracks = format_count(content.tracks, "track");
-    render_heading("music", style) + &format!("  {tracks}; {here} stored, {received} received, {sent} sent\n")
+    render_heading("music", style)
+        + &format!("  {tracks}; {here} stored, {received} received, {sent} sent\n")
 }
 
 /// The sources of answers, in the order in which they are tried.
@@ -161,7 +165,10 @@ fn render_forwarding(stats: &Report, style: TerminalStyle) -> String {
     let shown = render_section("names outside the pages", &rows, style);
     let title = render_heading("names outside the pages", style);
     let rows = shown.strip_prefix(&title).unwrap_or(&shown);
-    format!("{title}  including `djdns resolve` and refreshes{}\n{rows}", format_cache_hit_rate(numbers))
+    format!(
+        "{title}  including `djdns resolve` and refreshes{}\n{rows}",
+        format_cache_hit_rate(numbers)
+    )
 }
 
 /// The hit rate of the cache.
@@ -179,7 +186,12 @@ fn render_upstreams(upstreams: &[UpstreamReport], style: TerminalStyle) -> Strin
         let error = upstream.looped.then(looped).or_else(|| upstream.last_error.clone());
         let error = error.unwrap_or_default();
         let failures = number_cell(upstream.failures);
-        table.add_row([text_cell(&upstream.upstream), number_cell(round_trip), failures, text_cell(error)]);
+        table.add_row([
+            text_cell(&upstream.upstream),
+            number_cell(round_trip),
+            failures,
+            text_cell(error),
+        ]);
     }
     let shown = table.render(style);
     if shown.is_empty() { shown } else { format!("\n{shown}") }
@@ -196,9 +208,10 @@ fn render_peers(numbers: &PeerStats, style: TerminalStyle) -> String {
 /// Zone transfers to secondaries by result, without results that never happened.
 fn render_zone_transfers(numbers: &MirrorStats, style: TerminalStyle) -> String {
     let of = |counted: &BTreeMap<String, u64>, word: &str| counted.get(word).copied().unwrap_or(0);
-    let answered = TRANSFER_RESULTS.map(|(word, what)| (what.to_owned(), of(&numbers.transfers, word)));
-    let refused =
-        TRANSFER_REFUSALS.map(|(word, why)| (format!("refused: {why}"), of(&numbers.refused, word)));
+    let answered =
+        TRANSFER_RESULTS.map(|(word, what)| (what.to_owned(), of(&numbers.transfers, word)));
+    let refused = TRANSFER_REFUSALS
+        .map(|(word, why)| (format!("refused: {why}"), of(&numbers.refused, word)));
     let rows: Vec<_> =
         answered.into_iter().chain(refused).filter(|(_, count)| *count > 0).collect();
     let notified = numbers.mirrors.len();
@@ -234,7 +247,11 @@ const TRANSFER_REFUSALS: [(&str, &str); 10] = [
 fn render_pages(stats: &Report, style: TerminalStyle) -> String {
     let mut table = TextTable::new(["PAGE", "ENTRIES", "PROPOSALS"]);
     for page in &stats.pages {
-        table.add_row([text_cell(&page.name), number_cell(page.entries), number_cell(page.open_operations)]);
+        table.add_row([
+            text_cell(&page.name),
+            number_cell(page.entries),
+            number_cell(page.open_operations),
+        ]);
     }
     let shown = table.render(style);
     if shown.is_empty() { shown } else { format!("\n{shown}") }

@@ -8,7 +8,7 @@ use super::{
     context::CommandContext,
     hooks::CliHooks,
     inbox, json,
-    output::{self, TextColor, TerminalStyle},
+    output::{self, TerminalStyle, TextColor},
     proposals::{self, cards::TerminalCardRenderer},
     table::{Cell, TextTable, label_cell, text_cell},
     terminal::TerminalUi,
@@ -17,13 +17,15 @@ use crate::{
     api::{
         light::LightCopyReport,
         problem::{InternalProblem, Problem, ProblemArea, ProblemKind},
-        report::{self, connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors},
+        report::{
+            self, connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors,
+        },
         status::{NodeStatus, UpstreamStatus, WAITING_PROPOSALS_MAX},
     },
     client::{
         Attendance, Client, ClientError, ErrorKind, NodeContact, Options, Result, UserStatus,
-        attendance::MemberListLength, location::service_dir, notices::ObjectedProposal, participant,
-        session::read_env_var, signing::KeyNames, status::older,
+        attendance::MemberListLength, location::service_dir, notices::ObjectedProposal,
+        participant, session::read_env_var, signing::KeyNames, status::older,
     },
     clock,
     config::{self, paths},
@@ -38,12 +40,12 @@ use crate::{
         news::Notice,
         people::DisplayWithNames,
         plain_text::format_list_item,
-        problem::{listed_problems, describe_in_plain_words, summarize_health},
+        problem::{describe_in_plain_words, listed_problems, summarize_health},
         review::standing,
         shell_word::quote_page_name,
     },
     time::{Timestamp, date},
-    util::plural::{singular_or_plural, format_count, join_displayed},
+    util::plural::{format_count, join_displayed, singular_or_plural},
 };
 
 /// Show whether all is well, what to do, and who is online.
@@ -84,11 +86,12 @@ impl StatusCommand {
         if context.json {
             return json::print_status(status, light);
         }
-        let mut losses = context.name_decision_notices(None).or_else(|error| match error.kind() {
-            ErrorKind::Unreachable => Err(error),
-            // Keys that cannot be read are among the problems.
-            _ => Ok(Vec::new()),
-        })?;
+        let mut losses =
+            context.name_decision_notices(None).or_else(|error| match error.kind() {
+                ErrorKind::Unreachable => Err(error),
+                // Keys that cannot be read are among the problems.
+                _ => Ok(Vec::new()),
+            })?;
         losses.retain(Notice::is_loss);
 
         let known = if context.details { known } else { known.without_key_suffixes() };
@@ -104,12 +107,14 @@ impl StatusCommand {
         let objected = context.objected_proposals(&keys)?;
         let cards = TerminalCardRenderer::new(&known, style);
 
-        let mut text = render_summary_and_problems(context, &attendance, &status, &objected, &known)?;
+        let mut text =
+            render_summary_and_problems(context, &attendance, &status, &objected, &known)?;
         text.extend(status.setbacks.iter().map(|own| cards.render_setback(own)));
         text += &inbox::render_notice_list(context, &losses);
 
         text += "\n";
-        text += &render_pages(&attendance, &claimed, !light.is_empty(), clock::wall_clock_now(), style);
+        text +=
+            &render_pages(&attendance, &claimed, !light.is_empty(), clock::wall_clock_now(), style);
         text += &render_light_copies(&light, style);
         text += &super::people::lending::render_status_lines(&status.standings, &keys, &known);
 
@@ -181,7 +186,8 @@ pub(super) fn client_despite_config_error(context: &CommandContext) -> Option<Cl
 /// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.
 fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<()> {
     let report = context.status_of_any_version()?;
-    let addresses: Vec<SocketAddr> = report.dns.iter().filter_map(|address| address.parse().ok()).collect();
+    let addresses: Vec<SocketAddr> =
+        report.dns.iter().filter_map(|address| address.parse().ok()).collect();
 
     let mut answered = Vec::new();
     for (address, result) in probe::query_all(&addresses) {
@@ -287,7 +293,11 @@ fn render_pages(
             (!page.is_linked)
                 .then(|| format!("its name does not resolve to this page ({})", page.id.short())),
         );
-        out += &format!("{}  {}\n", style.paint(TextColor::Bold, &display_domain(&page.name)), facts.join(", "));
+        out += &format!(
+            "{}  {}\n",
+            style.paint(TextColor::Bold, &display_domain(&page.name)),
+            facts.join(", ")
+        );
         if is_claimed {
             continue;
         }
@@ -295,7 +305,11 @@ fn render_pages(
         let mut table = TextTable::new(["", "", ""]);
         for one in page.participants.iter().take(PARTICIPANTS_SHOWN) {
             let you = if one.is_own { " (you)" } else { "" };
-            table.add_row([text_cell(""), text_cell(format!("{}{you}", one.name)), node_contact_cell(one.contact, now)]);
+            table.add_row([
+                text_cell(""),
+                text_cell(format!("{}{you}", one.name)),
+                node_contact_cell(one.contact, now),
+            ]);
         }
         out += &table.render(style);
         for line in &page.seats {
@@ -317,7 +331,9 @@ fn render_pages(
         (0, 0, _) => out + "no pages of your own yet, only the public demonstration\n",
         (_, 0, _) => out,
         (0, more, _) => out + &format!("{}: see `djdns page list`\n", format_count(more, "page")),
-        (_, more, _) => out + &format!("{}: see `djdns page list`\n", format_count(more, "more page")),
+        (_, more, _) => {
+            out + &format!("{}: see `djdns page list`\n", format_count(more, "more page"))
+        }
     }
 }
 
@@ -325,7 +341,9 @@ pub(super) fn node_contact_cell(contact: NodeContact, now: Timestamp) -> Cell {
     match contact {
         NodeContact::ThisNode => text_cell("on this machine").with_color(TextColor::Good),
         NodeContact::Online => text_cell("online").with_color(TextColor::Good),
-        NodeContact::LastHeard(time) => text_cell(format!("last seen {}", Timestamp(time).format_ago(now))),
+        NodeContact::LastHeard(time) => {
+            text_cell(format!("last seen {}", Timestamp(time).format_ago(now)))
+        }
         NodeContact::NotHeard => text_cell("not seen yet"),
         NodeContact::Unknown => text_cell("unknown whether online").with_color(TextColor::Dim),
         NodeContact::SeatLent => text_cell("has lent the seat").with_color(TextColor::Dim),
@@ -338,7 +356,11 @@ fn render_light_copies(light: &[LightCopyReport], style: TerminalStyle) -> Strin
     let mut row = |value: String| table.add_row([label_cell("light copy"), text_cell(value)]);
 
     for LightCopyReport { summary, light, .. } in light.iter().take(LIGHT_COPIES_SHOWN) {
-        row(format!("{} {}", display_domain(&summary.name), super::page::light::describe_stored_part(summary, light)));
+        row(format!(
+            "{} {}",
+            display_domain(&summary.name),
+            super::page::light::describe_stored_part(summary, light)
+        ));
     }
     if let more @ 1.. = light.len().saturating_sub(LIGHT_COPIES_SHOWN) {
         row(format!("and {more} more: see `djdns page list`"));
@@ -367,7 +389,11 @@ fn collect_machine_notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
 
     for (name, _) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
         if let Some(usage) = OutsideUse::for_name_text(&name.to_string()) {
-            notes.push(format!("you trust the page {} (replaces {})", display_domain(name), usage.describe_replaced_names()));
+            notes.push(format!(
+                "you trust the page {} (replaces {})",
+                display_domain(name),
+                usage.describe_replaced_names()
+            ));
         }
     }
     notes
@@ -455,7 +481,9 @@ fn render_machine_details(
     row("root", root + mark);
     for (name, id) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
         let usage = OutsideUse::for_name_text(&name.to_string());
-        let mark = usage.map_or_else(String::new, |usage| format!(" (replaces {})", usage.describe_replaced_names()));
+        let mark = usage.map_or_else(String::new, |usage| {
+            format!(" (replaces {})", usage.describe_replaced_names())
+        });
         row("trusted", format!("{name} {id}{mark}"));
     }
     table.render(style)
@@ -471,7 +499,8 @@ fn render_summary_and_problems(
 ) -> Result<String> {
     let style = context.style;
     let problems = &status.problems;
-    let mut out = style.paint(TextColor::Bold, &output::sanitize(&summarize_health(problems))) + "\n";
+    let mut out =
+        style.paint(TextColor::Bold, &output::sanitize(&summarize_health(problems))) + "\n";
 
     let mut pages = Vec::new();
     if !context.details && problems.iter().any(|problem| problem.area() == ProblemArea::Sealing) {
@@ -483,10 +512,15 @@ fn render_summary_and_problems(
         let sentence = describe_sealing_problem(problem, &pages, known);
         let mut sentence = sentence.unwrap_or_else(|| {
             let people = known.people();
-            if context.details { problem.to_string_with_names(people) } else { describe_in_plain_words(problem, people) }
+            if context.details {
+                problem.to_string_with_names(people)
+            } else {
+                describe_in_plain_words(problem, people)
+            }
         });
         if let ProblemKind::SealPending(progress) = &problem.kind
-            && let Some(hint) = standing::advise_if_own_machine_awaited(progress, &context.readable_keys())
+            && let Some(hint) =
+                standing::advise_if_own_machine_awaited(progress, &context.readable_keys())
         {
             sentence = format!("{sentence}\n{hint}");
         }
@@ -539,11 +573,20 @@ fn render_summary_and_problems(
 }
 
 /// A problem with the next seal of one of these pages, in everyday words.
-fn describe_sealing_problem(problem: &Problem, pages: &[PageMachines], known: &KeyNames) -> Option<String> {
+fn describe_sealing_problem(
+    problem: &Problem,
+    pages: &[PageMachines],
+    known: &KeyNames,
+) -> Option<String> {
     let reader = known.reader();
     pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
         ProblemKind::SealPending(progress) if progress.page.to_string() == *name => {
-            standing::describe_awaited_signatures(name, seal, clock::wall_clock_now().max(seal.due), reader)
+            standing::describe_awaited_signatures(
+                name,
+                seal,
+                clock::wall_clock_now().max(seal.due),
+                reader,
+            )
         }
         ProblemKind::SealBlocked(obstacle) if obstacle.page.to_string() == *name => {
             Some(standing::describe_obstacle(obstacle, reader).to_string())
@@ -585,7 +628,8 @@ fn is_only_followed(context: &mut CommandContext, attendance: &Attendance, selec
         .flat_map(|page| &page.participants)
         .any(|participant| participant.contact == NodeContact::ThisNode);
 
-    !signs_here && participant::own_participant_keys(context, selector).is_ok_and(|keys| keys.is_empty())
+    !signs_here
+        && participant::own_participant_keys(context, selector).is_ok_and(|keys| keys.is_empty())
 }
 
 /// Secondaries that are listed by address (choice: a line).
@@ -595,7 +639,9 @@ const SECONDARIES_SHOWN: usize = 3;
 fn describe_default_upstreams(forwarding: &UpstreamStatus) -> String {
     match &forwarding.defaults[..] {
         [] => "not resolved: no upstream resolver is known".to_owned(),
-        upstreams => format!("sent to {} (from {})", format_upstream_list(upstreams), forwarding.from),
+        upstreams => {
+            format!("sent to {} (from {})", format_upstream_list(upstreams), forwarding.from)
+        }
     }
 }
 
@@ -613,7 +659,8 @@ fn render_waiting_proposal(
     let viewers: Vec<_> = keys.iter().map(crate::key::PublicKey::raw).collect();
     if !context.details
         && let Some(id) = Id::from_hex(&waiting.id)
-        && let Some(review) = context.fetch_reviews_for_viewers(&waiting.page, &[id], &viewers)?.get(id)
+        && let Some(review) =
+            context.fetch_reviews_for_viewers(&waiting.page, &[id], &viewers)?.get(id)
     {
         return Ok(TerminalCardRenderer::new(known, context.style)
             .render_waiting_proposal(&member_batch::without_long_list(review, &waiting.page)));
@@ -624,7 +671,12 @@ fn render_waiting_proposal(
         waiting.id.chars().take(8).collect::<String>(),
         waiting.change,
         waiting.reason,
-        proposals::format_missing_voters(&waiting.awaited, waiting.awaited_more, &waiting.awaited_away, known)
+        proposals::format_missing_voters(
+            &waiting.awaited,
+            waiting.awaited_more,
+            &waiting.awaited_away,
+            known
+        )
     );
     Ok(output::sanitize(&line) + "\n")
 }
@@ -633,7 +685,7 @@ fn render_waiting_proposal(
 mod tests {
     use super::*;
     use crate::{
-        api::peers::{DhtStatus, DhtState, PeerSummary, PortMapping, RouterPorts},
+        api::peers::{DhtState, DhtStatus, PeerSummary, PortMapping, RouterPorts},
         client::{Attendee, Id, Name, PageAttendance},
         key::SecretKey,
     };
@@ -674,12 +726,16 @@ ourclub  4 members, 1 final name, 1 change not final yet, 1 open proposal
   cleo       last seen 3 days ago
   dan        has not chosen a machine
 ";
-        assert_eq!(render_pages(&club, &[], false, Timestamp(3 * 86_400), TerminalStyle::plain()), expect);
+        assert_eq!(
+            render_pages(&club, &[], false, Timestamp(3 * 86_400), TerminalStyle::plain()),
+            expect
+        );
     }
 
     #[test]
     fn light_copies_are_named_without_own_pages() {
-        let shown = render_pages(&Attendance::default(), &[], true, Timestamp(0), TerminalStyle::plain());
+        let shown =
+            render_pages(&Attendance::default(), &[], true, Timestamp(0), TerminalStyle::plain());
         assert_eq!(shown, "no pages of your own yet, only light copies\n");
     }
 
@@ -699,7 +755,12 @@ ourclub  4 members, 1 final name, 1 change not final yet, 1 open proposal
                 dns: vec![dns.parse().unwrap()],
                 ..Default::default()
             };
-            render_machine_details(TerminalStyle::plain(), &status, &ConnectionsReport::default(), Vec::new())
+            render_machine_details(
+                TerminalStyle::plain(),
+                &status,
+                &ConnectionsReport::default(),
+                Vec::new(),
+            )
         };
         let trying = shown("127.0.0.1:5300");
         assert_eq!(trying.lines().filter(|line| line.contains("port 53")).count(), 1, "{trying}");

@@ -4,7 +4,7 @@
 //! enough, the cells of a row stand below each other. In a pipe each row is one line.
 
 use super::{
-    output::{TextColor, TerminalStyle, sanitize},
+    output::{TerminalStyle, TextColor, sanitize},
     wrap,
 };
 
@@ -83,7 +83,11 @@ impl TextTable {
     }
 
     /// The table with a text below each row; empty when there are no rows.
-    pub(crate) fn render_with_row_details(&self, texts: impl Iterator<Item = String>, style: TerminalStyle) -> String {
+    pub(crate) fn render_with_row_details(
+        &self,
+        texts: impl Iterator<Item = String>,
+        style: TerminalStyle,
+    ) -> String {
         let (head, rows) = self.lines(style);
         let head = head.filter(|_| !rows.is_empty()).map(|head| head + "\n");
         head.into_iter()
@@ -107,8 +111,11 @@ impl TextTable {
 
     /// The columns that are shown, fitted into `available` characters.
     fn fit_columns(&self, available: Option<usize>) -> Vec<Column> {
-        let column =
-            |at: usize, is_short: bool| Column { at, width: self.max_cell_width(at, is_short), is_short };
+        let column = |at: usize, is_short: bool| Column {
+            at,
+            width: self.max_cell_width(at, is_short),
+            is_short,
+        };
         let whole: Vec<Column> = (0..self.heads.len()).map(|at| column(at, false)).collect();
         let Some(available) = available.filter(|available| total_width(&whole) > *available) else {
             return whole;
@@ -132,7 +139,8 @@ impl TextTable {
     }
 
     fn max_cell_width(&self, at: usize, is_short: bool) -> usize {
-        let texts = self.column_cells(at).map(|cell| wrap::display_width(cell.display_text(is_short)));
+        let texts =
+            self.column_cells(at).map(|cell| wrap::display_width(cell.display_text(is_short)));
         texts.max().unwrap_or(0).max(wrap::display_width(self.heads[at]))
     }
 
@@ -238,7 +246,12 @@ brick\u{fffd}.ff.ct.  12345
         let mut table = TextTable::new(["KEY", "N", "NONE", "LENDS TO"]);
         let long = "did:key:z6MkvvpLG3zaa4ZtCX8SLnqz9A3iPPqqo9BxSZjgFNrXPgwU";
         let lends = "demo:bob 60 %, demo:carol 40 %";
-        table.add_row([key_cell(long, "z6MkvvpL…"), number_cell(7), text_cell(""), text_cell(lends)]);
+        table.add_row([
+            key_cell(long, "z6MkvvpL…"),
+            number_cell(7),
+            text_cell(""),
+            text_cell(lends),
+        ]);
         let whole = table.render(TerminalStyle::plain());
         assert!(whole.contains(long) && whole.contains("NONE") && whole.lines().count() == 2);
         assert_eq!(table.render(TerminalStyle::narrow(200)), whole, "the table fits");

@@ -83,7 +83,8 @@ impl UndoCommand {
             return Err(ClientError::refused(lines.join("\n")));
         };
 
-        let card = TerminalCardRenderer::new(&people, TerminalStyle::plain()).render_body(&ChangeReview::of(undo.proposal.clone()));
+        let card = TerminalCardRenderer::new(&people, TerminalStyle::plain())
+            .render_body(&ChangeReview::of(undo.proposal.clone()));
         let description = format!("{subject}\n{card}{plan}");
         if !self.yes && !self.dry_run {
             // A question needs its subject, also with --quiet.
@@ -102,7 +103,8 @@ impl UndoCommand {
         let step = undo.step.word();
         let mut proposals = Vec::new();
         if !self.dry_run {
-            let undone = context.execute_undo((id, step), UndoRequest { page: Some(&page), ..request })?;
+            let undone =
+                context.execute_undo((id, step), UndoRequest { page: Some(&page), ..request })?;
             context.show_note(undone.message);
             proposals = undone.proposals.iter().map(Id::to_string).collect();
         }

@@ -72,23 +72,31 @@ impl UninstallCommand {
 }
 
 fn render_removal_plan(installation: &Installation, deleting: DeletionScope) -> String {
-    let is_set_up = |item: &InstalledItem| matches!(item.kind, InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot);
-    let (removed, kept): (Vec<&InstalledItem>, Vec<&InstalledItem>) =
-        installation.items.iter().partition(|item| item.will_be_removed(deleting) || is_set_up(item));
+    let is_set_up = |item: &InstalledItem| {
+        matches!(item.kind, InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot)
+    };
+    let (removed, kept): (Vec<&InstalledItem>, Vec<&InstalledItem>) = installation
+        .items
+        .iter()
+        .partition(|item| item.will_be_removed(deleting) || is_set_up(item));
     let mut lines = Vec::new();
     lines.extend((!removed.is_empty()).then(|| "This removes:".to_owned()));
     lines.extend(removed.iter().map(|item| format!("  {}", item.to_line())));
     lines.extend((!kept.is_empty()).then(|| "This keeps:".to_owned()));
     for item in kept {
-        let option = if item.kind == InstalledItemKind::Keys { "--delete-keys" } else { "--delete-data" };
+        let option =
+            if item.kind == InstalledItemKind::Keys { "--delete-keys" } else { "--delete-data" };
         let remedy = item.remedy().unwrap_or_else(|| format!("To delete this too, add {option}"));
         lines.push(format!("  {}\n    {remedy}", item.to_line()));
     }
-    for (kind, warning) in [(InstalledItemKind::Data, DATA_WARNING), (InstalledItemKind::Keys, KEYS_WARNING)] {
+    for (kind, warning) in
+        [(InstalledItemKind::Data, DATA_WARNING), (InstalledItemKind::Keys, KEYS_WARNING)]
+    {
         lines.extend(removed.iter().find(|item| item.kind == kind).map(|_| warning.to_owned()));
     }
     lines.extend((!installation.clubs.is_empty()).then(|| LEAVE_FIRST_ADVICE.to_owned()));
-    let leave = |(club, _): &(String, String)| format!("  djdns people {} leave", shell_quote(club));
+    let leave =
+        |(club, _): &(String, String)| format!("  djdns people {} leave", shell_quote(club));
     lines.extend(installation.clubs.iter().map(leave));
     if installation.needs_root_first() {
         lines.push(format!("{NEEDS_ADMIN_MESSAGE}\n  {}", installation.root_command()));

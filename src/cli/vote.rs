@@ -16,7 +16,7 @@ use crate::{
         report::{BatchReport, OperationReport},
         request::PageSelector,
         sentence::ChangeReview,
-        vote::{NameScope, TallyOverview, ReviewPayload},
+        vote::{NameScope, ReviewPayload, TallyOverview},
     },
     client::{
         ClientError, ErrorKind, Result, SignOptions, Tally, input::InputLimit, signing::KeyNames,
@@ -160,7 +160,12 @@ fn print_json(tally: &Tally) -> Result<()> {
     }
 }
 
-fn print_tally(context: &mut CommandContext, page: &str, tally: &Tally, overviews: Vec<TallyOverview>) -> Result<()> {
+fn print_tally(
+    context: &mut CommandContext,
+    page: &str,
+    tally: &Tally,
+    overviews: Vec<TallyOverview>,
+) -> Result<()> {
     let descriptions = merge_overviews(context, overviews);
     if context.details {
         for operation in &tally.proposals {
@@ -168,12 +173,21 @@ fn print_tally(context: &mut CommandContext, page: &str, tally: &Tally, overview
         }
     }
 
-    let text = proposals::render_proposal_list(context, page, &tally.batches, &tally.proposals, &descriptions);
+    let text = proposals::render_proposal_list(
+        context,
+        page,
+        &tally.batches,
+        &tally.proposals,
+        &descriptions,
+    );
     context.print_paged(&text)
 }
 
 /// Joins the overviews of the parts of a tally.
-fn merge_overviews(context: &mut CommandContext, overviews: Vec<TallyOverview>) -> ProposalDisplayData {
+fn merge_overviews(
+    context: &mut CommandContext,
+    overviews: Vec<TallyOverview>,
+) -> ProposalDisplayData {
     let mut names = BTreeSet::new();
     let mut reviews = Vec::new();
     let mut next_seal = None;
@@ -205,7 +219,9 @@ fn read_id_prefixes(typed: Vec<String>) -> Result<Vec<String>> {
     let mut add = |word: &str| {
         // An id is shorter, so this only cuts the word in the error message.
         let word = truncate_with_length(word.to_owned(), 80);
-        args::parse_id_prefix(&word).map(|prefix| prefixes.push(prefix)).map_err(ClientError::invalid)
+        args::parse_id_prefix(&word)
+            .map(|prefix| prefixes.push(prefix))
+            .map_err(ClientError::invalid)
     };
     for word in typed {
         match word.as_str() {

@@ -13,7 +13,8 @@ use crate::{
     client::{
         Client, ClientError, Result,
         notices::{
-            approver::AutoApprover, channel::NoticeChannel, settings::NoticeSettings, watcher::NoticeWatcher,
+            approver::AutoApprover, channel::NoticeChannel, settings::NoticeSettings,
+            watcher::NoticeWatcher,
         },
     },
     os::autostart,
@@ -112,7 +113,8 @@ fn read_token() -> Result<String> {
 impl WatchCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if self.background {
-            let mut command = vec![super::beginning::current_exe_path()?.to_string_lossy().into_owned()];
+            let mut command =
+                vec![super::beginning::current_exe_path()?.to_string_lossy().into_owned()];
             command.extend(env::args().skip(1).filter(|word| word != "--background"));
             return autostart::start_detached(&command).map_err(ClientError::refused);
         }

@@ -39,7 +39,8 @@ pub(crate) fn print_next_steps(context: &mut CommandContext) {
         "djdns is a DNS server for names that a group decides on by vote.\n{state}\n"
     ));
     let longest = steps.iter().map(|(_, purpose)| display_width(purpose)).max().unwrap_or(0);
-    let fits = TerminalStyle::of_stderr().width.is_none_or(|columns| width + longest + 4 <= columns);
+    let fits =
+        TerminalStyle::of_stderr().width.is_none_or(|columns| width + longest + 4 <= columns);
     for (command, purpose) in steps {
         if fits {
             output::print_command(&format!("  {command:width$}  {purpose}"));
@@ -68,7 +69,9 @@ fn steps_for_new_user(context: &mut CommandContext) -> (String, Vec<SuggestedCom
 }
 
 /// The steps for a user who participates in a page or has requested to join.
-fn steps_for_member(context: &mut CommandContext) -> Result<Option<(String, Vec<SuggestedCommand>)>> {
+fn steps_for_member(
+    context: &mut CommandContext,
+) -> Result<Option<(String, Vec<SuggestedCommand>)>> {
     let (keys, _) = Keyring::open(context)?.load_all()?;
     if keys.is_empty() {
         return Ok(None);
@@ -84,9 +87,17 @@ fn steps_for_member(context: &mut CommandContext) -> Result<Option<(String, Vec<
         let members = participant::own_participant_keys(context, &page.page_id)?;
         let name = quote_page_name(&page.name);
         if members.is_empty() {
-            if pending_join::find_pending_join(context, report_fields::parse_id(&page.page_id)?, None)?.is_some() {
-                steps
-                    .push(suggest_command("djdns request status", format!("see your request to join {name}")));
+            if pending_join::find_pending_join(
+                context,
+                report_fields::parse_id(&page.page_id)?,
+                None,
+            )?
+            .is_some()
+            {
+                steps.push(suggest_command(
+                    "djdns request status",
+                    format!("see your request to join {name}"),
+                ));
                 own.push(format!("{name} (requested)"));
             }
             continue;

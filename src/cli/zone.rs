@@ -17,7 +17,10 @@ pub(crate) fn read(file: &Path) -> Result<Vec<u8>> {
 ///
 /// # Errors
 /// When it cannot be read, or is too large.
-pub(crate) fn read_if_header_matches(file: &Path, is_right: impl Fn(&[u8]) -> bool) -> Result<Option<Vec<u8>>> {
+pub(crate) fn read_if_header_matches(
+    file: &Path,
+    is_right: impl Fn(&[u8]) -> bool,
+) -> Result<Option<Vec<u8>>> {
     let mut input = InputSource::open(file)?;
     let mut head = Vec::new();
     input.read_next(&mut head, HEADER_BYTES)?;

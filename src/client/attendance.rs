@@ -1,8 +1,7 @@
 //! The participants of the user's pages, and who is online.
 
 use super::{
-    error::Result, keys::ring::Keyring, report_fields as field, session::Client,
-    signing::KeyNames,
+    error::Result, keys::ring::Keyring, report_fields as field, session::Client, signing::KeyNames,
 };
 use crate::{
     api::{
@@ -142,7 +141,11 @@ impl Client {
     }
 
     /// The report on a page, with all its participants or with a short list.
-    pub(crate) fn page_report_with_members(&mut self, page: &str, listing: MemberListLength) -> Result<PageReport> {
+    pub(crate) fn page_report_with_members(
+        &mut self,
+        page: &str,
+        listing: MemberListLength,
+    ) -> Result<PageReport> {
         if listing == MemberListLength::Short {
             let of = ExcerptQuery {
                 participants: LARGE_PAGE_MEMBERS,
@@ -192,7 +195,11 @@ impl<'k> AttendanceBuilder<'k> {
         })
     }
 
-    fn build_page_attendance(&self, client: &mut Client, report: &PageReport) -> Result<PageAttendance> {
+    fn build_page_attendance(
+        &self,
+        client: &mut Client,
+        report: &PageReport,
+    ) -> Result<PageAttendance> {
         let is_ending = client.is_founding_ending(report)?;
         let seats = client.seat_overview(&report.summary.page_id)?;
 

@@ -16,7 +16,7 @@ use crate::{
     clock,
     hooks::Features,
     os::{
-        autostart::{self, AutostartEntry, RequiredLogin, AutostartProgram, StartOutcome},
+        autostart::{self, AutostartEntry, AutostartProgram, RequiredLogin, StartOutcome},
         launcher::{self, ProcessLauncher},
     },
     text::{settings_file::late_disk_advice, shell_word::shell_quote},
@@ -59,7 +59,9 @@ impl Client {
         // The daemon needs the lock of the data directory.
         self.disconnect();
         let log_start = read_launch_agent_log().len();
-        let entry = self.enable_login_entry(AutostartProgram::Daemon, &command, true).map_err(start_failed_error)?;
+        let entry = self
+            .enable_login_entry(AutostartProgram::Daemon, &command, true)
+            .map_err(start_failed_error)?;
 
         if entry.start == StartOutcome::Begun {
             self.wait_for_managed_daemon(&entry.file, log_start)?;
@@ -73,7 +75,8 @@ impl Client {
         }
 
         // Only the configured directory is remembered.
-        let is_configured = self.data_dir_marker().is_some_and(|marker| marker.is_for_dir(&location.data_dir));
+        let is_configured =
+            self.data_dir_marker().is_some_and(|marker| marker.is_for_dir(&location.data_dir));
         if location.source == LocationSource::Option && !is_configured {
             self.show_hint(late_disk_advice(&to_absolute_path(&location.data_dir)?));
         }
@@ -116,8 +119,9 @@ impl Client {
     /// Whether the login starts `program` exactly as [`Client::start_daemon`] would, so that this loses no option.
     pub(super) fn is_started_at_login(&self, program: &Path) -> bool {
         let Ok(command) = self.login_command(program, "serve", true) else { return false };
-        let has_entry =
-            command.iter().all(|word| !autostart::entries(AutostartProgram::Daemon, word).is_empty());
+        let has_entry = command
+            .iter()
+            .all(|word| !autostart::entries(AutostartProgram::Daemon, word).is_empty());
 
         // An entry with further arguments is refused, and stays as it is.
         has_entry && autostart::enable(AutostartProgram::Daemon, &command, false).is_ok()
@@ -141,9 +145,11 @@ impl Client {
         // Without a directory, the watcher follows the user from the service to a later node of her own.
         let has_dir = self.location()?.source != LocationSource::Service;
         let mut command = self.login_command(program, "watch", has_dir)?;
-        command.extend(["--login".to_owned(), self.login_entry_argument(AutostartProgram::Watcher)?]);
+        command
+            .extend(["--login".to_owned(), self.login_entry_argument(AutostartProgram::Watcher)?]);
         self.stop_faulty_watcher()?;
-        let entry = self.enable_login_entry(AutostartProgram::Watcher, &command, true).map_err(failed)?;
+        let entry =
+            self.enable_login_entry(AutostartProgram::Watcher, &command, true).map_err(failed)?;
         match entry.start {
             StartOutcome::Begun => {}
             StartOutcome::Left => autostart::start_detached(&command).map_err(failed)?,
@@ -174,7 +180,10 @@ impl Client {
         now: bool,
     ) -> io::Result<AutostartEntry> {
         if command.first().is_some_and(|path| autostart::entries(program, path).is_empty()) {
-            autostart::disable(program, &self.login_entry_argument(program).map_err(io::Error::other)?)?;
+            autostart::disable(
+                program,
+                &self.login_entry_argument(program).map_err(io::Error::other)?,
+            )?;
         }
         autostart::enable(program, command, now)
     }
@@ -187,14 +196,20 @@ impl Client {
 
     /// Whether the running daemon was started by hand, so that nothing starts it after a reboot.
     pub(crate) fn is_started_by_hand(&self) -> Result<bool> {
-        let has_entry =
-            !autostart::entries(AutostartProgram::Daemon, &self.login_entry_argument(AutostartProgram::Daemon)?).is_empty();
+        let has_entry = !autostart::entries(
+            AutostartProgram::Daemon,
+            &self.login_entry_argument(AutostartProgram::Daemon)?,
+        )
+        .is_empty();
         if has_entry || self.uses_system_service()? {
             return Ok(false);
         }
 
         let process = self.connect_to_daemon()?.and_then(|daemon| daemon.daemon_pid());
-        Ok(!matches!(process.map(launcher::find), Some(ProcessLauncher::Unit(_) | ProcessLauncher::Container)))
+        Ok(!matches!(
+            process.map(launcher::find),
+            Some(ProcessLauncher::Unit(_) | ProcessLauncher::Container)
+        ))
     }
 
     /// Whether `djdns watch` starts at login.

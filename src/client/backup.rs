@@ -15,7 +15,7 @@ use std::{
 };
 
 use self::{
-    archive::{BackupHeader, ArchiveWriteError, ArchiveWriter},
+    archive::{ArchiveWriteError, ArchiveWriter, BackupHeader},
     target::BackupDestination,
 };
 use super::hooks::ClientHooks;
@@ -46,7 +46,7 @@ use crate::{
         },
         content::{self, PinnedContent},
         disk::RealDisk,
-        files::{FileClass, FileSpec, FileFormat, LostFile},
+        files::{FileClass, FileFormat, FileSpec, LostFile},
     },
     text::{missing_key, user_files::describe_damaged_file},
     util::plural::format_count,
@@ -94,7 +94,8 @@ impl Client {
     pub fn backup(&mut self, file: &Path, options: &BackupOptions) -> Result<BackupContents> {
         let selection = BackupSelection::new(self, options)?;
         let mut target = BackupDestination::open(file, options.force)?;
-        let written = selection.write(self, &mut target).map_err(|failed| failed.to_client_error(file))?;
+        let written =
+            selection.write(self, &mut target).map_err(|failed| failed.to_client_error(file))?;
 
         let known = KnownKeys::load_and_update(&self.key_dir()?);
         let unsaved_key = |path: &Path| earlier::find_unsaved_key(path, &written.keys, &known);
@@ -137,8 +138,9 @@ impl Client {
         out: &mut dyn Write,
         options: &BackupOptions,
     ) -> Result<BackupContents> {
-        let written =
-            BackupSelection::new(self, options)?.write(self, out).map_err(|failed| failed.to_client_error(name))?;
+        let written = BackupSelection::new(self, options)?
+            .write(self, out)
+            .map_err(|failed| failed.to_client_error(name))?;
         out.flush().map_err(|error| target::write_error(name, &error))?;
         written.notes.iter().for_each(|note| self.show_note(note));
         self.record_key_backup(&written.contents.keys);
@@ -179,7 +181,8 @@ impl BackupSelection {
             files.into_iter().partition(is_kept);
         // A new node makes the other secrets by itself.
         let is_missed = |file: &SavedFile| {
-            let declared = FileSpec::for_path(&file.name).filter(|file| file.class == FileClass::Secret);
+            let declared =
+                FileSpec::for_path(&file.name).filter(|file| file.class == FileClass::Secret);
             declared.is_some_and(|file| matches!(file.format, FileFormat::Framed(_)))
                 && dir.join(&file.path).exists()
         };
@@ -258,7 +261,9 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachineSetup {
     let store = Store::open_read_only(Arc::new(RealDisk), dir);
     OldMachineSetup {
         node: node::key::read_existing_public_key(dir).map(|key| key.to_string()),
-        earlier_nodes: store.map(|store| OldMachineSetup::replaced_nodes(&store)).unwrap_or_default(),
+        earlier_nodes: store
+            .map(|store| OldMachineSetup::replaced_nodes(&store))
+            .unwrap_or_default(),
         had_daemon,
         was_nameserver: is_system_nameserver(),
         had_https,
@@ -320,7 +325,13 @@ impl BackupBuilder<'_> {
     }
 
     /// Adds the first bytes of an open file, and returns their hash.
-    fn add_file(&mut self, name: &str, path: &Path, file: &mut File, size: u64) -> Result<Id, BackupError> {
+    fn add_file(
+        &mut self,
+        name: &str,
+        path: &Path,
+        file: &mut File,
+        size: u64,
+    ) -> Result<Id, BackupError> {
         let on_progress = &mut |bytes| {
             self.done += bytes;
             self.progress.update("writing the backup", self.done, self.total);
@@ -338,7 +349,11 @@ impl BackupBuilder<'_> {
     }
 
     /// Adds what belongs to the user rather than to the node. Returns the identity keys that were added.
-    fn add_user_data(&mut self, client: &Client, with_keys: bool) -> Result<Vec<PublicKey>, BackupError> {
+    fn add_user_data(
+        &mut self,
+        client: &Client,
+        with_keys: bool,
+    ) -> Result<Vec<PublicKey>, BackupError> {
         let config = client.config()?;
         if let Some(path) = &config.file {
             let settings = file::read_text(path).map_err(|error| read_error(path, &error))?;
@@ -354,7 +369,9 @@ impl BackupBuilder<'_> {
                 ));
             }
         }
-        for file in UserFile::list_all(&client.key_dir()?).into_iter().filter(|file| file.is_backed_up()) {
+        for file in
+            UserFile::list_all(&client.key_dir()?).into_iter().filter(|file| file.is_backed_up())
+        {
             self.add_user_file(client, file, with_keys)?;
         }
         let mut saved = Vec::new();
@@ -403,7 +420,9 @@ impl BackupBuilder<'_> {
             Vec::new()
         } else if file.is_damaged(&dir) {
             let path = file.path(&dir).display().to_string();
-            self.damage.extend((!file.is_cache()).then(|| describe_damaged_file(Some(file), &path).to_string()));
+            self.damage.extend(
+                (!file.is_cache()).then(|| describe_damaged_file(Some(file), &path).to_string()),
+            );
             Vec::new()
         } else {
             file.try_read(&dir)
@@ -418,7 +437,12 @@ impl BackupBuilder<'_> {
     }
 
     /// Verifies and adds the files of the data directory. Skips files that were removed meanwhile.
-    fn add_data_files(&mut self, survey: &BackupSurvey, dir: &Path, files: &[SavedFile]) -> Result<(), BackupError> {
+    fn add_data_files(
+        &mut self,
+        survey: &BackupSurvey,
+        dir: &Path,
+        files: &[SavedFile],
+    ) -> Result<(), BackupError> {
         let node = node::key::read_existing_public_key(dir);
         self.damage.extend(pages::describe_missing_pages(&survey.store, node));
         for saved in files {
@@ -443,7 +467,8 @@ impl BackupBuilder<'_> {
                         );
                         continue;
                     };
-                    let (size, damage) = pages::verify_page_log(&survey.store, &page, node, &mut file, size);
+                    let (size, damage) =
+                        pages::verify_page_log(&survey.store, &page, node, &mut file, size);
                     self.damage.extend(damage);
                     self.contents.pages += 1;
                     self.add_file(&name, &path, &mut file, size)?;
@@ -477,8 +502,10 @@ impl BackupBuilder<'_> {
     fn add_music(&mut self, dir: &Path, music: &[PinnedContent]) -> Result<(), BackupError> {
         let missing = content::count_lost_pinned(dir);
         if missing > 0 {
-            self.damage
-                .push(format!("the data directory has lost {}", format_count(missing, "music file")));
+            self.damage.push(format!(
+                "the data directory has lost {}",
+                format_count(missing, "music file")
+            ));
         }
         let mut damaged = 0;
         for PinnedContent { content, path, bytes } in music {

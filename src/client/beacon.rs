@@ -15,7 +15,7 @@ use crate::{
     client::propose::plan::EditPlan,
     clock,
     control::calls,
-    daemon::ports::{self, ListenerAddresses, FallbackPorts},
+    daemon::ports::{self, FallbackPorts, ListenerAddresses},
     key::PublicKey,
     limits::{BEACON_RECORD_LETTERS, PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
     page::{entry::RecordSet, record::RecordType},
@@ -108,7 +108,8 @@ impl Client {
         let plan = EditPlan::for_page(self, page, options)?;
         let owner = entry::parse_owner_with_hint(self, &plan.page.name, name)?;
         plan.change_name(self, &owner, &|sets| {
-            let data = entry::parse_rdata(RecordType::BEACON, &[format!("\"{code}\"")], &plan.page.name)?;
+            let data =
+                entry::parse_rdata(RecordType::BEACON, &[format!("\"{code}\"")], &plan.page.name)?;
             remove_beacon_records(sets, &node);
             entry::add_record(sets, RecordType::BEACON, None, data)
         })

@@ -89,9 +89,15 @@ impl Client {
         })
     }
 
-    pub(crate) fn import_with_report(&mut self, bundle: &[u8], page: Option<&str>) -> Result<Carried> {
+    pub(crate) fn import_with_report(
+        &mut self,
+        bundle: &[u8],
+        page: Option<&str>,
+    ) -> Result<Carried> {
         self.allow_creating_data_dir();
-        import_bundle(self, bundle, |genesis| page.map_or(Ok(()), |page| check_page_matches(page, genesis)))
+        import_bundle(self, bundle, |genesis| {
+            page.map_or(Ok(()), |page| check_page_matches(page, genesis))
+        })
     }
 }
 
@@ -104,7 +110,9 @@ pub(crate) fn import_bundle(
     bytes: &[u8],
     check: impl FnOnce(&[u8]) -> Result<()>,
 ) -> Result<Carried> {
-    let parts = BundleParts::from_records(bundle::verify_and_iter_records(bytes).map_err(ClientError::refused)?)?;
+    let parts = BundleParts::from_records(
+        bundle::verify_and_iter_records(bytes).map_err(ClientError::refused)?,
+    )?;
     check(parts.genesis)?;
     let own = |bytes: &[u8]| Rdata(bytes.into());
     let said = parts.said.into_iter().map(|(kind, bytes)| (kind, own(bytes)));
@@ -189,7 +197,9 @@ struct BundleParts<'b> {
 }
 
 impl<'b> BundleParts<'b> {
-    fn from_records(records: impl IntoIterator<Item = bundle::Record<'b>>) -> Result<BundleParts<'b>> {
+    fn from_records(
+        records: impl IntoIterator<Item = bundle::Record<'b>>,
+    ) -> Result<BundleParts<'b>> {
         let mut genesis = None;
         let mut entries = Vec::new();
         let mut said = Vec::new();
@@ -292,7 +302,8 @@ mod tests {
         let parts = BundleParts::from_records(whole).unwrap();
         assert_eq!((parts.genesis, parts.entries.len()), (&b"genesis"[..], 2));
         assert_eq!(parts.said, [(2, &b"operation"[..])]);
-        let refused = |records: Vec<bundle::Record>| assert!(BundleParts::from_records(records).is_err());
+        let refused =
+            |records: Vec<bundle::Record>| assert!(BundleParts::from_records(records).is_err());
         refused(vec![]);
         refused(vec![(2, b"operation")]);
         refused(vec![(1, b"a"), (1, b"b")]);

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::{
     error::{ClientError, Result},
-    location::{NodeLocation, LocationSource},
+    location::{LocationSource, NodeLocation},
     session::{Client, read_env_var},
 };
 use crate::{
@@ -30,7 +30,7 @@ use crate::{
     },
     daemon::{
         certificate,
-        ports::{self, ListenerAddresses, FallbackPorts},
+        ports::{self, FallbackPorts, ListenerAddresses},
     },
     limits::CONTENT_STORE_BYTES,
     node::hooks::{self, FeatureSettings},
@@ -116,7 +116,8 @@ impl Client {
         // The user's file may name the service's directory, and the service reads another file.
         let data_from = match source {
             LocationSource::Configuration => {
-                let own = config::Config::load(self.options().config_file.as_deref(), &read_env_var);
+                let own =
+                    config::Config::load(self.options().config_file.as_deref(), &read_env_var);
                 own.map_err(ClientError::refused)?.origin().to_string()
             }
             source => source.label().to_owned(),
@@ -355,7 +356,8 @@ mod tests {
     #[test]
     fn no_setting_of_the_example_file_is_left_out() {
         let config = config::Config::parse("").unwrap();
-        let report = build_effective_config(&config, (Path::new("/d"), "--data-dir"), Path::new("/none"));
+        let report =
+            build_effective_config(&config, (Path::new("/d"), "--data-dir"), Path::new("/none"));
         let shown: Vec<&str> = report.settings.iter().map(|row| &*row.name).collect();
         let explained = explained();
         assert!(explained.len() > 25, "{explained:?}");

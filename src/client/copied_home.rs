@@ -17,11 +17,15 @@ impl Client {
 
     /// Gives this node a key of its own, and lists it as a further machine in the user's clubs, which it returns. A running
     /// daemon is restarted as `program`. After a failure, a second call continues.
-    pub(crate) fn become_additional_machine(&mut self, program: &Path) -> Result<Vec<MemberMachines>> {
+    pub(crate) fn become_additional_machine(
+        &mut self,
+        program: &Path,
+    ) -> Result<Vec<MemberMachines>> {
         let CopiedHomeAnswer(stage) = self.call(answer_copy(CopiedHomeRequest::OldMachineStays))?;
         if stage == Some(CopiedHomeStage::AwaitsRestart) {
             if self.daemon_runs()? {
-                self.restart_daemon(program).inspect_err(|_| self.show_note(text::RESTART_BY_HAND))?;
+                self.restart_daemon(program)
+                    .inspect_err(|_| self.show_note(text::RESTART_BY_HAND))?;
             } else {
                 // The next request opens the data directory again.
                 self.disconnect();

@@ -9,7 +9,9 @@ use crate::{client::NoteKind, control::calls, id::Id};
 pub(crate) fn permit_dht(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
     match client.call(calls::enter_dht(page, is_shared)) {
         Ok((notice, is_joined)) => {
-            notice.into_iter().for_each(|notice| client.show_note_of_kind(NoteKind::PublicDht, notice));
+            notice
+                .into_iter()
+                .for_each(|notice| client.show_note_of_kind(NoteKind::PublicDht, notice));
             is_joined
         }
         Err(error) => {

@@ -159,7 +159,9 @@ impl Client {
     fn resume_founding(&mut self, founding: &FoundingSpec, page: &str, friends: u32) -> Result<()> {
         let name = display_domain(&founding.name);
         if founding.friends.unwrap_or(0) != friends {
-            self.show_hint(format!("{name} was founded for {friends} friends, and that number stays"));
+            self.show_hint(format!(
+                "{name} was founded for {friends} friends, and that number stays"
+            ));
         }
         if founding.zone.is_some() {
             self.warn(format!("{name} exists already, so the zone file is not read"));
@@ -174,7 +176,8 @@ impl Client {
     /// Says who decides alone while a page is being founded, and what has to happen next.
     pub(crate) fn founding_notice(&mut self, page: &str) -> Result<Option<String>> {
         // The two most powerful participants show it, however large the page is.
-        let strongest = ExcerptQuery { participants: 2, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
+        let strongest =
+            ExcerptQuery { participants: 2, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
         let excerpt = match self.call(calls::excerpt(strongest)) {
             // The page has not arrived yet, or is a light copy.
             Err(error) if error.is_refusal() => return Ok(None),
@@ -187,7 +190,9 @@ impl Client {
         let report = self.page_report(page)?;
         let is_ending = self.is_founding_ending(&report)?;
         let known = KeyNames::load(self);
-        Ok(crate::text::founding::founding_notice(&report, is_ending, |key| known.name_or_abbreviation(key)))
+        Ok(crate::text::founding::founding_notice(&report, is_ending, |key| {
+            known.name_or_abbreviation(key)
+        }))
     }
 
     /// Whether the founder has proposed the end of the founding.
@@ -212,7 +217,10 @@ impl Client {
     }
 
     /// The page of this name that the user is founding, or has founded alone: its id, the founder's key and the number of friends.
-    fn find_earlier_founding(&mut self, founding: &FoundingSpec) -> Result<Option<(String, String, u32)>> {
+    fn find_earlier_founding(
+        &mut self,
+        founding: &FoundingSpec,
+    ) -> Result<Option<(String, String, u32)>> {
         let name = &founding.name;
         let pages = self.call(calls::pages())?;
         let mut in_use = None;
@@ -249,7 +257,8 @@ impl Client {
     fn create_and_trust(&mut self, founding: FoundingSpec, key: &SecretKey) -> Result<String> {
         let FoundingSpec { name, friends, mut zone, ending, replace, .. } = founding;
         if let Some(file) = &mut zone
-            && let Some(text) = hosts::convert_to_zone_file(self, &file.path, &file.text, &name, &ending)?
+            && let Some(text) =
+                hosts::convert_to_zone_file(self, &file.path, &file.text, &name, &ending)?
         {
             file.text = text.into_bytes();
         }

@@ -69,8 +69,8 @@ pub(super) fn replace_in_subpages(client: &mut Client, club: &Name) -> Result<()
     let gives_up_at = clock::monotonic_now() + SUBPAGE_TIMEOUT;
     loop {
         let mut rows = client.fetch_page_hierarchy()?.pages.into_iter();
-        let is_waiting =
-            rows.any(|row| row.storage == PageStorageState::Missing && row.name.is_at_or_below(club));
+        let is_waiting = rows
+            .any(|row| row.storage == PageStorageState::Missing && row.name.is_at_or_below(club));
         let is_any_left = replace_gone_machines(client, false)?;
         if !(is_waiting || is_any_left) || clock::monotonic_now() >= gives_up_at {
             break;
@@ -86,7 +86,11 @@ pub(super) fn replace_in_subpages(client: &mut Client, club: &Name) -> Result<()
 
 /// The pages that a gone machine still seals for the user.
 pub(super) fn find_seat_problems(client: &mut Client) -> Vec<SeatProblem> {
-    find_gone_listings(client).unwrap_or_default().into_iter().filter_map(GoneMachineListing::problem).collect()
+    find_gone_listings(client)
+        .unwrap_or_default()
+        .into_iter()
+        .filter_map(GoneMachineListing::problem)
+        .collect()
 }
 
 /// Whether the user has said on this machine that a machine is gone for good.
@@ -99,13 +103,19 @@ pub(crate) fn pages_with_replacement(client: &Client) -> Vec<Id> {
     client.retired_keys().gone.into_iter().flat_map(|gone| gone.replaced_in).collect()
 }
 
-fn replace_in_page(client: &mut Client, leftover: &GoneMachineListing, may_ask: bool) -> Result<bool> {
+fn replace_in_page(
+    client: &mut Client,
+    leftover: &GoneMachineListing,
+    may_ask: bool,
+) -> Result<bool> {
     let GoneMachineListing { list, machine, is_in_sync } = leftover;
     // A machine that lacks the newest seal would sign a rival of that seal.
     if !is_in_sync {
         return Ok(false);
     }
-    let Some(stored) = Keyring::open(client)?.find_by_public_key(&list.member)? else { return Ok(false) };
+    let Some(stored) = Keyring::open(client)?.find_by_public_key(&list.member)? else {
+        return Ok(false);
+    };
     if stored.file.secret().is_none() && !may_ask {
         return Ok(false);
     }

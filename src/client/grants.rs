@@ -5,11 +5,15 @@ pub(crate) mod pending;
 use self::pending::PendingRemoval;
 use super::{
     Change, Client, ClientError, ErrorKind, ProposeOptions, Result, hooks::ClientHooks,
-    keys::ring::Keyring, participant, propose::entry::EntryRecordSets, signing, user_files::lock::UserFilesLock,
+    keys::ring::Keyring, participant, propose::entry::EntryRecordSets, signing,
+    user_files::lock::UserFilesLock,
 };
 use crate::{
     api::{
-        grants::{AccessGrant, GrantList, GrantFilter, GrantHolder, MemberGrants, RemovedMemberGrants, GrantedRight},
+        grants::{
+            AccessGrant, GrantFilter, GrantHolder, GrantList, GrantedRight, MemberGrants,
+            RemovedMemberGrants,
+        },
         user_files::UserFile,
     },
     client::propose::plan::EditPlan,
@@ -64,7 +68,10 @@ impl Client {
     }
 
     /// What the members who were removed from a page lately still hold.
-    pub(crate) fn list_removed_member_grants(&mut self, page: &str) -> Result<Vec<RemovedMemberGrants>> {
+    pub(crate) fn list_removed_member_grants(
+        &mut self,
+        page: &str,
+    ) -> Result<Vec<RemovedMemberGrants>> {
         self.call(calls::grants::left(page))
     }
 
@@ -84,7 +91,11 @@ impl Client {
         grants.iter().map(end).collect()
     }
 
-    fn revoke_grant(&mut self, grant: &AccessGrant, options: &ProposeOptions) -> Result<Option<Id>> {
+    fn revoke_grant(
+        &mut self,
+        grant: &AccessGrant,
+        options: &ProposeOptions,
+    ) -> Result<Option<Id>> {
         if Features::revoke_local_grant(self, grant)? {
             return Ok(None);
         }
@@ -94,8 +105,12 @@ impl Client {
         let selector = page.id.to_string();
 
         let change = match (&grant.right, grant.holder) {
-            (GrantedRight::Vote { .. }, GrantHolder::Key(key)) => Change::RemoveParticipant { key: key.into() },
-            (GrantedRight::ClaimedName { name, .. }, _) => Change::Unlink { label: name.to_string() },
+            (GrantedRight::Vote { .. }, GrantHolder::Key(key)) => {
+                Change::RemoveParticipant { key: key.into() }
+            }
+            (GrantedRight::ClaimedName { name, .. }, _) => {
+                Change::Unlink { label: name.to_string() }
+            }
             (GrantedRight::Service { name } | GrantedRight::Agent { name }, _) => {
                 // The name may lead to other people's machines too.
                 let remove = |sets: &mut EntryRecordSets| {
@@ -103,8 +118,8 @@ impl Client {
                     Ok(())
                 };
                 let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
-                let proposal =
-                    EditPlan::for_page(self, &selector, options)?.change_name(self, &owner, &remove)?;
+                let proposal = EditPlan::for_page(self, &selector, options)?
+                    .change_name(self, &owner, &remove)?;
                 return Ok(Some(proposal.id));
             }
             (GrantedRight::OwnedName { name }, _) => {
@@ -216,7 +231,8 @@ impl Client {
 pub(crate) fn remove_records(sets: &mut EntryRecordSets, grant: &AccessGrant) {
     let is_agent = matches!(grant.right, GrantedRight::Agent { .. });
     let leads_there = |data: &[u8]| {
-        let node = ServiceRecord::from_rdata(data).and_then(|record| PublicKey::admit(record.node).ok());
+        let node =
+            ServiceRecord::from_rdata(data).and_then(|record| PublicKey::admit(record.node).ok());
         node.map(GrantHolder::Node) == Some(grant.holder)
     };
 

@@ -89,7 +89,11 @@ impl InputSource {
     ///
     /// # Errors
     /// As [`InputSource::check_size`] and [`InputSource::read_next`].
-    pub(crate) fn read_to_end(mut self, mut bytes: Vec<u8>, limit: InputLimit<'_>) -> Result<Vec<u8>> {
+    pub(crate) fn read_to_end(
+        mut self,
+        mut bytes: Vec<u8>,
+        limit: InputLimit<'_>,
+    ) -> Result<Vec<u8>> {
         loop {
             let read = bytes.len() as u64;
             self.check_size(read, limit)?;
@@ -166,14 +170,17 @@ mod tests {
         let pipe = std::os::fd::OwnedFd::from(reader);
         #[cfg(windows)]
         let pipe = std::os::windows::io::OwnedHandle::from(reader);
-        InputSource::from_open_result(Ok(pipe.into()), "a pipe".to_owned())?.read_to_end(Vec::new(), limit)
+        InputSource::from_open_result(Ok(pipe.into()), "a pipe".to_owned())?
+            .read_to_end(Vec::new(), limit)
     }
 
     #[test]
     fn files_and_pipes_are_read_up_to_the_limit() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("file");
-        for most in [0, 10, INITIAL_BUFFER_BYTES, 2 * INITIAL_BUFFER_BYTES, 3 * INITIAL_BUFFER_BYTES + 7] {
+        for most in
+            [0, 10, INITIAL_BUFFER_BYTES, 2 * INITIAL_BUFFER_BYTES, 3 * INITIAL_BUFFER_BYTES + 7]
+        {
             for length in [0, most / 2, most, most + 1, 2 * most + 2] {
                 let bytes: Vec<u8> = (0..length).map(|n| (n % 251) as u8).collect();
                 fs::write(&path, &bytes).unwrap();

@@ -66,7 +66,8 @@ fn read_node_key(dir: &Path) -> Option<String> {
 fn has_own_pages(dir: &Path) -> bool {
     let Ok(store) = Store::open_read_only(Arc::new(RealDisk), dir) else { return true };
     let is_demonstration = |page: &Id| {
-        let genesis = store.first_unchecked(page).and_then(|record| Genesis::decode(&record.bytes).ok());
+        let genesis =
+            store.first_unchecked(page).and_then(|record| Genesis::decode(&record.bytes).ok());
         genesis.is_some_and(|genesis| genesis.raw().demonstration)
     };
 

@@ -56,7 +56,12 @@ impl Client {
     }
 
     /// The link for `name` in the page `parent`, with beacons. `subpage` is an invitation, a page id, its first digits, or the name itself.
-    pub(crate) fn build_link(&mut self, parent: &str, name: Name, subpage: &str) -> Result<NewLink> {
+    pub(crate) fn build_link(
+        &mut self,
+        parent: &str,
+        name: Name,
+        subpage: &str,
+    ) -> Result<NewLink> {
         let (page, invitation) = match subpage.parse::<Invitation>() {
             Ok(Invitation { name: actual, page, .. }) if actual != name => {
                 let defect = LinkDefect::OtherName(actual);
@@ -122,7 +127,9 @@ impl Client {
         key: SecretKey,
     ) -> Result<Option<LinkSubmission>> {
         let parent = match self.find_parent_page(name)? {
-            ParentPage::Stored { page: parent, linked } if linked != Some(page) => parent.to_string(),
+            ParentPage::Stored { page: parent, linked } if linked != Some(page) => {
+                parent.to_string()
+            }
             _ => return Ok(None),
         };
 
@@ -141,7 +148,8 @@ impl Client {
         reason: &str,
         edit: &dyn Fn(&mut EntryRecordSets) -> Result<()>,
     ) -> Result<LinkSubmission> {
-        let plan = EditPlan::with_key(self, parent, &key, &ProposeOptions::default().reason(reason))?;
+        let plan =
+            EditPlan::with_key(self, parent, &key, &ProposeOptions::default().reason(reason))?;
 
         let is_undecided =
             |petition: &Petition| petition.link == Some(page) && petition.is_undecided();

@@ -57,12 +57,20 @@ pub(crate) fn service_dir() -> Option<&'static Path> {
 
 impl NodeLocation {
     /// Applies the rule for a user with these options and this environment. That may be another user, such as the one who ran `sudo`.
-    pub(crate) fn find(options: &Options, env: Environment<'_>) -> Result<NodeLocation, ConfigError> {
-        NodeLocation::find_with_service(options, env, || service_dir().filter(|dir| has_service(dir)))
+    pub(crate) fn find(
+        options: &Options,
+        env: Environment<'_>,
+    ) -> Result<NodeLocation, ConfigError> {
+        NodeLocation::find_with_service(options, env, || {
+            service_dir().filter(|dir| has_service(dir))
+        })
     }
 
     /// The rule without the system's service: the named directory, or else the user's own.
-    pub(crate) fn find_without_service(options: &Options, env: Environment<'_>) -> Result<NodeLocation, ConfigError> {
+    pub(crate) fn find_without_service(
+        options: &Options,
+        env: Environment<'_>,
+    ) -> Result<NodeLocation, ConfigError> {
         NodeLocation::find_with_service(options, env, || None)
     }
 
@@ -87,13 +95,19 @@ impl NodeLocation {
         Ok(NodeLocation { data_dir: own?, source: LocationSource::Default })
     }
 
-    fn find_explicit(options: &Options, env: Environment<'_>) -> Result<Option<NodeLocation>, ConfigError> {
+    fn find_explicit(
+        options: &Options,
+        env: Environment<'_>,
+    ) -> Result<Option<NodeLocation>, ConfigError> {
         // A configuration file named with --config is always read, so that errors in it are reported.
         let config = options.config_file.as_deref().map(|file| Config::load(Some(file), env));
         let config = config.transpose()?;
 
         if let Some(dir) = &options.data_dir {
-            return Ok(Some(NodeLocation { data_dir: dir.clone(), source: LocationSource::Option }));
+            return Ok(Some(NodeLocation {
+                data_dir: dir.clone(),
+                source: LocationSource::Option,
+            }));
         }
         if let Some(dir) = env("DJDNS_DATA_DIR").filter(|dir| !dir.is_empty()) {
             let data_dir = paths::resolve(Path::new(""), Path::new(&dir), env);
@@ -101,7 +115,9 @@ impl NodeLocation {
         }
 
         let config = config.map_or_else(|| Config::load(None, env), Ok)?;
-        Ok(config.data_dir.map(|data_dir| NodeLocation { data_dir, source: LocationSource::Configuration }))
+        Ok(config
+            .data_dir
+            .map(|data_dir| NodeLocation { data_dir, source: LocationSource::Configuration }))
     }
 
     /// Whether this is the system's service, and that runs as another user than this process.

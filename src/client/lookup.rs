@@ -6,7 +6,10 @@ use super::{
 };
 use crate::{
     api::{
-        lookup::{AnswerRecord, AnswerStatus, NameExplanation, LookupResult, AnswerOrigin, ResponseCode, LookupPathPage},
+        lookup::{
+            AnswerOrigin, AnswerRecord, AnswerStatus, LookupPathPage, LookupResult,
+            NameExplanation, ResponseCode,
+        },
         trace::WebTarget,
     },
     control::calls,

@@ -4,7 +4,7 @@ use super::{Result, signing};
 use crate::{
     api::{error::action::ActionError, machines::MemberMachine, request::Draft},
     governance::{
-        machines::{MachineLane, ListedMachine, MachineList},
+        machines::{ListedMachine, MachineLane, MachineList},
         presence::Presence,
     },
     key::{PublicKey, RawKey},
@@ -42,7 +42,8 @@ pub(super) fn add_machine(
     // The sealing machine has been using its derived lane.
     if !presence.node.contains(node) {
         let others = list.machines.iter().map(|machine| &machine.node).chain(&presence.node);
-        let taken: Vec<MachineLane> = others.map(|other| MachineLane::for_machine(&draft.page, presence, other)).collect();
+        let taken: Vec<MachineLane> =
+            others.map(|other| MachineLane::for_machine(&draft.page, presence, other)).collect();
         lane = lane.pick_in_widest_gap(&taken);
     }
     let is_inserted = list.insert(ListedMachine {

@@ -18,7 +18,11 @@ pub(crate) struct MemberMachineStatus {
 }
 
 impl MemberMachineStatus {
-    fn new(member: PublicKey, machine: MemberMachine, peers: Option<&Peers>) -> MemberMachineStatus {
+    fn new(
+        member: PublicKey,
+        machine: MemberMachine,
+        peers: Option<&Peers>,
+    ) -> MemberMachineStatus {
         let peer =
             peers.and_then(|peers| peers.connected.iter().find(|peer| peer.key == machine.node));
         let address = match peers
@@ -59,7 +63,10 @@ impl Client {
 
         let mut states = Vec::new();
         for member in members.iter().take(MEMBERS_LISTED_MAX) {
-            let Ok(draft) = signing::fetch_draft_unchecked(self, page, member, Vec::new(), 0) else { continue };
+            let Ok(draft) = signing::fetch_draft_unchecked(self, page, member, Vec::new(), 0)
+            else {
+                continue;
+            };
             let machines = MemberMachines::from_draft(&draft, *member).machines;
             states.extend(
                 machines

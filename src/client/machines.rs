@@ -2,7 +2,7 @@
 
 use super::{
     Client, ClientError, MemberMachines, RemovedMachine, Result, dht_entry,
-    machine_list::{default_name, add_machine, add_this_machine, own_node_key, remove_machine},
+    machine_list::{add_machine, add_this_machine, default_name, own_node_key, remove_machine},
     participant,
     presence::{assign_sealing_node, update_sealing_node},
     signing,
@@ -15,7 +15,10 @@ use crate::{
     },
     key::{PublicKey, RawKey, SecretKey},
     limits::PERSON_NAME_CHARS_MAX,
-    text::{people::DisplayNames, plain_text::sanitize, shell_word::quote_page_name, truncate_with_length},
+    text::{
+        people::DisplayNames, plain_text::sanitize, shell_word::quote_page_name,
+        truncate_with_length,
+    },
 };
 
 /// Options of [`Client::add_this_machine`].
@@ -149,8 +152,8 @@ impl Client {
         update_sealing_node(self, page, key, &mut |draft, presence| {
             let club = quote_page_name(&draft.name);
             let merged = Draft { presence: Some(presence.clone()), ..draft.clone() };
-            let machines =
-                [draft, &merged].map(|draft| MemberMachines::from_draft(draft, key.public()).machines);
+            let machines = [draft, &merged]
+                .map(|draft| MemberMachines::from_draft(draft, key.public()).machines);
             let machine = machines.into_iter().flatten().find(|machine| machine.node == node);
             let mut machine = machine.ok_or_else(|| {
                 ClientError::not_found(format!("that is not one of your machines in {club}"))

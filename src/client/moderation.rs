@@ -2,8 +2,8 @@
 
 use super::{Client, ClientError, Petition, Result, SignOptions, participant};
 use crate::{
-    api::petition::mark::TriageMark, governance::owners::owned_name_for_record, id::Id, key::PublicKey,
-    page::name::Owner,
+    api::petition::mark::TriageMark, governance::owners::owned_name_for_record, id::Id,
+    key::PublicKey, page::name::Owner,
 };
 
 /// Which requests a moderator means. A request has to meet every condition.
@@ -35,8 +35,11 @@ impl RequestFilter {
     pub(crate) fn matches(&self, request: &Petition) -> bool {
         let is_named = |top: &Owner| {
             let names = request.parts.iter().map(|part| &part.owner);
-            let names = names.map(|name| owned_name_for_record(name).unwrap_or_else(|| name.clone()));
-            names.flat_map(|name| std::iter::successors(Some(name), Owner::parent)).any(|ancestor| ancestor == *top)
+            let names =
+                names.map(|name| owned_name_for_record(name).unwrap_or_else(|| name.clone()));
+            names
+                .flat_map(|name| std::iter::successors(Some(name), Owner::parent))
+                .any(|ancestor| ancestor == *top)
         };
         let text = self.text.to_lowercase();
         let mut texts = request.diff.iter().chain([&request.message, &request.summary]);
@@ -86,7 +89,8 @@ impl RequestFilter {
 }
 
 fn has_id_prefix(request: &Petition, prefix: &str) -> bool {
-    request.id.has_hex_prefix(prefix) || request.parts.iter().any(|part| part.id.has_hex_prefix(prefix))
+    request.id.has_hex_prefix(prefix)
+        || request.parts.iter().any(|part| part.id.has_hex_prefix(prefix))
 }
 
 impl Client {
@@ -140,7 +144,7 @@ mod tests {
     use super::*;
     use crate::{
         api::{
-            links::{CheckedLink, LinkCheck, KnownSealChange},
+            links::{CheckedLink, KnownSealChange, LinkCheck},
             petition::mark::LinkRequestStatus,
         },
         governance::owners::AuthorRelation,
@@ -164,7 +168,10 @@ mod tests {
         let name = Owner::parse("shop", &Name::root()).ok();
         let author = Some(SecretKey::from_seed(&[3; 32]).public());
         let any = RequestFilter::default;
-        assert_eq!(matching(RequestFilter { name: name.clone(), ..any() }), [false, true, true, false]);
+        assert_eq!(
+            matching(RequestFilter { name: name.clone(), ..any() }),
+            [false, true, true, false]
+        );
         assert_eq!(matching(RequestFilter { name, author, ..any() }), [false, false, true, false]);
         assert_eq!(
             matching(RequestFilter { mark: Some(TriageMark::New), ..any() }),
@@ -172,11 +179,13 @@ mod tests {
         );
         assert_eq!(matching(RequestFilter { text: "OUR".into(), ..any() }), [true; 4]);
         assert_eq!(matching(RequestFilter { text: "casino".into(), ..any() }), [false; 4]);
-        let ids =
-            |ids: &[&str]| RequestFilter { ids: ids.iter().map(|id| (*id).into()).collect(), ..any() };
+        let ids = |ids: &[&str]| RequestFilter {
+            ids: ids.iter().map(|id| (*id).into()).collect(),
+            ..any()
+        };
         assert_eq!(matching(ids(&["a1", "b4"])), [true, false, false, true]);
-        let checked =
-            [&["a1", "b4"][..], &["a"], &["c"]].map(|prefixes| ids(prefixes).check_ids(&requests()).is_ok());
+        let checked = [&["a1", "b4"][..], &["a"], &["c"]]
+            .map(|prefixes| ids(prefixes).check_ids(&requests()).is_ok());
         assert_eq!(checked, [true, false, false]);
     }
 
@@ -192,7 +201,8 @@ mod tests {
             Petition { checked_links: vec![link], link_standing, ..example }
         };
         let is_approved = |standing, seal, link_standing| {
-            RequestFilter::default().includes_in_decision(&request(standing, seal, link_standing), true)
+            RequestFilter::default()
+                .includes_in_decision(&request(standing, seal, link_standing), true)
         };
         let proved = Some(KnownSealChange::Proved);
 
@@ -205,7 +215,8 @@ mod tests {
 
         for seal in [KnownSealChange::Unproved, KnownSealChange::Removed] {
             let risky = request(owner, Some(seal), None);
-            let by_mark = RequestFilter { mark: Some(TriageMark::UnprovedSeal), ..RequestFilter::default() };
+            let by_mark =
+                RequestFilter { mark: Some(TriageMark::UnprovedSeal), ..RequestFilter::default() };
             let by_id = RequestFilter { ids: vec!["a1".into()], ..RequestFilter::default() };
 
             assert!(!RequestFilter::default().includes_in_decision(&risky, true));
@@ -217,8 +228,9 @@ mod tests {
 
     #[test]
     fn approving_all_takes_nothing_from_a_person() {
-        let included =
-            |filter: RequestFilter, approves| requests().map(|request| filter.includes_in_decision(&request, approves));
+        let included = |filter: RequestFilter, approves| {
+            requests().map(|request| filter.includes_in_decision(&request, approves))
+        };
         assert_eq!(included(RequestFilter::default(), true), [true, true, false, false]);
         assert_eq!(included(RequestFilter::default(), false), [true; 4]);
         assert_eq!(

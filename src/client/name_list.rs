@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Client, ClientError, ResponseCode, Result};
 use crate::{
     api::{
-        excerpt::{ExcerptQuery, NameRow, ExcerptSubject},
+        excerpt::{ExcerptQuery, ExcerptSubject, NameRow},
         item::VotableItem,
         report::PageSummary,
     },
@@ -227,8 +227,8 @@ impl Client {
 
     fn proposed_names(&mut self, page: &PageSummary) -> BTreeMap<Owner, Vec<Id>> {
         let mut names: BTreeMap<Owner, Vec<Id>> = BTreeMap::new();
-        let list =
-            (page.open_operations > 0).then(|| self.list_proposals_from_offset(&page.page_id, false, 0).ok());
+        let list = (page.open_operations > 0)
+            .then(|| self.list_proposals_from_offset(&page.page_id, false, 0).ok());
         let Some(list) = list.flatten() else { return names };
 
         for item in VotableItem::list_all(&list.batches, &list.proposals, &[]) {

@@ -128,7 +128,9 @@ impl Client {
                 petition: None,
             });
         }
-        let key = match options.key.is_some() || !participant::own_participant_keys(self, &parent)?.is_empty() {
+        let key = match options.key.is_some()
+            || !participant::own_participant_keys(self, &parent)?.is_empty()
+        {
             true => participant::unlock_participant_key(self, &parent, options.key.as_deref())?,
             false => join::load_or_create_signer(self, None, None)?.0,
         };
@@ -197,10 +199,11 @@ impl Client {
             self.confirm_release(&claimed)?;
         }
         let released = self.send_claim_request(calls::release_name(name.clone()))?;
-        let proposal = self.unlink_released_name(&released, options.key.clone()).unwrap_or_else(|error| {
-            self.warn(format!("the page above was not changed: {error}"));
-            None
-        });
+        let proposal =
+            self.unlink_released_name(&released, options.key.clone()).unwrap_or_else(|error| {
+                self.warn(format!("the page above was not changed: {error}"));
+                None
+            });
         Ok(Release { released, proposal })
     }
 
@@ -252,7 +255,8 @@ impl Client {
         let parent = parent.to_string();
         let name = &released.name;
         let label = name.relative_to(&above).map_err(ClientError::invalid)?;
-        let is_participant = key.is_some() || !participant::own_participant_keys(self, &parent)?.is_empty();
+        let is_participant =
+            key.is_some() || !participant::own_participant_keys(self, &parent)?.is_empty();
         let reason = Some("I have released this name".to_owned());
         match (released.state, released.proposal) {
             (ClaimState::Granted, _) if is_participant => {

@@ -48,7 +48,8 @@ impl Client {
         let members = page.roster.iter().filter_map(|seat| PublicKey::parse(&seat.key).ok());
         let others = members.filter(|member| *member != own).take(MEMBERS_SEARCHED_MAX);
         for member in [own].into_iter().chain(others) {
-            let Ok(draft) = signing::fetch_draft_unchecked(self, &page.summary.page_id, &member, Vec::new(), 0)
+            let Ok(draft) =
+                signing::fetch_draft_unchecked(self, &page.summary.page_id, &member, Vec::new(), 0)
             else {
                 break;
             };

@@ -86,7 +86,10 @@ impl Client {
     }
 
     /// The open proposals of these keys that a member has rejected.
-    pub(crate) fn objected_proposals(&mut self, keys: &[PublicKey]) -> Result<Vec<ObjectedProposal>> {
+    pub(crate) fn objected_proposals(
+        &mut self,
+        keys: &[PublicKey],
+    ) -> Result<Vec<ObjectedProposal>> {
         let mut proposals = Vec::new();
         for club in self.objection_news(keys) {
             let mut ids = Vec::from_iter(club.items.iter().map(|item| item.id));
@@ -94,7 +97,11 @@ impl Client {
 
             let viewers = keys.iter().map(PublicKey::raw).collect();
             for review in self.call(calls::reviews(&club.page_id.to_string(), ids, viewers))? {
-                proposals.push(ObjectedProposal { page: club.page.clone(), page_id: club.page_id, review });
+                proposals.push(ObjectedProposal {
+                    page: club.page.clone(),
+                    page_id: club.page_id,
+                    review,
+                });
             }
         }
         Ok(proposals)

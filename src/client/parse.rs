@@ -129,7 +129,11 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
 
 /// Writes a duration in the largest unit that needs no fraction.
 pub(crate) fn format_duration(seconds: u64) -> String {
-    crate::util::plural::format_in_whole_unit(seconds, &[("d", 86_400), ("h", 3600), ("m", 60)], "s")
+    crate::util::plural::format_in_whole_unit(
+        seconds,
+        &[("d", 86_400), ("h", 3600), ("m", 60)],
+        "s",
+    )
 }
 
 #[cfg(test)]
@@ -153,7 +157,11 @@ mod tests {
     fn pasted_ids_are_cleaned_and_names_are_not() {
         let id = "0123456789abcdef".repeat(4);
         for text in pasted::tests::forms(&id) {
-            assert_eq!((parse_id_prefix(&text), parse_page_selector(&text)), (Ok(id.clone()), Ok(id.clone())), "{text}");
+            assert_eq!(
+                (parse_id_prefix(&text), parse_page_selector(&text)),
+                (Ok(id.clone()), Ok(id.clone())),
+                "{text}"
+            );
         }
         assert_eq!(parse_id_prefix("“abcdef12”.").as_deref(), Ok("abcdef12"));
         assert_eq!(parse_page_selector("“abc\u{200b}def12”").as_deref(), Ok("abcdef12"));
@@ -167,7 +175,10 @@ mod tests {
     fn names_in_any_script_become_a_labels() {
         assert_eq!(parse_name("Bücher.ct").unwrap().to_string(), "xn--bcher-kva.ct.");
         assert_eq!(parse_page_selector(".").as_deref(), Ok("."));
-        assert!(parse_page_selector(&"a".repeat(64)).is_ok(), "a whole page id is no name and names a page");
+        assert!(
+            parse_page_selector(&"a".repeat(64)).is_ok(),
+            "a whole page id is no name and names a page"
+        );
         assert!(parse_page_selector("a..b").is_err());
     }
 }

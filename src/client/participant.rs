@@ -14,7 +14,11 @@ use crate::{
 ///
 /// # Errors
 /// When none or several of the user's keys are participants; else as [`signing::unlock_signer`].
-pub(crate) fn unlock_participant_key(client: &mut Client, page: &str, name: Option<&str>) -> Result<SecretKey> {
+pub(crate) fn unlock_participant_key(
+    client: &mut Client,
+    page: &str,
+    name: Option<&str>,
+) -> Result<SecretKey> {
     let found = match name {
         Some(_) => None,
         None => sole_participant_key_name(client, page)?,
@@ -60,7 +64,8 @@ fn sole_participant_key_name(client: &mut Client, page: &str) -> Result<Option<S
     if all.len() < 2 {
         return Ok(None);
     }
-    let mut members: Vec<String> = own_participant_keys(client, page)?.into_iter().map(|key| key.name).collect();
+    let mut members: Vec<String> =
+        own_participant_keys(client, page)?.into_iter().map(|key| key.name).collect();
     match &members[..] {
         [_] => Ok(members.pop()),
         [] => Err(ClientError::refused(format!(

@@ -143,7 +143,8 @@ impl Client {
         if let Some(too_short) = key_prefix::prefix_too_short_error(&named) {
             return Err(too_short);
         }
-        let is_key = PublicKey::parse(&named).is_ok() || key_prefix::parse_key_prefix(&named).is_some();
+        let is_key =
+            PublicKey::parse(&named).is_ok() || key_prefix::parse_key_prefix(&named).is_some();
         let to = match is_key {
             true => signing::resolve_public_key(self, &named)?.to_string(),
             false => match Code::find_in_text(to) {
@@ -161,13 +162,19 @@ impl Client {
     }
 
     /// The daemon's connections, with the names that this user knows. `None` without a daemon, or if peers are off.
-    pub(crate) fn connections(&mut self, known: &DisplayNames) -> Result<Option<ConnectionsReport>> {
+    pub(crate) fn connections(
+        &mut self,
+        known: &DisplayNames,
+    ) -> Result<Option<ConnectionsReport>> {
         let connections = self.call(calls::connections())?;
         Ok(connections.map(|all| all.named(|key| known.known(key).map(str::to_owned))))
     }
 }
 
-fn convert_peer_report(report: &report::Peer, connections: Option<&ConnectionsReport>) -> Result<Peer> {
+fn convert_peer_report(
+    report: &report::Peer,
+    connections: Option<&ConnectionsReport>,
+) -> Result<Peer> {
     let route = connections.and_then(|connections| connections.route(&report.key));
     Ok(Peer {
         key: field::parse_key(&report.key)?,
@@ -175,12 +182,18 @@ fn convert_peer_report(report: &report::Peer, connections: Option<&ConnectionsRe
         address: direct_address(&report.address),
         round_trip: Duration::try_from_secs_f64(report.round_trip_seconds).unwrap_or_default(),
         connected_for: Duration::from_secs(report.connected_seconds),
-        pages: report.pages.iter().map(|page| field::parse_id(&page.page_id)).collect::<Result<_>>()?,
+        pages: report
+            .pages
+            .iter()
+            .map(|page| field::parse_id(&page.page_id))
+            .collect::<Result<_>>()?,
         program: report.program.clone(),
     })
 }
 
 /// Without UDP a peer is reported with the address of its relay, web server or proxy.
 fn direct_address(text: &str) -> Option<SocketAddr> {
-    text.parse().ok().filter(|address: &SocketAddr| ConnectionPath::from_address(*address) == ConnectionPath::Udp)
+    text.parse().ok().filter(|address: &SocketAddr| {
+        ConnectionPath::from_address(*address) == ConnectionPath::Udp
+    })
 }

@@ -15,7 +15,8 @@ pub(crate) fn find_pending_join(
     let waits = |petition: &Petition| {
         let is_voted_on = petition.state == PetitionState::TakenUp
             && matches!(petition.proposal_state, Some(ProposalState::Open | ProposalState::Passed));
-        let is_meant = petition.page_id == page && author.is_none_or(|author| author == petition.author);
+        let is_meant =
+            petition.page_id == page && author.is_none_or(|author| author == petition.author);
         is_meant && petition.joins_as.is_some() && (petition.is_pending() || is_voted_on)
     };
     Ok(client.own_petitions()?.into_iter().find(waits))

@@ -225,7 +225,8 @@ mod tests {
             NamedMember::new(SecretKey::from_seed(&[n; 32]).public(), names)
         };
         let members = [member(1, &["Ann"]), member(2, &["boss", "ben"]), member(3, &["ben"])];
-        let found = |name: &str| select_member(&members, name, "club").map_err(|error| error.to_string());
+        let found =
+            |name: &str| select_member(&members, name, "club").map_err(|error| error.to_string());
         assert_eq!(found("ann"), Ok(members[0].key));
         assert_eq!(found("boss"), Ok(members[1].key));
         assert_eq!(found(&members[2].key.stub()), Ok(members[2].key));

@@ -5,8 +5,8 @@ pub(crate) mod equal_grants;
 mod withdrawal;
 pub(crate) mod zone;
 
-pub(crate) use changes::RequestedChange;
 use changes::EntryEditStep;
+pub(crate) use changes::RequestedChange;
 
 use super::{
     Change, Client, ClientError, Petition, PetitionList, PetitionState, ProposeOptions, Result,
@@ -93,8 +93,9 @@ impl Client {
         let owners: Vec<Owner> = steps.iter().map(|(owner, _)| owner.clone()).collect();
         let mut functions = Vec::new();
         for ((owner, steps), served) in steps.iter().zip(plan.fetch_records(self, &owners)?) {
-            functions
-                .push(move |sets: &mut EntryRecordSets| changes::apply_steps(sets, &author, owner, &served, steps));
+            functions.push(move |sets: &mut EntryRecordSets| {
+                changes::apply_steps(sets, &author, owner, &served, steps)
+            });
         }
 
         let mut edits = Vec::new();
@@ -114,7 +115,9 @@ impl Client {
         steps: &[(Owner, Vec<EntryEditStep>)],
     ) -> Result<Option<RequestedEntry>> {
         let [(name, steps)] = steps else { return Ok(None) };
-        let [step @ (EntryEditStep::Link(_) | EntryEditStep::Relink(_))] = &steps[..] else { return Ok(None) };
+        let [step @ (EntryEditStep::Link(_) | EntryEditStep::Relink(_))] = &steps[..] else {
+            return Ok(None);
+        };
 
         let names = [name.clone()].into_iter().chain(owner_record_name(name, page_name)).collect();
         let draft = self.draft_request(page, key, names)?;
@@ -165,8 +168,9 @@ impl Client {
         message: &str,
         wanted: &[RequestedEntry],
     ) -> Result<Vec<SignedPetition>> {
-        let links =
-            wanted.iter().filter_map(|entry| NewLink::in_records(&draft.name, &entry.owner, &entry.sets));
+        let links = wanted
+            .iter()
+            .filter_map(|entry| NewLink::in_records(&draft.name, &entry.owner, &entry.sets));
         self.check_links(&draft.page.to_string(), links.collect())?;
 
         // Of an owner's requests only a newer one counts (G13). A date from a wrong clock is not followed.
@@ -207,9 +211,11 @@ impl Client {
         let patience = MEETING_PUNCH_DURATION.saturating_sub(JOIN_PATIENCE);
         let gives_up_at = clock::monotonic_now() + patience;
         loop {
-            let is_searching = self.daemon_runs()? && dht_entry::permit_dht(self, Some(page), false);
+            let is_searching =
+                self.daemon_runs()? && dht_entry::permit_dht(self, Some(page), false);
             let joining = self.call(calls::fetch_for_request(name.clone(), page))?;
-            let Some(joining) = joining.filter(|joining| joining.state() != JoinState::Fetched) else {
+            let Some(joining) = joining.filter(|joining| joining.state() != JoinState::Fetched)
+            else {
                 return Ok(());
             };
             let is_expected = is_searching || joining.state() == JoinState::Fetching;
@@ -293,7 +299,10 @@ impl Client {
     ///
     /// # Errors
     /// If a part is missing, or the parts do not fit together.
-    pub(crate) fn fetch_verified_request(&mut self, id: &str) -> Result<(Petition, Vec<SignedPetition>)> {
+    pub(crate) fn fetch_verified_request(
+        &mut self,
+        id: &str,
+    ) -> Result<(Petition, Vec<SignedPetition>)> {
         let (report, named) = self.fetch_verified_petition(id)?;
         let mut parts = Vec::new();
         for part in &report.parts {
@@ -312,7 +321,10 @@ impl Client {
     }
 
     /// Finds a petition, and verifies its author's signature.
-    pub(super) fn fetch_verified_petition(&mut self, id: &str) -> Result<(Petition, SignedPetition)> {
+    pub(super) fn fetch_verified_petition(
+        &mut self,
+        id: &str,
+    ) -> Result<(Petition, SignedPetition)> {
         let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
         let (petition, signed) = self.call(calls::petition(&prefix))?;
         let signed = SignedPetition::admit(&signed.0).map_err(|refusal| {

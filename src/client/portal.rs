@@ -2,7 +2,9 @@
 
 use std::{io, path::PathBuf};
 
-use super::{Client, ClientError, Result, SystemOptions, hooks::ClientHooks, location::LocationSource};
+use super::{
+    Client, ClientError, Result, SystemOptions, hooks::ClientHooks, location::LocationSource,
+};
 use crate::{
     api::{
         public_names::{PortalError, PortalMode, PortalRequest},

@@ -223,7 +223,12 @@ impl Client {
     }
 
     /// Says what else is needed before changes become final. `named` is the node that the user gave by its key.
-    fn show_hosting_advice(&mut self, report: &PageReport, own: PublicKey, named: Option<PublicKey>) {
+    fn show_hosting_advice(
+        &mut self,
+        report: &PageReport,
+        own: PublicKey,
+        named: Option<PublicKey>,
+    ) {
         let Some(seat) = report.roster.iter().find(|seat| seat.key == own.to_string()) else {
             return;
         };
@@ -347,7 +352,8 @@ impl Client {
         let updated = update_presence(self, page, key, &mut |draft, presence| {
             page_id = draft.page;
             if let Some(until) = options.until {
-                check_end_in_future(until, draft.seal_time, clock::now()).map_err(ClientError::invalid)?;
+                check_end_in_future(until, draft.seal_time, clock::now())
+                    .map_err(ClientError::invalid)?;
             }
             presence.away.clone_from(&away);
             presence.until = options.until.unwrap_or_default();
@@ -360,7 +366,9 @@ impl Client {
             (Some(loan), _) => self.report_seat_loan(loan, updated.until.is_some()),
             (None, Some(delegate)) => {
                 let delegate = KeyNames::load(self).display_name(&delegate);
-                self.show_note(seat_control.adapt(text::seats::explain_seat_loan_unchanged(&delegate)));
+                self.show_note(
+                    seat_control.adapt(text::seats::explain_seat_loan_unchanged(&delegate)),
+                );
             }
             (None, None) if updated.node.is_some() && !signing::is_demo_key(&lender) => {
                 self.show_note(seat_control.adapt(text::seats::explain_seat_not_lent()));
@@ -372,7 +380,11 @@ impl Client {
             if report.hosted < report.quorum {
                 let name = updated.page.clone();
                 let shares = power_shares(&report);
-                self.show_action_note(&ActionNote::DelegationOutlasts { name, shares, quorum: report.quorum });
+                self.show_action_note(&ActionNote::DelegationOutlasts {
+                    name,
+                    shares,
+                    quorum: report.quorum,
+                });
             }
         }
         Ok(updated)
@@ -388,7 +400,10 @@ impl Client {
                 return Err(if is_lent {
                     ClientError::refused(text::seats::explain_delayed_return())
                 } else {
-                    ClientError::refused(format!("your vote on {} is not lent", display_domain(&draft.name)))
+                    ClientError::refused(format!(
+                        "your vote on {} is not lent",
+                        display_domain(&draft.name)
+                    ))
                 });
             }
 
@@ -412,7 +427,8 @@ impl Client {
 fn rename_member_in_subpages(client: &mut Client, before: &Draft, key: &SecretKey) -> Result<()> {
     let Some(old) = before.presence.as_ref().and_then(Presence::name) else { return Ok(()) };
     let member = key.public();
-    let after = signing::fetch_draft_unchecked(client, &before.page.to_string(), &member, Vec::new(), 0)?;
+    let after =
+        signing::fetch_draft_unchecked(client, &before.page.to_string(), &member, Vec::new(), 0)?;
     let new = after.presence.as_ref().and_then(Presence::name);
     if new == Some(old) {
         return Ok(());
@@ -433,7 +449,11 @@ fn rename_member_in_subpages(client: &mut Client, before: &Draft, key: &SecretKe
 }
 
 /// The node that the options name, after checking that it is not a person's key.
-fn resolve_node_option(client: &mut Client, page: &str, options: &HostOptions) -> Result<Option<PublicKey>> {
+fn resolve_node_option(
+    client: &mut Client,
+    page: &str,
+    options: &HostOptions,
+) -> Result<Option<PublicKey>> {
     let Some(node) = &options.node else { return Ok(None) };
     let node = node.resolve(client)?;
     check_is_node_key(client, page, &node).map(|()| Some(node))
@@ -624,7 +644,9 @@ fn sign_next_presence(
         before.beacons.retain(|entry| entry != OLD_NODE_LOST);
     }
     let in_lane = |presence: &Presence, least: u64| {
-        draft.node.map_or(least, |own| MachineLane::for_machine(&draft.page, presence, &own).next_sequence(least))
+        draft.node.map_or(least, |own| {
+            MachineLane::for_machine(&draft.page, presence, &own).next_sequence(least)
+        })
     };
     let mut presence =
         Presence { sequence: in_lane(&before, draft.presence_sequence), ..before.clone() };
@@ -669,7 +691,10 @@ mod tests {
         let check = |away: &[u8], gone: &[u8], expect: (&[u8], u64)| {
             let mut presence = Presence { until: 9, ..Presence::new(key(1), 1) };
             presence.away = away.iter().map(|n| (key(*n), 1)).collect();
-            drop_departed_delegates(&mut presence, &gone.iter().map(|n| key(*n)).collect::<Vec<_>>());
+            drop_departed_delegates(
+                &mut presence,
+                &gone.iter().map(|n| key(*n)).collect::<Vec<_>>(),
+            );
             let left: Vec<RawKey> = presence.away.iter().map(|(delegate, _)| *delegate).collect();
             assert_eq!(left, expect.0.iter().map(|n| key(*n)).collect::<Vec<_>>());
             assert_eq!(presence.until, expect.1);

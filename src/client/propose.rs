@@ -155,7 +155,8 @@ impl Client {
 
     /// The name of a page, in a time that does not grow with the page.
     pub(crate) fn page_name(&mut self, page: &str) -> Result<Name> {
-        let report = self.call(calls::excerpt(ExcerptQuery::only(page, ExcerptSubject::Overview)))?.page;
+        let report =
+            self.call(calls::excerpt(ExcerptQuery::only(page, ExcerptSubject::Overview)))?.page;
         report
             .and_then(|report| Name::parse(&report.summary.name).ok())
             .ok_or(ClientError::UnexpectedResponse)
@@ -198,7 +199,11 @@ fn submit_change(client: &mut Client, mut plan: EditPlan, change: &Change) -> Re
             }
             entry::warn_of_invalid_beacons(client, *rtype, &data);
 
-            let edit = if matches!(change, Change::Set(_)) { entry::set_record } else { entry::add_record };
+            let edit = if matches!(change, Change::Set(_)) {
+                entry::set_record
+            } else {
+                entry::add_record
+            };
             plan.change_name(client, &owner, &|sets| edit(sets, *rtype, *ttl, data.clone()))
         }
         Change::Delete { name, rtype } => {
@@ -237,15 +242,19 @@ fn submit_change(client: &mut Client, mut plan: EditPlan, change: &Change) -> Re
         }
         Change::SetPower { key, power } => {
             let key = key.resolve(client)?.raw();
-            Proposer::from_plan(plan)?
-                .propose_roster_change(client, &RosterChange::SetPower(Power { key, power: *power }))
+            Proposer::from_plan(plan)?.propose_roster_change(
+                client,
+                &RosterChange::SetPower(Power { key, power: *power }),
+            )
         }
         Change::ReplaceParticipant { old, new, acceptance } => {
             let old = old.resolve(client)?.raw();
             let new = new.resolve(client)?.raw();
             let acceptance = track2::parse_acceptance_code(acceptance)?;
-            Proposer::from_plan(plan)?
-                .propose_roster_change(client, &RosterChange::Replace(Replacement { old, new, acceptance }))
+            Proposer::from_plan(plan)?.propose_roster_change(
+                client,
+                &RosterChange::Replace(Replacement { old, new, acceptance }),
+            )
         }
     }
 }

@@ -90,9 +90,9 @@ impl Client {
 
     fn with_missing_keys(&self, mut report: FilesReport) -> FilesReport {
         for (file, path) in self.lost_user_files() {
-            report
-                .troubles
-                .push(user_files::describe_damaged_file(Some(file), &path.to_string_lossy()).to_string());
+            report.troubles.push(
+                user_files::describe_damaged_file(Some(file), &path.to_string_lossy()).to_string(),
+            );
             report.wanted.push((file.name(), None));
         }
         for missing in self.missing_keys() {
@@ -106,7 +106,11 @@ impl Client {
     ///
     /// # Errors
     /// If nothing is lost, or the backup is damaged or has none of the lost files.
-    pub(crate) fn repair_from_backup(&mut self, backup: &Path, from: impl Read) -> Result<RepairReport> {
+    pub(crate) fn repair_from_backup(
+        &mut self,
+        backup: &Path,
+        from: impl Read,
+    ) -> Result<RepairReport> {
         let wanted = self.find_lost_files()?.wanted;
         let node = self.node_key();
         let known = self.key_dir().map(|dir| KnownKeys::load_and_update(&dir)).unwrap_or_default();
@@ -136,7 +140,8 @@ impl Client {
                 // The list of keys may be lost too. But a machine that only lacks a file must not get another machine's keys.
                 let is_meant =
                     wanted.is_empty() && has_no_keys || node.is_some() && about.node == node;
-                let is_unlisted = is_meant && !known.has_file_for(&key) && !known.is_replaced_or_abandoned(&key);
+                let is_unlisted =
+                    is_meant && !known.has_file_for(&key) && !known.is_replaced_or_abandoned(&key);
                 if (listed.is_some() || is_unlisted) && keys.len() < BACKUP_KEYS_MAX {
                     keys.push((listed.map_or(name, |missing| missing.name.clone()), file));
                 }
@@ -144,7 +149,8 @@ impl Client {
             }
             let name = member.name.strip_prefix(archive::DATA_DIR);
             let row = wanted.iter().find(|(wanted, _)| Some(wanted.as_str()) == name);
-            let Some((file, hash)) = row.and_then(|(name, hash)| Some((FileSpec::for_path(name)?, hash)))
+            let Some((file, hash)) =
+                row.and_then(|(name, hash)| Some((FileSpec::for_path(name)?, hash)))
             else {
                 return Ok(());
             };
@@ -157,7 +163,9 @@ impl Client {
                 Ok(())
             })?;
             // The backup may be that of another node.
-            if file.has_valid_format(&bytes) && (hash.is_none() || file.fingerprint(&bytes) == *hash) {
+            if file.has_valid_format(&bytes)
+                && (hash.is_none() || file.fingerprint(&bytes) == *hash)
+            {
                 found.push((file, bytes));
             }
             Ok(())
@@ -180,7 +188,8 @@ impl Client {
             )));
         }
 
-        let keys = keys.into_iter().map(|(name, file)| self.restore_damaged_key(&known, &name, file));
+        let keys =
+            keys.into_iter().map(|(name, file)| self.restore_damaged_key(&known, &name, file));
         let mut keys = keys.collect::<Result<Vec<String>>>()?;
         for (file, bytes) in user_files {
             self.repair_user_file(file, &bytes)?;

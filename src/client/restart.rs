@@ -48,7 +48,12 @@ impl Client {
         }
     }
 
-    fn restart_via_launcher(&mut self, launcher: ProcessLauncher, old: Option<&str>, program: &Path) -> Result<()> {
+    fn restart_via_launcher(
+        &mut self,
+        launcher: ProcessLauncher,
+        old: Option<&str>,
+        program: &Path,
+    ) -> Result<()> {
         match launcher {
             ProcessLauncher::Container => Err(RestartError::InContainer.into()),
             ProcessLauncher::Unit(unit) => {

@@ -15,16 +15,18 @@ use zeroize::Zeroizing;
 
 use super::untouched::has_only_pristine_demo;
 use crate::{
-    api::{error::note::ActionNote, files::OldMachineSetup, report::PageSummary, user_files::UserFile},
+    api::{
+        error::note::ActionNote, files::OldMachineSetup, report::PageSummary, user_files::UserFile,
+    },
     client::{
         BackupContents, Client, ClientError, ProgressReporter, QuestionKind, Result,
-        backup::archive::{self, BackupHeader, ArchiveEntry},
+        backup::archive::{self, ArchiveEntry, BackupHeader},
         keys::{
             copies,
             file::{KeyFile, TEXT_BYTES_MAX},
             ring::{self, Keyring},
         },
-        location::{NodeLocation, LocationSource, service_dir},
+        location::{LocationSource, NodeLocation, service_dir},
         pages::lookup,
         report_fields as field,
         session::read_env_var,
@@ -147,7 +149,8 @@ impl Client {
             done: 0,
             total,
         };
-        let about = archive::read(name, from, &mut |about, member| arriving.restore_entry(about, member))?;
+        let about =
+            archive::read(name, from, &mut |about, member| arriving.restore_entry(about, member))?;
         let machine = OldMachineSetup { node: about.node.clone(), ..arriving.machine.clone() };
         let same_node = arriving.same_node;
         let (dir, contents) = arriving.commit()?;
@@ -175,7 +178,12 @@ impl Client {
                 "all files are restored, but the node cannot open them: {error}"
             ))
         })?;
-        Ok(Restored { contents, node: node::key::read_existing_public_key(&dir), data_dir: dir, hosting: host })
+        Ok(Restored {
+            contents,
+            node: node::key::read_existing_public_key(&dir),
+            data_dir: dir,
+            hosting: host,
+        })
     }
 }
 
@@ -226,8 +234,8 @@ impl PartialRestore<'_> {
             (self.settings, self.settings_notes) = (Some(text), notes);
         } else if name == archive::MACHINE_FILE {
             // It only improves advice.
-            self.machine =
-                serde_json::from_str(&member.read_text(CONFIG_BYTES_MAX as usize)?).unwrap_or_default();
+            self.machine = serde_json::from_str(&member.read_text(CONFIG_BYTES_MAX as usize)?)
+                .unwrap_or_default();
         } else if let Some(file) = UserFile::from_name(&name) {
             self.restore_user_file(file, member)?;
         } else if let Some(key) = name.strip_prefix(archive::KEYS_DIR) {
@@ -286,7 +294,9 @@ impl PartialRestore<'_> {
         let RestoreDestination { dir, restoring, .. } = self.open_destination()?;
         let dir = dir.clone();
         let mut written = restoring.create(file).map_err(|error| store_write_error(&dir, error))?;
-        self.copy_entry(member, &mut |bytes| written.write(bytes).map_err(|error| store_write_error(&dir, error)))
+        self.copy_entry(member, &mut |bytes| {
+            written.write(bytes).map_err(|error| store_write_error(&dir, error))
+        })
     }
 
     fn restore_music_file(&mut self, music: &Id, member: &mut ArchiveEntry<'_>) -> Result<()> {
@@ -325,11 +335,12 @@ impl PartialRestore<'_> {
     fn open_destination(&mut self) -> Result<&RestoreDestination> {
         if self.destination.is_none() {
             let dir = destination_dir(self.client, self.settings.as_deref())?;
-            let restoring =
-                Restoring::begin_over(&dir, has_only_pristine_demo).map_err(|error| match error {
+            let restoring = Restoring::begin_over(&dir, has_only_pristine_demo).map_err(
+                |error| match error {
                     RestoreError::Taken { dir, found } => dir_not_empty_error(&dir, &found),
                     RestoreError::Store(error) => store_write_error(&dir, error),
-                })?;
+                },
+            )?;
             let content = ContentStore::open(&restoring.part(), u64::MAX, clock::now());
             let content = content.map_err(ClientError::refused)?;
             self.destination = Some(RestoreDestination { dir, restoring, content });
@@ -425,10 +436,12 @@ pub(super) fn add_key(client: &Client, ring: &Keyring, name: &str, key: KeyFile)
         return Ok(own.name);
     }
     // On Windows `con.old-2` would be a device too.
-    let unfit = file_names::refusal(Platform::CURRENT, &format!("{name}{}", archive::KEY_EXTENSION));
+    let unfit =
+        file_names::refusal(Platform::CURRENT, &format!("{name}{}", archive::KEY_EXTENSION));
     let base = if unfit.is_some() { name.replace('.', "-") } else { name.to_owned() };
     let free = (2..=BACKUP_KEYS_MAX).map(|n| format!("{base}-{n}"));
-    let free = std::iter::once(name.to_owned()).chain(free).find(|name| ring.is_name_available(name));
+    let free =
+        std::iter::once(name.to_owned()).chain(free).find(|name| ring.is_name_available(name));
     // If all are taken, the ring says so.
     let new = free.unwrap_or_else(|| name.to_owned());
     if new != name {
@@ -455,7 +468,10 @@ fn write_settings(
     if let Some(present) = client.config()?.file {
         let same = config::file::read_text(&present).is_ok_and(|text| text == settings);
         if !same {
-            client.show_note(format!("your settings in {} stay as they are\n{see}", present.display()));
+            client.show_note(format!(
+                "your settings in {} stay as they are\n{see}",
+                present.display()
+            ));
         }
         return Ok(Some(present));
     }
@@ -504,14 +520,16 @@ fn find_hosting_changes(
     has_node_key: bool,
     pages: Vec<PageSummary>,
 ) -> Result<Vec<HostingChange>> {
-    let new = node::key::read_existing_public_key(dir).map(|key| key.to_string()).unwrap_or_default();
+    let new =
+        node::key::read_existing_public_key(dir).map(|key| key.to_string()).unwrap_or_default();
     let own = Keyring::open(client)?.load_all()?.0;
     let named = |key: &str| -> Option<String> {
         let key = PublicKey::parse(key).ok()?;
 
         let stored = own.iter().find(|own| own.file.public() == key).map(|own| own.name.clone());
-        stored
-            .or_else(|| Some(format!("demo:{}", demo::participants().find(|(_, demo)| *demo == key)?.0)))
+        stored.or_else(|| {
+            Some(format!("demo:{}", demo::participants().find(|(_, demo)| *demo == key)?.0))
+        })
     };
     let known = KeyNames::load(client);
     let mut found = Vec::new();

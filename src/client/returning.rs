@@ -56,7 +56,9 @@ impl Client {
         let name = new_key_name(self, person.as_deref())?;
         // A request to join under the member's name has created a key with that name, which has signed nothing else.
         if let Some(unused) = ring.find(&name)?
-            && self.find_unsent_join_request(page).is_some_and(|(author, _)| author == unused.file.public())
+            && self
+                .find_unsent_join_request(page)
+                .is_some_and(|(author, _)| author == unused.file.public())
             && self.list_clubs_of_key(&unused.file.public())?.is_empty()
         {
             ring.archive_key(&unused)?;
@@ -178,18 +180,29 @@ impl Client {
             key: key.map(str::to_owned),
             ..JoinOptions::default()
         };
-        self.send_join_request(&field::parse_name(&report.summary.name)?, page, true, &options, Some(lost))
+        self.send_join_request(
+            &field::parse_name(&report.summary.name)?,
+            page,
+            true,
+            &options,
+            Some(lost),
+        )
     }
 
     /// The key and the name of a request to join that the daemon has not sent, because a member turned out to have that name.
     pub(crate) fn find_unsent_join_request(&mut self, page: Id) -> Option<(PublicKey, String)> {
-        let (_, key, name) =
-            copies::read_recovery_state(self).early_requests.into_iter().find(|row| row.0 == page)?;
-        let is_wanted = self.read_join_reminders().iter().any(|row| (row.page, row.key) == (page, key));
+        let (_, key, name) = copies::read_recovery_state(self)
+            .early_requests
+            .into_iter()
+            .find(|row| row.0 == page)?;
+        let is_wanted =
+            self.read_join_reminders().iter().any(|row| (row.page, row.key) == (page, key));
         let is_sent =
             self.own_petitions().ok()?.iter().any(|own| (own.page_id, own.author) == (page, key));
         if is_sent || !is_wanted {
-            copies::update_recovery_state(self, |state| state.early_requests.retain(|row| row.0 != page));
+            copies::update_recovery_state(self, |state| {
+                state.early_requests.retain(|row| row.0 != page)
+            });
             return None;
         }
         self.namesakes(page, &name).iter().any(|member| *member != key).then_some((key, name))

@@ -6,7 +6,7 @@ use super::{Client, ClientError, Result};
 use crate::{
     api::{
         proposal::VotedProposals,
-        report::machines::{MachinesReport, MachinesQuery, PageMachines},
+        report::machines::{MachinesQuery, MachinesReport, PageMachines},
         review::Timeline,
         sentence::ChangeReview,
     },
@@ -93,7 +93,10 @@ impl Client {
     }
 
     /// The proposals that these keys have voted on lately.
-    pub(crate) fn list_voted_proposals(&mut self, keys: Vec<RawKey>) -> Result<Vec<VotedProposals>> {
+    pub(crate) fn list_voted_proposals(
+        &mut self,
+        keys: Vec<RawKey>,
+    ) -> Result<Vec<VotedProposals>> {
         self.call(calls::voted(keys))
     }
 

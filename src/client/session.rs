@@ -14,7 +14,7 @@ use self::daemon_link::DaemonLink;
 use super::{
     OutputMode, QuestionKind,
     error::{ClientError, Result},
-    location::{self, NodeLocation, LocationSource, service_dir},
+    location::{self, LocationSource, NodeLocation, service_dir},
     options::Options,
     ui::{Passphrase, ProgressReporter, Silent, Ui},
 };
@@ -243,7 +243,9 @@ impl Client {
     /// The named data directory, or else the user's own, even if this client means the system's service.
     pub(crate) fn own_data_dir(&self) -> Result<PathBuf> {
         self.require_outside_daemon()?;
-        Ok(NodeLocation::find_without_service(&self.options, &read_env_var).map_err(ClientError::refused)?.data_dir)
+        Ok(NodeLocation::find_without_service(&self.options, &read_env_var)
+            .map_err(ClientError::refused)?
+            .data_dir)
     }
 
     /// The node, for a command that uses its files without the daemon.
@@ -253,7 +255,8 @@ impl Client {
     pub(crate) fn location_for_file_access(&self) -> Result<NodeLocation> {
         let location = self.location()?;
         if location.is_foreign_service() && !privileges::is_root() {
-            let own_dir = self.own_data_dir().ok().filter(|_| location.source == LocationSource::Service);
+            let own_dir =
+                self.own_data_dir().ok().filter(|_| location.source == LocationSource::Service);
             return Err(ActionError::ServiceFilesDenied { own_dir }.into());
         }
         Ok(location)
@@ -318,7 +321,8 @@ impl Client {
             Some(version) => self.connect_with_min_version(version),
             None => self.connect_to_node(),
         };
-        if !matches!(result, Err(ClientError::OlderDaemon)) || !self.may_ask(QuestionKind::Consent) {
+        if !matches!(result, Err(ClientError::OlderDaemon)) || !self.may_ask(QuestionKind::Consent)
+        {
             return result;
         }
         let Some(program) = self.restart_offer.take() else { return result };
@@ -339,8 +343,7 @@ impl Client {
     fn connect_with_min_version(&self, needed: &str) -> Result<()> {
         self.connect_to_node()?;
 
-        let is_too_old =
-            |link: &mut NodeConnection| matches!(link, NodeConnection::Daemon(daemon) if daemon.is_before(needed));
+        let is_too_old = |link: &mut NodeConnection| matches!(link, NodeConnection::Daemon(daemon) if daemon.is_before(needed));
         // The connection is closed, because the user restarts that daemon next.
         match lock(&self.link).take_if(is_too_old) {
             Some(_) => Err(ClientError::OlderDaemon),
@@ -357,7 +360,9 @@ impl Client {
             Some(link) => link,
             None => {
                 let mut progress = self.start_progress();
-                self.open_node_connection(&mut |label, done, total| progress.update(label, done, total))?
+                self.open_node_connection(&mut |label, done, total| {
+                    progress.update(label, done, total)
+                })?
             }
         };
 
@@ -435,7 +440,8 @@ impl Client {
         let dir = &location.data_dir;
         self.record_data_dir_in_use(dir);
 
-        let connection = Connection::connect(dir).map_err(|error| daemon_unreachable_error(dir, &error))?;
+        let connection =
+            Connection::connect(dir).map_err(|error| daemon_unreachable_error(dir, &error))?;
 
         if connection.is_some() && location.source == LocationSource::Service {
             self.show_hint(format!("using the system service, whose data is in {SERVICE_DIR}"));
@@ -461,7 +467,10 @@ impl Client {
         Ok(())
     }
 
-    fn open_node_connection(&self, on_progress: &mut dyn FnMut(&str, u64, u64)) -> Result<NodeConnection> {
+    fn open_node_connection(
+        &self,
+        on_progress: &mut dyn FnMut(&str, u64, u64),
+    ) -> Result<NodeConnection> {
         let location = self.location()?;
         if let Some(connection) = self.connect_at(&location)? {
             return Ok(NodeConnection::Daemon(DaemonLink::new(connection)));
@@ -486,7 +495,11 @@ impl Client {
     /// Opens the data directory in this process.
     ///
     /// Waits for another command that has it locked, and connects to a daemon that started meanwhile.
-    fn open_data_dir(&self, dir: &Path, on_progress: &mut dyn FnMut(&str, u64, u64)) -> Result<NodeConnection> {
+    fn open_data_dir(
+        &self,
+        dir: &Path,
+        on_progress: &mut dyn FnMut(&str, u64, u64),
+    ) -> Result<NodeConnection> {
         let program = self.options.program.as_deref().unwrap_or("a program that uses djdns");
         for _ in 0..LOCK_ATTEMPTS_MAX {
             match Node::open(dir, program, on_progress) {
@@ -495,7 +508,9 @@ impl Client {
             }
             clock::pause(LOCK_RETRY_DELAY);
             match Connection::connect(dir) {
-                Ok(Some(connection)) => return Ok(NodeConnection::Daemon(DaemonLink::new(connection))),
+                Ok(Some(connection)) => {
+                    return Ok(NodeConnection::Daemon(DaemonLink::new(connection)));
+                }
                 Err(error) if client::is_silence(&error) => {
                     return Err(daemon_unreachable_error(dir, &error));
                 }

@@ -62,17 +62,26 @@ impl SettingsFile {
     ///
     /// # Errors
     /// If the daemon would not start with the new settings, or would start without its data.
-    pub(crate) fn apply_changes(self, client: &Client, changes: &[SettingChange<'_>]) -> Result<bool> {
+    pub(crate) fn apply_changes(
+        self,
+        client: &Client,
+        changes: &[SettingChange<'_>],
+    ) -> Result<bool> {
         let before = self.text.as_deref().unwrap_or_default();
 
         let mut text = before.to_owned();
         for (name, value) in changes {
-            let changed = value.map_or_else(|| name.remove_from_text(&text), |value| name.set_in_text(&text, value));
+            let changed = value.map_or_else(
+                || name.remove_from_text(&text),
+                |value| name.set_in_text(&text, value),
+            );
             text = changed.map_err(|why| {
                 let path = self.path.display();
                 ClientError::invalid(format!("{name} was not changed in {path}: {why}"))
             })?;
-            if let Some(variable) = variables::variable_for_setting(&name.to_string(), &read_env_var) {
+            if let Some(variable) =
+                variables::variable_for_setting(&name.to_string(), &read_env_var)
+            {
                 client.warn(format!("{variable} overrides this setting"));
             }
         }
@@ -100,7 +109,8 @@ impl SettingsFile {
     }
 
     fn save(&self, text: &str) -> Result<()> {
-        let create: CreateFileFn = if self.is_shared { create_world_readable } else { create_private_file };
+        let create: CreateFileFn =
+            if self.is_shared { create_world_readable } else { create_private_file };
 
         pending_file::replace_text(&self.path, text, create)
             .and_then(|()| file_system::sync_dir(parent_folder(&self.path)))

@@ -17,7 +17,7 @@ use super::{
 use crate::{
     api::{
         error::{
-            action::{ActionError, ExhaustedSlots, SlotIncreaseProposal, FinalityEstimate},
+            action::{ActionError, ExhaustedSlots, FinalityEstimate, SlotIncreaseProposal},
             submit::SubmitError,
         },
         excerpt::{ExcerptQuery, ExcerptSubject},
@@ -68,7 +68,8 @@ pub(crate) fn unlock_signer(client: &Client, name: Option<&str>) -> Result<Secre
             Ok(public) => ring.find_by_public_key(&public)?,
             Err(_) => match ring.find(name)? {
                 Some(stored) => Some(stored),
-                None => key_prefix::find_own_key(&ring, name)?.or_else(|| find_key_named_after(&ring, name)),
+                None => key_prefix::find_own_key(&ring, name)?
+                    .or_else(|| find_key_named_after(&ring, name)),
             },
         },
     };
@@ -135,7 +136,8 @@ pub(crate) fn resolve_public_key(client: &mut Client, text: &str) -> Result<Publ
             Some(key) => Ok(key),
             None => match key_prefix::find_known_key(client, text)? {
                 Some(key) => Ok(key),
-                None => Err(self_chosen_name_error(client, text).unwrap_or_else(|| invalid_key_error(text, &refusal))),
+                None => Err(self_chosen_name_error(client, text)
+                    .unwrap_or_else(|| invalid_key_error(text, &refusal))),
             },
         },
     }
@@ -239,17 +241,20 @@ impl KeyNames {
 
     /// The user's names, and the people of one page.
     fn for_page(client: &mut Client, page: &str) -> Option<KeyNames> {
-        let excerpt = client.call(calls::excerpt(ExcerptQuery::only(page, ExcerptSubject::People))).ok()?;
+        let excerpt =
+            client.call(calls::excerpt(ExcerptQuery::only(page, ExcerptSubject::People))).ok()?;
         Some(KeyNames::from_chosen_names(client, excerpt.people?).without_key_suffixes())
     }
 
     /// The names that this user knows, and then the names that people give themselves.
     pub(crate) fn from_chosen_names(client: &Client, names: Vec<(String, String)>) -> KeyNames {
-        let demo = demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
+        let demo =
+            demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
         let own = spelling::own_key_display_names(&own.0, &names).into_iter();
-        let people =
-            AddressBook::open(client).map(|people| people.display_names(client, &names)).unwrap_or_default();
+        let people = AddressBook::open(client)
+            .map(|people| people.display_names(client, &names))
+            .unwrap_or_default();
         let known = own.chain(people).chain(demo).map(|(key, name)| (key.to_string(), name));
 
         // The node has checked these keys, and parsing a hundred thousand would take a second.
@@ -403,13 +408,18 @@ pub(crate) fn suggest_slot_increase(page: &str, draft: &Draft, slots: u32) -> Sl
 }
 
 /// The refusal when no slot is free.
-pub(super) fn no_free_slot_error(client: &mut Client, page: &str, draft: &Draft) -> Result<ClientError> {
+pub(super) fn no_free_slot_error(
+    client: &mut Client,
+    page: &str,
+    draft: &Draft,
+) -> Result<ClientError> {
     let full = describe_exhausted_slots(page, draft, &client.call(calls::page(page))?);
     Ok(ClientError::NoFreeSlot { slots: full.slots, message: full.to_string() })
 }
 
 fn describe_exhausted_slots(page: &str, draft: &Draft, report: &PageReport) -> ExhaustedSlots {
-    let holds = |state: ProposalState| draft.occupied.iter().any(|(word, _)| state.as_str() == word);
+    let holds =
+        |state: ProposalState| draft.occupied.iter().any(|(word, _)| state.as_str() == word);
     let slots = page_parameter(draft, "open_operations_max");
     let seconds = page_parameter(draft, "seal_interval");
     let shares = PowerShares::of(report.roster.iter().map(|seat| seat.power));
@@ -501,7 +511,9 @@ pub(crate) fn sign_citing_ballots(
     reason: &str,
 ) -> Result<Vec<Statement>> {
     let parts = requests.iter().flat_map(|(citation, operations)| {
-        operations.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), citation.format_ballot_reason(reason)))
+        operations
+            .chunks(BALLOT_ROWS_MAX)
+            .map(|part| (part.to_vec(), citation.format_ballot_reason(reason)))
     });
     sign_ballot_sequence(draft, key, Choice::Approve, parts)
 }
@@ -515,9 +527,10 @@ pub(super) fn sign_ballot_sequence(
 ) -> Result<Vec<Statement>> {
     // Each machine of a key has its own sequences, so two machines never sign the same sequence (G11).
     let (first, step) = match (&draft.presence, &draft.node) {
-        (Some(presence), Some(node)) => {
-            (MachineLane::for_machine(&draft.page, presence, node).next_sequence(draft.sequence), SEQUENCE_STEP)
-        }
+        (Some(presence), Some(node)) => (
+            MachineLane::for_machine(&draft.page, presence, node).next_sequence(draft.sequence),
+            SEQUENCE_STEP,
+        ),
         _ => (draft.sequence, 1),
     };
 
@@ -545,7 +558,11 @@ pub(super) fn submit_statements(client: &mut Client, statements: &[Statement]) -
 }
 
 /// [`submit_statements`] for statements that take up a petition, if there is one.
-fn submit_for_petition(client: &mut Client, petition: Option<Id>, statements: &[Statement]) -> Result<()> {
+fn submit_for_petition(
+    client: &mut Client,
+    petition: Option<Id>,
+    statements: &[Statement],
+) -> Result<()> {
     let call = match petition {
         Some(petition) => calls::take_up(petition, encode_statements(statements)),
         None => calls::submit(encode_statements(statements)),

@@ -17,7 +17,7 @@ use super::{
 use crate::{
     api::{
         inbox::PageInbox,
-        people::{ProposalWithSetback, ProposalSetback},
+        people::{ProposalSetback, ProposalWithSetback},
         problem::{
             DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
             SettingProblem,
@@ -183,16 +183,20 @@ impl Client {
         let mut removed = Vec::new();
         let mut left = Vec::new();
 
-        let (keys, errors) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
+        let (keys, errors) =
+            Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         let missing = self.missing_keys().into_iter().map(InternalProblem::KeyMissing);
-        node.problems.extend(missing.map(|problem| Problem::from(problem).with_remedy(Remedy::RepairFromBackup)));
+        node.problems.extend(
+            missing.map(|problem| Problem::from(problem).with_remedy(Remedy::RepairFromBackup)),
+        );
         let unusable =
             errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });
         node.problems.extend(unusable.map(Problem::new).chain(self.user_file_problems()));
         for key in keys.iter().take(KEYS_MAX) {
             if let Ok(own) = self.inbox_for_key(key.file.public().raw()) {
                 superseded.extend(own.pages.iter().flat_map(PageInbox::superseded_rows));
-                node.problems.extend(own.unhosted.iter().map(|page| super::inbox::unhosted_problem(page)));
+                node.problems
+                    .extend(own.unhosted.iter().map(|page| super::inbox::unhosted_problem(page)));
                 let author = key.file.public().to_string();
                 let own_removals = own.removed.iter().filter(|removal| removal.by == author);
                 left.extend(own_removals.map(|removal| removal.id.clone()));
@@ -254,7 +258,9 @@ impl Client {
 fn setback_problem(own: &ProposalWithSetback) -> ProblemKind {
     let selector = own.change.page.name.to_string();
     match own.setback {
-        ProposalSetback::Outranked | ProposalSetback::Superseded => ProblemKind::ProposalSuperseded { selector },
+        ProposalSetback::Outranked | ProposalSetback::Superseded => {
+            ProblemKind::ProposalSuperseded { selector }
+        }
         _ => ProblemKind::ProposalSetBack { selector },
     }
 }

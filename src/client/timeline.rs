@@ -27,7 +27,10 @@ const ENTRIES_PER_REQUEST: usize = 512;
 const EVENTS_PER_REQUEST: usize = 200;
 
 /// The last final changes behind the answer for a name: its own change, and that of a wildcard or a delegation that answers for it.
-pub(crate) fn fetch_last_changes(client: &mut Client, explained: &NameExplanation) -> Vec<LastChange<ChangeReview>> {
+pub(crate) fn fetch_last_changes(
+    client: &mut Client,
+    explained: &NameExplanation,
+) -> Vec<LastChange<ChangeReview>> {
     let mut changes: Vec<LastChange<ChangeReview>> = Vec::new();
     let (Some(page), Some(source)) = (&explained.page, &explained.owner) else { return changes };
 
@@ -51,7 +54,11 @@ pub(crate) fn fetch_last_changes(client: &mut Client, explained: &NameExplanatio
 }
 
 /// The proposals that these rows of a page's history are about. `None` with a daemon before 0.8.
-pub(crate) fn fetch_event_cards(client: &mut Client, page: &str, rows: &[HistoryRow]) -> Option<EventCards> {
+pub(crate) fn fetch_event_cards(
+    client: &mut Client,
+    page: &str,
+    rows: &[HistoryRow],
+) -> Option<EventCards> {
     use RowKind::{Ballot, Batch, Operation, Seal};
     let rows = rows.iter().filter(|row| matches!(row.kind, Operation | Batch | Ballot | Seal));
     let events = Vec::from_iter(rows.map(|row| row.id));
@@ -74,7 +81,11 @@ pub(crate) fn fetch_unseen_changes(
     key: Option<&str>,
     count: usize,
 ) -> Result<Vec<UnseenChanges<ChangeReview>>> {
-    let call = calls::timeline::unseen(client.selected_or_own_keys(key)?, seen::read_seen_heights(client), count);
+    let call = calls::timeline::unseen(
+        client.selected_or_own_keys(key)?,
+        seen::read_seen_heights(client),
+        count,
+    );
 
     let mut pages = Vec::new();
     let mut without_news = Vec::new();
@@ -105,7 +116,11 @@ pub(crate) struct PossiblyStaleInput<'a> {
 
 impl PossiblyStaleInput<'_> {
     /// Warns of the work of other people that these entries would undo.
-    pub(crate) fn warn_of_undone_work(self, client: &mut Client, entries: impl IntoIterator<Item = ProposedEntry>) {
+    pub(crate) fn warn_of_undone_work(
+        self,
+        client: &mut Client,
+        entries: impl IntoIterator<Item = ProposedEntry>,
+    ) {
         let mut entries = entries.into_iter().peekable();
         let mut undone = Vec::new();
         while entries.peek().is_some() {
@@ -119,7 +134,8 @@ impl PossiblyStaleInput<'_> {
         }
 
         let known = KeyNames::load(client);
-        let fact = words![self.subject, " would undo changes by ", undone_work::format_authors(&undone)];
+        let fact =
+            words![self.subject, " would undo changes by ", undone_work::format_authors(&undone)];
         let mut advice = Advice::from(fact.line(known.reader()));
         for work in undone_work::describe_by_author(self.name, &undone) {
             advice = advice.then(&words!["It undoes ", work].line(known.reader()));

@@ -68,11 +68,16 @@ pub(crate) fn export(
         }
     }
 
-    let last = bundle::write(attestations.iter().map(|record| (ATTESTATIONS_RECORD_KIND, &record[..])));
+    let last =
+        bundle::write(attestations.iter().map(|record| (ATTESTATIONS_RECORD_KIND, &record[..])));
     ExportWriter(out).write(&last.map_err(ClientError::refused)?)?;
     client.show_note(format!("the file has {}", format_count(attestations.len(), "page")));
     if missing > 0 {
-        client.warn(describe_omitted_pages("file", missing, &report_fields::parse_name(&top.name)?));
+        client.warn(describe_omitted_pages(
+            "file",
+            missing,
+            &report_fields::parse_name(&top.name)?,
+        ));
     }
     if !unproved.is_empty() {
         client.warn(warn_of_unproved_subpages(&unproved));
@@ -124,7 +129,8 @@ fn import_tree_bundle(
     linked: &mut HashSet<Id>,
     tree: &mut TreeImportReport,
 ) -> Result<bool> {
-    let mut records = bundle::verify_and_iter_records(part).map_err(ClientError::refused)?.peekable();
+    let mut records =
+        bundle::verify_and_iter_records(part).map_err(ClientError::refused)?.peekable();
     if records.peek().is_some_and(|(kind, _)| *kind == ATTESTATIONS_RECORD_KIND) {
         for (_, record) in records.take(TREE_LINKS_MAX as usize) {
             let (page, signed) =

@@ -60,7 +60,8 @@ impl Client {
             Some(place) => self.call(calls::undo_proposal(place.page, place.id))?.map(|undo| *undo),
             None => self.plan_undo_for_keys(request.page, authors.clone())?,
         };
-        let undo = undo.ok_or_else(|| ClientError::not_found(NO_PROPOSAL_MESSAGE.to_lowercase()))?;
+        let undo =
+            undo.ok_or_else(|| ClientError::not_found(NO_PROPOSAL_MESSAGE.to_lowercase()))?;
         Ok(UndoPlan { is_own: authors.contains(&undo.proposal.author), undo })
     }
 
@@ -75,7 +76,11 @@ impl Client {
     }
 
     /// Takes the step of a plan, unless the votes or the user's proposals have changed since.
-    pub(crate) fn execute_undo(&mut self, plan: (Id, &str), request: UndoRequest<'_>) -> Result<UndoOutcome> {
+    pub(crate) fn execute_undo(
+        &mut self,
+        plan: (Id, &str),
+        request: UndoRequest<'_>,
+    ) -> Result<UndoOutcome> {
         let UndoPlan { undo, is_own } = self.plan_undo(request)?;
         if (undo.proposal.id, undo.step.word()) != plan {
             let proposal = if request.proposal.is_some() { "the" } else { "your latest" };
@@ -112,7 +117,12 @@ impl Client {
         Ok(UndoOutcome { proposals: Vec::new(), message: message.to_owned() })
     }
 
-    fn propose_revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<UndoOutcome> {
+    fn propose_revert(
+        &mut self,
+        page: &str,
+        id: &str,
+        options: &ProposeOptions,
+    ) -> Result<UndoOutcome> {
         let (proposals, left_out) = match revert::revert_silently(self, page, id, options)? {
             Reverted::Proposal(proposal) => (vec![proposal.id], 0),
             Reverted::Batch(batch) => (batch.vote_on, batch.left_out),

@@ -18,7 +18,10 @@ use super::{
 use crate::{
     api::{
         report::machines::MachinesQuery,
-        uninstall::{DeletionScope, Installation, InstalledItem, InstalledItemKind, RemovalObstacle, UninstallReport},
+        uninstall::{
+            DeletionScope, Installation, InstalledItem, InstalledItemKind, RemovalObstacle,
+            UninstallReport,
+        },
     },
     config::{self, in_use},
     control::calls,
@@ -55,18 +58,22 @@ impl Client {
                 items.push(InstalledItem { obstacle, ..item(found.kind, None) });
             }
         }
-        items
-            .extend(self.login_entries()?.iter().map(|entry| item(InstalledItemKind::AtLogin, Some(entry))));
+        items.extend(
+            self.login_entries()?.iter().map(|entry| item(InstalledItemKind::AtLogin, Some(entry))),
+        );
         if let Some(entry) = menu::entry(&program) {
             let obstacle = find_removal_obstacle(&entry);
             items.push(InstalledItem { obstacle, ..item(InstalledItemKind::Menu, Some(&entry)) });
         }
-        items.extend(daemon_status(&data_dir).map(|_| item(InstalledItemKind::RunningDaemon, None)));
+        items
+            .extend(daemon_status(&data_dir).map(|_| item(InstalledItemKind::RunningDaemon, None)));
         if let Some(log) = autostart::launch_agent_log() {
             let files = [log.with_extension("old"), log].into_iter().filter(|file| file.is_file());
             items.extend(files.map(|file| item(InstalledItemKind::Log, Some(&file))));
         }
-        items.extend((!node::is_new(&data_dir)).then(|| item(InstalledItemKind::Data, Some(&data_dir))));
+        items.extend(
+            (!node::is_new(&data_dir)).then(|| item(InstalledItemKind::Data, Some(&data_dir))),
+        );
         let settings = config::own_file(&read_env_var).ok().filter(|file| file.is_file());
         items.extend(settings.map(|file| item(InstalledItemKind::Settings, Some(&file))));
         let key_dir = self.key_dir()?;
@@ -76,7 +83,10 @@ impl Client {
         if program.is_file() {
             let obstacle =
                 find_program_obstacle(&program, system.root.as_deref().unwrap_or(Path::new("/")));
-            items.push(InstalledItem { obstacle, ..item(InstalledItemKind::Program, Some(&program)) });
+            items.push(InstalledItem {
+                obstacle,
+                ..item(InstalledItemKind::Program, Some(&program))
+            });
         }
 
         let clubs = self.new_sharing_connection().own_clubs();
@@ -85,7 +95,9 @@ impl Client {
         }
         let clubs = clubs.unwrap_or_default();
         for (_, page) in &clubs {
-            if let Some(preview) = self.new_sharing_connection().preview_key_or_machine_loss(page, None) {
+            if let Some(preview) =
+                self.new_sharing_connection().preview_key_or_machine_loss(page, None)
+            {
                 self.warn(preview);
             }
         }
@@ -121,7 +133,11 @@ impl Client {
     }
 
     /// Returns the files of other programs that remain in the item's directory.
-    fn remove_installed_item(&mut self, item: &InstalledItem, system: &SystemOptions) -> Result<Vec<PathBuf>> {
+    fn remove_installed_item(
+        &mut self,
+        item: &InstalledItem,
+        system: &SystemOptions,
+    ) -> Result<Vec<PathBuf>> {
         let path = item.path.clone().unwrap_or_default();
         let failed = |error| ClientError::from_file_error("removed", &path, &error);
         let data_dir = path::absolute(self.own_data_dir()?).map_err(ClientError::refused)?;
@@ -154,7 +170,12 @@ impl Client {
 
     /// The user's key files. Other programs name their files `*.key` too, so only readable keys count.
     fn key_files(&self) -> Vec<PathBuf> {
-        self.new_sharing_connection().keys().unwrap_or_default().into_iter().map(|key| key.file).collect()
+        self.new_sharing_connection()
+            .keys()
+            .unwrap_or_default()
+            .into_iter()
+            .map(|key| key.file)
+            .collect()
     }
 
     /// The names and ids of the clubs in which the user is a member.
@@ -163,7 +184,9 @@ impl Client {
         let mut clubs = Vec::new();
         for page in self.call(calls::machines(MachinesQuery::Own(keys)))?.pages {
             // The only member of a club cannot leave it.
-            if page.participants > 1 && !participant::own_participant_keys(self, &page.page_id)?.is_empty() {
+            if page.participants > 1
+                && !participant::own_participant_keys(self, &page.page_id)?.is_empty()
+            {
                 clubs.push((display_domain(&page.page), page.page_id));
             }
         }
@@ -220,5 +243,6 @@ fn remove_in_use_marker(marker: &Path) -> Result<()> {
     if !marker.exists() {
         return Ok(());
     }
-    file_system::remove_file(marker).map_err(|error| ClientError::from_file_error("removed", marker, &error))
+    file_system::remove_file(marker)
+        .map_err(|error| ClientError::from_file_error("removed", marker, &error))
 }

@@ -29,7 +29,8 @@ impl UserFile {
     pub(crate) fn list_all(dir: &Path) -> Vec<UserFile> {
         let mut sent = Vec::new();
         for entry in fs::read_dir(dir.join(NOTICES_DIR)).into_iter().flatten().flatten() {
-            let file = UserFile::from_name(&format!("{NOTICES_DIR}/{}", entry.file_name().display()));
+            let file =
+                UserFile::from_name(&format!("{NOTICES_DIR}/{}", entry.file_name().display()));
             let changed = entry.metadata().and_then(|metadata| metadata.modified()).ok();
             if let Some(file @ UserFile::SentNotices(_)) = file {
                 sent.insert(sent.partition_point(|(other, _)| *other > changed), (changed, file));

@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use super::{
-    Batch, Client, ClientError, NoteKind, Petition, Proposal, QuestionKind, Result, SignOptions, parse,
-    participant,
+    Batch, Client, ClientError, NoteKind, Petition, Proposal, QuestionKind, Result, SignOptions,
+    parse, participant,
     signing::{self, KeyNames},
 };
 use crate::{
@@ -12,8 +12,8 @@ use crate::{
         draft::Draft,
         error::{action::ActionError, owner::OwnerNote},
         vote::{
-            BallotDraft, VoteCaution, NameScope, NotVotableReason, TallyOverview, BatchReplacement, TallyReport,
-            TallyRequest,
+            BallotDraft, BatchReplacement, NameScope, NotVotableReason, TallyOverview, TallyReport,
+            TallyRequest, VoteCaution,
         },
     },
     control::calls,
@@ -161,7 +161,8 @@ impl Client {
         let covered = self.resolve_vote_targets(vote, &ballot)?;
         let is_approval = vote.choice == Choice::Approve;
         let mut partial = if is_approval { ballot.partial.clone() } else { Vec::new() };
-        let corrected = if is_approval { find_partly_approved_batches(&ballot) } else { Vec::new() };
+        let corrected =
+            if is_approval { find_partly_approved_batches(&ballot) } else { Vec::new() };
         // An older daemon calls a batch corrected even if its author has only dropped a name.
         if !corrected.is_empty() && !self.is_daemon_older_than("0.9.0")? {
             partial.extend(corrected);
@@ -192,7 +193,11 @@ impl Client {
         Ok(VoteOutcome { tally, overviews, is_cast: !covered.is_empty(), partial })
     }
 
-    fn prepare_ballot(&mut self, vote: &VoteSpec<'_>, ids: &[impl AsRef<str>]) -> Result<BallotDraft> {
+    fn prepare_ballot(
+        &mut self,
+        vote: &VoteSpec<'_>,
+        ids: &[impl AsRef<str>],
+    ) -> Result<BallotDraft> {
         if ids.is_empty() {
             return Err(ClientError::invalid("a vote needs the id of a proposal"));
         }
@@ -204,7 +209,9 @@ impl Client {
 
         match self.call(calls::vote::prepare(vote.page, vote.key.public().raw(), prefixes))? {
             Ok(ballot) => Ok(*ballot),
-            Err(NotVotableReason::Petition(petition)) => Err(vote_on_petition_error(&petition).into()),
+            Err(NotVotableReason::Petition(petition)) => {
+                Err(vote_on_petition_error(&petition).into())
+            }
             Err(NotVotableReason::Closed { id, state }) => {
                 let VoteSpec { page, choice, reason, .. } = *vote;
                 Err(ClientError::refused(standing::closed(id, state, page, choice, reason)))
@@ -213,7 +220,11 @@ impl Client {
     }
 
     /// The operations and batches that get the vote. The user is told where they differ from her targets.
-    fn resolve_vote_targets(&mut self, vote: &VoteSpec<'_>, ballot: &BallotDraft) -> Result<Vec<Id>> {
+    fn resolve_vote_targets(
+        &mut self,
+        vote: &VoteSpec<'_>,
+        ballot: &BallotDraft,
+    ) -> Result<Vec<Id>> {
         let is_approval = vote.choice == Choice::Approve;
         if is_approval {
             self.confirm_withdrawn_targets(vote, &ballot.taken_back)?;
@@ -251,13 +262,21 @@ impl Client {
     }
 
     /// Adjusts the targets of a withdrawal or a rejection to the batches that were corrected since.
-    fn adjust_for_corrected_batches(&self, vote: &VoteSpec<'_>, ballot: &BallotDraft, targets: &mut Vec<Id>) {
+    fn adjust_for_corrected_batches(
+        &self,
+        vote: &VoteSpec<'_>,
+        ballot: &BallotDraft,
+        targets: &mut Vec<Id>,
+    ) {
         let replacements =
             if vote.choice == Choice::Withdraw { &ballot.replacements[..] } else { &[] };
 
         // She may know only the earlier id, and must not stay a supporter of the change.
         for &BatchReplacement { batch, later, author } in replacements {
-            self.show_note_of_kind(NoteKind::Result, standing::describe_replaced_batch_vote(batch, later));
+            self.show_note_of_kind(
+                NoteKind::Result,
+                standing::describe_replaced_batch_vote(batch, later),
+            );
             targets.push(later);
 
             // Another ballot of the author would erase the mark by which voters know that the batch is replaced.
@@ -287,7 +306,11 @@ impl Client {
     }
 
     /// Asks or warns before an approval of proposals that their authors have taken back.
-    fn confirm_withdrawn_targets(&mut self, vote: &VoteSpec<'_>, targets: &[(Id, PublicKey)]) -> Result<()> {
+    fn confirm_withdrawn_targets(
+        &mut self,
+        vote: &VoteSpec<'_>,
+        targets: &[(Id, PublicKey)],
+    ) -> Result<()> {
         if targets.is_empty() {
             return Ok(());
         }
@@ -296,7 +319,12 @@ impl Client {
         let reviews = self.fetch_reviews(vote.page, targets.iter().map(|(id, _)| *id))?;
         for (id, author) in targets {
             let author = known.display_name(author);
-            let warning = standing::warn_of_withdrawn_proposal(*id, &author, reviews.get(*id), known.reader());
+            let warning = standing::warn_of_withdrawn_proposal(
+                *id,
+                &author,
+                reviews.get(*id),
+                known.reader(),
+            );
             if !vote.asks || !self.may_ask(QuestionKind::Optional) {
                 self.warn(warning);
             } else if !self.confirm(&format!("{warning}\nApprove it anyway?"))? {
@@ -338,7 +366,8 @@ impl Client {
                 }
             }
 
-            let result = self.call(calls::vote::cast(signing::encode_statements(&ballots), report.clone()))?;
+            let result =
+                self.call(calls::vote::cast(signing::encode_statements(&ballots), report.clone()))?;
             let cast = result.map_err(|error| signing::explain_refusal(self, &error))?;
             if cast.is_unsent {
                 self.warn_of_unsent();
@@ -348,7 +377,11 @@ impl Client {
     }
 
     /// The changes of owners' records that a vote covers too (G15). The user is told about each new owner.
-    fn include_owner_record_changes(&self, companions: Vec<OwnerRecordChange>, choice: Choice) -> Vec<Id> {
+    fn include_owner_record_changes(
+        &self,
+        companions: Vec<OwnerRecordChange>,
+        choice: Choice,
+    ) -> Vec<Id> {
         let mut covered = Vec::new();
         for companion in companions {
             if companion.can_pass_alone && choice == Choice::Approve {
@@ -369,13 +402,21 @@ fn find_marks_to_restore(vote: &VoteSpec<'_>, ballot: &BallotDraft) -> Vec<MarkR
     // An approval leaves the dropped operations out. Another vote on the whole batch overwrites their marks.
     if vote.choice != Choice::Approve {
         let operations = ballot.dropped.clone();
-        return vec![MarkRestoringBallot { operations, choice: Choice::Withdraw, reason: REPLACED_REASON.to_owned() }];
+        return vec![MarkRestoringBallot {
+            operations,
+            choice: Choice::Withdraw,
+            reason: REPLACED_REASON.to_owned(),
+        }];
     }
 
     let mut markings = Vec::new();
     for (marks, operations) in &ballot.marks {
         let reason = append_mark(vote.reason, marks);
-        markings.push(MarkRestoringBallot { operations: operations.clone(), choice: vote.choice, reason });
+        markings.push(MarkRestoringBallot {
+            operations: operations.clone(),
+            choice: vote.choice,
+            reason,
+        });
     }
     markings
 }
@@ -409,7 +450,8 @@ mod tests {
     fn a_petition_leads_to_its_operation() {
         let check = |state, proposal_state, expect: &str| {
             let said =
-                vote_on_petition_error(&Petition { proposal_state, ..Petition::example(1, state) }).to_string();
+                vote_on_petition_error(&Petition { proposal_state, ..Petition::example(1, state) })
+                    .to_string();
             assert!(said.starts_with("`01010101` is a request, "), "{said}");
             assert!(said.ends_with(expect), "{said}");
         };

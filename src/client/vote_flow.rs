@@ -6,7 +6,7 @@ use crate::{
         news::{ClubNews, NewsItem, NewsKind},
         problem::{InternalProblem, Problem, ProblemKind},
         status::NodeStatus,
-        vote_flow::{VoteDistribution, VoteFlowEvent, LoanSummary},
+        vote_flow::{LoanSummary, VoteDistribution, VoteFlowEvent},
     },
     control::calls,
     id::Id,
@@ -81,10 +81,18 @@ fn build_news(standing: &LoanSummary) -> ClubNews {
     let mut items = Vec::new();
 
     if let Some(warning) = &standing.lock {
-        items.push(item(&standing.page_id, &warning.subject(), VoteFlowEvent::Lock(warning.clone())));
+        items.push(item(
+            &standing.page_id,
+            &warning.subject(),
+            VoteFlowEvent::Lock(warning.clone()),
+        ));
     }
     if let Some(voters) = &standing.silent {
-        items.push(item(&standing.page_id, &voters.subject(), VoteFlowEvent::Silence(voters.clone())));
+        items.push(item(
+            &standing.page_id,
+            &voters.subject(),
+            VoteFlowEvent::Silence(voters.clone()),
+        ));
     }
     for loan in &standing.loans {
         for fault in &loan.faults {

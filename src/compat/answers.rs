@@ -19,9 +19,10 @@ pub(crate) fn with_sentences(answer: Answer) -> Result<Answer, Failure> {
         Answer::PageRows(rows) => {
             Answer::Pages(rows.into_iter().map(PageRow::into_summary).collect())
         }
-        Answer::HistoryRows(rows) => {
-            Answer::Excerpt(Box::new(PageExcerpt { history: Some(rows.into()), ..PageExcerpt::default() }))
-        }
+        Answer::HistoryRows(rows) => Answer::Excerpt(Box::new(PageExcerpt {
+            history: Some(rows.into()),
+            ..PageExcerpt::default()
+        })),
         Answer::EffectData(effect) => Answer::Effect((*effect).into()),
         Answer::NotSubmitted(error) => return Err(error.to_failure(&DisplayNames::unnamed())),
         Answer::Machines(mut machines) => {
@@ -47,7 +48,9 @@ fn page_report(data: PageAnswer) -> Option<Answer> {
         PageAnswer::Verified { .. } => Answer::Verified(data.into_verified()?),
         PageAnswer::Joining(_) => Answer::Joining(data.into_joining()?),
         PageAnswer::Compared(..) => Answer::Compared(data.into_comparison()),
-        PageAnswer::LightCopies(_) => Answer::Light(LightCopyAnswer::Copies(data.into_light_copies()?)),
+        PageAnswer::LightCopies(_) => {
+            Answer::Light(LightCopyAnswer::Copies(data.into_light_copies()?))
+        }
         PageAnswer::CopyChosen { .. } => {
             let (before, words) = data.into_copy_choice()?;
             Answer::Light(LightCopyAnswer::Chosen { before, words })
@@ -56,8 +59,11 @@ fn page_report(data: PageAnswer) -> Option<Answer> {
 }
 
 fn fill_in(seal: &mut NextSealStatus) {
-    let Some(SealRequirements { shares, quorum, delay, obstacle }) = seal.needs.take() else { return };
+    let Some(SealRequirements { shares, quorum, delay, obstacle }) = seal.needs.take() else {
+        return;
+    };
     seal.quorum = shares.describe_as_members(quorum);
     seal.delay = delay.map(|problem| problem.to_string());
-    seal.obstacle = obstacle.map(|obstacle| quorum::describe_obstacle(&obstacle, &DisplayNames::unnamed()).to_string());
+    seal.obstacle = obstacle
+        .map(|obstacle| quorum::describe_obstacle(&obstacle, &DisplayNames::unnamed()).to_string());
 }

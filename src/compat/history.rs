@@ -4,7 +4,7 @@ use crate::{
     api::{
         effect::AppliedChanges,
         excerpt::HistoryPart,
-        history::{HistoryRowContents, HistoryRow, HistoryRows},
+        history::{HistoryRow, HistoryRowContents, HistoryRows},
         report::{
             Rival,
             effect::{self, ChangedEntry},
@@ -25,7 +25,8 @@ impl From<HistoryRows> for HistoryPart {
 impl From<HistoryRow> for Event {
     fn from(row: HistoryRow) -> Event {
         let people = &DisplayNames::unnamed();
-        let applied = |(id, contents): &(Id, HistoryRowContents)| (id.to_string(), contents.summary(people));
+        let applied =
+            |(id, contents): &(Id, HistoryRowContents)| (id.to_string(), contents.summary(people));
         Event {
             kind: row.kind.into(),
             id: row.id.to_string(),

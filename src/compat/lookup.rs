@@ -2,7 +2,9 @@
 
 use crate::{
     api::{
-        lookup::{AnswerRecord, NameExplanation, ForwardTrace, LookupResult, AnswerOrigin, LookupPathPage},
+        lookup::{
+            AnswerOrigin, AnswerRecord, ForwardTrace, LookupPathPage, LookupResult, NameExplanation,
+        },
         report::{AnswerRow, Explanation, ForwardedStep, PageStep, Resolution},
     },
     dns::Source,

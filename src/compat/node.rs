@@ -11,7 +11,8 @@ use crate::{
 #[doc(hidden)]
 impl Node {
     pub fn awaited_words(&self, page: &Governance) -> Option<String> {
-        PageCondition { damage: None, awaited_seal: self.awaited_seal(page) }.describe_awaited_seal()
+        PageCondition { damage: None, awaited_seal: self.awaited_seal(page) }
+            .describe_awaited_seal()
     }
 
     pub fn forked_words(&self, id: &Id) -> Option<String> {

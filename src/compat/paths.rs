@@ -112,7 +112,8 @@ pub(crate) mod control {
 
         /// All remarks about a page in a list, or an empty string.
         pub fn of(page: &crate::api::report::PageSummary) -> String {
-            let too_large = page.damaged.clone().filter(|words| words == crate::limits::TOO_LARGE_MESSAGE);
+            let too_large =
+                page.damaged.clone().filter(|words| words == crate::limits::TOO_LARGE_MESSAGE);
             too_large.unwrap_or_else(|| crate::text::pages::format_page_remarks(page))
         }
 

@@ -8,7 +8,9 @@ use crate::{
     util::plural::to_strings,
 };
 
-pub(crate) fn list(PeerList { node, beacon, network, peers, known, liars, problems }: PeerList) -> Peers {
+pub(crate) fn list(
+    PeerList { node, beacon, network, peers, known, liars, problems }: PeerList,
+) -> Peers {
     Peers {
         node: node.to_string(),
         beacon,

@@ -52,7 +52,8 @@ pub fn petition_report(
         responses: Vec::new(),
     };
     let edit = Edit::split_from_message(petition.asking()).1;
-    let found = petitions::report_with_progress(page, petition, edit.as_ref(), progress, Timestamp(now));
+    let found =
+        petitions::report_with_progress(page, petition, edit.as_ref(), progress, Timestamp(now));
     // The page may show that the petition was taken up.
     let state = if found.state == PetitionState::Unknown { state } else { found.state.as_str() };
     PetitionReport { source, state: state.to_owned(), hosts, ..PetitionReport::from(&found) }
@@ -90,12 +91,20 @@ pub fn with_prefix(
     prefix: &str,
     now: u64,
 ) -> Result<Vec<Answer>, Failure> {
-    Ok(petitions::find_sent_by_prefix(node, page, prefix, Timestamp(now))?.into_iter().map(answer).collect())
+    Ok(petitions::find_sent_by_prefix(node, page, prefix, Timestamp(now))?
+        .into_iter()
+        .map(answer)
+        .collect())
 }
 
 /// The petitions to a page.
 pub fn of(node: &Node, page: &Governance, all: bool, now: u64) -> Result<Answer, Failure> {
-    Ok(answer(ProposalAnswer::Petitions(petitions::list_for_page(node, page, all, Timestamp(now))?)))
+    Ok(answer(ProposalAnswer::Petitions(petitions::list_for_page(
+        node,
+        page,
+        all,
+        Timestamp(now),
+    )?)))
 }
 
 /// The sent petitions to a page, except petitions in the local inbox.

@@ -4,7 +4,7 @@ use crate::{
     api::{
         decisions::ProposalAnswer,
         inbox::{Inbox, PageInbox},
-        petition::{PetitionOrigin, Petition},
+        petition::{Petition, PetitionOrigin},
         proposal::{Batch, Proposal, ProposalList, VotedProposals},
         report::{
             BallotReport, BatchChange, BatchReport, HostWord, InboxPage, InboxReport,
@@ -109,7 +109,12 @@ impl From<&Batch> for BatchReport {
             approve_most: batch.approving[1],
             reject_least: batch.rejecting[0],
             reject_most: batch.rejecting[1],
-            needed: batch.first.iter().map(|operation| operation.required).max().unwrap_or_default(),
+            needed: batch
+                .first
+                .iter()
+                .map(|operation| operation.required)
+                .max()
+                .unwrap_or_default(),
             votes_needed: batch.votes_needed,
             expires: batch.expires_at.map(|at| at.0),
             seconds_left: batch.expires_in.map(|left| left.as_secs()),
@@ -168,10 +173,9 @@ impl From<&Inbox> for InboxReport {
             petitions: reports(&page.petitions),
             superseded: page.superseded_rows(),
         };
-        let unsealed = inbox
-            .obstacles
-            .iter()
-            .map(|obstacle| text::quorum::describe_obstacle(obstacle, &DisplayNames::unnamed()).to_string());
+        let unsealed = inbox.obstacles.iter().map(|obstacle| {
+            text::quorum::describe_obstacle(obstacle, &DisplayNames::unnamed()).to_string()
+        });
         InboxReport {
             key: inbox.key.to_string(),
             pages: inbox.pages.iter().map(page).collect(),

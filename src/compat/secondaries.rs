@@ -7,7 +7,7 @@ use crate::{
     daemon::handle::DaemonHandle,
     dns::transfer::{
         Key, Moment, Secondaries, TransferMetrics,
-        metrics::{TransferEvent, Listener},
+        metrics::{Listener, TransferEvent},
         secondaries::{Line, MirrorState},
         secondary::{SecondaryFault, SecondaryReport, SecondaryState},
     },
@@ -56,7 +56,11 @@ impl TransferMetrics {
             TransferEvent::Asked(serial) => listener(from, page, Ok(serial)),
             TransferEvent::Transferred(_) => {}
             TransferEvent::Refused(refusal) => {
-                listener(from, page, Err((refusal.index(), describe_refused_transfer(page, from, refusal))));
+                listener(
+                    from,
+                    page,
+                    Err((refusal.index(), describe_refused_transfer(page, from, refusal))),
+                );
             }
         }))
     }

@@ -185,8 +185,11 @@ mod tests {
             name: name.clone(),
             progress: None,
         };
-        let delegated =
-            AnswerReason::Delegated { zone: name.clone(), servers: vec![name.clone()], response: None };
+        let delegated = AnswerReason::Delegated {
+            zone: name.clone(),
+            servers: vec![name.clone()],
+            response: None,
+        };
         let explained = NameExplanation {
             name,
             page: None,

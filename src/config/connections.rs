@@ -54,8 +54,12 @@ impl ConnectionSettings {
     }
 
     /// The names of the settings that differ. Both need a restart.
-    pub(crate) fn changed_settings(self, before: ConnectionSettings) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn changed_settings(
+        self,
+        before: ConnectionSettings,
+    ) -> impl Iterator<Item = &'static str> {
         let udp = (self.has_udp() != before.has_udp()).then_some("peers.udp");
-        udp.into_iter().chain((self.inbound_limit() != before.inbound_limit()).then_some("peers.max-inbound"))
+        udp.into_iter()
+            .chain((self.inbound_limit() != before.inbound_limit()).then_some("peers.max-inbound"))
     }
 }

@@ -48,7 +48,8 @@ impl FromStr for Contact {
             return check_unicast_address(address, text).map(Contact::Address);
         }
         if let Ok(ip) = text.trim_matches(['[', ']']).parse::<IpAddr>() {
-            return check_unicast_address(SocketAddr::new(ip, PEERS_PORT), text).map(Contact::Address);
+            return check_unicast_address(SocketAddr::new(ip, PEERS_PORT), text)
+                .map(Contact::Address);
         }
         let refused = || {
             format!(

@@ -70,9 +70,9 @@ pub(crate) fn system_config_dir(platform: Platform, env: Environment<'_>) -> Pat
     match platform {
         Platform::Linux => PathBuf::from(SYSTEM_FILE).with_file_name(""),
         Platform::MacOs => "/Library/Application Support/djdns".into(),
-        Platform::Windows => {
-            non_empty_var(env, "ProgramData").map_or(r"C:\ProgramData".into(), PathBuf::from).join("djdns")
-        }
+        Platform::Windows => non_empty_var(env, "ProgramData")
+            .map_or(r"C:\ProgramData".into(), PathBuf::from)
+            .join("djdns"),
     }
 }
 
@@ -88,7 +88,8 @@ pub(super) fn trusted_system_file(env: Environment<'_>) -> Option<PathBuf> {
 
 /// The user's home directory. Some shells for Windows set `HOME`, so it would differ from one terminal to the next.
 pub(super) fn home_dir(platform: Platform, env: Environment<'_>) -> Option<PathBuf> {
-    non_empty_var(env, if platform == Platform::Windows { "USERPROFILE" } else { "HOME" }).map(PathBuf::from)
+    non_empty_var(env, if platform == Platform::Windows { "USERPROFILE" } else { "HOME" })
+        .map(PathBuf::from)
 }
 
 /// The user's directory for djdns. On Windows it is not in the roaming profile, which is copied to servers and other machines.
@@ -106,7 +107,12 @@ fn application_dir(platform: Platform, env: Environment<'_>) -> Option<PathBuf> 
 
 /// `$variable/djdns`, if the variable has an absolute path.
 fn dir_from_env_var(env: Environment<'_>, variable: &str) -> Option<PathBuf> {
-    Some(non_empty_var(env, variable).map(PathBuf::from).filter(|dir| dir.is_absolute())?.join("djdns"))
+    Some(
+        non_empty_var(env, variable)
+            .map(PathBuf::from)
+            .filter(|dir| dir.is_absolute())?
+            .join("djdns"),
+    )
 }
 
 #[cfg(test)]
@@ -123,13 +129,22 @@ mod tests {
             _ => None,
         };
         for platform in [Platform::Linux, Platform::MacOs, Platform::Windows] {
-            let DefaultPaths { data, keys, own_file, system_file } = DefaultPaths::for_platform(platform);
+            let DefaultPaths { data, keys, own_file, system_file } =
+                DefaultPaths::for_platform(platform);
             let shown = [data, keys, own_file, system_file]
                 .map(|path| PathBuf::from(path.replace('\\', "/")));
             let own = config_dir(platform, &env).unwrap();
             let machine = system_config_dir(platform, &env);
             let data = data_dir(platform, &env).unwrap();
-            assert_eq!([data, own.join("keys"), own.join(CONFIG_FILE_NAME), machine.join(CONFIG_FILE_NAME)], shown);
+            assert_eq!(
+                [
+                    data,
+                    own.join("keys"),
+                    own.join(CONFIG_FILE_NAME),
+                    machine.join(CONFIG_FILE_NAME)
+                ],
+                shown
+            );
         }
     }
 

@@ -75,7 +75,9 @@ pub(super) fn load_from_source(
         return Ok(None);
     }
 
-    let path = written.trust_anchor_file.map(|named| source.resolve_path(TRUST_ANCHOR_SETTING, &named, env));
+    let path = written
+        .trust_anchor_file
+        .map(|named| source.resolve_path(TRUST_ANCHOR_SETTING, &named, env));
     let mut validation = read_anchors(path.as_deref()).map_err(|error| {
         let message = format!(
             "the trust anchor file {} cannot be used: {error}\n\

@@ -79,7 +79,8 @@ impl SettingName {
     /// The text with this value, which is written as in a variable.
     pub(crate) fn set_in_text(&self, text: &str, value: &str) -> Result<String, String> {
         self.require_entry()?;
-        let is_entry = self.section.as_deref().is_some_and(|section| TABLE_SETTINGS.contains(&section));
+        let is_entry =
+            self.section.as_deref().is_some_and(|section| TABLE_SETTINGS.contains(&section));
         // An entry is a list, as the upstreams are.
         let kind = if is_entry { "upstreams".to_owned() } else { self.to_string() };
         let written = variables::parse_value(&kind, value)?.to_string();
@@ -116,11 +117,13 @@ impl SettingName {
     /// The text without this setting.
     pub(crate) fn remove_from_text(&self, text: &str) -> Result<String, String> {
         self.require_entry()?;
-        let document = Document::parse(text).map_err(|error| describe_syntax_error(text, &error))?;
+        let document =
+            Document::parse(text).map_err(|error| describe_syntax_error(text, &error))?;
         let section =
             self.section.as_ref().map_or(Some(document.as_item()), |section| document.get(section));
-        let found =
-            section.and_then(Item::as_table_like).and_then(|table| table.get(&self.find_key_in_table(table)));
+        let found = section
+            .and_then(Item::as_table_like)
+            .and_then(|table| table.get(&self.find_key_in_table(table)));
         let Some(span) = found.and_then(Item::span) else { return Ok(text.to_owned()) };
         if section.is_some_and(Item::is_inline_table) || found.is_some_and(Item::is_table) {
             return Err(

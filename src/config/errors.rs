@@ -35,7 +35,8 @@ pub(super) const TOP_LEVEL_SETTINGS: [&str; 21] = [
 ];
 
 /// The settings above the first section that are true or false.
-const BOOLEAN_SETTINGS: [&str; 5] = ["network-resolver", "trust-ad", "dnssec", "hosts", "query-log"];
+const BOOLEAN_SETTINGS: [&str; 5] =
+    ["network-resolver", "trust-ad", "dnssec", "hosts", "query-log"];
 
 /// The sections.
 pub(super) const SECTIONS: [&str; 7] =
@@ -46,7 +47,8 @@ const PEERS_SETTINGS: [&str; 7] =
     ["listen", "contact", "lan", "port-mapping", "public-address", "dht", "dht-bootstrap"];
 
 /// The settings of `[transfer]`.
-const TRANSFER_SETTINGS: [&str; 6] = ["key", "algorithm", "secret-file", "allow", "notify", "pages"];
+const TRANSFER_SETTINGS: [&str; 6] =
+    ["key", "algorithm", "secret-file", "allow", "notify", "pages"];
 
 /// The settings of `[content]`.
 const CONTENT_SETTINGS: [&str; 4] = ["listen", "max-size", "upload", "download"];
@@ -296,7 +298,9 @@ pub fn plain(message: &str, text: &str, line: usize) -> String {
 fn describe_unknown_name(unknown: &str, all: &[&str], what: &str) -> String {
     let near = all.iter().map(|known| (edit_distance(unknown, known), *known)).min();
     match near {
-        Some((1..=SUGGESTION_DISTANCE_MAX, known)) => format!("`{unknown}` is not a {what}. Did you mean `{known}`?"),
+        Some((1..=SUGGESTION_DISTANCE_MAX, known)) => {
+            format!("`{unknown}` is not a {what}. Did you mean `{known}`?")
+        }
         _ => format!("`{unknown}` is not a {what}. Valid names: {}", all.join(", ")),
     }
 }

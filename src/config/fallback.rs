@@ -22,7 +22,8 @@ pub(super) struct LastGoodFallback {
 }
 
 /// The paths of the copies that this process keeps, each with its fallback if it was needed.
-static REGISTERED_COPIES: Mutex<BTreeMap<PathBuf, Option<LastGoodFallback>>> = Mutex::new(BTreeMap::new());
+static REGISTERED_COPIES: Mutex<BTreeMap<PathBuf, Option<LastGoodFallback>>> =
+    Mutex::new(BTreeMap::new());
 
 /// Records that this process keeps a copy.
 pub(super) fn register_copy(copy: &Path, fallback: Option<LastGoodFallback>) {

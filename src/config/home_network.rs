@@ -116,7 +116,12 @@ mod tests {
     fn read_with(files: &[(&str, &str)], own: &str) -> HomeNetwork {
         let chosen = ["192.0.2.53".parse().unwrap()];
         let subnets = LocalIpv6Subnets([subnet_prefix("2001:db8:1::2".parse().unwrap())].into());
-        read_home_network(machine(files).path(), &[own.parse().unwrap()], DefaultUpstreams::Chosen(&chosen), &subnets)
+        read_home_network(
+            machine(files).path(),
+            &[own.parse().unwrap()],
+            DefaultUpstreams::Chosen(&chosen),
+            &subnets,
+        )
     }
 
     #[test]
@@ -125,7 +130,10 @@ mod tests {
                     nameserver 127.0.1.1\nsearch bank.com fritz.box .\n";
         let network = read_with(&[("/etc/resolv.conf", conf)], "127.0.0.1:53");
 
-        assert_eq!(to_strings(&network.resolvers), ["192.168.1.1", "2001:db8:1::1", "2001:db8:2::1"]);
+        assert_eq!(
+            to_strings(&network.resolvers),
+            ["192.168.1.1", "2001:db8:1::1", "2001:db8:2::1"]
+        );
         assert_eq!(to_strings(&network.nearby), ["192.168.1.1", "2001:db8:1::1"]);
         assert_eq!(to_strings(&network.domains), ["fritz.box."]);
     }

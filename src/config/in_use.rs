@@ -166,7 +166,8 @@ mod tests {
         let configured = top.canonicalize().unwrap().join("work").join("node");
         fs::create_dir_all(&configured).unwrap();
 
-        let marker = DataDirMarker { path: top.join("djdns.toml.in-use"), configured: configured.clone() };
+        let marker =
+            DataDirMarker { path: top.join("djdns.toml.in-use"), configured: configured.clone() };
         marker.write(&DataDirUsage { node: None });
         (marker, configured)
     }

@@ -48,7 +48,10 @@ pub(crate) fn load_with_fallback(
         return loaded;
     }
 
-    fallback::register_copy(&copy, Some(LastGoodFallback { named: file.map(Path::to_owned), original, fault }));
+    fallback::register_copy(
+        &copy,
+        Some(LastGoodFallback { named: file.map(Path::to_owned), original, fault }),
+    );
     Config::load(Some(&copy), env).or_else(|_| {
         fallback::register_copy(&copy, None);
         loaded
@@ -105,7 +108,7 @@ mod tests {
 
     use super::*;
     use crate::config::{
-        fallback::{original_file_fault, file_to_reload},
+        fallback::{file_to_reload, original_file_fault},
         light,
     };
 

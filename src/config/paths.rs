@@ -26,7 +26,11 @@ pub(crate) fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf
 }
 
 /// Why [`resolve`] leaves `~` or a variable in a path. `None` if it does not.
-pub(crate) fn explain_unexpanded(base: &Path, path: &Path, env: Environment<'_>) -> Option<LiteralPath> {
+pub(crate) fn explain_unexpanded(
+    base: &Path,
+    path: &Path,
+    env: Environment<'_>,
+) -> Option<LiteralPath> {
     let literal = base.join(path);
     let text = |path: &Path| path.display().to_string();
     match expand(Platform::CURRENT, path, env) {
@@ -117,7 +121,11 @@ fn expand(platform: Platform, path: &Path, env: Environment<'_>) -> Result<PathB
 }
 
 /// The value of a variable. Services often have no `$HOME`.
-fn look_up_variable(platform: Platform, name: &str, env: Environment<'_>) -> Result<OsString, String> {
+fn look_up_variable(
+    platform: Platform,
+    name: &str,
+    env: Environment<'_>,
+) -> Result<OsString, String> {
     let listed = || Some(users::find(|user| user.id == users::effective_id())?.home);
     let value = match name {
         "HOME" => directories::home_dir(platform, env).or_else(listed).map(OsString::from),
@@ -186,7 +194,9 @@ mod tests {
             let base = Path::new("/none");
             let path = Path::new(written);
             assert_eq!(resolve(base, path, &env), Path::new(meant));
-            let said = explain_unexpanded(base, path, &env).map(|literal| literal.to_string()).unwrap_or_default();
+            let said = explain_unexpanded(base, path, &env)
+                .map(|literal| literal.to_string())
+                .unwrap_or_default();
             assert!(said.contains(reason) && said.is_empty() == reason.is_empty(), "{said}");
         }
     }
@@ -199,7 +209,9 @@ mod tests {
             std::fs::create_dir_all(dir.path().join(path)).unwrap();
             assert_eq!(resolve(dir.path(), path, &env), dir.path().join(path));
             let advice = format!("move that path to {}", dir.path().join("/h/djdns").display());
-            assert!(explain_unexpanded(dir.path(), path, &env).unwrap().to_string().ends_with(&advice));
+            assert!(
+                explain_unexpanded(dir.path(), path, &env).unwrap().to_string().ends_with(&advice)
+            );
         }
     }
 }

@@ -133,14 +133,18 @@ fn parse_key(section: PatternSection, key: &str) -> Result<(KeySyntax, Vec<Name>
     };
     let is_plain = |name: &Name| match section {
         PatternSection::Rules => is_ordinary_name(name),
-        PatternSection::Overrides if key.starts_with("*.") => name.parent().is_some_and(|parent| is_host_name(&parent)),
+        PatternSection::Overrides if key.starts_with("*.") => {
+            name.parent().is_some_and(|parent| is_host_name(&parent))
+        }
         PatternSection::Overrides => is_host_name(name),
     };
     // An escape, as in `my\032printer`, is deliberate.
     let has_escape = key.split('\\').skip(1).any(|rest| rest.starts_with(char::is_numeric));
     match (literal, parse_name_list(section, key)) {
         (Ok(name), _) if has_escape || is_plain(&name) => Ok((KeySyntax::Plain, vec![name])),
-        (_, Some(names)) if reverse_zones_for_prefix(key).is_some() => Ok((KeySyntax::Prefix, names)),
+        (_, Some(names)) if reverse_zones_for_prefix(key).is_some() => {
+            Ok((KeySyntax::Prefix, names))
+        }
         (_, Some(names)) => Ok((KeySyntax::Pattern, names)),
         (literal, None) => literal.map(|name| (KeySyntax::Unclear, vec![name])),
     }
@@ -155,7 +159,8 @@ fn parse_name_list(section: PatternSection, key: &str) -> Option<Vec<Name>> {
     };
     let mut names = Vec::new();
     for item in items.into_iter().map(str::trim).filter(|item| !item.is_empty()) {
-        let zones = reverse_zones_for_prefix(item).filter(|_| section == PatternSection::Rules && slashed.is_none());
+        let zones = reverse_zones_for_prefix(item)
+            .filter(|_| section == PatternSection::Rules && slashed.is_none());
         names.extend(zones.or_else(|| parse_list_item(section, item, slashed.is_some()))?);
     }
     (!names.is_empty()).then_some(names)
@@ -245,7 +250,11 @@ mod tests {
     /// The names of one key, and the message about it.
     fn of(section: &str, key: &str) -> (String, Option<String>) {
         let mut read = resolved(&format!("[{section}]\n'{key}' = ['192.0.2.1']"));
-        let names = read.rules.keys().map(|domain| &domain.0).chain(read.overrides.keys().map(|one_name| &one_name.0));
+        let names = read
+            .rules
+            .keys()
+            .map(|domain| &domain.0)
+            .chain(read.overrides.keys().map(|one_name| &one_name.0));
         let mut names: Vec<String> = names.map(Name::to_string).collect();
         names.sort();
         (names.join(" "), read.unused.pop().map(|(_, message)| message))

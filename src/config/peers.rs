@@ -103,7 +103,8 @@ impl PeerListen {
     /// # Errors
     /// [`DoorRefusal`].
     pub fn of(said: &[Listen]) -> Result<PeerListen, DoorRefusal> {
-        let addresses: Vec<SocketAddr> = said.iter().filter_map(|listen| listen.address()).collect();
+        let addresses: Vec<SocketAddr> =
+            said.iter().filter_map(|listen| listen.address()).collect();
         match (said.len(), addresses.len()) {
             (0, _) => return Err(DoorRefusal::Nothing),
             (_, 0) => return Ok(PeerListen::Off),

@@ -177,7 +177,10 @@ impl TryFrom<PublicDomainTable> for PublicDomainEntry {
                 refresh + retry
             ));
         }
-        Ok(PublicDomainEntry { servers, soa: SoaFields { mailbox: table.mailbox.map(|name| name.0), timers } })
+        Ok(PublicDomainEntry {
+            servers,
+            soa: SoaFields { mailbox: table.mailbox.map(|name| name.0), timers },
+        })
     }
 }
 
@@ -209,8 +212,10 @@ impl<'de> de::Visitor<'de> for ListOrTableVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<PublicDomainEntry, A::Error> {
-        PublicDomainEntry::try_from(PublicDomainTable::deserialize(MapAccessDeserializer::new(table))?)
-            .map_err(de::Error::custom)
+        PublicDomainEntry::try_from(PublicDomainTable::deserialize(MapAccessDeserializer::new(
+            table,
+        ))?)
+        .map_err(de::Error::custom)
     }
 }
 

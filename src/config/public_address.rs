@@ -141,7 +141,10 @@ mod tests {
         ] {
             let file = format!("[peers]\nlan = false\npublic-address = \"{text}\"");
             assert!(Config::parse(&file).unwrap().peers.lan.is_some());
-            assert_eq!(PublicAddress::parse_from_config(&file).unwrap().unwrap().to_string(), shown);
+            assert_eq!(
+                PublicAddress::parse_from_config(&file).unwrap().unwrap().to_string(),
+                shown
+            );
         }
     }
 

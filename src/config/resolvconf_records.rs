@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::system_files::{list_file_names, concatenate_files};
+use super::system_files::{concatenate_files, list_file_names};
 use crate::util::sort::CompactSort as _;
 
 /// The interfaces that come first by default: `interface_order` and `dynamic_order` of resolvconf.conf(5).
@@ -23,7 +23,10 @@ pub(super) fn merge_records(root: &Path, directory: &Path) -> String {
     let mut records = list_file_names(root, directory);
     records.retain(|record| !private.contains(record));
     records.order_by_key(|record| {
-        let kind = DEFAULT_INTERFACE_ORDER.iter().position(|start| record.starts_with(start)).unwrap_or(usize::MAX);
+        let kind = DEFAULT_INTERFACE_ORDER
+            .iter()
+            .position(|start| record.starts_with(start))
+            .unwrap_or(usize::MAX);
         [rank(&exclusive, record), kind, rank(&metrics, record)]
     });
     if records.first().is_some_and(|first| rank(&exclusive, first) != usize::MAX) {
@@ -43,7 +46,10 @@ mod tests {
             let records =
                 [("/keys/eth0", "eth"), ("/keys/office", "office"), ("/keys/tun0", "tun")];
             let root = machine(&[&records[..], &[(mark, "")]].concat());
-            assert_eq!(merge_records(root.path(), Path::new("/keys")).trim().replace('\n', " "), expect);
+            assert_eq!(
+                merge_records(root.path(), Path::new("/keys")).trim().replace('\n', " "),
+                expect
+            );
         };
         check("/exclusive/9999999 gone", "tun eth office");
         check("/exclusive/9999999 office", "office");

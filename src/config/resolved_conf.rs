@@ -107,7 +107,9 @@ impl ResolvedConf {
                 ("Domains", "") => self.alone = false,
                 ("DNS", list) => self.servers.extend(parse_servers(list)),
                 ("FallbackDNS", list) => self.fallback.extend(parse_servers(list)),
-                ("Domains", list) => self.alone |= list.split_whitespace().any(|domain| domain == "~."),
+                ("Domains", list) => {
+                    self.alone |= list.split_whitespace().any(|domain| domain == "~.")
+                }
                 ("DNSOverTLS", value) => {
                     self.encrypted = !["", "no", "false", "off", "0"].contains(&value);
                     self.strict = self.encrypted && value != "opportunistic";
@@ -160,7 +162,9 @@ mod tests {
         let said: Vec<String> = conf
             .servers
             .iter()
-            .map(|server| format!("{}:{}{}", server.ip, server.port, server.scope.as_deref().unwrap_or("")))
+            .map(|server| {
+                format!("{}:{}{}", server.ip, server.port, server.scope.as_deref().unwrap_or(""))
+            })
             .collect();
         let expect = ["192.0.2.1:53", "2001:db8::1:53", "192.0.2.3:5353", "2001:db8::2:5353"];
         assert_eq!(said[..4], expect);

@@ -104,7 +104,8 @@ impl Settings {
             },
         };
         let rules = config.rules.iter().map(|(suffix, servers)| {
-            let kept = filter_out_self(&servers.0, own, &config.setting_origin("rules"), &mut left_out);
+            let kept =
+                filter_out_self(&servers.0, own, &config.setting_origin("rules"), &mut left_out);
             (suffix.0.clone(), kept)
         });
         let rules: Vec<(Name, Vec<Upstream>)> = rules.collect();
@@ -114,7 +115,12 @@ impl Settings {
             Origin::System(_) => DefaultUpstreams::OfSystem(upstreams.usual()),
             _ => DefaultUpstreams::Chosen(upstreams.usual()),
         };
-        upstreams.home = home_network::read_home_network(root, own, defaults, &LocalIpv6Subnets::from_interfaces());
+        upstreams.home = home_network::read_home_network(
+            root,
+            own,
+            defaults,
+            &LocalIpv6Subnets::from_interfaces(),
+        );
         let hosts = match config.hosts {
             Some(false) => Hosts::default(),
             _ => read_hosts(root),
@@ -262,8 +268,8 @@ mod tests {
             ("/etc/hosts/file", ""),
         ]);
         let of = |text| {
-            let files =
-                Settings::read(&config(text), &[], root.path(), &[]).unreadable_file_problems(root.path());
+            let files = Settings::read(&config(text), &[], root.path(), &[])
+                .unreadable_file_problems(root.path());
             files.iter().map(ToString::to_string).collect::<Vec<_>>()
         };
         let expect = [

@@ -3,7 +3,8 @@
 use serde::Deserialize;
 
 /// Units of bytes, each 1024 of the one before.
-const SIZE_UNITS: [(&str, u64); 4] = [("T", 1 << 40), ("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10)];
+const SIZE_UNITS: [(&str, u64); 4] =
+    [("T", 1 << 40), ("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10)];
 
 /// A number of bytes in the configuration; 0 for `none`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]

@@ -49,7 +49,10 @@ pub(super) struct ConfigSource {
 
 impl ConfigSource {
     /// Reads the file, if there is one, and the variables.
-    pub(crate) fn read(file: Option<&Path>, env: Environment<'_>) -> Result<ConfigSource, ConfigError> {
+    pub(crate) fn read(
+        file: Option<&Path>,
+        env: Environment<'_>,
+    ) -> Result<ConfigSource, ConfigError> {
         let read = |path: &Path| {
             file::read_text(path).map_err(|error| ConfigError::Unreadable(path.to_owned(), error))
         };
@@ -62,7 +65,8 @@ impl ConfigSource {
         }
 
         // Only the layout of the file has to be right. A variable may replace a wrong value, or complete a pair of settings.
-        let sections = parse_sections(&source.text).filter(|_| errors::misplaced(&source.text).is_none());
+        let sections =
+            parse_sections(&source.text).filter(|_| errors::misplaced(&source.text).is_none());
         let Some(mut sections) = sections else { return Ok(source) };
         for variable in variables {
             apply_variable(&mut sections, variable);
@@ -131,7 +135,10 @@ impl ConfigSource {
         parse: fn(&str) -> Result<T, toml::de::Error>,
     ) -> Result<T, ConfigError> {
         parse(&self.text).map_err(|error| {
-            self.error_at_offset(error.span().map_or(0, |span| span.start), error.message().to_owned())
+            self.error_at_offset(
+                error.span().map_or(0, |span| span.start),
+                error.message().to_owned(),
+            )
         })
     }
 
@@ -210,12 +217,17 @@ fn parse_sections(text: &str) -> Option<Vec<SourceSection>> {
         entries.collect()
     };
 
-    let mut top = SourceSection { name: String::new(), place: LineOrigin::Line(1), entries: Vec::new() };
+    let mut top =
+        SourceSection { name: String::new(), place: LineOrigin::Line(1), entries: Vec::new() };
     let mut below = Vec::new();
     for (name, entry) in entries(document.get_ref(), &values) {
         match (document.get_ref().get(name.as_str())?.get_ref(), &entry.value) {
             (DeValue::Table(table), Value::Table(values)) if errors::SECTIONS.contains(&&*name) => {
-                below.push(SourceSection { name, entries: entries(table, values), place: entry.place });
+                below.push(SourceSection {
+                    name,
+                    entries: entries(table, values),
+                    place: entry.place,
+                });
             }
             _ => top.entries.push((name, entry)),
         }
@@ -225,7 +237,10 @@ fn parse_sections(text: &str) -> Option<Vec<SourceSection>> {
 }
 
 /// Replaces or adds the setting of a variable.
-fn apply_variable(sections: &mut Vec<SourceSection>, SettingVariable { name, setting, value }: SettingVariable) {
+fn apply_variable(
+    sections: &mut Vec<SourceSection>,
+    SettingVariable { name, setting, value }: SettingVariable,
+) {
     let (section, key) = split_setting_name(&setting);
     let place = LineOrigin::Variable(name);
 

@@ -44,7 +44,11 @@ impl TryFrom<String> for StreamEndpointSetting {
     type Error = String;
 
     fn try_from(text: String) -> Result<StreamEndpointSetting, String> {
-        if text == "off" { Ok(StreamEndpointSetting::Off) } else { text.parse().map(StreamEndpointSetting::At) }
+        if text == "off" {
+            Ok(StreamEndpointSetting::Off)
+        } else {
+            text.parse().map(StreamEndpointSetting::At)
+        }
     }
 }
 
@@ -78,6 +82,7 @@ impl StreamSettings {
     /// The address to which a web server passes the streams.
     pub(crate) fn listen_address(&self) -> Option<SocketAddr> {
         let default = (Ipv4Addr::LOCALHOST, DEFAULT_PORT).into();
-        matches!(self.web_address, StreamEndpointSetting::At(_)).then_some(self.web_listen.unwrap_or(default))
+        matches!(self.web_address, StreamEndpointSetting::At(_))
+            .then_some(self.web_listen.unwrap_or(default))
     }
 }

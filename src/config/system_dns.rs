@@ -102,7 +102,10 @@ const RESOLVED_SOURCES: [NameserverSource; 4] = [
     file_source(RESOLVED_LINKS),
     NameserverSource { path: "/etc/systemd/resolved.conf", kind: NameserverSourceKind::Resolved },
     file_source(RESOLVED_UPLINKS_FILE),
-    NameserverSource { path: "/etc/systemd/resolved.conf", kind: NameserverSourceKind::ResolvedFallback },
+    NameserverSource {
+        path: "/etc/systemd/resolved.conf",
+        kind: NameserverSourceKind::ResolvedFallback,
+    },
 ];
 
 /// The lists of the other managers. resolvconf comes first, because it merges the other lists.
@@ -118,25 +121,41 @@ const MANAGER_SOURCES: [NameserverSource; 5] = [
 /// Every file and directory that [`find`] reads, for [`watch`](super::watch).
 pub fn places() -> impl Iterator<Item = &'static str> {
     let files = [RESOLV_CONF, SAVED_RESOLV_CONF, RESOLVED_LINKS, RESOLVED_UPLINKS_FILE];
-    files.into_iter().chain(MANAGER_SOURCES.map(|source| source.path)).chain(resolved_conf::places())
+    files
+        .into_iter()
+        .chain(MANAGER_SOURCES.map(|source| source.path))
+        .chain(resolved_conf::places())
 }
 
 /// The way of a query on this machine. A source counts only if the sources before it lead back to djdns, or name no server.
 fn sources_in_query_order(root: &Path) -> Vec<NameserverSource> {
     if is_windows(root) {
-        return vec![NameserverSource { path: "the network adapters", kind: NameserverSourceKind::Adapters }];
+        return vec![NameserverSource {
+            path: "the network adapters",
+            kind: NameserverSourceKind::Adapters,
+        }];
     }
     let at = |path| place(root, Path::new(path)).filter(|at| at.exists());
     let text = |path| read(root, Path::new(path)).unwrap_or_default();
 
     let first = ResolvConf::parse(&text(RESOLV_CONF)).nameservers.into_iter().next();
     let is_stub = first.is_some_and(|first| refusal((first.ip, first.port).into(), &[]).is_some());
-    let is_asked = at(RESOLV_CONF) == at(RESOLVED_UPLINKS_FILE) || nsswitch_uses_resolved(&text("/etc/nsswitch.conf"));
+    let is_asked = at(RESOLV_CONF) == at(RESOLVED_UPLINKS_FILE)
+        || nsswitch_uses_resolved(&text("/etc/nsswitch.conf"));
     if is_stub || at(RESOLVED_UPLINKS_FILE).is_some() && is_asked {
-        return [&RESOLVED_SOURCES[..], &[file_source(RESOLV_CONF), file_source(SAVED_RESOLV_CONF)]].concat();
+        return [
+            &RESOLVED_SOURCES[..],
+            &[file_source(RESOLV_CONF), file_source(SAVED_RESOLV_CONF)],
+        ]
+        .concat();
     }
 
-    [&[file_source(RESOLV_CONF), file_source(saved_resolv_conf_path(root))][..], &RESOLVED_SOURCES, &MANAGER_SOURCES].concat()
+    [
+        &[file_source(RESOLV_CONF), file_source(saved_resolv_conf_path(root))][..],
+        &RESOLVED_SOURCES,
+        &MANAGER_SOURCES,
+    ]
+    .concat()
 }
 
 /// The file with the servers that djdns has replaced in resolv.conf.
@@ -153,7 +172,11 @@ fn saved_resolv_conf_path(root: &Path) -> &'static str {
 ///
 /// OpenVPN puts its server above the lines of the file, and a power cut leaves it there. Without djdns, programs would ask the
 /// router next.
-fn read_with_saved_servers(root: &Path, source: &NameserverSource, own: &[SocketAddr]) -> Option<ResolvConf> {
+fn read_with_saved_servers(
+    root: &Path,
+    source: &NameserverSource,
+    own: &[SocketAddr],
+) -> Option<ResolvConf> {
     let mut listed = read_source(root, source)?;
     if source.path != RESOLV_CONF {
         return Some(listed);
@@ -161,7 +184,8 @@ fn read_with_saved_servers(root: &Path, source: &NameserverSource, own: &[Socket
 
     let verdict = |server: &Nameserver| classify_nameserver(root, server, own).1;
     let has_other = listed.nameservers.iter().any(|server| verdict(server).is_ok());
-    let position = listed.nameservers.iter().position(|server| verdict(server) == Err(Reason::Itself));
+    let position =
+        listed.nameservers.iter().position(|server| verdict(server) == Err(Reason::Itself));
     if let Some(position) = position.filter(|_| has_other)
         && let Some(saved) = read_source(root, &file_source(saved_resolv_conf_path(root)))
     {
@@ -221,14 +245,17 @@ pub(super) fn find_announced_resolvers(root: &Path, own: &[SocketAddr]) -> Annou
     };
 
     for place in &sources_in_query_order(root) {
-        if matches!(place.kind, NameserverSourceKind::Resolved | NameserverSourceKind::ResolvedFallback) {
+        if matches!(
+            place.kind,
+            NameserverSourceKind::Resolved | NameserverSourceKind::ResolvedFallback
+        ) {
             continue;
         }
         let Some(conf) = read_with_saved_servers(root, place, own) else { continue };
 
         let servers = conf.nameservers.iter();
-        let servers =
-            servers.filter(|server| place.path != RESOLVED_UPLINKS_FILE || !configured.contains(server));
+        let servers = servers
+            .filter(|server| place.path != RESOLVED_UPLINKS_FILE || !configured.contains(server));
         let mut resolvers = Vec::new();
         for upstream in servers.filter_map(|server| classify_nameserver(root, server, own).1.ok()) {
             if is_elsewhere(&upstream) && !resolvers.contains(&upstream) {
@@ -302,9 +329,13 @@ fn parse_source(root: &Path, place: &NameserverSource) -> Option<ResolvConf> {
     let path = Path::new(place.path);
     let uplinks = || Some(ResolvConf::parse(&read(root, Path::new(RESOLVED_UPLINKS_FILE))?));
     match place.kind {
-        NameserverSourceKind::Adapters => read_adapter_servers(root).as_deref().map(ResolvConf::parse),
+        NameserverSourceKind::Adapters => {
+            read_adapter_servers(root).as_deref().map(ResolvConf::parse)
+        }
         NameserverSourceKind::File => Some(ResolvConf::parse(&read(root, path)?)),
-        NameserverSourceKind::Directory => Some(ResolvConf::parse(&resolvconf_records::merge_records(root, path))),
+        NameserverSourceKind::Directory => {
+            Some(ResolvConf::parse(&resolvconf_records::merge_records(root, path)))
+        }
         NameserverSourceKind::Resolved => {
             let mut uplinks = uplinks()?;
             let configured = ResolvedConf::read(root);
@@ -484,7 +515,11 @@ pub(super) mod tests {
         let copy = (SAVED_RESOLV_CONF, "# Generated by NetworkManager\nnameserver 10.1.1.1\n");
 
         check(machine(&[manager, (RESOLV_CONF, chosen)]).path(), &["10.8.0.1"], RESOLV_CONF);
-        check(machine(&[manager, own, (SAVED_RESOLV_CONF, chosen)]).path(), &["10.8.0.1"], SAVED_RESOLV_CONF);
+        check(
+            machine(&[manager, own, (SAVED_RESOLV_CONF, chosen)]).path(),
+            &["10.8.0.1"],
+            SAVED_RESOLV_CONF,
+        );
         check(machine(&[manager, own, copy]).path(), &["10.0.0.1"], NETWORK_MANAGER);
     }
 

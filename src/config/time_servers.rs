@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use super::system_files::{self, list_file_names, concatenate_files};
+use super::system_files::{self, concatenate_files, list_file_names};
 use crate::page::name::Name;
 
 const FILES: [&str; 8] = [
@@ -29,8 +29,10 @@ const DIRECTORIES: [&str; 5] = [
 /// The time servers that the files below `root` name.
 pub(crate) fn read(root: &Path) -> Vec<Name> {
     let files = FILES.iter().filter_map(|path| system_files::read(root, Path::new(path)));
-    let directories =
-        DIRECTORIES.iter().map(Path::new).map(|path| concatenate_files(root, path, &list_file_names(root, path)));
+    let directories = DIRECTORIES
+        .iter()
+        .map(Path::new)
+        .map(|path| concatenate_files(root, path, &list_file_names(root, path)));
     let texts: Vec<String> = files.chain(directories).collect();
     texts.iter().flat_map(|text| text.lines()).flat_map(parse_line).collect()
 }

@@ -20,7 +20,9 @@ use super::{
     system_dns::{self, Reason},
     upstream::{Address, Domain, TopLevel},
 };
-use crate::{api::problem::SettingProblem, page::name::Name, text::problem::explain_unusable_host_name};
+use crate::{
+    api::problem::SettingProblem, page::name::Name, text::problem::explain_unusable_host_name,
+};
 
 type SpannedString = Spanned<String>;
 type SpannedList = Spanned<Vec<SpannedString>>;
@@ -68,14 +70,18 @@ impl Config {
 
     /// Whether `trust-ad = false` is set, which [`Config::trust_ad`] does not tell from the default.
     pub(super) fn is_trust_ad_disabled(&self) -> bool {
-        let written = ConfigSource::for_config(self).ok().and_then(|source| toml::from_str::<RawSettings>(&source.text).ok());
+        let written = ConfigSource::for_config(self)
+            .ok()
+            .and_then(|source| toml::from_str::<RawSettings>(&source.text).ok());
         written.is_some_and(|written| written.trust_ad == Some(false))
     }
 
     /// [`Config::find_ineffective_settings`] and [`Config::find_overlooked_files`], for the list of problems.
     pub(crate) fn problems(&self, env: Environment<'_>) -> Vec<SettingProblem> {
-        let unused =
-            self.find_ineffective_settings(env).into_iter().map(|error| SettingProblem::InFile((&error).into()));
+        let unused = self
+            .find_ineffective_settings(env)
+            .into_iter()
+            .map(|error| SettingProblem::InFile((&error).into()));
         unused.chain(self.find_overlooked_files(env)).collect()
     }
 
@@ -108,7 +114,12 @@ fn find_misnamed_files(expected: &Path) -> Vec<SettingProblem> {
     similar.filter(|file| file.exists()).map(misnamed).collect()
 }
 
-fn check_settings_text(text: &str, config: &Config, base: &Path, env: Environment<'_>) -> Vec<PositionedMessage> {
+fn check_settings_text(
+    text: &str,
+    config: &Config,
+    base: &Path,
+    env: Environment<'_>,
+) -> Vec<PositionedMessage> {
     let written: RawSettings = toml::from_str(text).unwrap_or_default();
     let sections: RawPatternSections = toml::from_str(text).unwrap_or_default();
     let RawSettings { peers, transfer, .. } = &written;
@@ -120,7 +131,8 @@ fn check_settings_text(text: &str, config: &Config, base: &Path, env: Environmen
     for path in files.into_iter().flatten() {
         note(
             path,
-            paths::explain_unexpanded(base, Path::new(path.get_ref()), env).map(|literal| literal.to_string()),
+            paths::explain_unexpanded(base, Path::new(path.get_ref()), env)
+                .map(|literal| literal.to_string()),
         );
     }
     for prefix in written.allow.iter().chain(&transfer.allow) {

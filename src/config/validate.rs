@@ -32,7 +32,10 @@ impl Config {
     }
 
     /// [`Config::check_reach`], for the source of these settings.
-    pub(super) fn check_exposure_in_source(&self, source: &ConfigSource) -> Result<(), ConfigError> {
+    pub(super) fn check_exposure_in_source(
+        &self,
+        source: &ConfigSource,
+    ) -> Result<(), ConfigError> {
         let OtherListeners { web, gateway } = source.parse(|text| toml::from_str(text))?;
         let http =
             |listen: Option<HttpListen>| Vec::from_iter(listen.and_then(HttpListen::address));

@@ -47,7 +47,10 @@ pub(super) struct SettingVariable {
 
 /// The settings that come from variables. `data-dir` is left out: the client reads `$DJDNS_DATA_DIR` before any configuration.
 pub(super) fn setting_names() -> impl Iterator<Item = String> {
-    let top = errors::TOP_LEVEL_SETTINGS.into_iter().filter(|name| *name != "data-dir").chain(TABLE_SETTINGS);
+    let top = errors::TOP_LEVEL_SETTINGS
+        .into_iter()
+        .filter(|name| *name != "data-dir")
+        .chain(TABLE_SETTINGS);
     let in_sections = errors::section_settings().into_iter().flat_map(|(section, names)| {
         names.into_iter().map(move |name| format!("{section}.{name}"))
     });
@@ -79,7 +82,8 @@ pub(crate) fn suggest_variable_name(name: &str) -> Option<String> {
     // Short names differ by two letters from variables with other purposes, such as `DJDNS_LOG`.
     let distance_max = if name.strip_prefix(PREFIX)?.len() > 7 { 2 } else { 1 };
     let known = setting_names().map(|setting| variable_name(&setting));
-    let (distance, nearest) = known.map(|known| (errors::edit_distance(name, &known), known)).min()?;
+    let (distance, nearest) =
+        known.map(|known| (errors::edit_distance(name, &known), known)).min()?;
 
     (1..=distance_max).contains(&distance).then_some(nearest)
 }
@@ -92,8 +96,10 @@ pub(super) fn read(env: Environment<'_>) -> Result<Vec<SettingVariable>, ConfigE
         let name = variable_name(&setting);
         let Some(text) = non_empty_var(env, &name) else { continue };
 
-        let text = text.to_str().ok_or_else(|| variable_error(&name, "it is not UTF-8".to_owned()))?;
-        let value = parse_value(&setting, text.trim()).map_err(|message| variable_error(&name, message))?;
+        let text =
+            text.to_str().ok_or_else(|| variable_error(&name, "it is not UTF-8".to_owned()))?;
+        let value =
+            parse_value(&setting, text.trim()).map_err(|message| variable_error(&name, message))?;
         variables.push(SettingVariable { name, setting, value });
     }
 
@@ -155,7 +161,11 @@ mod tests {
             if name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-') {
                 let setting = format!("{section}{name}");
                 assert_eq!(LIST_SETTINGS.contains(&&*setting), value.starts_with('['), "{setting}");
-                assert_eq!(NUMBER_SETTINGS.contains(&&*setting), value.parse::<i64>().is_ok(), "{setting}");
+                assert_eq!(
+                    NUMBER_SETTINGS.contains(&&*setting),
+                    value.parse::<i64>().is_ok(),
+                    "{setting}"
+                );
                 explained.push(setting);
             }
         }
@@ -192,7 +202,10 @@ mod tests {
                       TITLE TEXT KIND CLUB ID LINK PORT";
 
         for other in others.split_whitespace().map(|name| format!("{PREFIX}{name}")) {
-            assert!(list_set_variables(&|name| (name == other).then(|| "x".into())).is_empty(), "{other}");
+            assert!(
+                list_set_variables(&|name| (name == other).then(|| "x".into())).is_empty(),
+                "{other}"
+            );
             assert_eq!(suggest_variable_name(&other), None);
         }
 

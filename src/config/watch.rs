@@ -117,7 +117,9 @@ impl Ticks {
     /// during modern standby every clock does. Files are polled there, so the ticks are regular.
     fn is_late_from_sleep(&self, platform: Platform, monotonic: Duration) -> bool {
         platform == Platform::Windows
-            && self.last.is_some_and(|(before, _)| monotonic > before + EVERY + SLEEP_TICK_DELAY_MIN)
+            && self
+                .last
+                .is_some_and(|(before, _)| monotonic > before + EVERY + SLEEP_TICK_DELAY_MIN)
     }
 
     /// Whether the wall clock was set back since the last tick.
@@ -172,7 +174,8 @@ impl ConfigWatcher {
         let was_set_back = ticks.was_clock_set_back(monotonic, wall);
         let is_late = ticks.is_late_from_sleep(Platform::CURRENT, monotonic);
         let slept = ticks.slept(monotonic, wall) || was_set_back || is_late;
-        let previous = mem::replace(&mut self.adapters, system_dns::read_adapter_servers(&watch.root));
+        let previous =
+            mem::replace(&mut self.adapters, system_dns::read_adapter_servers(&watch.root));
         let files = watch.changed() || previous != self.adapters;
         self.pause = if notices.as_ref().is_some_and(|notices| watch.subscribe(notices)) {
             // A file may have changed before the subscription.
@@ -279,7 +282,8 @@ mod tests {
         let at = Duration::from_secs;
         assert!(!ticks.is_late_from_sleep(Platform::Windows, at(100)));
         ticks.slept(at(100), at(1000));
-        let late = |platform| [103, 118, 119].map(|now| ticks.is_late_from_sleep(platform, at(now)));
+        let late =
+            |platform| [103, 118, 119].map(|now| ticks.is_late_from_sleep(platform, at(now)));
         assert_eq!(late(Platform::Windows), [false, false, true]);
         assert_eq!(late(Platform::Linux), [false; 3]);
     }

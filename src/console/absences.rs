@@ -4,8 +4,10 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    markup::{StatusTone, format_count, build_url, render_untrusted_text, render_sentence, sentence_case},
-    proposals::{render_advice, hidden_field, render_signing_fields},
+    markup::{
+        StatusTone, build_url, format_count, render_sentence, render_untrusted_text, sentence_case,
+    },
+    proposals::{hidden_field, render_advice, render_signing_fields},
     seats::DEPARTURE_FIELD,
     ui,
 };
@@ -53,7 +55,11 @@ pub(crate) fn render_absence_warning(
 }
 
 /// Has no button that removes them, because the view of the people first shows what would remain.
-pub(crate) fn silence_notice(console: &Console<'_>, standing: &LoanSummary, voters: &SilentVoters) -> Markup {
+pub(crate) fn silence_notice(
+    console: &Console<'_>,
+    standing: &LoanSummary,
+    voters: &SilentVoters,
+) -> Markup {
     let page_id = standing.page_id.to_string();
     let view = |name: &str| build_url("page", &[("id", &page_id), ("show", name)]);
     let whole = voters.advice(&standing.page, console.people);

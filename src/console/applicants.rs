@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey, founding,
-    markup::{StatusTone, badge, strip_root_dot, format_count, build_url, render_untrusted_text},
+    markup::{StatusTone, badge, build_url, format_count, render_untrusted_text, strip_root_dot},
     proposals::{hidden_field, render_signing_fields},
     ui::{self, Icon, equivalent_command},
 };
@@ -34,7 +34,10 @@ pub(super) fn key_word(key: &PublicKey) -> String {
 }
 
 /// The card next to the invitation.
-pub(crate) fn render_applicants_card(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
+pub(crate) fn render_applicants_card(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+) -> Result<Markup> {
     let id = &page.page_id;
     let mut asking = console.client.petitions(id, false)?.petitions;
     let open = console.client.open_admissions(id)?;
@@ -102,7 +105,8 @@ pub(crate) fn render_applicants_card(console: &mut Console<'_>, page: &PageSumma
         }
         @if !is_empty { (equivalent_command(&["admit", strip_root_dot(&page.name)])) }
     };
-    let aside = html! { @if places > 0 { (badge(StatusTone::Dim, &format!("{places} more expected"))) } };
+    let aside =
+        html! { @if places > 0 { (badge(StatusTone::Dim, &format!("{places} more expected"))) } };
     Ok(ui::card(if founder.is_some() { "Your friends" } else { "Requests to join" }, aside, body))
 }
 

@@ -6,7 +6,7 @@ use super::{
     Console,
     form::TextInput,
     markup::StatusTone,
-    proposals::{render_advice, hidden_field},
+    proposals::{hidden_field, render_advice},
     ui::{self, equivalent_command},
 };
 use crate::api::problem::Problem;

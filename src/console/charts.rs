@@ -4,7 +4,7 @@ pub(super) mod carriers;
 mod plot;
 
 use maud::{Markup, html};
-use plot::{Chart, Series, ChartUnit};
+use plot::{Chart, ChartUnit, Series};
 
 use super::{
     Console, ConsoleView,
@@ -66,7 +66,12 @@ impl LastDayStats {
         self.reports.iter().map(value).sum()
     }
 
-    fn build_chart(&self, caption: &'static str, unit: ChartUnit, series: Vec<Series>) -> Chart<'_> {
+    fn build_chart(
+        &self,
+        caption: &'static str,
+        unit: ChartUnit,
+        series: Vec<Series>,
+    ) -> Chart<'_> {
         Chart { caption, unit, hours: &self.starts, series }
     }
 
@@ -94,9 +99,16 @@ impl LastDayStats {
 
     fn cache_chart(&self) -> Chart<'_> {
         let series = self.build_series("From the cache", 2, &|hour| {
-            hit_rate(hour.count_responses(CACHE_HIT_SOURCES), hour.count_responses(CACHE_MISS_SOURCES))
+            hit_rate(
+                hour.count_responses(CACHE_HIT_SOURCES),
+                hour.count_responses(CACHE_MISS_SOURCES),
+            )
         });
-        self.build_chart("Share of internet names answered from the cache", ChartUnit::Percent, vec![series])
+        self.build_chart(
+            "Share of internet names answered from the cache",
+            ChartUnit::Percent,
+            vec![series],
+        )
     }
 
     fn traffic_chart(&self) -> Chart<'_> {
@@ -221,11 +233,14 @@ fn render_charts(day: &LastDayStats, stats: &Stats, now: Timestamp) -> Markup {
 
 fn render_upstream_status(upstreams: &[UpstreamReport]) -> Markup {
     let state = |upstream: &UpstreamReport| match (upstream.failures, upstream.round_trip_seconds) {
-        (0, Some(seconds)) => ui::status_dot(StatusTone::Good, &ChartUnit::Microseconds.format(seconds * 1e6)),
-        (0, None) => ui::status_dot(StatusTone::Dim, "Not queried yet"),
-        (failures, _) => {
-            ui::status_dot(StatusTone::Bad, &format!("{} in a row", format_count(failures as usize, "failure")))
+        (0, Some(seconds)) => {
+            ui::status_dot(StatusTone::Good, &ChartUnit::Microseconds.format(seconds * 1e6))
         }
+        (0, None) => ui::status_dot(StatusTone::Dim, "Not queried yet"),
+        (failures, _) => ui::status_dot(
+            StatusTone::Bad,
+            &format!("{} in a row", format_count(failures as usize, "failure")),
+        ),
     };
     let body = html! {
         @if upstreams.is_empty() {

@@ -24,7 +24,11 @@ pub(crate) struct RefusedForm {
 
 impl RefusedForm {
     /// Keeps the input, except secrets. `field` is the field that the error is about.
-    pub(crate) fn new(input: &FormFields, field: Option<&'static str>, message: &str) -> RefusedForm {
+    pub(crate) fn new(
+        input: &FormFields,
+        field: Option<&'static str>,
+        message: &str,
+    ) -> RefusedForm {
         let input = FormFields(
             input
                 .0
@@ -85,7 +89,9 @@ impl FormState {
 
     /// Whether the refused form had this value in one of the fields of this name.
     pub(crate) fn has_value(&self, field: &str, value: &str) -> bool {
-        self.refused.as_ref().is_some_and(|form| form.input.get_all(field).any(|sent| sent == value))
+        self.refused
+            .as_ref()
+            .is_some_and(|form| form.input.get_all(field).any(|sent| sent == value))
     }
 
     /// Whether the error is about this field. Unlike [`FormState::show_field_error`], this leaves the error to the frame.

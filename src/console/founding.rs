@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, DisplayNames, ConsoleView,
+    Console, ConsoleView, DisplayNames, OwnKey,
     form::{FormState, TextInput},
-    markup::{StatusTone, strip_root_dot, format_count, render_untrusted_text},
+    markup::{StatusTone, format_count, render_untrusted_text, strip_root_dot},
     proposals::{hidden_field, render_signing_fields},
     ui::{self, equivalent_command},
     welcome,
@@ -108,7 +108,12 @@ pub(crate) fn own_name_field(form: &FormState, field: &str, keys: &[OwnKey]) -> 
         input name=(field) required[keys.is_empty()] maxlength=(PERSON_NAME_CHARS_MAX) autocomplete="nickname"
             value=(form.value_or(field, known)) aria-invalid=[error.map(|_| "true")];
     };
-    ui::labelled_field("Your name", control, "As your friends will see it.", error.unwrap_or_default())
+    ui::labelled_field(
+        "Your name",
+        control,
+        "As your friends will see it.",
+        error.unwrap_or_default(),
+    )
 }
 
 /// The form for a user who has the other participants' keys.
@@ -186,7 +191,10 @@ pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageReport) -> Ma
 }
 
 /// A page with all its participants, if they are few enough for a founding.
-pub(crate) fn load_page_if_small(console: &mut Console<'_>, page: &PageSummary) -> Option<PageReport> {
+pub(crate) fn load_page_if_small(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+) -> Option<PageReport> {
     if page.demonstration || page.participants > PARTICIPANTS_MAX {
         return None;
     }

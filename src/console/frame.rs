@@ -3,9 +3,9 @@
 use maud::{DOCTYPE, Markup, html};
 
 use super::{
-    ActionReport, FeatureView, NavigationPlacement, ActionNotes, ConsoleRoute, ConsoleView,
+    ActionNotes, ActionReport, ConsoleRoute, ConsoleView, FeatureView, NavigationPlacement,
     hooks::ViewHooks,
-    markup::{StatusTone, sanitize, render_sentence, sentence_case},
+    markup::{StatusTone, render_sentence, sanitize, sentence_case},
     ui::{Icon, command_toggle, icon, notice},
 };
 use crate::{hooks::Features, os::browser::has_old_safari};
@@ -34,13 +34,21 @@ const BADGE_COUNT_MAX: usize = 99;
 fn navigation_entry_for(route: ConsoleRoute) -> ConsoleRoute {
     match route {
         ConsoleRoute::Page => ConsoleRoute::Pages,
-        ConsoleRoute::Feature(path) => match FeatureView::find_by_path(path).map(|view| view.navigation) {
-            Some(NavigationPlacement::Below(entry)) => entry,
-            _ => route,
-        },
+        ConsoleRoute::Feature(path) => {
+            match FeatureView::find_by_path(path).map(|view| view.navigation) {
+                Some(NavigationPlacement::Below(entry)) => entry,
+                _ => route,
+            }
+        }
         ConsoleRoute::Undo => ConsoleRoute::Inbox,
-        ConsoleRoute::Found | ConsoleRoute::Join | ConsoleRoute::Joining | ConsoleRoute::Demonstration => ConsoleRoute::Home,
-        ConsoleRoute::Namesake | ConsoleRoute::Recover | ConsoleRoute::Returning | ConsoleRoute::Key => ConsoleRoute::Home,
+        ConsoleRoute::Found
+        | ConsoleRoute::Join
+        | ConsoleRoute::Joining
+        | ConsoleRoute::Demonstration => ConsoleRoute::Home,
+        ConsoleRoute::Namesake
+        | ConsoleRoute::Recover
+        | ConsoleRoute::Returning
+        | ConsoleRoute::Key => ConsoleRoute::Home,
         ConsoleRoute::Charts => ConsoleRoute::Peers,
         other => other,
     }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
-    markup::{strip_root_dot, format_number, render_untrusted_text},
+    markup::{format_number, render_untrusted_text, strip_root_dot},
     proposals::{hidden_field, render_signing_fields},
     ui::{card, equivalent_command},
 };
@@ -54,7 +54,12 @@ pub(super) fn render_grants(
     })
 }
 
-fn render_leftover_grants(console: &Console<'_>, page: &PageReport, seats: &[OwnKey], left: &RemovedMemberGrants) -> Markup {
+fn render_leftover_grants(
+    console: &Console<'_>,
+    page: &PageReport,
+    seats: &[OwnKey],
+    left: &RemovedMemberGrants,
+) -> Markup {
     let member = left.member.to_string();
     let body = html! {
         p .dim { "What this machine has granted ends at once. The members vote on the rest." }
@@ -74,5 +79,7 @@ fn render_leftover_grants(console: &Console<'_>, page: &PageReport, seats: &[Own
 }
 
 fn render_grant_line(console: &Console<'_>, grant: &AccessGrant, member: &PublicKey) -> Markup {
-    render_untrusted_text(&describe_member_grant(grant, &member.to_string()).line(console.people.reader()))
+    render_untrusted_text(
+        &describe_member_grant(grant, &member.to_string()).line(console.people.reader()),
+    )
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 
 use super::{
-    markup::{build_url, format_number, render_untrusted_text, render_sentence, sentence_case},
+    markup::{build_url, format_number, render_sentence, render_untrusted_text, sentence_case},
     ui::{self, equivalent_command},
 };
 use crate::{
@@ -36,7 +36,11 @@ pub(super) fn find_matching_rows<'h>(
 }
 
 /// A card with these [`find_matching_rows`] of the hierarchy. Empty without rows.
-pub(super) fn render_hierarchy_card(hierarchy: &PageHierarchy, rows: &[&TreeRow], now: Timestamp) -> Markup {
+pub(super) fn render_hierarchy_card(
+    hierarchy: &PageHierarchy,
+    rows: &[&TreeRow],
+    now: Timestamp,
+) -> Markup {
     if rows.is_empty() {
         return html! {};
     }
@@ -69,7 +73,8 @@ fn render_nested_lists(mut rows: &[&TreeRow], now: Timestamp) -> Markup {
 }
 
 fn render_page_entry(row: &TreeRow, now: Timestamp) -> Markup {
-    let name = if row.name.is_root() { "The root page".to_owned() } else { display_domain(&row.name) };
+    let name =
+        if row.name.is_root() { "The root page".to_owned() } else { display_domain(&row.name) };
     let mut details = vec![
         format!("stored: {}", tree::storage_label(row)),
         row.bytes.map(size).unwrap_or_default(),

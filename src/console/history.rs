@@ -6,14 +6,20 @@ use maud::{Markup, html};
 
 use super::{
     Console, FormFields, OwnKey,
-    markup::{StatusTone, strip_root_dot, format_count, render_domain_name, build_url, format_number, render_untrusted_text, abbreviate_id, render_timestamp},
-    proposals::{VotingContext, ReviewsById, SentenceRenderer, render_votes_and_details, render_details, hidden_field},
-    ui::{Icon, avatar, card, equivalent_command, icon, notice, row, icon_tile},
+    markup::{
+        StatusTone, abbreviate_id, build_url, format_count, format_number, render_domain_name,
+        render_timestamp, render_untrusted_text, strip_root_dot,
+    },
+    proposals::{
+        ReviewsById, SentenceRenderer, VotingContext, hidden_field, render_details,
+        render_votes_and_details,
+    },
+    ui::{Icon, avatar, card, equivalent_command, icon, icon_tile, notice, row},
 };
 use crate::{
     api::{
         change::ChangeTense,
-        excerpt::{HistoryQuery, HistoryCursor},
+        excerpt::{HistoryCursor, HistoryQuery},
         history::HistoryRow,
         lookup::NameExplanation,
         report::{PageSummary, history::RowKind},
@@ -37,7 +43,11 @@ const CHANGES_PER_SEAL_SHOWN: usize = 10;
 const LARGE_PAGE_THRESHOLD: usize = 10_000;
 
 /// A list of the newest final changes of a page. Empty if there are none.
-pub(crate) fn render_recent_changes(console: &mut Console<'_>, page: &PageSummary, most: usize) -> Markup {
+pub(crate) fn render_recent_changes(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+    most: usize,
+) -> Markup {
     let changes = console
         .client
         .fetch_timeline(&page.page_id, None, most, true)
@@ -52,7 +62,11 @@ pub(crate) fn render_recent_changes(console: &mut Console<'_>, page: &PageSummar
 }
 
 /// The rows that have set or removed a name, as items of a `ul.rows`.
-pub(crate) fn render_name_history(console: &mut Console<'_>, explained: &NameExplanation, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_name_history(
+    console: &mut Console<'_>,
+    explained: &NameExplanation,
+    seats: &[OwnKey],
+) -> Markup {
     let Some(step) = &explained.page else { return html! {} };
     let id = step.page.to_string();
     let name = step.name.to_string();
@@ -71,7 +85,8 @@ pub(crate) fn render_name_history(console: &mut Console<'_>, explained: &NameExp
 
 /// A card for each club with the changes that the user has not marked as seen.
 pub(crate) fn render_unseen_changes(console: &mut Console<'_>) -> Markup {
-    let pages = console.load_or_default(|client| timeline::fetch_unseen_changes(client, None, ENTRIES_SHOWN));
+    let pages = console
+        .load_or_default(|client| timeline::fetch_unseen_changes(client, None, ENTRIES_SHOWN));
     html! { @for page in &pages { (render_unseen_card(console, page)) } }
 }
 
@@ -112,8 +127,7 @@ pub(crate) fn render_history_section(
         console.client.fetch_timeline(&page.page_id, below, ENTRIES_SHOWN, false)?;
     let place = VotingContext { page: &page.name, id: &page.page_id, back: "", seats };
     let all = html! { a href=(history_url(page, &[("events", "all")])) { "All events" } };
-    let founding =
-        html! { (render_domain_name(&page.name)) " was founded with " (format_count(founded.1, "member")) };
+    let founding = html! { (render_domain_name(&page.name)) " was founded with " (format_count(founded.1, "member")) };
     // An update can read the page's whole log. Earlier changes stay as they are.
     let is_large = page.entries + page.participants > LARGE_PAGE_THRESHOLD;
     let body = html! {
@@ -140,7 +154,11 @@ pub(crate) fn render_history_section(
     })
 }
 
-fn change_row(console: &Console<'_>, place: VotingContext<'_>, change: &FinalChange<ChangeReview>) -> Markup {
+fn change_row(
+    console: &Console<'_>,
+    place: VotingContext<'_>,
+    change: &FinalChange<ChangeReview>,
+) -> Markup {
     let people = console.people.with_replaced_keys(&change.replaced_keys);
     let voice = SentenceRenderer::for_console(console).with_people(&people);
 
@@ -150,7 +168,12 @@ fn change_row(console: &Console<'_>, place: VotingContext<'_>, change: &FinalCha
         (render_votes_and_details(voice, review))
         @if change.can_undo && !place.seats.is_empty() { (render_undo_form(console, place, &review.id.to_string())) }
     };
-    row(avatar(&voice.person_name(review.sponsor_key())), voice.render_proposal_sentence(review), about, html! {})
+    row(
+        avatar(&voice.person_name(review.sponsor_key())),
+        voice.render_proposal_sentence(review),
+        about,
+        html! {},
+    )
 }
 
 fn render_undo_form(console: &Console<'_>, place: VotingContext<'_>, id: &str) -> Markup {
@@ -171,7 +194,11 @@ fn render_undo_form(console: &Console<'_>, place: VotingContext<'_>, id: &str) -
 }
 
 /// Every statement and seal, with proposals that did not become final, forks and snapshots.
-fn render_event_log(console: &mut Console<'_>, page: &PageSummary, query: &FormFields) -> Result<Markup> {
+fn render_event_log(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+    query: &FormFields,
+) -> Result<Markup> {
     let position = |text: &str| {
         let mut numbers = text.split('-').map(|number| number.parse::<u64>().ok());
         let log = numbers.next()??;
@@ -179,7 +206,8 @@ fn render_event_log(console: &mut Console<'_>, page: &PageSummary, query: &FormF
         let sent = numbers.next()??;
         Some(HistoryCursor { log, end, sent: usize::try_from(sent).ok()? })
     };
-    let of = HistoryQuery { from: position(query.get("events")), count: ENTRIES_SHOWN, diff: false };
+    let of =
+        HistoryQuery { from: position(query.get("events")), count: ENTRIES_SHOWN, diff: false };
     let part = console.client.fetch_history_chunk(&page.page_id, of)?;
     let ids = part.rows.iter().flat_map(|event| {
         event.described(CHANGES_PER_SEAL_SHOWN).chain(is_ballot(event).then_some(event.id))

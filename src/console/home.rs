@@ -3,11 +3,11 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, OwnKey, ConsoleView, charts, founding, history,
+    Console, ConsoleView, OwnKey, charts, founding, history,
     hooks::ViewHooks,
     inbox, joining,
     machines::MachineOverview,
-    markup::{StatusTone, strip_root_dot, format_count, build_url, render_untrusted_text},
+    markup::{StatusTone, build_url, format_count, render_untrusted_text, strip_root_dot},
     pages, recovery, this_machine,
     ui::{self, Icon, icon},
     welcome,
@@ -37,15 +37,18 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
         |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id);
     let own: Vec<&PageSummary> =
         pages.iter().filter(|page| pages::is_own_page(page) && !is_pending(page)).collect();
-    let seated = own.iter().take(PAGES_SEARCHED).map(|page| (*page, console.own_participant_keys(&page.page_id)));
+    let seated = own
+        .iter()
+        .take(PAGES_SEARCHED)
+        .map(|page| (*page, console.own_participant_keys(&page.page_id)));
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
     let (of_features, name_to_try) = Features::home_sections(console, &shown);
     let default_name = || {
-        shown
-            .first()
-            .map(|(page, _)| strip_root_dot(&format!("www.{}", page.name.trim_start_matches('.'))).to_owned())
+        shown.first().map(|(page, _)| {
+            strip_root_dot(&format!("www.{}", page.name.trim_start_matches('.'))).to_owned()
+        })
     };
     let example = name_to_try.or_else(default_name);
     let is_new = own.is_empty() && console.joins.is_empty();
@@ -97,7 +100,12 @@ fn render_pending_votes(console: &mut Console<'_>, has_seat: bool) -> Markup {
 }
 
 /// One club: its people and its last changes.
-fn render_club_card(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey], is_only: bool) -> Markup {
+fn render_club_card(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+    seats: &[OwnKey],
+    is_only: bool,
+) -> Markup {
     let tab = |show: &str| build_url("page", &[("id", &page.page_id), ("show", show)]);
     let report = founding::load_page_if_small(console, page);
     let heading = format!("page-{}", page.page_id);
@@ -131,8 +139,8 @@ fn render_club_card(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnK
 
 /// The participants, first the user and then the people who are on.
 fn render_participants(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
-    let network =
-        MachineOverview::load(console, MachinesQuery::Nothing).with_seats(console, &page.summary.page_id);
+    let network = MachineOverview::load(console, MachinesQuery::Nothing)
+        .with_seats(console, &page.summary.page_id);
     let is_user = |seat: &Participant| seats.iter().any(|own| own.key == seat.key);
     let mut roster: Vec<&Participant> = page.roster.iter().collect();
     roster.sort_by_cached_key(|seat| {

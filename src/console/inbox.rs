@@ -5,10 +5,19 @@ use std::collections::HashSet;
 use maud::{Markup, html};
 
 use super::{
-    Console, FormFields, KEY_LOOKUPS_MAX, OwnKey, ConsoleView,
-    markup::{StatusTone, badge, strip_root_dot, format_count, render_domain_name, build_url, format_number, render_untrusted_text},
-    proposals::{self, VotableItem, VotingContext, ReviewsById, SentenceRenderer, render_advice, render_votes_and_details, hidden_field, render_signing_fields, to_raw_keys},
-    ui::{Icon, avatar, card, equivalent_command, copy_box, empty_state, collapsible, icon, notice, page_header, row},
+    Console, ConsoleView, FormFields, KEY_LOOKUPS_MAX, OwnKey,
+    markup::{
+        StatusTone, badge, build_url, format_count, format_number, render_domain_name,
+        render_untrusted_text, strip_root_dot,
+    },
+    proposals::{
+        self, ReviewsById, SentenceRenderer, VotableItem, VotingContext, hidden_field,
+        render_advice, render_signing_fields, render_votes_and_details, to_raw_keys,
+    },
+    ui::{
+        Icon, avatar, card, collapsible, copy_box, empty_state, equivalent_command, icon, notice,
+        page_header, row,
+    },
 };
 use crate::{
     api::{proposal::VotedProposals, sentence::ChangeReview},
@@ -50,7 +59,8 @@ struct PageInboxItems<'i> {
 fn group_by_page(inboxes: &[Inbox]) -> Vec<PageInboxItems<'_>> {
     let mut pages: Vec<PageInboxItems<'_>> = Vec::new();
     for page in inboxes.iter().flat_map(|inbox| &inbox.pages) {
-        let mut items = VotableItem::select_displayed(&page.batches, &page.proposals, &page.petitions);
+        let mut items =
+            VotableItem::select_displayed(&page.batches, &page.proposals, &page.petitions);
         let all = page.batches.len() + page.proposals.len() + page.petitions.len();
         let more = all + page.more - items.len();
         match pages.iter_mut().find(|known| known.page.page_id == page.page_id) {
@@ -73,8 +83,9 @@ pub(crate) fn render_waiting_rows(console: &mut Console<'_>, most: usize) -> Mar
     let mut rows = Vec::new();
     for PageInboxItems { page, items, .. } in group_by_page(&inboxes) {
         let ids: Vec<Id> = items.iter().take(most - rows.len()).map(|item| item.id()).collect();
-        let reviews =
-            console.load_or_default(|client| client.fetch_reviews_for_viewers(&page.page_id.to_string(), &ids, &keys));
+        let reviews = console.load_or_default(|client| {
+            client.fetch_reviews_for_viewers(&page.page_id.to_string(), &ids, &keys)
+        });
         let voice = SentenceRenderer::for_console(console);
         for (id, review) in ids.iter().filter_map(|id| Some((id, reviews.get(*id)?))) {
             let title = html! { a href={ "inbox#p" (id.short()) } { (voice.render_proposal_sentence(review)) } };
@@ -203,11 +214,12 @@ fn render_voted_proposals(console: &mut Console<'_>, shown: &HashSet<Id>) -> Mar
         let seats = console.own_participant_keys(&page_id);
         let place = VotingContext { page: &list.page, id: &page_id, back: "inbox", seats: &seats };
         cards.extend(
-            (!open.is_empty()).then(|| proposals::render_cards_with_reviews(console, place, &open, &reviews)),
+            (!open.is_empty())
+                .then(|| proposals::render_cards_with_reviews(console, place, &open, &reviews)),
         );
-        rows.extend(
-            ended.into_iter().filter_map(|item| render_ended_proposal_row(SentenceRenderer::for_console(console), item, &reviews)),
-        );
+        rows.extend(ended.into_iter().filter_map(|item| {
+            render_ended_proposal_row(SentenceRenderer::for_console(console), item, &reviews)
+        }));
     }
     html! {
         @if !cards.is_empty() || !rows.is_empty() {
@@ -220,10 +232,19 @@ fn render_voted_proposals(console: &mut Console<'_>, shown: &HashSet<Id>) -> Mar
     }
 }
 
-fn render_ended_proposal_row(voice: SentenceRenderer<'_>, item: VotableItem<'_>, reviews: &ReviewsById) -> Option<Markup> {
+fn render_ended_proposal_row(
+    voice: SentenceRenderer<'_>,
+    item: VotableItem<'_>,
+    reviews: &ReviewsById,
+) -> Option<Markup> {
     let review = reviews.get(item.id())?;
     let picture = avatar(&voice.person_name(review.sponsor_key()));
-    Some(row(picture, voice.render_proposal_sentence(review), render_votes_and_details(voice, review), proposals::state_badge(item)))
+    Some(row(
+        picture,
+        voice.render_proposal_sentence(review),
+        render_votes_and_details(voice, review),
+        proposals::state_badge(item),
+    ))
 }
 
 fn render_own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Markup {
@@ -245,7 +266,9 @@ fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     let voice = SentenceRenderer::for_console(console);
     let tone = match one.progress() {
         RequestProgress::Granted => StatusTone::Good,
-        RequestProgress::NotAccepted | RequestProgress::Refused | RequestProgress::NotDelivered => StatusTone::Bad,
+        RequestProgress::NotAccepted | RequestProgress::Refused | RequestProgress::NotDelivered => {
+            StatusTone::Bad
+        }
         _ => StatusTone::Dim,
     };
     let title = html! {

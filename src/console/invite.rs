@@ -7,7 +7,7 @@ use qrcode::{Color, EcLevel, QrCode};
 
 use super::{
     Console, applicants,
-    markup::{StatusTone, strip_root_dot, render_sentence},
+    markup::{StatusTone, render_sentence, strip_root_dot},
     ui::{self, equivalent_command},
     welcome,
 };
@@ -40,7 +40,10 @@ pub(crate) fn build_invitation_line(page: &PageSummary, beacon: Option<Beacon>) 
 }
 
 /// The invitation, to be copied or scanned, and the people who have answered it.
-pub(crate) fn render_invite_section(console: &mut Console<'_>, page: &PageSummary) -> Result<Markup> {
+pub(crate) fn render_invite_section(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+) -> Result<Markup> {
     let notice = enter_dht(console, page)?;
     let (line, has_address) = console.client.invitation_line(&page.page_id)?;
     let daemon_runs = welcome::is_daemon_running(console);

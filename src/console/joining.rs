@@ -3,8 +3,11 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, FormFields, OwnKey, ConsoleView, founding, invite,
-    markup::{StatusTone, strip_root_dot, sanitize, render_domain_name, build_url, render_untrusted_text, render_sentence},
+    Console, ConsoleView, FormFields, OwnKey, founding, invite,
+    markup::{
+        StatusTone, build_url, render_domain_name, render_sentence, render_untrusted_text,
+        sanitize, strip_root_dot,
+    },
     proposals::{hidden_field, render_signing_fields},
     ui::{self, Icon, equivalent_command, icon},
     welcome,
@@ -46,8 +49,9 @@ pub(crate) fn form_view(console: &mut Console<'_>, query: &FormFields) -> Consol
     };
     let hint = "Your friend finds it under “Invite” in the console.";
     let invited = form.value_or("line", "").split_whitespace().collect::<Vec<_>>().join(" ");
-    let invited =
-        invited.parse().map_or_else(|_| String::new(), |invitation: Invitation| invitation.name.to_string());
+    let invited = invited
+        .parse()
+        .map_or_else(|_| String::new(), |invitation: Invitation| invitation.name.to_string());
     let needs_consent = form.has_error_at("replace");
     let body = html! {
         form .card .start-form method="post" action="do" {
@@ -101,7 +105,10 @@ impl JoinStepProgress {
     /// Names this machine's setting instead, if the step waits because the system refuses to send.
     fn explain_if_sending_blocked(self, console: &mut Console<'_>) -> JoinStepProgress {
         let refused = console.client.find_send_denied_problem();
-        JoinStepProgress { words: refused.map_or(self.words, |problem| problem.to_string()), ..self }
+        JoinStepProgress {
+            words: refused.map_or(self.words, |problem| problem.to_string()),
+            ..self
+        }
     }
 
     /// The progress of a request whose page is here, and whose key is no participant yet.
@@ -117,13 +124,17 @@ impl JoinStepProgress {
                 JoinStep::Decide,
                 format!("Your request was refused: {}", petition.reason),
             ),
-            (PetitionState::Expired, _) => {
-                JoinStepProgress::failed_at(JoinStep::Decide, "Your request has expired without a decision.")
+            (PetitionState::Expired, _) => JoinStepProgress::failed_at(
+                JoinStep::Decide,
+                "Your request has expired without a decision.",
+            ),
+            (_, Some(Defeated | Dropped | Expired | Superseded)) => JoinStepProgress::failed_at(
+                JoinStep::Decide,
+                "The proposal to admit you has failed.",
+            ),
+            (_, Some(Open)) => {
+                JoinStepProgress::waiting_at(JoinStep::Decide, "The members are voting.")
             }
-            (_, Some(Defeated | Dropped | Expired | Superseded)) => {
-                JoinStepProgress::failed_at(JoinStep::Decide, "The proposal to admit you has failed.")
-            }
-            (_, Some(Open)) => JoinStepProgress::waiting_at(JoinStep::Decide, "The members are voting."),
             (_, Some(_)) | (PetitionState::TakenUp, None) => JoinStepProgress::waiting_at(
                 JoinStep::Decide,
                 "You are accepted. This becomes final when the members' machines have signed it.",
@@ -158,7 +169,8 @@ impl JoinRequestState {
                 "Looking for your friend's machine, which has to be on. This can take a minute.";
             let progress = match &join.failure {
                 Some(why) => JoinStepProgress::failed_at(JoinStep::Fetch, why),
-                None => JoinStepProgress::waiting_at(JoinStep::Fetch, words).explain_if_sending_blocked(console),
+                None => JoinStepProgress::waiting_at(JoinStep::Fetch, words)
+                    .explain_if_sending_blocked(console),
             };
             return Ok(JoinRequestState { page: None, progress });
         };
@@ -172,13 +184,17 @@ impl JoinRequestState {
         } else if !draft.takes_part {
             let own = console.client.own_petitions()?;
             let is_meant = |petition: &&Petition| {
-                petition.page_id == draft.page && petition.author == author && petition.joins_as.is_some()
+                petition.page_id == draft.page
+                    && petition.author == author
+                    && petition.joins_as.is_some()
             };
             match (JoinStepProgress::from_petition(own.iter().find(is_meant)), &join.failure) {
                 (progress, Some(why)) if !progress.has_failed => {
                     JoinStepProgress::failed_at(progress.step, why)
                 }
-                (progress, _) if progress.step == JoinStep::Send => progress.explain_if_sending_blocked(console),
+                (progress, _) if progress.step == JoinStep::Send => {
+                    progress.explain_if_sending_blocked(console)
+                }
                 (progress, _) => progress,
             }
         } else if let Some(own) = draft.presence.filter(|own| !own.node.is_empty()) {
@@ -187,7 +203,10 @@ impl JoinRequestState {
         } else if let Some(why) = &join.failure {
             JoinStepProgress::failed_at(JoinStep::Host, why)
         } else if join.is_automatic {
-            JoinStepProgress::waiting_at(JoinStep::Host, "You are admitted. This machine is being set up.")
+            JoinStepProgress::waiting_at(
+                JoinStep::Host,
+                "You are admitted. This machine is being set up.",
+            )
         } else {
             JoinStepProgress::waiting_at(JoinStep::Host, "You are admitted. One step is left.")
         };
@@ -281,7 +300,9 @@ fn render_next_actions(
     page: Option<&PageReport>,
 ) -> Markup {
     // A page that is here needs no new invitation.
-    let line = page.and_then(|page| invite::build_invitation_line(&page.summary, None).ok()).unwrap_or_default();
+    let line = page
+        .and_then(|page| invite::build_invitation_line(&page.summary, None).ok())
+        .unwrap_or_default();
     let own = console.keys.unwrap_or_default().iter().filter(|own| own.public == join.key);
     let own: Vec<OwnKey> = own.cloned().collect();
     html! {
@@ -323,7 +344,8 @@ fn render_next_actions(
 pub(crate) fn render_pending_joins_card(console: &mut Console<'_>) -> Result<Markup> {
     let mut rows = Vec::new();
     for join in console.joins {
-        let JoinStepProgress { words, has_failed, .. } = JoinRequestState::load(console, join)?.progress;
+        let JoinStepProgress { words, has_failed, .. } =
+            JoinRequestState::load(console, join)?.progress;
         let tile = match has_failed {
             true => ui::icon_tile(Icon::Error, StatusTone::Bad),
             false => ui::icon_tile(Icon::Clock, StatusTone::Dim),

@@ -6,7 +6,10 @@ use super::{
     Console, KEY_LOOKUPS_MAX, OwnKey, absences,
     charts::carriers::render_vote_weight_chart,
     form::FormState,
-    markup::{StatusTone, strip_root_dot, sanitize, build_url, render_untrusted_text, render_sentence, sentence_case, render_timestamp},
+    markup::{
+        StatusTone, build_url, render_sentence, render_timestamp, render_untrusted_text, sanitize,
+        sentence_case, strip_root_dot,
+    },
     proposals::{SentenceRenderer, hidden_field, render_signing_fields},
     ui::{self, card, equivalent_command, labelled_field},
 };
@@ -18,7 +21,7 @@ use crate::{
     key::PublicKey,
     limits::{BASIS_POINTS, LENDING_ROWS_MAX},
     text::{
-        absence::{warn_if_all_must_vote, member_command_argument},
+        absence::{member_command_argument, warn_if_all_must_vote},
         seats::{CONCENTRATION_EXPLANATION, SEAT_EXPLANATION},
     },
     time::Timestamp,
@@ -68,27 +71,33 @@ pub(crate) fn render_loan_notices(console: &mut Console<'_>) -> Markup {
         if let Some(warning) = &standing.lock {
             let seats = console.own_participant_keys(&page_id);
             let notice = absences::render_absence_warning(console, &standing, warning, &seats);
-            notices.push(console.render_dismissible(&format!("{page_id} {}", warning.subject()), notice));
+            notices.push(
+                console.render_dismissible(&format!("{page_id} {}", warning.subject()), notice),
+            );
         }
         if let Some(voters) = &standing.silent {
             let notice = absences::silence_notice(console, &standing, voters);
-            notices.push(console.render_dismissible(&format!("{page_id} {}", voters.subject()), notice));
+            notices.push(
+                console.render_dismissible(&format!("{page_id} {}", voters.subject()), notice),
+            );
         }
 
         for loan in &standing.loans {
             for fault in &loan.faults {
                 let fact = sentence_case(&fault.advice(&standing.page, console.people).fact);
-                let body =
-                    html! { p { (render_untrusted_text(&fact)) ". " a href=(people) { "Change your loan" } } };
+                let body = html! { p { (render_untrusted_text(&fact)) ". " a href=(people) { "Change your loan" } } };
                 let subject = format!("{} {}", loan.id, fault.subject());
-                notices.push(console.render_dismissible(&subject, ui::notice(StatusTone::Notice, "", body)));
+                notices.push(
+                    console.render_dismissible(&subject, ui::notice(StatusTone::Notice, "", body)),
+                );
             }
         }
 
         for summary in standing.summaries() {
             let body = html! { p { (SentenceRenderer::for_console(console).render_text(&summary)) " " a href=(people) { "See who carries the votes" } } };
             let subject = format!("{page_id} {summary:?}");
-            notices.push(console.render_dismissible(&subject, ui::notice(StatusTone::Dim, "", body)));
+            notices
+                .push(console.render_dismissible(&subject, ui::notice(StatusTone::Dim, "", body)));
         }
     }
 
@@ -105,9 +114,15 @@ pub(crate) struct LendingSections {
     pub chart: Markup,
 }
 
-pub(crate) fn render_sections(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> LendingSections {
+pub(crate) fn render_sections(
+    console: &mut Console<'_>,
+    page: &PageReport,
+    seats: &[OwnKey],
+) -> LendingSections {
     let page_id = &page.summary.page_id;
-    let standing = load_standings(console).into_iter().find(|standing| standing.page_id.to_string() == *page_id);
+    let standing = load_standings(console)
+        .into_iter()
+        .find(|standing| standing.page_id.to_string() == *page_id);
     let carriers = console.load_or_default(|client| client.fetch_vote_distribution(page_id));
     let console = &*console;
 
@@ -134,8 +149,7 @@ pub(crate) fn render_sections(console: &mut Console<'_>, page: &PageReport, seat
 }
 
 fn render_loan_faults(console: &Console<'_>, faults: &[LoanFault]) -> Markup {
-    let list =
-        html! { ul { @for fault in faults { li { (render_untrusted_text(&fault.to_clause(console.people))) } } } };
+    let list = html! { ul { @for fault in faults { li { (render_untrusted_text(&fault.to_clause(console.people))) } } } };
     html! { @if !faults.is_empty() { (ui::notice(StatusTone::Notice, "Some lent votes may not be cast", list)) } }
 }
 
@@ -164,7 +178,10 @@ fn render_own_vote_status(
     // A large page lists only some participants, so the standing knows of more loans than the roster.
     let is_lender = |own: &&OwnKey| {
         is_summarized(own)
-            || page.roster.iter().any(|participant| participant.key == own.key && !participant.away.is_empty())
+            || page
+                .roster
+                .iter()
+                .any(|participant| participant.key == own.key && !participant.away.is_empty())
     };
 
     html! {
@@ -204,7 +221,10 @@ impl LoanForm<'_, '_> {
 
     /// The members, without the user if she has only one key here.
     fn delegate_candidates(&self) -> impl Iterator<Item = &Participant> {
-        self.page.roster.iter().filter(|participant| !matches!(self.seats, [only] if only.key == participant.key))
+        self.page
+            .roster
+            .iter()
+            .filter(|participant| !matches!(self.seats, [only] if only.key == participant.key))
     }
 
     fn render_collapsible(&self) -> Markup {
@@ -237,14 +257,15 @@ impl LoanForm<'_, '_> {
 
     fn render_all_must_vote_warning(&self) -> Markup {
         let Some(warning) = warn_if_all_must_vote(self.page) else { return html! {} };
-        let lines =
-            html! { @for line in warning.lines() { p { (render_sentence(&sentence_case(line))) "." } } };
+        let lines = html! { @for line in warning.lines() { p { (render_sentence(&sentence_case(line))) "." } } };
 
         ui::notice(StatusTone::Notice, "", lines)
     }
 
     fn render_delegate_datalist(&self) -> Markup {
-        let keys = self.delegate_candidates().filter_map(|participant| PublicKey::parse(&participant.key).ok());
+        let keys = self
+            .delegate_candidates()
+            .filter_map(|participant| PublicKey::parse(&participant.key).ok());
         html! {
             datalist #delegates { @for key in keys { option value=(sanitize(&member_command_argument(&key, self.console.people))) {} } }
         }

@@ -6,16 +6,16 @@ use maud::{Markup, html};
 
 use super::{
     Console,
-    markup::{StatusTone, badge, format_count, render_untrusted_text, render_timestamp},
+    markup::{StatusTone, badge, format_count, render_timestamp, render_untrusted_text},
     proposals::{SentenceRenderer, render_advice},
-    ui::{Icon, avatar, collapsible, progress_bar, row, status_dot, icon_tile},
+    ui::{Icon, avatar, collapsible, icon_tile, progress_bar, row, status_dot},
 };
 use crate::{
     api::{
         report::{
             Participant,
             connections::{ConnectionsReport, PeerRoute},
-            machines::{MachinesReport, MachinesQuery, NextSealStatus},
+            machines::{MachinesQuery, MachinesReport, NextSealStatus},
         },
         seats::SeatOverview,
         sentence::{RichText, SentencePart},
@@ -67,18 +67,35 @@ impl MachineOverview {
     }
 
     /// A list of participants.
-    pub(crate) fn render_participant_list(&self, console: &Console<'_>, roster: &[Participant]) -> Markup {
+    pub(crate) fn render_participant_list(
+        &self,
+        console: &Console<'_>,
+        roster: &[Participant],
+    ) -> Markup {
         html! { ul .rows .people { @for member in sort_participants(console, roster) { (self.render_participant_row(console, member)) } } }
     }
 
     /// A participant as an item of a `ul.rows`.
-    pub(crate) fn render_participant_row(&self, console: &Console<'_>, member: &Participant) -> Markup {
+    pub(crate) fn render_participant_row(
+        &self,
+        console: &Console<'_>,
+        member: &Participant,
+    ) -> Markup {
         let (state, about) = self.render_machine_status(member, console.now);
-        row(avatar(&console.people.name(&member.key)), render_participant_name(console, member), about, state)
+        row(
+            avatar(&console.people.name(&member.key)),
+            render_participant_name(console, member),
+            about,
+            state,
+        )
     }
 
     /// Whether a participant's machine is on, and how it is connected or when it was last seen.
-    pub(crate) fn render_machine_status(&self, one: &Participant, now: Timestamp) -> (Markup, Markup) {
+    pub(crate) fn render_machine_status(
+        &self,
+        one: &Participant,
+        now: Timestamp,
+    ) -> (Markup, Markup) {
         let Some(node) = one.node.as_ref().or(one.voting_node.as_ref()) else {
             return (
                 status_dot(StatusTone::Dim, "No machine"),
@@ -86,7 +103,10 @@ impl MachineOverview {
             );
         };
         if self.seats.iter().any(|seats| seats.is_lender(one)) {
-            return (status_dot(StatusTone::Dim, "Seat lent"), html! { "A delegate's machine signs" });
+            return (
+                status_dot(StatusTone::Dim, "Seat lent"),
+                html! { "A delegate's machine signs" },
+            );
         }
         if *node == self.machines.node {
             return (status_dot(StatusTone::Good, "On"), html! { "This machine" });
@@ -101,16 +121,20 @@ impl MachineOverview {
         let last_met = heard.or(one.last_met.map(Timestamp));
         let has_just_left = last_met.is_some_and(|met| now.since(met) < JUST_LEFT_SECONDS);
         match (connections.route(node), last_met) {
-            (Some(route), _) => (status_dot(StatusTone::Good, "On"), self.render_connection_route(route)),
+            (Some(route), _) => {
+                (status_dot(StatusTone::Good, "On"), self.render_connection_route(route))
+            }
             (None, _) if one.there == Some(true) && !has_just_left => {
                 (status_dot(StatusTone::Good, "On"), html! { "Heard through other machines" })
             }
-            (None, Some(met)) => {
-                (status_dot(StatusTone::Dim, "Off"), html! { "Last seen " (render_timestamp(met.min(now), now)) })
-            }
-            (None, None) => {
-                (status_dot(StatusTone::Dim, "Not seen"), html! { "Not seen from this machine yet" })
-            }
+            (None, Some(met)) => (
+                status_dot(StatusTone::Dim, "Off"),
+                html! { "Last seen " (render_timestamp(met.min(now), now)) },
+            ),
+            (None, None) => (
+                status_dot(StatusTone::Dim, "Not seen"),
+                html! { "Not seen from this machine yet" },
+            ),
         }
     }
 }
@@ -120,7 +144,10 @@ fn is_user(console: &Console<'_>, member: &Participant) -> bool {
 }
 
 /// The user, and then the other participants by power and name.
-pub(crate) fn sort_participants<'r>(console: &Console<'_>, roster: &'r [Participant]) -> Vec<&'r Participant> {
+pub(crate) fn sort_participants<'r>(
+    console: &Console<'_>,
+    roster: &'r [Participant],
+) -> Vec<&'r Participant> {
     let mut roster: Vec<&Participant> = roster.iter().collect();
     roster.order_by_key(|member| {
         (
@@ -153,7 +180,11 @@ pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus)
     let (picture, title, about) = match seal.waiting {
         0 => {
             let about = html! { "Last made final " (render_timestamp(seal.sealed.min(now), now)) ". " (needs) };
-            (icon_tile(Icon::Success, StatusTone::Good), html! { "All accepted changes are final" }, about)
+            (
+                icon_tile(Icon::Success, StatusTone::Good),
+                html! { "All accepted changes are final" },
+                about,
+            )
         }
         _ if seal.is_blocked() => (icon_tile(Icon::Clock, StatusTone::Dim), waits, needs),
         _ if seal.due > now && delay.is_none() => (
@@ -164,8 +195,7 @@ pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus)
         _ => {
             let names = seal.awaited.iter().map(|key| SentencePart::Possessive(key.clone()).into());
             let awaited = words!["Waiting for ", RichText::list(names, 0, "or"), " machine. "];
-            let awaited =
-                html! { @if !seal.awaited.is_empty() { (SentenceRenderer::for_console(console).render_text(&awaited)) } };
+            let awaited = html! { @if !seal.awaited.is_empty() { (SentenceRenderer::for_console(console).render_text(&awaited)) } };
             let bar = progress_bar("Signatures", seal.percent, 100);
             (
                 icon_tile(Icon::Clock, StatusTone::Dim),

@@ -49,8 +49,11 @@ pub(crate) fn shell_quote_line<S: AsRef<str>>(words: &[S]) -> String {
 
 /// A point in time, with the time since then or until then.
 pub(crate) fn render_timestamp(at: Timestamp, now: Timestamp) -> Markup {
-    let words =
-        if at <= now { at.format_ago(now) } else { format!("in {}", lasted(at.since(now).as_secs())) };
+    let words = if at <= now {
+        at.format_ago(now)
+    } else {
+        format!("in {}", lasted(at.since(now).as_secs()))
+    };
     html! { time datetime=(at) title=(at) { (words) } }
 }
 
@@ -126,7 +129,8 @@ mod tests {
 
     #[test]
     fn text_of_others_stays_text() {
-        let check = |text: &str, expect: &str| assert_eq!(render_sentence(text).into_string(), expect);
+        let check =
+            |text: &str, expect: &str| assert_eq!(render_sentence(text).into_string(), expect);
         check("run `djdns <x>` & \"go\"", "run <code>djdns &lt;x&gt;</code> &amp; &quot;go&quot;");
         check("a ` alone", "a ` alone");
         check("\u{202e}left\u{7}", "\u{fffd}left\u{fffd}");
@@ -135,7 +139,8 @@ mod tests {
 
     #[test]
     fn thousands_are_separated() {
-        let check = |n: u64, expect: &str| assert_eq!(format_number(n).replace('\u{202f}', " "), expect);
+        let check =
+            |n: u64, expect: &str| assert_eq!(format_number(n).replace('\u{202f}', " "), expect);
         check(0, "0");
         check(999, "999");
         check(1000, "1 000");

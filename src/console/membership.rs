@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey,
     form::TextInput,
-    markup::{strip_root_dot, render_domain_name, render_untrusted_text},
+    markup::{render_domain_name, render_untrusted_text, strip_root_dot},
     proposals::hidden_field,
     ui::{equivalent_command, labelled_field},
 };
@@ -43,7 +43,11 @@ pub(crate) fn render_remove_member_form(
 }
 
 /// Empty unless the user is one of several members.
-pub(crate) fn render_leave_form(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_leave_form(
+    console: &Console<'_>,
+    page: &PageReport,
+    seats: &[OwnKey],
+) -> Markup {
     if seats.is_empty() || page.summary.participants < 2 {
         return html! {};
     }
@@ -69,16 +73,22 @@ pub(crate) fn render_leave_form(console: &Console<'_>, page: &PageReport, seats:
 }
 
 /// The form that removes many members with one vote.
-pub(crate) fn render_bulk_removal_form(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_bulk_removal_form(
+    console: &Console<'_>,
+    page: &PageReport,
+    seats: &[OwnKey],
+) -> Markup {
     if seats.is_empty() || page.summary.participants <= 3 {
         return html! {};
     }
 
     let form = console.form_state("remove-members");
     let reason = TextInput::new("reason", "Reason").with_hint(REASON_HINT);
-    let others = page.roster.iter().filter(|participant| !matches!(seats, [only] if only.key == participant.key));
-    let names =
-        html! { textarea name="names" rows="5" spellcheck="false" { (form.value_or("names", "")) } };
+    let others = page
+        .roster
+        .iter()
+        .filter(|participant| !matches!(seats, [only] if only.key == participant.key));
+    let names = html! { textarea name="names" rows="5" spellcheck="false" { (form.value_or("names", "")) } };
 
     html! {
         details .fold #remove-members open[form.is_refused()] {

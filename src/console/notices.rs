@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::{
     Console,
     markup::StatusTone,
-    proposals::{render_advice, hidden_field},
+    proposals::{hidden_field, render_advice},
     ui::{Icon, icon},
 };
 use crate::{
@@ -178,7 +178,10 @@ mod tests {
     #[test]
     fn only_a_problem_that_asks_is_a_warning() {
         let silent = Problem::new(ProblemKind::ServiceNotListening { service: club(), port: 80 });
-        assert_eq!(tone_for_problem(&silent.with_remedy(Remedy::Unshare { service: club() })), StatusTone::Notice);
+        assert_eq!(
+            tone_for_problem(&silent.with_remedy(Remedy::Unshare { service: club() })),
+            StatusTone::Notice
+        );
         let alone = Problem::new(ProblemKind::LightCopyWithoutPeer { page: club() });
         assert_eq!(tone_for_problem(&alone.with_remedy(Remedy::ShowPeers)), StatusTone::Dim);
         let refused = PeerProblem::BroadcastsRefused { cause: String::new() };

@@ -5,9 +5,9 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey,
     form::{FormState, TextInput},
-    markup::{StatusTone, badge, strip_root_dot, render_untrusted_text},
+    markup::{StatusTone, badge, render_untrusted_text, strip_root_dot},
     proposals::hidden_field,
-    ui::{Icon, equivalent_command, notice, row, icon_tile},
+    ui::{Icon, equivalent_command, icon_tile, notice, row},
 };
 use crate::{
     api::{
@@ -29,11 +29,17 @@ pub(crate) struct OwnMachineSections {
     pub naming: Markup,
 }
 
-pub(crate) fn render_sections(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> OwnMachineSections {
+pub(crate) fn render_sections(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+    seats: &[OwnKey],
+) -> OwnMachineSections {
     let mut parts = OwnMachineSections::default();
     for own in seats.iter().filter(|_| !page.demonstration) {
         let member = own.public;
-        let Ok(draft) = fetch_draft_unchecked(console.client, &page.page_id, &member, Vec::new(), 0) else {
+        let Ok(draft) =
+            fetch_draft_unchecked(console.client, &page.page_id, &member, Vec::new(), 0)
+        else {
             continue;
         };
         let list = MemberMachines::from_draft(&draft, member);
@@ -78,11 +84,20 @@ fn render_naming_notice(console: &Console<'_>, list: &MemberMachines, own: &OwnK
             div { (render_machine_name_form(&form, list, own, "", "Save the machine's name")) }
         }
     };
-    console.render_dismissible(&format!("unnamed machine {}", list.page_id), notice(StatusTone::Dim, "", body))
+    console.render_dismissible(
+        &format!("unnamed machine {}", list.page_id),
+        notice(StatusTone::Dim, "", body),
+    )
 }
 
 /// The form that lists this machine under a name.
-fn render_machine_name_form(form: &FormState, list: &MemberMachines, own: &OwnKey, name: &str, button: &str) -> Markup {
+fn render_machine_name_form(
+    form: &FormState,
+    list: &MemberMachines,
+    own: &OwnKey,
+    name: &str,
+    button: &str,
+) -> Markup {
     html! {
         form method="post" action="do" {
             (hidden_field("page", &list.page_id.to_string())) (form.render_form_name_field())
@@ -99,7 +114,10 @@ fn render_machine_list(console: &Console<'_>, list: &MemberMachines, own: &OwnKe
         let title = html! { (render_untrusted_text(&machine.name)) @if machine.is_this { " " (badge(StatusTone::Dim, "this machine")) } };
         let about = html! { (capitalize(&text::describe_machine(machine, console.now))) };
         row(
-            icon_tile(Icon::Machine, if machine.is_this { StatusTone::Good } else { StatusTone::Dim }),
+            icon_tile(
+                Icon::Machine,
+                if machine.is_this { StatusTone::Good } else { StatusTone::Dim },
+            ),
             title,
             about,
             html! {},

@@ -9,17 +9,17 @@ mod upload;
 use maud::{Markup, html};
 
 use super::{
-    Console, FormFields, OwnKey, ConsoleView,
+    Console, ConsoleView, FormFields, OwnKey,
     form::FormState,
     founding, history, invite,
-    markup::{StatusTone, strip_root_dot, sanitize, format_count, build_url, render_sentence},
+    markup::{StatusTone, build_url, format_count, render_sentence, sanitize, strip_root_dot},
     pages, participants,
     proposals::{self, hidden_field},
     ui::{self, Icon, icon},
 };
 use crate::{
     api::{
-        excerpt::{PageExcerpt, ExcerptQuery, ExcerptSubject},
+        excerpt::{ExcerptQuery, ExcerptSubject, PageExcerpt},
         report::PageReport,
     },
     client::{ClientError, Result, propose::plan::is_claimed_page},
@@ -91,7 +91,11 @@ impl DisplayedPage {
 
     /// The ending of a name in this page, such as `.ourclub`.
     fn domain_suffix(&self) -> String {
-        if self.name.is_root() { String::new() } else { format!(".{}", to_unicode_name(self.title())) }
+        if self.name.is_root() {
+            String::new()
+        } else {
+            format!(".{}", to_unicode_name(self.title()))
+        }
     }
 }
 
@@ -159,7 +163,10 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
             }
         },
     };
-    Ok(ConsoleView::new(sanitize(&to_unicode_name(page.title())), html! { (render_page_header(console, &page, show)) (content) }))
+    Ok(ConsoleView::new(
+        sanitize(&to_unicode_name(page.title())),
+        html! { (render_page_header(console, &page, show)) (content) },
+    ))
 }
 
 fn render_page_header(console: &Console<'_>, page: &DisplayedPage, show: &str) -> Markup {
@@ -192,8 +199,10 @@ fn render_page_header(console: &Console<'_>, page: &DisplayedPage, show: &str) -
     let tabs: Vec<_> = tabs.map(|(tab, text, _)| (page.view_url(tab), text, tab == show)).collect();
     let notice = |title: &str, details: &str| {
         let details = ui::collapsible("Details", html! { p { (render_sentence(details)) } });
-        console
-            .render_dismissible(&format!("{title} {}", page.id()), ui::notice(StatusTone::Dim, title, details))
+        console.render_dismissible(
+            &format!("{title} {}", page.id()),
+            ui::notice(StatusTone::Dim, title, details),
+        )
     };
     html! {
         (ui::page_header(&to_unicode_name(page.title()), lead, actions))

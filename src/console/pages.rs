@@ -5,8 +5,11 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 
 use super::{
-    Console, FormFields, KEY_LOOKUPS_MAX, ConsoleView, founding, hierarchy,
-    markup::{StatusTone, badge, strip_root_dot, format_count, render_domain_name, build_url, format_number, render_untrusted_text},
+    Console, ConsoleView, FormFields, KEY_LOOKUPS_MAX, founding, hierarchy,
+    markup::{
+        StatusTone, badge, build_url, format_count, format_number, render_domain_name,
+        render_untrusted_text, strip_root_dot,
+    },
     proposals::hidden_field,
     ui::{self, Icon, equivalent_command, icon},
 };
@@ -110,13 +113,21 @@ fn count_names_in_use(console: &mut Console<'_>, page: &PageSummary) -> usize {
     if page.soft_entries == 0 {
         return page.entries;
     }
-    let of = ExcerptQuery { names: 1, ..ExcerptQuery::only(&page.page_id, ExcerptSubject::Overview) };
-    console.client.fetch_page_excerpt(of).map_or(page.entries, |found| found.names.len() + found.more)
+    let of =
+        ExcerptQuery { names: 1, ..ExcerptQuery::only(&page.page_id, ExcerptSubject::Overview) };
+    console
+        .client
+        .fetch_page_excerpt(of)
+        .map_or(page.entries, |found| found.names.len() + found.more)
 }
 
 /// The name of a page for people.
 pub(super) fn title(page: &PageSummary) -> String {
-    if page.name == "." { "The root page".to_owned() } else { crate::text::display_domain(&page.name) }
+    if page.name == "." {
+        "The root page".to_owned()
+    } else {
+        crate::text::display_domain(&page.name)
+    }
 }
 
 pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
@@ -130,11 +141,13 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     let (demonstration, mut fetched): (Vec<_>, Vec<_>) =
         rest.into_iter().partition(|page| page.demonstration);
     let copies = console.client.light_copy_reports(None).unwrap_or_default();
-    let light: Vec<&LightCopyReport> = copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
+    let light: Vec<&LightCopyReport> =
+        copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
 
     // Each page is listed once. The hierarchy has the linked pages, unless another list says more about them.
     let mut elsewhere: BTreeSet<&str> = BTreeSet::new();
-    for page in pages.iter().filter(|page| is_own_page(page) || describe_copy_state(page).is_some()) {
+    for page in pages.iter().filter(|page| is_own_page(page) || describe_copy_state(page).is_some())
+    {
         elsewhere.insert(&page.page_id);
     }
     elsewhere.extend(copies.iter().map(|copy| copy.summary.page_id.as_str()));
@@ -217,9 +230,16 @@ fn render_light_copies(copies: &[&LightCopyReport]) -> Markup {
     ui::card("Light copies", html! {}, body)
 }
 
-fn render_page_row(page: &PageSummary, names: usize, open: usize, founding: Option<String>) -> Markup {
+fn render_page_row(
+    page: &PageSummary,
+    names: usize,
+    open: usize,
+    founding: Option<String>,
+) -> Markup {
     let tile = match page {
-        _ if page.damaged.is_some() || page.forked.is_some() => ui::icon_tile(Icon::Error, StatusTone::Bad),
+        _ if page.damaged.is_some() || page.forked.is_some() => {
+            ui::icon_tile(Icon::Error, StatusTone::Bad)
+        }
         _ if is_own_page(page) => ui::icon_tile(Icon::People, StatusTone::Good),
         _ => ui::icon_tile(Icon::Page, StatusTone::Dim),
     };

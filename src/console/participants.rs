@@ -5,10 +5,10 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey, founding, lending,
     machines::{self, MachineOverview},
-    markup::{strip_root_dot, format_count, build_url, format_number, render_untrusted_text},
+    markup::{build_url, format_count, format_number, render_untrusted_text, strip_root_dot},
     own_machines,
     proposals::hidden_field,
-    ui::{Icon, card, equivalent_command, copy_box, icon},
+    ui::{Icon, card, copy_box, equivalent_command, icon},
 };
 use crate::{
     api::{
@@ -22,7 +22,11 @@ use crate::{
     util::{plural::format_percent, sort::CompactSort as _},
 };
 
-pub(crate) fn render_member_list(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_member_list(
+    console: &mut Console<'_>,
+    page: &PageReport,
+    seats: &[OwnKey],
+) -> Markup {
     let PageReport { summary, roster, .. } = page;
     let network = MachineOverview::load(console, MachinesQuery::Page(summary.page_id.clone()));
     let mut members = machines::sort_participants(console, roster);
@@ -37,7 +41,8 @@ pub(crate) fn render_member_list(console: &mut Console<'_>, page: &PageReport, s
     let user_machines = own_machines::render_sections(console, summary, seats);
     let super::seats::SeatSections { warnings, own_seat, before_leaving } =
         super::seats::render_sections(console, &summary.page_id, seats);
-    let lending::LendingSections { absences, own_vote, lend, chart } = lending::render_sections(console, page, seats);
+    let lending::LendingSections { absences, own_vote, lend, chart } =
+        lending::render_sections(console, page, seats);
     let console = &*console;
     // A founder's large power is only a means of the founding, which has its own notice.
     let is_equal = roster.iter().all(|participant| participant.power == roster[0].power)
@@ -144,7 +149,12 @@ fn format_vote_share(basis_points: u32) -> String {
 }
 
 /// A participant's share if the shares differ, and to whom the vote is lent. The user's own loans stand beside their buttons.
-fn render_vote_share(console: &Console<'_>, one: &Participant, is_equal: bool, is_own: bool) -> Markup {
+fn render_vote_share(
+    console: &Console<'_>,
+    one: &Participant,
+    is_equal: bool,
+    is_own: bool,
+) -> Markup {
     html! {
         @if !is_equal { " · " (format_vote_share(one.share_bp)) " of the votes" }
         @if !is_own && !one.away.is_empty() { p { "Lends " (lending::describe_loans(console, one)) } }
@@ -160,8 +170,10 @@ fn render_member_actions(
 ) -> Markup {
     let Some(keys) = console.keys else { return html! {} };
     let name = console.people.name(&member.key);
-    let holdings =
-        build_url("page", &[("id", &page.summary.page_id), ("show", "people"), ("holder", &member.key)]);
+    let holdings = build_url(
+        "page",
+        &[("id", &page.summary.page_id), ("show", "people"), ("holder", &member.key)],
+    );
     html! {
         @if keys.iter().all(|own| own.key != member.key) { (render_name_member_form(console, page, member)) }
         @if seats.iter().any(|own| own.key != member.key) { (membership::render_remove_member_form(console, page, member, seats)) }
@@ -170,7 +182,11 @@ fn render_member_actions(
 }
 
 /// The form that gives a member a name, and the key to compare.
-fn render_name_member_form(console: &Console<'_>, page: &PageReport, member: &Participant) -> Markup {
+fn render_name_member_form(
+    console: &Console<'_>,
+    page: &PageReport,
+    member: &Participant,
+) -> Markup {
     let form = console.form_state(&format!("name-key-{}", member.key));
     let name = console.people.name(&member.key);
     let input = TextInput::new("name", "Name").with_hint(

@@ -5,10 +5,13 @@ use maud::{Markup, html};
 use super::{
     Console, ConsoleView,
     machines::{self, MachineOverview},
-    markup::{StatusTone, format_count, build_url, format_number, render_untrusted_text, render_sentence},
+    markup::{
+        StatusTone, build_url, format_count, format_number, render_sentence, render_untrusted_text,
+    },
     proposals::{render_advice, to_raw_keys},
     ui::{
-        Icon, card, equivalent_command, copy_box, empty_state, labelled_field, collapsible, notice, page_header, row, status_dot, icon_tile,
+        Icon, card, collapsible, copy_box, empty_state, equivalent_command, icon_tile,
+        labelled_field, notice, page_header, row, status_dot,
     },
 };
 use crate::{
@@ -31,8 +34,7 @@ use crate::{
 const ROWS_SHOWN: usize = 100;
 
 pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
-    let header =
-        html! { (page_header("Network", html! {}, html! {})) (super::charts::render_network_tabs(false)) };
+    let header = html! { (page_header("Network", html! {}, html! {})) (super::charts::render_network_tabs(false)) };
     let peers = match console.client.peer_list() {
         Ok(peers) => peers,
         // Peers are off because the user wants that, or no daemon runs.
@@ -109,7 +111,11 @@ fn render_own_reachability(console: &Console<'_>, peers: &PeerList) -> Markup {
     card("This machine", html! {}, body)
 }
 
-fn render_page_members(console: &Console<'_>, page: &PageMachines, network: &MachineOverview) -> Markup {
+fn render_page_members(
+    console: &Console<'_>,
+    page: &PageMachines,
+    network: &MachineOverview,
+) -> Markup {
     let all = html! { a href=(build_url("page", &[("id", &page.page_id), ("show", "people")])) { "People and lending" } };
     let more = page.participants.saturating_sub(page.roster.len());
     let body = html! {
@@ -120,7 +126,11 @@ fn render_page_members(console: &Console<'_>, page: &PageMachines, network: &Mac
     card(&crate::text::display_domain(&page.page), all, body)
 }
 
-fn render_connection_list(console: &Console<'_>, peers: &PeerList, network: &MachineOverview) -> Markup {
+fn render_connection_list(
+    console: &Console<'_>,
+    peers: &PeerList,
+    network: &MachineOverview,
+) -> Markup {
     let more = peers.peers.len().saturating_sub(ROWS_SHOWN);
     let invite = html! { a .button .secondary href="pages" { "Invite friends to a club" } };
     let body = html! {
@@ -156,7 +166,10 @@ fn render_connection_row(peer: &Peer, network: &MachineOverview) -> Markup {
     };
     let state = match peer.silent_seconds {
         Some(seconds) => status_dot(StatusTone::Notice, &format!("Silent for {}", lasted(seconds))),
-        None => status_dot(StatusTone::Good, &format!("{:.0} ms", (peer.round_trip_seconds * 1000.0).ceil())),
+        None => status_dot(
+            StatusTone::Good,
+            &format!("{:.0} ms", (peer.round_trip_seconds * 1000.0).ceil()),
+        ),
     };
     row(icon_tile(Icon::Machine, StatusTone::Dim), title, about, state)
 }

@@ -20,7 +20,9 @@ pub(super) fn extract_portal_notices(console: &Console<'_>, problems: &mut Vec<P
     problems.retain(|problem| {
         notice = match problem.as_public_names() {
             Some(PublicNamesProblem::MayBePortal) => render_portal_mode_offer(console),
-            Some(PublicNamesProblem::PortalMode(mode)) => render_portal_mode_reminder(console, &mode.describe()),
+            Some(PublicNamesProblem::PortalMode(mode)) => {
+                render_portal_mode_reminder(console, &mode.describe())
+            }
             _ => return true,
         };
         false

@@ -7,7 +7,7 @@ mod tally;
 mod words;
 
 pub(crate) use card::state_badge;
-pub(crate) use contents::{render_votes_and_details, render_details};
+pub(crate) use contents::{render_details, render_votes_and_details};
 pub(crate) use forms::{VotingContext, hidden_field, render_signing_fields};
 use maud::{Markup, html};
 pub(crate) use words::{SentenceRenderer, render_advice};
@@ -16,9 +16,9 @@ pub(crate) use crate::api::item::VotableItem;
 pub(super) use crate::client::review::ReviewsById;
 
 use super::{
-    Console, FormFields, OwnKey, ConsoleView,
+    Console, ConsoleView, FormFields, OwnKey,
     hooks::ViewHooks,
-    markup::{strip_root_dot, format_count, build_url, format_number},
+    markup::{build_url, format_count, format_number, strip_root_dot},
     ui::{Icon, back_link, equivalent_command, icon, page_header},
 };
 use crate::{
@@ -53,11 +53,20 @@ pub(crate) fn to_raw_keys(keys: &[OwnKey]) -> Vec<RawKey> {
 }
 
 /// A card for each item.
-pub(crate) fn render_cards(console: &mut Console<'_>, place: VotingContext<'_>, items: &[VotableItem<'_>]) -> Markup {
+pub(crate) fn render_cards(
+    console: &mut Console<'_>,
+    place: VotingContext<'_>,
+    items: &[VotableItem<'_>],
+) -> Markup {
     let rivals = items.iter().flat_map(|item| item.rivals());
-    let ids: Vec<Id> =
-        items.iter().map(|item| item.vote_target_id()).chain(rivals.map(RivalProposal::listed_id)).collect();
-    let reviews = console.load_or_default(|client| client.fetch_reviews_for_viewers(place.id, &ids, &to_raw_keys(place.seats)));
+    let ids: Vec<Id> = items
+        .iter()
+        .map(|item| item.vote_target_id())
+        .chain(rivals.map(RivalProposal::listed_id))
+        .collect();
+    let reviews = console.load_or_default(|client| {
+        client.fetch_reviews_for_viewers(place.id, &ids, &to_raw_keys(place.seats))
+    });
     render_cards_with_reviews(console, place, items, &reviews)
 }
 
@@ -74,7 +83,11 @@ pub(crate) fn render_cards_with_reviews(
 }
 
 /// The open proposals and requests of a page. Empty if there are none.
-pub(crate) fn render_open_proposals(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> Result<Markup> {
+pub(crate) fn render_open_proposals(
+    console: &mut Console<'_>,
+    page: &PageSummary,
+    seats: &[OwnKey],
+) -> Result<Markup> {
     let ProposalList { batches, proposals: operations, more, .. } =
         console.client.list_proposals_from_offset(&page.page_id, false, 0)?;
     let petitions = console.client.petitions(&page.page_id, false)?.petitions;
@@ -102,11 +115,13 @@ pub(crate) fn batch_view(console: &mut Console<'_>, query: &FormFields) -> Resul
     let id = query.get("batch");
     let batch = Id::from_hex(id).ok_or_else(|| ClientError::not_found("there is no such batch"))?;
     let from: usize = query.get("from").parse().unwrap_or(0);
-    let (reviews, total) = console.client.fetch_batch_reviews(page, batch, from, BATCH_CHANGES_SHOWN)?;
+    let (reviews, total) =
+        console.client.fetch_batch_reviews(page, batch, from, BATCH_CHANGES_SHOWN)?;
     let voice = SentenceRenderer::for_console(console);
     let next = from.saturating_add(BATCH_CHANGES_SHOWN);
-    let starting =
-        |from: usize| build_url("inbox", &[("page", page), ("batch", id), ("from", &from.to_string())]);
+    let starting = |from: usize| {
+        build_url("inbox", &[("page", page), ("batch", id), ("from", &from.to_string())])
+    };
     let missing = total.saturating_sub(from).min(BATCH_CHANGES_SHOWN).saturating_sub(reviews.len());
     let lead = html! { "One vote decides all " (format_number(total)) " changes." };
     let main = html! {

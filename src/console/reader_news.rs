@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::{
     Console,
-    markup::{StatusTone, strip_root_dot, render_untrusted_text},
+    markup::{StatusTone, render_untrusted_text, strip_root_dot},
     proposals::hidden_field,
     successors,
     ui::{self, equivalent_command},
@@ -23,7 +23,10 @@ use crate::{
 };
 
 /// Takes the problems that have a button here, and shows them. A read-only console keeps them as problems.
-pub(super) fn extract_successor_notices(console: &mut Console<'_>, problems: &mut Vec<Problem>) -> Markup {
+pub(super) fn extract_successor_notices(
+    console: &mut Console<'_>,
+    problems: &mut Vec<Problem>,
+) -> Markup {
     if console.keys.is_none() {
         return html! {};
     }
@@ -39,7 +42,11 @@ pub(super) fn extract_successor_notices(console: &mut Console<'_>, problems: &mu
         false
     });
 
-    let all = if has_news { console.load_or_default(Client::successor_news_for_reader) } else { Vec::new() };
+    let all = if has_news {
+        console.load_or_default(Client::successor_news_for_reader)
+    } else {
+        Vec::new()
+    };
     html! {
         @for news in &all { (render_successor_cards(console, news)) }
         @for link in &links { (render_outdated_link_notice(console, link)) }
@@ -48,7 +55,9 @@ pub(super) fn extract_successor_notices(console: &mut Console<'_>, problems: &mu
 
 fn render_successor_cards(console: &mut Console<'_>, news: &SuccessorNews) -> Markup {
     let page = news.page.to_string();
-    let succession = console.load_or_default(|client| client.fetch_succession(&page, SuccessorDetailLevel::Card).map(Some));
+    let succession = console.load_or_default(|client| {
+        client.fetch_succession(&page, SuccessorDetailLevel::Card).map(Some)
+    });
 
     html! {
         (ui::notice(StatusTone::Notice, "", html! {
@@ -72,5 +81,8 @@ fn render_outdated_link_notice(console: &mut Console<'_>, link: &OutdatedLink) -
             (equivalent_command(&["page", "ask-parent", strip_root_dot(&name)]))
         }
     };
-    console.render_dismissible(&format!("outdated link {name}"), ui::notice(StatusTone::Notice, "", body))
+    console.render_dismissible(
+        &format!("outdated link {name}"),
+        ui::notice(StatusTone::Notice, "", body),
+    )
 }

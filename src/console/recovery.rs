@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 
 use super::{
-    Console, FormFields, OwnKey, ConsoleView, founding, invite,
-    markup::{StatusTone, sanitize, render_domain_name, build_url, render_untrusted_text},
+    Console, ConsoleView, FormFields, OwnKey, founding, invite,
+    markup::{StatusTone, build_url, render_domain_name, render_untrusted_text, sanitize},
     proposals::hidden_field,
     ui::{self, equivalent_command},
     welcome,
@@ -115,7 +115,11 @@ fn light_copy_question(n: usize, page: &str) -> Markup {
     }
 }
 
-fn render_resume_replacement_form(console: &Console<'_>, keys: &[OwnKey], left: &[OldKeyProblem]) -> Markup {
+fn render_resume_replacement_form(
+    console: &Console<'_>,
+    keys: &[OwnKey],
+    left: &[OldKeyProblem],
+) -> Markup {
     let form = console.form_state("resume-replacement");
     let undecided = left.iter().filter_map(|problem| match problem {
         OldKeyProblem::Undecided { selector, .. } => Some(selector),
@@ -139,7 +143,11 @@ fn render_resume_replacement_form(console: &Console<'_>, keys: &[OwnKey], left: 
     }
 }
 
-fn render_replace_key_form(console: &Console<'_>, keys: &[OwnKey], lists: &[MemberMachines]) -> Markup {
+fn render_replace_key_form(
+    console: &Console<'_>,
+    keys: &[OwnKey],
+    lists: &[MemberMachines],
+) -> Markup {
     let form = console.form_state("replace-key");
     let machines = lists.iter().flat_map(|list| &list.machines).filter(|machine| !machine.is_this);
     let others: BTreeMap<String, &str> =
@@ -187,7 +195,10 @@ pub(crate) fn render_enter_code_view(console: &mut Console<'_>, query: &FormFiel
 }
 
 /// Waits for the club of a member who has entered a recovery code, and asks which machines are gone.
-pub(crate) fn render_lost_machines_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
+pub(crate) fn render_lost_machines_view(
+    console: &mut Console<'_>,
+    query: &FormFields,
+) -> Result<ConsoleView> {
     let id = query.get("id");
     let body = if console.client.page_report(id).is_err() {
         html! { p data-live="1000" { (ui::spinner()) " Looking for the club. The machine of another member has to be on." } }
@@ -229,7 +240,11 @@ fn render_lost_machines_form(console: &Console<'_>, list: &MemberMachines, own: 
 }
 
 /// Asks a person who joins under the name of a member whether that member is the person.
-pub(crate) fn render_name_clash_view(console: &mut Console<'_>, page: &str, name: &str) -> Result<ConsoleView> {
+pub(crate) fn render_name_clash_view(
+    console: &mut Console<'_>,
+    page: &str,
+    name: &str,
+) -> Result<ConsoleView> {
     let page = console.client.page_report(page)?;
     let line = invite::build_invitation_line(&page.summary, None).unwrap_or_default();
     let members = page
@@ -238,8 +253,7 @@ pub(crate) fn render_name_clash_view(console: &mut Console<'_>, page: &str, name
         .filter(|seat| seat.name.as_deref().is_some_and(|own| is_namesake(own, name)));
     let members: Vec<&str> = members.map(|seat| seat.key.as_str()).collect();
     let form = console.form_state("lost-key");
-    let lead =
-        html! { (render_domain_name(&page.summary.name)) " already has a member called " (render_untrusted_text(name)) "." };
+    let lead = html! { (render_domain_name(&page.summary.name)) " already has a member called " (render_untrusted_text(name)) "." };
     let main = html! {
         (ui::page_header("Is this you?", lead, html! {}))
         form .card .start-form method="post" action="do" {

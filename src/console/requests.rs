@@ -3,11 +3,13 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, FormFields, ConsoleView,
+    Console, ConsoleView, FormFields,
     form::TextInput,
-    markup::{StatusTone, badge, strip_root_dot, format_count, format_number, render_untrusted_text},
-    proposals::{SentenceRenderer, contents, render_details, hidden_field},
-    ui::{Icon, back_link, equivalent_command, empty_state, labelled_field, icon, page_header},
+    markup::{
+        StatusTone, badge, format_count, format_number, render_untrusted_text, strip_root_dot,
+    },
+    proposals::{SentenceRenderer, contents, hidden_field, render_details},
+    ui::{Icon, back_link, empty_state, equivalent_command, icon, labelled_field, page_header},
 };
 use crate::{
     api::{petition::mark::TriageMark, sentence::ChangeReview},
@@ -35,8 +37,13 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     let text = query.get("find").to_owned();
     let PetitionList { page, mut petitions } = console.client.petitions(id, false)?;
     petitions.retain(|request| request.standing.is_some());
-    let filter = RequestFilter { mark: TriageMark::parse(query.get("only")), text, ..RequestFilter::default() };
-    let matching: Vec<&Petition> = petitions.iter().filter(|petition| filter.matches(petition)).collect();
+    let filter = RequestFilter {
+        mark: TriageMark::parse(query.get("only")),
+        text,
+        ..RequestFilter::default()
+    };
+    let matching: Vec<&Petition> =
+        petitions.iter().filter(|petition| filter.matches(petition)).collect();
     let shown = &matching[..matching.len().min(REQUESTS_SHOWN)];
     let reviews = console.client.fetch_reviews(id, shown.iter().map(|request| request.id))?;
     let seats = console.own_participant_keys(id);
@@ -106,7 +113,10 @@ fn render_request_row(
     review: Option<&ChangeReview>,
     is_checked: Option<bool>,
 ) -> Markup {
-    let sentence = review.map_or_else(|| render_untrusted_text(&request.summary), |review| voice.render_proposal_sentence(review));
+    let sentence = review.map_or_else(
+        || render_untrusted_text(&request.summary),
+        |review| voice.render_proposal_sentence(review),
+    );
     // The badge says enough about a routine request.
     let is_routine = request.triage_mark() == Some(TriageMark::New)
         && request.related.is_empty()

@@ -6,7 +6,7 @@ use super::{
     Console, OwnKey,
     form::{FormState, TextInput},
     markup::{StatusTone, render_sentence},
-    proposals::{render_advice, hidden_field, render_signing_fields},
+    proposals::{hidden_field, render_advice, render_signing_fields},
     ui::{equivalent_command, notice},
 };
 use crate::{
@@ -29,13 +29,19 @@ pub(crate) struct SeatSections {
     pub before_leaving: Markup,
 }
 
-pub(crate) fn render_sections(console: &mut Console<'_>, page: &str, keys: &[OwnKey]) -> SeatSections {
-    let Some(overview) = console.load_or_default(|client| client.seat_overview(page).map(Some)) else {
+pub(crate) fn render_sections(
+    console: &mut Console<'_>,
+    page: &str,
+    keys: &[OwnKey],
+) -> SeatSections {
+    let Some(overview) = console.load_or_default(|client| client.seat_overview(page).map(Some))
+    else {
         return SeatSections::default();
     };
     let mut departures: Vec<DepartureForecast> = Vec::new();
     for own in keys {
-        let departure = console.load_or_default(|client| client.forecast_departure(page, own.public, None));
+        let departure =
+            console.load_or_default(|client| client.forecast_departure(page, own.public, None));
         departures.extend(departure.map(|departure| *departure));
     }
 
@@ -100,7 +106,9 @@ fn render_remove_vanished_button() -> Markup {
 
 /// In a form that was refused before a delegate's departure: what would remain, and the user's options.
 pub(crate) fn render_departure_confirmation(form: &FormState) -> Markup {
-    let Some(remaining) = form.show_field_error(DEPARTURE_FIELD).or_else(|| form.show_field_error(VANISHED_FIELD)) else {
+    let Some(remaining) =
+        form.show_field_error(DEPARTURE_FIELD).or_else(|| form.show_field_error(VANISHED_FIELD))
+    else {
         return html! { @if form.value_or(DEPARTURE_FIELD, "") == "on" { (hidden_field(DEPARTURE_FIELD, "on")) } };
     };
 
@@ -113,8 +121,9 @@ pub(crate) fn render_departure_confirmation(form: &FormState) -> Markup {
 
 /// The fields with which a newcomer chooses to lend.
 pub(crate) fn render_newcomer_loan_fields(form: &FormState) -> Markup {
-    let delegate = TextInput::new("lend-to", "Lend to")
-        .with_hint("The name of a member, who then votes and signs for you. You can take both back.");
+    let delegate = TextInput::new("lend-to", "Lend to").with_hint(
+        "The name of a member, who then votes and signs for you. You can take both back.",
+    );
 
     html! {
         details .fold open[!form.value_or("lend-to", "").is_empty()] {

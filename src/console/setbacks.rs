@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey,
     markup::{StatusTone, build_url},
-    proposals::{SentenceRenderer, render_votes_and_details, hidden_field, render_signing_fields},
+    proposals::{SentenceRenderer, hidden_field, render_signing_fields, render_votes_and_details},
     ui::notice,
 };
 use crate::{client::notices::ObjectedProposal, text::change::own_proposal};
@@ -42,10 +42,14 @@ pub(crate) fn render_setback_notices(console: &mut Console<'_>) -> Markup {
 }
 
 /// A dismissed notice returns with the next objection.
-fn render_objection_notice(console: &Console<'_>, ObjectedProposal { page_id, review, .. }: &ObjectedProposal) -> Markup {
+fn render_objection_notice(
+    console: &Console<'_>,
+    ObjectedProposal { page_id, review, .. }: &ObjectedProposal,
+) -> Markup {
     let voice = SentenceRenderer::for_console(console);
     let objections = review.votes.as_ref().map_or(0, |votes| votes.against.len());
-    let card = format!("{}#p{}", build_url("page", &[("id", &page_id.to_string())]), review.id.short());
+    let card =
+        format!("{}#p{}", build_url("page", &[("id", &page_id.to_string())]), review.id.short());
 
     let contents = html! {
         p { (voice.render_proposal_sentence(review)) }
@@ -53,5 +57,8 @@ fn render_objection_notice(console: &Console<'_>, ObjectedProposal { page_id, re
         p { a href=(card) { "Correct it, or take it back" } }
     };
     let subject = format!("objections {} {objections}", review.id);
-    console.render_dismissible(&subject, notice(StatusTone::Notice, own_proposal::OBJECTION_HEADING, contents))
+    console.render_dismissible(
+        &subject,
+        notice(StatusTone::Notice, own_proposal::OBJECTION_HEADING, contents),
+    )
 }

@@ -5,18 +5,21 @@ use maud::{Markup, html};
 use super::{
     Console, OwnKey,
     form::TextInput,
-    markup::{StatusTone, strip_root_dot, sanitize, format_count, build_url, render_untrusted_text, render_timestamp},
+    markup::{
+        StatusTone, build_url, format_count, render_timestamp, render_untrusted_text, sanitize,
+        strip_root_dot,
+    },
     proposals::hidden_field,
     ui::{self, equivalent_command},
 };
 use crate::{
     api::{
         report::{PageReport, Participant},
-        successors::{SuccessorDetailLevel, Succession, Successor},
+        successors::{Succession, Successor, SuccessorDetailLevel},
     },
     client::Client,
     page::outside_use::OutsideUse,
-    text::successors::{SuccessorCard, CardLine, CardWriter},
+    text::successors::{CardLine, CardWriter, SuccessorCard},
     time::Timestamp,
 };
 
@@ -26,7 +29,8 @@ pub(super) fn count_waiting(console: &mut Console<'_>) -> usize {
         return 0;
     }
 
-    let successions = console.load_or_default(|client| client.list_successions(SuccessorDetailLevel::Summary));
+    let successions =
+        console.load_or_default(|client| client.list_successions(SuccessorDetailLevel::Summary));
     successions.iter().map(|succession| succession.undecided_successors().count()).sum()
 }
 
@@ -47,12 +51,18 @@ pub(super) fn render_undecided_cards(console: &mut Console<'_>) -> Markup {
 }
 
 /// The part of a page's settings about its successors, or about the page that it has replaced.
-pub(super) fn render_settings_section(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(super) fn render_settings_section(
+    console: &mut Console<'_>,
+    page: &PageReport,
+    seats: &[OwnKey],
+) -> Markup {
     let id = &page.summary.page_id;
-    let succession = console.load_or_default(|client| client.fetch_succession(id, SuccessorDetailLevel::Card).map(Some));
-    let is_replaced = succession
-        .as_ref()
-        .is_some_and(|succession| succession.switched_to.is_some() && succession.page.to_string() == *id);
+    let succession = console.load_or_default(|client| {
+        client.fetch_succession(id, SuccessorDetailLevel::Card).map(Some)
+    });
+    let is_replaced = succession.as_ref().is_some_and(|succession| {
+        succession.switched_to.is_some() && succession.page.to_string() == *id
+    });
 
     html! {
         @if let Some(succession) = &succession {
@@ -67,12 +77,18 @@ pub(super) fn render_settings_section(console: &mut Console<'_>, page: &PageRepo
 
 /// Leads from the history of a renewed page to the history of the old page, and back.
 pub(super) fn history_link(console: &mut Console<'_>, id: &str) -> Markup {
-    let succession = console.load_or_default(|client| client.fetch_succession(id, SuccessorDetailLevel::Summary).map(Some));
+    let succession = console.load_or_default(|client| {
+        client.fetch_succession(id, SuccessorDetailLevel::Summary).map(Some)
+    });
     html! { @if let Some(succession) = &succession { (render_succession_links(console, succession, id)) } }
 }
 
 /// A page can have both an old page and successors of its own.
-fn render_succession_links(console: &mut Console<'_>, succession: &Succession, shown: &str) -> Markup {
+fn render_succession_links(
+    console: &mut Console<'_>,
+    succession: &Succession,
+    shown: &str,
+) -> Markup {
     let page = succession.page;
     let earlier = if page.to_string() == shown && succession.successors.count > 0 {
         console.load_or_default(|client| client.find_predecessor_succession(page))
@@ -200,7 +216,8 @@ fn render_missed_changes(console: &mut Console<'_>, succession: &Succession) -> 
     if succession.missed_changes == 0 {
         return html! {};
     }
-    let Some(changes) = console.load_or_default(|client| client.missed_changes(succession.page).map(Some))
+    let Some(changes) =
+        console.load_or_default(|client| client.missed_changes(succession.page).map(Some))
     else {
         return html! {};
     };
@@ -216,7 +233,10 @@ fn render_missed_changes(console: &mut Console<'_>, succession: &Succession) -> 
             }
         }
     };
-    render_successor_card(&new_card_writer(console).build_missed_changes_card(&succession.name, &changes), buttons)
+    render_successor_card(
+        &new_card_writer(console).build_missed_changes_card(&succession.name, &changes),
+        buttons,
+    )
 }
 
 fn render_missed_removals(console: &Console<'_>, succession: &Succession) -> Markup {

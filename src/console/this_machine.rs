@@ -16,7 +16,7 @@ use crate::{
     os::platform::Platform,
     text::{
         capitalize,
-        problem::{listed_problems, headline, find_worst_problem},
+        problem::{find_worst_problem, headline, listed_problems},
     },
     util::plural::join_displayed,
 };
@@ -79,7 +79,11 @@ pub(crate) fn render_warnings(console: &Console<'_>, report: &NodeStatus) -> Mar
 }
 
 /// The card at the end of the home view. `example` is a name of the user's page.
-pub(crate) fn render_machine_card(console: &Console<'_>, report: &NodeStatus, example: Option<&str>) -> Markup {
+pub(crate) fn render_machine_card(
+    console: &Console<'_>,
+    report: &NodeStatus,
+    example: Option<&str>,
+) -> Markup {
     let urgent = select_urgent_problems(console, report);
     let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = listed_problems(&report.problems)
         .filter(|problem| !urgent.contains(problem))

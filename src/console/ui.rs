@@ -21,7 +21,7 @@
 use maud::{Markup, html};
 
 pub(crate) use super::icon::{Icon, icon};
-use super::markup::{StatusTone, sanitize, render_untrusted_text, shell_quote_line};
+use super::markup::{StatusTone, render_untrusted_text, sanitize, shell_quote_line};
 
 /// The heading of a view, a sentence below it, and the view's main buttons. Both may be empty.
 pub(crate) fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup {

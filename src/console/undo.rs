@@ -3,9 +3,9 @@
 use maud::html;
 
 use super::{
-    Console, FormFields, OwnKey, ConsoleView,
+    Console, ConsoleView, FormFields, OwnKey,
     markup::build_url,
-    proposals::{SentenceRenderer, render_votes_and_details, hidden_field, to_raw_keys},
+    proposals::{SentenceRenderer, hidden_field, render_votes_and_details, to_raw_keys},
     ui::{self, Icon, equivalent_command, icon},
 };
 use crate::{api::sentence::ChangeReview, client::Result, text::undo::NO_PROPOSAL_MESSAGE};

@@ -3,8 +3,8 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, HtmlPage, ConsoleRoute, ConsoleView,
-    markup::{StatusTone, build_url, render_untrusted_text, render_sentence},
+    Console, ConsoleRoute, ConsoleView, HtmlPage,
+    markup::{StatusTone, build_url, render_sentence, render_untrusted_text},
     ui::{self, Icon, equivalent_command, icon},
 };
 use crate::{
@@ -37,8 +37,12 @@ pub(crate) fn render_page(console: &mut Console<'_>, found: Result<Installation>
 }
 
 fn render_content(console: &Console<'_>, installation: &Installation) -> Markup {
-    let is_optional =
-        |item: &&InstalledItem| matches!(item.kind, InstalledItemKind::Data | InstalledItemKind::Settings | InstalledItemKind::Keys);
+    let is_optional = |item: &&InstalledItem| {
+        matches!(
+            item.kind,
+            InstalledItemKind::Data | InstalledItemKind::Settings | InstalledItemKind::Keys
+        )
+    };
     let (optional, always): (Vec<&InstalledItem>, Vec<&InstalledItem>) =
         installation.items.iter().partition(is_optional);
     let has = |kinds: &[InstalledItemKind]| optional.iter().any(|item| kinds.contains(&item.kind));

@@ -60,7 +60,12 @@ pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<ConsoleVie
     };
     let row = |symbol, title: &str, text: &str, href: &str, button: &str| {
         let button = html! { a .button .secondary .small href=(href) { (button) } };
-        ui::row(ui::icon_tile(symbol, StatusTone::Good), html! { (title) }, html! { (text) }, button)
+        ui::row(
+            ui::icon_tile(symbol, StatusTone::Good),
+            html! { (title) },
+            html! { (text) },
+            button,
+        )
     };
     let begin = html! { a .button href="found" { "Found a club" } a .button .secondary href="join" { "Join a club" } };
     let main = html! {

@@ -3,14 +3,20 @@
 use maud::{Markup, html};
 
 use super::{
-    Console, FormFields, OwnKey, ConsoleView, history,
+    Console, ConsoleView, FormFields, OwnKey, history,
     hooks::ViewHooks,
-    markup::{StatusTone, badge, build_url, render_untrusted_text, render_sentence},
-    proposals::{VotableItem, VotingContext, render_cards, hidden_field, render_signing_fields},
-    ui::{Icon, card, equivalent_command, empty_state, labelled_field, collapsible, notice, page_header, row, icon_tile},
+    markup::{StatusTone, badge, build_url, render_sentence, render_untrusted_text},
+    proposals::{VotableItem, VotingContext, hidden_field, render_cards, render_signing_fields},
+    ui::{
+        Icon, card, collapsible, empty_state, equivalent_command, icon_tile, labelled_field,
+        notice, page_header, row,
+    },
 };
 use crate::{
-    api::lookup::{AnswerStatus, NameExplanation, ForwardTrace, LookupResult, AnswerOrigin, ResponseCode, LookupPathPage},
+    api::lookup::{
+        AnswerOrigin, AnswerStatus, ForwardTrace, LookupPathPage, LookupResult, NameExplanation,
+        ResponseCode,
+    },
     client::Result,
     hooks::Features,
     page::{name::Name, record::RecordType},
@@ -28,7 +34,8 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     let chosen = if chosen.is_empty() { "A" } else { &chosen };
     let mut name_error = String::new();
     let mut type_error = "";
-    let found = match (crate::client::parse::parse_name_or_url(typed), chosen.parse::<RecordType>()) {
+    let found = match (crate::client::parse::parse_name_or_url(typed), chosen.parse::<RecordType>())
+    {
         _ if typed.is_empty() => {
             let text = "Enter a name to see its answer, which page it comes from, and who set it.";
             empty_state(Icon::Search, "Look up any name", text, html! {})
@@ -109,7 +116,9 @@ fn render_answer(resolved: &LookupResult, explanation: &NameExplanation) -> Mark
             (StatusTone::Good, "built in", "djdns itself answers this name.")
         }
         AnswerStatus::NotFound => (StatusTone::Dim, "not found", ""),
-        AnswerStatus::OutsidePages => (StatusTone::Dim, "outside the pages", "No page has this name."),
+        AnswerStatus::OutsidePages => {
+            (StatusTone::Dim, "outside the pages", "No page has this name.")
+        }
         AnswerStatus::Unknown => (StatusTone::Dim, "unknown", ""),
     };
     let body = html! {
@@ -146,13 +155,21 @@ fn render_answer(resolved: &LookupResult, explanation: &NameExplanation) -> Mark
 }
 
 /// Who has set or removed the name, and why.
-fn render_last_changes(console: &mut Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
+fn render_last_changes(
+    console: &mut Console<'_>,
+    explanation: &NameExplanation,
+    seats: &[OwnKey],
+) -> Markup {
     let rows = history::render_name_history(console, explanation, seats);
     html! { @if !rows.0.is_empty() { (card("Last final change", html! {}, html! { ul .rows .history { (rows) } })) } }
 }
 
 /// The pages and resolvers that the answer came through, and the daemon's explanation.
-fn render_resolution_path(console: &Console<'_>, resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
+fn render_resolution_path(
+    console: &Console<'_>,
+    resolved: &LookupResult,
+    explanation: &NameExplanation,
+) -> Markup {
     let sentences = explanation.sentences(console.people);
     let reasons = html! {
         @for line in sentences.iter().flat_map(|words| words.lines()) { p { (render_sentence(line)) } }
@@ -219,7 +236,9 @@ fn upstream_row(step: &ForwardTrace) -> Markup {
     let (tone, title) = match step.origin {
         AnswerOrigin::Override => (StatusTone::Dim, "A local entry on this machine"),
         AnswerOrigin::Cache => (StatusTone::Dim, "This machine's cache"),
-        AnswerOrigin::Expired => (StatusTone::Notice, "An expired answer from this machine's cache"),
+        AnswerOrigin::Expired => {
+            (StatusTone::Notice, "An expired answer from this machine's cache")
+        }
         AnswerOrigin::Failed => (StatusTone::Bad, "No upstream resolver responded"),
         AnswerOrigin::Upstream => (StatusTone::Dim, "An upstream resolver"),
     };
@@ -228,7 +247,11 @@ fn upstream_row(step: &ForwardTrace) -> Markup {
 }
 
 /// The proposals that set the name or would change it.
-fn render_related_proposals(console: &mut Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
+fn render_related_proposals(
+    console: &mut Console<'_>,
+    explanation: &NameExplanation,
+    seats: &[OwnKey],
+) -> Markup {
     let (page, id) = &explanation
         .page
         .as_ref()

@@ -78,7 +78,8 @@ pub(crate) fn plan_eviction(
     let mut items = Vec::new();
     let mut freed: u64 = 0;
     for item in stored {
-        let extra = if item.priority == RetentionPriority::Cached && lacking > 0 { extra } else { 0 };
+        let extra =
+            if item.priority == RetentionPriority::Cached && lacking > 0 { extra } else { 0 };
         if freed >= lacking.saturating_add(extra) {
             break;
         }

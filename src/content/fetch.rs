@@ -104,7 +104,8 @@ impl Fetch {
                 let pace = 0;
                 let rests_until = Tick::START;
                 let false_pieces = 0;
-                self.peers.insert(peer, PieceSource { has, asked, pace, rests_until, false_pieces });
+                self.peers
+                    .insert(peer, PieceSource { has, asked, pace, rests_until, false_pieces });
             }
         }
     }
@@ -129,7 +130,8 @@ impl Fetch {
         order.sort_unstable();
         for _ in 0..CONTENT_ASKED_PER_PEER {
             for (_, key) in &order {
-                let Some(peer) = self.peers.get(key).filter(|peer| peer.can_take_request(now)) else {
+                let Some(peer) = self.peers.get(key).filter(|peer| peer.can_take_request(now))
+                else {
                     continue;
                 };
                 if let Some((piece, count)) = self.choose_pieces(key, peer, now) {

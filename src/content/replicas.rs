@@ -7,7 +7,7 @@ pub(crate) mod share;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::share::{ReplicaCapacity, ListedFile, ReplicaHolder};
+use self::share::{ListedFile, ReplicaCapacity, ReplicaHolder};
 use super::claims::FileClaim;
 use crate::{id::Id, key::PublicKey};
 
@@ -40,12 +40,20 @@ pub fn missing<'i>(
     let mut own = ReplicaHolder::new(*me, keep.copies);
     let mut peers = BTreeMap::new();
     for key in keepers {
-        peers.insert(*key, ReplicaHolder { room: u64::MAX, ..ReplicaHolder::new(*key, keep.copies) });
+        peers.insert(
+            *key,
+            ReplicaHolder { room: u64::MAX, ..ReplicaHolder::new(*key, keep.copies) },
+        );
     }
 
     let mut files = Vec::new();
     for item in items {
-        files.push(ListedFile { root: item.root, size: item.size, is_cover: false, is_shared: false });
+        files.push(ListedFile {
+            root: item.root,
+            size: item.size,
+            is_cover: false,
+            is_shared: false,
+        });
         own.claims.extend(item.is_here.then_some((item.root, FileClaim::Copy)));
         for key in &item.holders {
             let peer = peers.entry(*key).or_insert_with(|| ReplicaHolder::new(*key, 0));
@@ -53,7 +61,8 @@ pub fn missing<'i>(
         }
     }
 
-    let capacity = ReplicaCapacity { limit: keep.bytes_max, disk: u64::MAX, disk_for_rare: u64::MAX };
+    let capacity =
+        ReplicaCapacity { limit: keep.bytes_max, disk: u64::MAX, disk_for_rare: u64::MAX };
     let peers: Vec<ReplicaHolder> = peers.into_values().collect();
     let taken = BTreeSet::from_iter(share::plan_replication(&own, capacity, &files, &peers).take);
     items.iter().filter(|item| taken.contains(&item.root)).collect()

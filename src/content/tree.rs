@@ -145,7 +145,10 @@ fn hash_blocks(bytes: &[u8], content: Option<&mut ContentHasher>) -> Vec<Id> {
     let engine = HashEngine::fastest();
     match content {
         Some(content) if !engine.has_lanes() => {
-            return bytes.chunks(CONTENT_BLOCK_BYTES).map(|block| content.update_and_hash_part(block)).collect();
+            return bytes
+                .chunks(CONTENT_BLOCK_BYTES)
+                .map(|block| content.update_and_hash_part(block))
+                .collect();
         }
         Some(content) => content.update(bytes),
         None => {}

@@ -45,7 +45,9 @@ impl Uploads {
         let full = rate.max(CONTENT_PIECE_BYTES as u64) as i64 * 1000;
         self.left = self.left.saturating_add(passed.saturating_mul(rate as i64)).min(full);
         self.at = self.at.max(now);
-        self.turns.retain(|_, turn| now < turn.served.max(turn.refused.unwrap_or(0)) + REFUSED_PEER_WAIT_MS);
+        self.turns.retain(|_, turn| {
+            now < turn.served.max(turn.refused.unwrap_or(0)) + REFUSED_PEER_WAIT_MS
+        });
         let mine = self.turns.get(peer).copied().unwrap_or_default();
         let is_first = self.turns.iter().all(|(other, turn)| {
             other == peer || turn.refused.is_none() || turn.served >= mine.served

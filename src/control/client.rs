@@ -53,7 +53,11 @@ impl Client {
     }
 
     /// Signals the daemon to which this client has connected for a data directory.
-    pub(crate) fn send_signal(&self, data_dir: &Path, request: signals::SignalRequest) -> io::Result<()> {
+    pub(crate) fn send_signal(
+        &self,
+        data_dir: &Path,
+        request: signals::SignalRequest,
+    ) -> io::Result<()> {
         control_socket::signal(&socket_path(data_dir), &self.stream, request)
     }
 

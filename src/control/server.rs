@@ -355,8 +355,9 @@ mod tests {
             let (mut client, mut served) = control_socket::pair();
             let (finish_work, finished) = mpsc::channel();
             let alive = Duration::from_millis(1);
-            let server =
-                thread::spawn(move || serve_requests(&mut served, &mut Slow(finished), alive, disk_wait));
+            let server = thread::spawn(move || {
+                serve_requests(&mut served, &mut Slow(finished), alive, disk_wait)
+            });
 
             write_message(&mut client, request).unwrap();
             Conversation { client, finish_work, server }
@@ -444,7 +445,8 @@ mod tests {
     #[test]
     #[cfg(unix)]
     fn a_client_without_permission_is_rejected() {
-        let refusal = |stream| admit_client(stream, &Arc::default()).err().map(|error| error.to_string());
+        let refusal =
+            |stream| admit_client(stream, &Arc::default()).err().map(|error| error.to_string());
         let (_client, own) = control_socket::pair();
         assert_eq!(refusal(own), None);
         let unknown = control_socket::of_unknown_user();

@@ -189,7 +189,8 @@ impl Certificate {
             false => load_or_generate_in_memory(&self.data_dir, &self.places, files, now)?,
         };
         let replaced = self.tls.replace(&chain, &key);
-        let is_other = replaced.map_err(|error| convert_tls_error(select_files(&self.data_dir, files), error))?;
+        let is_other = replaced
+            .map_err(|error| convert_tls_error(select_files(&self.data_dir, files), error))?;
         shown.validity_problem(now).iter().for_each(|words| tracing::warn!("{words}"));
         *lock(&self.shown) = shown;
         self.note(fault.as_ref(), now.0);
@@ -235,13 +236,22 @@ fn load_or_generate_in_memory(
         Err(CertificateFault::Unwritable(path, error))
             if error.kind() == io::ErrorKind::ReadOnlyFilesystem =>
         {
-            let unsaved = load_self_signed_read_only(&self_signed_files(data_dir), &list_subject_names(places), now)?;
+            let unsaved = load_self_signed_read_only(
+                &self_signed_files(data_dir),
+                &list_subject_names(places),
+                now,
+            )?;
             Ok((unsaved, Some(CertificateFault::Unwritable(path, error))))
         }
         // The damaged key stays as it is, until `djdns repair`.
-        Err(fault @ CertificateFault::NoKey(_)) if files.is_none() => {
-            Ok((load_self_signed_read_only(&self_signed_files(data_dir), &list_subject_names(places), now)?, Some(fault)))
-        }
+        Err(fault @ CertificateFault::NoKey(_)) if files.is_none() => Ok((
+            load_self_signed_read_only(
+                &self_signed_files(data_dir),
+                &list_subject_names(places),
+                now,
+            )?,
+            Some(fault),
+        )),
         loaded => Ok((loaded?, None)),
     }
 }
@@ -273,7 +283,10 @@ fn select_files(data_dir: &Path, files: Option<&CertificateFiles>) -> Certificat
 }
 
 fn self_signed_files(data_dir: &Path) -> CertificateFiles {
-    CertificateFiles { certificate: data_dir.join(SELF_SIGNED_FILE), key: data_dir.join(SELF_SIGNED_KEY_FILE) }
+    CertificateFiles {
+        certificate: data_dir.join(SELF_SIGNED_FILE),
+        key: data_dir.join(SELF_SIGNED_KEY_FILE),
+    }
 }
 
 fn load(
@@ -292,7 +305,9 @@ fn load(
 fn load_files(files: &CertificateFiles) -> Result<LoadedCertificate, CertificateFault> {
     let chain = read_chain(&files.certificate)?;
     let key = read_private_key(&files.key)?;
-    if let Some(error) = chain.first().and_then(|certificate| ParsedCertificate::try_from(certificate).err()) {
+    if let Some(error) =
+        chain.first().and_then(|certificate| ParsedCertificate::try_from(certificate).err())
+    {
         return Err(CertificateFault::NotTaken(files.certificate.clone(), error));
     }
     let shown = describe_certificate(&files.certificate, &chain, false);
@@ -330,7 +345,11 @@ fn read_file(path: &Path) -> Result<Vec<u8>, CertificateFault> {
     }
 }
 
-fn describe_certificate(file: &Path, chain: &[CertificateDer<'_>], is_own: bool) -> CertificateInfo {
+fn describe_certificate(
+    file: &Path,
+    chain: &[CertificateDer<'_>],
+    is_own: bool,
+) -> CertificateInfo {
     let first = chain.first().and_then(|first| ParsedCertificate::try_from(first).ok());
     let key = first.map(|first| BASE64.encode(&Sha256::digest(first.subject_public_key_info())));
     let (begins, ends) = chain.first().map_or((0, NO_EXPIRY_TIMESTAMP), read_validity_period);
@@ -345,10 +364,16 @@ fn load_self_signed(
     now: Timestamp,
 ) -> Result<LoadedCertificate, CertificateFault> {
     let is_there = |path: &Path| path.try_exists().unwrap_or(true);
-    let pair = if is_there(&files.key) { load_self_signed_key(&files.key)? } else { generate_key(&files.key)? };
+    let pair = if is_there(&files.key) {
+        load_self_signed_key(&files.key)?
+    } else {
+        generate_key(&files.key)?
+    };
     let chain = match read_chain(&files.certificate).ok() {
         Some(chain) if is_reusable(&chain, &pair, names, now) => chain,
-        stored => vec![renew_self_signed(&files.certificate, stored.as_deref(), &pair, names, now)?],
+        stored => {
+            vec![renew_self_signed(&files.certificate, stored.as_deref(), &pair, names, now)?]
+        }
     };
     Ok(wrap_self_signed(files, chain, &pair))
 }
@@ -387,7 +412,9 @@ fn load_self_signed_read_only(
 ) -> Result<LoadedCertificate, CertificateFault> {
     let pair = load_self_signed_key(&files.key).or_else(|_| rcgen::KeyPair::generate())?;
     let chain = match read_chain(&files.certificate).as_deref() {
-        Ok([stored]) if matches_key(stored, &pair) && validate_at(stored, now).is_ok() => stored.clone(),
+        Ok([stored]) if matches_key(stored, &pair) && validate_at(stored, now).is_ok() => {
+            stored.clone()
+        }
         _ => generate_self_signed(&pair, names, now)?,
     };
     Ok(wrap_self_signed(files, vec![chain], &pair))
@@ -512,7 +539,9 @@ fn list_subject_names(places: &Places) -> Vec<String> {
 /// The addresses of this machine, for `0.0.0.0` or `[::]`.
 pub(crate) fn machine_addresses(all: IpAddr) -> Vec<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    let of_others = interfaces.iter().filter(|interface| !interface.is_loopback() && !interface.is_link_local());
+    let of_others = interfaces
+        .iter()
+        .filter(|interface| !interface.is_loopback() && !interface.is_link_local());
     let addresses = of_others.map(if_addrs::Interface::ip);
     addresses.filter(|address| address.is_ipv4() == all.is_ipv4()).take(ADDRESSES_MAX).collect()
 }
@@ -596,7 +625,9 @@ mod tests {
         let text = stored(dir.path());
         begin(dir.path(), "192.0.2.1:853", last + 1).unwrap();
         assert_ne!(stored(dir.path()), text, "another address is listened on");
-        let [certificate] = &read_chain(&dir.path().join(SELF_SIGNED_FILE)).unwrap()[..] else { panic!() };
+        let [certificate] = &read_chain(&dir.path().join(SELF_SIGNED_FILE)).unwrap()[..] else {
+            panic!()
+        };
         assert!(
             validate_at(certificate, Timestamp(last + 2 - DAY)).is_ok(),
             "for a clock that is behind"
@@ -632,8 +663,11 @@ mod tests {
     fn a_read_only_directory_has_a_certificate() {
         let dir = tempfile::tempdir().unwrap();
         let files = self_signed_files(dir.path());
-        let load =
-            |now| load_self_signed_read_only(&files, &["localhost".to_owned()], Timestamp(now)).unwrap().shown;
+        let load = |now| {
+            load_self_signed_read_only(&files, &["localhost".to_owned()], Timestamp(now))
+                .unwrap()
+                .shown
+        };
         assert!(load(NOW).ends > NOW && !files.key.exists());
         let saved = begin(dir.path(), "127.0.0.1:853", NOW).unwrap().shown();
         assert_eq!(load(saved.ends), saved, "it is due, but valid");
@@ -686,7 +720,12 @@ mod tests {
         let date = |seconds| rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(seconds);
         (params.not_before, params.not_after) = (date(NOW - 90 * DAY), date(NOW));
         let certificate = params.signed_by(&pair, &issuer).unwrap();
-        write_atomically(&files.certificate, &encode_pem("CERTIFICATE", certificate.der()), create_public).unwrap();
+        write_atomically(
+            &files.certificate,
+            &encode_pem("CERTIFICATE", certificate.der()),
+            create_public,
+        )
+        .unwrap();
         let said = |now| look(&files, now).unwrap().unwrap_or_default();
         let early = NOW - DNS_CERTIFICATE_TOLD.as_secs();
         assert_eq!(said(early), "");

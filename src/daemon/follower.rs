@@ -12,7 +12,11 @@ use crate::{
 };
 
 /// Keeps followed names current. The peers wake it after each check of the public address, unless it is idle.
-pub(super) async fn keep_names_current(node: Arc<Node>, peers: Arc<PeersHandle>, mut network: NetworkChanges) {
+pub(super) async fn keep_names_current(
+    node: Arc<Node>,
+    peers: Arc<PeersHandle>,
+    mut network: NetworkChanges,
+) {
     loop {
         let following = node.clone();
         let peers = peers.clone();

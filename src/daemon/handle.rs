@@ -229,7 +229,8 @@ impl DaemonHandle {
     pub(crate) fn problems(&self) -> Vec<Problem> {
         let mut problems = self.listener_problems();
         // Port 53 matters once the machine depends on it. If nothing answers there, commands report that themselves.
-        let needs_port = Path::new(SYSTEM_CHANGES_FILE).exists() && !Path::new(SERVICE_CHANGES_FILE).exists();
+        let needs_port =
+            Path::new(SYSTEM_CHANGES_FILE).exists() && !Path::new(SERVICE_CHANGES_FILE).exists();
         problems.retain(|problem| match &problem.kind {
             ProblemKind::DefaultPortUnavailable { failure, .. } => {
                 needs_port && matches!(failure.reason, BindReason::Taken(_))
@@ -361,8 +362,9 @@ impl DaemonHandle {
         pages: Option<ServerPageFetcher<'_>>,
     ) -> Answer<'v> {
         // Its timer belongs to the runtime.
-        self.dns_runtime
-            .block_on(async { follow::follow_aliases(view, begun, wanted, &*self.forward, pages).await })
+        self.dns_runtime.block_on(async {
+            follow::follow_aliases(view, begun, wanted, &*self.forward, pages).await
+        })
     }
 
     /// A delegated server for `name` that has answered for a name outside its zone, and that name.
@@ -376,7 +378,12 @@ impl DaemonHandle {
         let clock = ClockReading::read();
         UpstreamStatus {
             from: asked.from.clone(),
-            all: self.forward.upstreams().iter().map(|server| report_upstream(server, clock)).collect(),
+            all: self
+                .forward
+                .upstreams()
+                .iter()
+                .map(|server| report_upstream(server, clock))
+                .collect(),
             defaults: to_strings(&asked.defaults),
             rules: asked.rules.iter().map(report_forward_rule).collect(),
             left_out: asked.left_out.clone(),
@@ -423,20 +430,32 @@ impl UpstreamSettings {
 
     fn problems(&self, servers: &[Server], clock: ClockReading) -> Vec<Problem> {
         let rules = self.rules.iter();
-        let rules = rules.filter_map(|(domain, asked)| find_rule_outage(domain, asked, servers, clock));
-        self.default_resolver_problems(servers, clock).into_iter().chain(rules).map(Problem::new).collect()
+        let rules =
+            rules.filter_map(|(domain, asked)| find_rule_outage(domain, asked, servers, clock));
+        self.default_resolver_problems(servers, clock)
+            .into_iter()
+            .chain(rules)
+            .map(Problem::new)
+            .collect()
     }
 
     /// The problems of the resolvers for names without a rule, and all loops.
-    fn default_resolver_problems(&self, servers: &[Server], clock: ClockReading) -> Vec<ProblemKind> {
+    fn default_resolver_problems(
+        &self,
+        servers: &[Server],
+        clock: ClockReading,
+    ) -> Vec<ProblemKind> {
         if let Some(left_out) = self.no_upstream.clone() {
             return vec![ProblemKind::NoUpstream { left_out }];
         }
         let defaults = servers.iter().filter(|server| self.defaults.contains(&server.upstream));
-        let (looped, asked): (Vec<&Server>, Vec<&Server>) = defaults.partition(|server| server.looped);
+        let (looped, asked): (Vec<&Server>, Vec<&Server>) =
+            defaults.partition(|server| server.looped);
         let failing = |times| {
             let failing = asked.iter().copied();
-            failing.filter(move |server| has_consecutive_failures(server, times)).collect::<Vec<_>>()
+            failing
+                .filter(move |server| has_consecutive_failures(server, times))
+                .collect::<Vec<_>>()
         };
         let gone = failing(FORWARD_FAILURES_OUTAGE);
         let silent = failing(FORWARD_FAILURES_TOLD);
@@ -451,8 +470,10 @@ impl UpstreamSettings {
             kinds.insert(0, ProblemKind::UpstreamsDropped);
         } else if !works {
             let is_refused = gone.iter().any(|server| server.refusal.is_some());
-            kinds
-                .insert(0, ProblemKind::UpstreamsDown { outage: describe_outage(&gone, clock), is_refused });
+            kinds.insert(
+                0,
+                ProblemKind::UpstreamsDown { outage: describe_outage(&gone, clock), is_refused },
+            );
         } else if !silent.is_empty() && silent.len() == asked.len() {
             kinds.push(ProblemKind::QueryUnanswered { outage: describe_outage(&silent, clock) });
         } else {
@@ -529,7 +550,8 @@ mod tests {
     use super::*;
     use crate::{api::problem::Severity, dns::forward::pool::Pool};
 
-    const CLOCK: ClockReading = ClockReading { now: Timestamp(1_800_000_100), ticks: Tick(100_000) };
+    const CLOCK: ClockReading =
+        ClockReading { now: Timestamp(1_800_000_100), ticks: Tick(100_000) };
 
     fn upstream(n: u8) -> Upstream {
         Upstream::plain([192, 0, 2, n].into())

@@ -20,7 +20,9 @@ impl HourlyTotals {
         let start = now - now % HOUR_SECONDS;
         let mut marks = lock(&self.0);
         // Hours in the future or long ago were counted under a wrong date.
-        marks.retain(|mark| mark.start <= start && start - mark.start < RETAINED_HOURS * HOUR_SECONDS);
+        marks.retain(|mark| {
+            mark.start <= start && start - mark.start < RETAINED_HOURS * HOUR_SECONDS
+        });
         if marks.back().is_none_or(|mark| mark.start < start) {
             marks.push_back(HourReport { start, ..totals.clone() });
         }
@@ -48,7 +50,10 @@ mod tests {
         hours.record_totals(11 * HOUR_SECONDS + 9, &totals(5, 4));
         let day = hours.record_totals(11 * HOUR_SECONDS + 10, &totals(5, 6));
         let expect = [(10, totals(3, 4)), (11, totals(2, 2))];
-        assert_eq!(day, expect.map(|(hour, counts)| HourReport { start: hour * HOUR_SECONDS, ..counts }));
+        assert_eq!(
+            day,
+            expect.map(|(hour, counts)| HourReport { start: hour * HOUR_SECONDS, ..counts })
+        );
         for n in 12..40 {
             hours.record_totals(n * HOUR_SECONDS, &totals(n, 6));
         }
@@ -58,7 +63,10 @@ mod tests {
         // The clock is set far ahead, and back.
         for hour in [9000, 40] {
             let day = hours.record_totals(hour * HOUR_SECONDS, &totals(50, 6));
-            assert_eq!(day.iter().map(|report| report.start / HOUR_SECONDS).collect::<Vec<_>>(), [hour]);
+            assert_eq!(
+                day.iter().map(|report| report.start / HOUR_SECONDS).collect::<Vec<_>>(),
+                [hour]
+            );
         }
     }
 }

@@ -19,8 +19,12 @@ pub(crate) fn report_last_day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport
     });
     let sources =
         counted.sources.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree();
-    let (received_bytes, sent_bytes) = daemon.peers().map(PeersService::traffic_bytes).unwrap_or_default();
-    daemon.hours.record_totals(now, &HourReport { start: 0, sources, latencies, received_bytes, sent_bytes })
+    let (received_bytes, sent_bytes) =
+        daemon.peers().map(PeersService::traffic_bytes).unwrap_or_default();
+    daemon.hours.record_totals(
+        now,
+        &HourReport { start: 0, sources, latencies, received_bytes, sent_bytes },
+    )
 }
 
 /// Notes the counters at the start of each hour, as long as the daemon runs.

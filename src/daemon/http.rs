@@ -30,7 +30,7 @@ use crate::{
     limits::METRICS_PAGES_MAX,
     node::Node,
     text::{
-        people::{DisplayWithNames, DisplayNames},
+        people::{DisplayNames, DisplayWithNames},
         problem::{listed_problems, summarize_health},
     },
     time::Timestamp,
@@ -91,7 +91,8 @@ impl StatusProvider for StatusSource {
     fn metrics(&self) -> Vec<Family> {
         let mut families = all_metrics(&collect_stats(&self.node, &self.daemon));
         families.extend(self.daemon.peers().into_iter().flat_map(relay_metrics));
-        families.push(problem_count_metric(&Api::new(&self.node, &self.daemon).node_status().problems));
+        families
+            .push(problem_count_metric(&Api::new(&self.node, &self.daemon).node_status().problems));
         families.push(seal_age_metric(&self.node));
         let help = "Log lines that were dropped because standard error was not read.";
         let dropped = Family::counter("djdns_log_lines_dropped_total", help);
@@ -108,11 +109,14 @@ impl StatusProvider for StatusSource {
             let name = format!("{name} ({})", abbreviate_key(&key));
             (key, name)
         };
-        let people =
-            DisplayNames::new(keys::list_key_names(&self.node).into_iter().map(with_key)).with_full_keys();
+        let people = DisplayNames::new(keys::list_key_names(&self.node).into_iter().map(with_key))
+            .with_full_keys();
         let words = [summarize_health(&report.problems)]
             .into_iter()
-            .chain(listed_problems(&report.problems).map(|problem| problem.to_string_with_names(&people)))
+            .chain(
+                listed_problems(&report.problems)
+                    .map(|problem| problem.to_string_with_names(&people)),
+            )
             .map(|sentence| crate::text::plain_text::join_lines(&sentence))
             .collect();
         Health { serves: report.resolves, words }
@@ -199,8 +203,12 @@ fn query_metrics(stats: &Stats) -> Vec<Family> {
     let queries = &stats.queries;
     let spread = |times: &Times| {
         let buckets = times.buckets.iter();
-        let bounded = buckets.clone().filter_map(|bucket| Some((bucket.at_most_seconds?, bucket.count)));
-        let more = buckets.filter(|bucket| bucket.at_most_seconds.is_none()).map(|bucket| bucket.count).sum();
+        let bounded =
+            buckets.clone().filter_map(|bucket| Some((bucket.at_most_seconds?, bucket.count)));
+        let more = buckets
+            .filter(|bucket| bucket.at_most_seconds.is_none())
+            .map(|bucket| bucket.count)
+            .sum();
         Histogram { buckets: bounded.collect(), more, sum: times.sum_seconds }
     };
     let from = |word: &str| vec![("from", word.to_owned())];
@@ -378,8 +386,9 @@ fn problem_count_metric(problems: &[Problem]) -> Family {
     let mut family = Family::gauge("djdns_problems", "Current problems, by severity and area.");
     for (severity, severity_label) in SEVERITIES {
         for (area, area_label) in AREAS {
-            let matching =
-                problems.iter().filter(|problem| problem.severity == severity && problem.area() == area);
+            let matching = problems
+                .iter()
+                .filter(|problem| problem.severity == severity && problem.area() == area);
             let labels =
                 vec![("severity", severity_label.to_owned()), ("area", area_label.to_owned())];
             family = family.with(labels, matching.count() as f64);

@@ -39,7 +39,7 @@ use crate::{
         system_dns, time_servers,
         transfer::TransferError,
         upstream_order,
-        watch::{Change, Watch, ConfigWatcher},
+        watch::{Change, ConfigWatcher, Watch},
     },
     dns::{
         Access, Forward, Overrides, Upstream,
@@ -365,7 +365,8 @@ impl LiveConfig {
         let files = config.tls_files();
         let certificate = self.certificate.as_ref();
         let certificate = certificate.filter(|_| self.node.store.check_same_dir().is_ok());
-        certificate.map_or(Ok(false), |certificate| certificate.refresh(files.as_ref(), clock::now()))
+        certificate
+            .map_or(Ok(false), |certificate| certificate.refresh(files.as_ref(), clock::now()))
     }
 
     /// Watches the system's own files and the clock. It first reads a large hosts file.
@@ -424,7 +425,11 @@ impl LiveConfig {
     fn read_deferred_hosts(&self) {
         if self.defers_hosts {
             let mut state = self.state();
-            let settings = self.read_settings(&state.config, state.validation(), state.network_resolver_consent());
+            let settings = self.read_settings(
+                &state.config,
+                state.validation(),
+                state.network_resolver_consent(),
+            );
             tracing::info!(names = settings.hosts_names, "the hosts file is loaded");
             self.apply_settings(&mut state, settings, false);
             drop(state);
@@ -449,7 +454,8 @@ impl LiveConfig {
                 self.forward.set_rules(forwarding_rules(&quick));
             }
         }
-        let settings = self.read_settings(&state.config, state.validation(), state.network_resolver_consent());
+        let settings =
+            self.read_settings(&state.config, state.validation(), state.network_resolver_consent());
         self.apply_settings(&mut state, settings, change.slept);
         tracing::info!(from = %state.settings.upstreams_from, "upstream resolvers reloaded");
     }
@@ -577,7 +583,10 @@ pub(crate) fn merge_configured_peers(arguments: &[Contact], config: &Config) -> 
 }
 
 /// Checks that an access list covers all public addresses. Returns the list.
-fn build_access_list(config: &Config, dns_addresses: &[SocketAddr]) -> Result<Access, ConfigRejection> {
+fn build_access_list(
+    config: &Config,
+    dns_addresses: &[SocketAddr],
+) -> Result<Access, ConfigRejection> {
     let access = Access::new(config.allow.clone());
     access.check(dns_addresses)?;
     Ok(access)

@@ -26,7 +26,7 @@ use crate::{
     store::{
         Store, atomic_file,
         disk::RealDisk,
-        files::{FileSpec, FileFormat, PORTS},
+        files::{FileFormat, FileSpec, PORTS},
     },
 };
 
@@ -163,7 +163,11 @@ impl FallbackPorts {
 
         let mut have_peers_moved = false;
         if configured.peers.is_none() {
-            let moved = self.choose_addresses(PEERS_LISTENER, ListenerTransport::Udp, PeerListen::default().addresses());
+            let moved = self.choose_addresses(
+                PEERS_LISTENER,
+                ListenerTransport::Udp,
+                PeerListen::default().addresses(),
+            );
             have_peers_moved = moved.is_some();
             configured.peers = moved.map(PeerListen::At);
         }
@@ -175,7 +179,10 @@ impl FallbackPorts {
         // The other daemon binds the DHT's port only while it uses the DHT.
         self.choose_port(DHT_LISTENER, dht::USUAL.port(), |port| match port == dht::USUAL.port() {
             true => have_peers_moved,
-            false => is_address_in_use(ListenerTransport::Udp, SocketAddr::new((*dht::USUAL.ip()).into(), port)),
+            false => is_address_in_use(
+                ListenerTransport::Udp,
+                SocketAddr::new((*dht::USUAL.ip()).into(), port),
+            ),
         });
     }
 
@@ -197,7 +204,9 @@ impl FallbackPorts {
     }
 
     fn choose_http(&mut self, listener: &'static str, default: SocketAddr) -> Option<HttpListen> {
-        self.choose_addresses(listener, ListenerTransport::Tcp, &[default])?.pop().map(HttpListen::At)
+        self.choose_addresses(listener, ListenerTransport::Tcp, &[default])?
+            .pop()
+            .map(HttpListen::At)
     }
 
     /// The addresses of a listener whose `defaults` have one port. `None` if it keeps these.
@@ -229,8 +238,8 @@ impl FallbackPorts {
             None => return None,
         };
 
-        let mut candidates =
-            (0..CANDIDATE_COUNT).map(|n| default + FIRST_OFFSET + (start + n) % CANDIDATE_COUNT * CANDIDATE_PORT_STEP);
+        let mut candidates = (0..CANDIDATE_COUNT)
+            .map(|n| default + FIRST_OFFSET + (start + n) % CANDIDATE_COUNT * CANDIDATE_PORT_STEP);
         if let Some(port) = candidates.find(|port| !is_in_use(*port)) {
             self.by_listener.insert(listener.to_owned(), port);
             self.moved.push((listener, taken));
@@ -324,7 +333,8 @@ mod tests {
         let mut config = Config::parse(crate::config::EXAMPLE).unwrap();
         let defaults = |config: &Config| {
             let configured = ListenerAddresses::new(config, &|_| None);
-            [HTTP_LISTENER, CONTENT_LISTENER, PEERS_LISTENER, DHT_LISTENER].map(|listener| configured.uses_movable_default(listener))
+            [HTTP_LISTENER, CONTENT_LISTENER, PEERS_LISTENER, DHT_LISTENER]
+                .map(|listener| configured.uses_movable_default(listener))
         };
 
         config.file = Some("own.toml".into());

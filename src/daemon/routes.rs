@@ -9,7 +9,7 @@ use crate::{
     config::home_network::LocalIpv6Subnets,
     limits::INTERFACES_SETTLE_DELAY,
     node::root_names,
-    os::interfaces::{NetworkChanges, DefaultRoute, default_routes},
+    os::interfaces::{DefaultRoute, NetworkChanges, default_routes},
     runtime::{Spawner, spawn_blocking},
 };
 
@@ -33,7 +33,11 @@ impl NetworkAttachment {
 }
 
 /// Tells the forwarder about the current routes, and starts a task that reports their changes.
-pub(super) fn watch_routes(config: Arc<LiveConfig>, mut changes: NetworkChanges, runtime: &Spawner) {
+pub(super) fn watch_routes(
+    config: Arc<LiveConfig>,
+    mut changes: NetworkChanges,
+    runtime: &Spawner,
+) {
     let mut last = NetworkAttachment::read();
     config.forward.on_routes_changed(last.has_ipv4_route());
 
@@ -43,7 +47,10 @@ pub(super) fn watch_routes(config: Arc<LiveConfig>, mut changes: NetworkChanges,
             sleep(INTERFACES_SETTLE_DELAY).await;
 
             let config = config.clone();
-            let Ok(current) = spawn_blocking(move || apply_current_routes(&config, &last)).await else { return };
+            let Ok(current) = spawn_blocking(move || apply_current_routes(&config, &last)).await
+            else {
+                return;
+            };
             last = current;
         }
     });

@@ -89,7 +89,8 @@ impl TransferService {
     /// Follows the pages on `runtime`, and runs the notifier on the current runtime. `fetch` gets missing subpages.
     pub(crate) fn spawn_tasks(self: Arc<Self>, runtime: &Spawner, fetch: Arc<dyn Fetch>) {
         let pending = self.pending.clone();
-        let listener = move |page: &Id| pending.record_change(|changed| changed.pages.extend([*page]));
+        let listener =
+            move |page: &Id| pending.record_change(|changed| changed.pages.extend([*page]));
         self.node.on_change_for_secondaries(Box::new(listener));
         tokio::spawn(self.notifier.clone().run());
         runtime.spawn(self.watch_page_changes(fetch));
@@ -162,7 +163,11 @@ impl TransferService {
     }
 
     /// The names of the changed pages. Brings `names` up to date.
-    fn touched_names(&self, names: &mut BTreeMap<Id, Name>, changed: &PageChanges) -> BTreeSet<Name> {
+    fn touched_names(
+        &self,
+        names: &mut BTreeMap<Id, Name>,
+        changed: &PageChanges,
+    ) -> BTreeSet<Name> {
         let mut touched = BTreeSet::new();
         let pages: Vec<Governance> = if changed.all {
             touched.extend(std::mem::take(names).into_values());

@@ -151,7 +151,11 @@ impl BoundSockets {
     }
 
     /// Sockets for plain DNS that lack port 53 of an address, and answer on `instead`.
-    fn with_substitute_address(failure: BindFailure, listeners: Listeners, instead: SocketAddr) -> BoundSockets {
+    fn with_substitute_address(
+        failure: BindFailure,
+        listeners: Listeners,
+        instead: SocketAddr,
+    ) -> BoundSockets {
         let problems = vec![Problem::new(ProblemKind::DefaultPortUnavailable { failure, instead })];
         BoundSockets { problems, ..BoundSockets::dns_only(listeners) }
     }
@@ -177,7 +181,8 @@ impl BoundSockets {
     fn bind_default(ports: &mut FallbackPorts) -> anyhow::Result<BoundSockets> {
         // Port 53 stays with the other daemon, even while that is not running.
         if ports.get(ports::DNS_LISTENER).is_some()
-            && let Some(kept) = ports.choose_addresses(ports::DNS_LISTENER, ListenerTransport::Dns, &[DNS_FALLBACK])
+            && let Some(kept) =
+                ports.choose_addresses(ports::DNS_LISTENER, ListenerTransport::Dns, &[DNS_FALLBACK])
         {
             return Ok(BoundSockets::dns_only(bind(&kept)?));
         }
@@ -189,23 +194,38 @@ impl BoundSockets {
         }
         let listeners = match Listeners::bind(&[v4]) {
             Ok(listeners) => listeners,
-            Err(error) => return BoundSockets::bind_fallback(describe_bind_failure(v4, &error), ports),
+            Err(error) => {
+                return BoundSockets::bind_fallback(describe_bind_failure(v4, &error), ports);
+            }
         };
 
         if ports.port_53.belonged_to_other_server(v6.ip()) {
-            return Ok(BoundSockets::with_substitute_address(other_server_failure(v6), listeners, v4));
+            return Ok(BoundSockets::with_substitute_address(
+                other_server_failure(v6),
+                listeners,
+                v4,
+            ));
         }
         Ok(match Listeners::bind(&[v6]) {
             Ok(more) => BoundSockets::dns_only(listeners.and(more)),
             // Without IPv6 on this machine, IPv4 is enough.
             Err(ListenError::NoSuchAddress(_)) => BoundSockets::dns_only(listeners),
-            Err(error) => BoundSockets::with_substitute_address(describe_bind_failure(v6, &error), listeners, v4),
+            Err(error) => BoundSockets::with_substitute_address(
+                describe_bind_failure(v6, &error),
+                listeners,
+                v4,
+            ),
         })
     }
 
     /// Another port in place of port 53. Beside another daemon that is the normal state, and no problem.
-    fn bind_fallback(failure: BindFailure, ports: &mut FallbackPorts) -> anyhow::Result<BoundSockets> {
-        if let Some(moved) = ports.choose_addresses(ports::DNS_LISTENER, ListenerTransport::Dns, &[DNS_FALLBACK]) {
+    fn bind_fallback(
+        failure: BindFailure,
+        ports: &mut FallbackPorts,
+    ) -> anyhow::Result<BoundSockets> {
+        if let Some(moved) =
+            ports.choose_addresses(ports::DNS_LISTENER, ListenerTransport::Dns, &[DNS_FALLBACK])
+        {
             return Ok(BoundSockets::dns_only(bind(&moved)?));
         }
 

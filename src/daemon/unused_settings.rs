@@ -42,7 +42,11 @@ pub(crate) struct UnusedSettings {
 
 impl StartupOptions {
     /// `plain` are the addresses for plain DNS, including sockets from systemd, and `web` those for sites.
-    pub(crate) fn new(options: &ServeOptions, plain: &[SocketAddr], web: &[SocketAddr]) -> StartupOptions {
+    pub(crate) fn new(
+        options: &ServeOptions,
+        plain: &[SocketAddr],
+        web: &[SocketAddr],
+    ) -> StartupOptions {
         let dns: Vec<SocketAddr> = plain.iter().copied().chain(options.encrypted.all()).collect();
         let http = [Some(options.http), options.config.content.door()];
         let http = http.into_iter().flatten().filter_map(HttpListen::address);
@@ -66,7 +70,9 @@ impl StartupOptions {
             .map(|now| now.settings_needing_restart(&self.features))
             .unwrap_or_default();
         pending.extend(
-            ConnectionSettings::load(config).unwrap_or(self.connections).changed_settings(self.connections),
+            ConnectionSettings::load(config)
+                .unwrap_or(self.connections)
+                .changed_settings(self.connections),
         );
         pending
     }

@@ -64,9 +64,11 @@ impl BroadcastHandle {
         let port = options.broadcast_port;
         let v4 = open_shared_socket(SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)));
         let v4 = v4.map_err(|source| DiscoveryError::Broadcast { port, source })?;
-        let v6 = open_shared_socket(SocketAddr::from((Ipv6Addr::UNSPECIFIED, port))).inspect_err(|error| {
-            tracing::debug!("discovery by broadcast works without IPv6: {error}");
-        });
+        let v6 = open_shared_socket(SocketAddr::from((Ipv6Addr::UNSPECIFIED, port))).inspect_err(
+            |error| {
+                tracing::debug!("discovery by broadcast works without IPv6: {error}");
+            },
+        );
         let clock = MonotonicClock(options.ticks);
         let now = options.now;
         let (refused, refusal) = watch::channel(None);
@@ -191,7 +193,10 @@ type BroadcastSendResult = (IpAddr, io::Result<usize>);
 
 /// A refusal, if no send has worked. IPv6 counts only on a machine without an IPv4 subnet: many firewalls block all of IPv6,
 /// and a tunnel takes multicast even if the local network is forbidden.
-fn find_send_refusal(subnets: &[BroadcastSendResult], groups: &[BroadcastSendResult]) -> Option<SendRefusal> {
+fn find_send_refusal(
+    subnets: &[BroadcastSendResult],
+    groups: &[BroadcastSendResult],
+) -> Option<SendRefusal> {
     let sends = if subnets.is_empty() { groups } else { subnets };
     if sends.iter().any(|(_, result)| result.is_ok()) {
         return None;

@@ -35,8 +35,8 @@ pub mod topic;
 
 use driver::{EngineDriver, JobHandle};
 use engine::DhtEngine;
-pub(crate) use engine::{JobPriority, DhtRole};
-use krpc::{KrpcBody, MutableItem, KrpcQuery};
+pub(crate) use engine::{DhtRole, JobPriority};
+use krpc::{KrpcBody, KrpcQuery, MutableItem};
 use lookup::RespondingNode;
 pub(crate) use routing::DhtKey;
 use topic::Topic;
@@ -82,7 +82,12 @@ impl Dht {
     }
 
     /// Binds the socket. Nothing is sent before the first lookup. IPv6 has a DHT of its own (BEP 32).
-    pub(crate) fn bind(address: SocketAddr, role: DhtRole, seed: Id, clock: MonotonicClock) -> io::Result<Dht> {
+    pub(crate) fn bind(
+        address: SocketAddr,
+        role: DhtRole,
+        seed: Id,
+        clock: MonotonicClock,
+    ) -> io::Result<Dht> {
         let engine = DhtEngine::new(role, seed, clock.now());
         Ok(Dht(Arc::new(EngineDriver::start(UdpSocket::bind(address)?, engine, clock)?)))
     }
@@ -110,7 +115,12 @@ impl Dht {
     /// Nodes of the DHT that have responded, most recent first.
     pub async fn nodes(&self) -> Vec<SocketAddrV4> {
         self.0.with_engine(|engine| {
-            engine.routing_table().responsive_nodes().rev().filter_map(|n| as_ipv4(n.address)).collect()
+            engine
+                .routing_table()
+                .responsive_nodes()
+                .rev()
+                .filter_map(|n| as_ipv4(n.address))
+                .collect()
         })
     }
 
@@ -129,15 +139,25 @@ impl Dht {
         port: u16,
         priority: JobPriority,
     ) -> Result<(), String> {
-        let closest = self.start_lookup(key, KrpcQuery::GetPeers(key), priority).wait_for_responses(|_| {}).await;
-        self.store_at_nodes(closest, priority, |token| KrpcQuery::Announce { key, port, token }).await
+        let closest = self
+            .start_lookup(key, KrpcQuery::GetPeers(key), priority)
+            .wait_for_responses(|_| {})
+            .await;
+        self.store_at_nodes(closest, priority, |token| KrpcQuery::Announce { key, port, token })
+            .await
     }
 
     /// Passes on the addresses that are announced for a topic, each once, as they arrive. They prove nothing.
     pub async fn find(&self, topic: Topic, mut found: impl FnMut(SocketAddrV4)) {
-        let priority =
-            if matches!(topic, Topic::Slot(_)) { JobPriority::Routine } else { JobPriority::Urgent };
-        self.find_peers_under_key(topic.key(), priority, |at| as_ipv4(at).into_iter().for_each(&mut found)).await;
+        let priority = if matches!(topic, Topic::Slot(_)) {
+            JobPriority::Routine
+        } else {
+            JobPriority::Urgent
+        };
+        self.find_peers_under_key(topic.key(), priority, |at| {
+            as_ipv4(at).into_iter().for_each(&mut found)
+        })
+        .await;
     }
 
     /// [`Dht::find`] under any key.
@@ -154,13 +174,19 @@ impl Dht {
 
     /// [`Dht::find_peers_under_key`] without a lookup: queries a few of the nodes that the last lookup found, a different choice for
     /// each `turn`. False: no node responded.
-    pub(crate) async fn poll_recent_nodes(&self, key: DhtKey, turn: usize, found: impl FnMut(SocketAddr)) -> bool {
+    pub(crate) async fn poll_recent_nodes(
+        &self,
+        key: DhtKey,
+        turn: usize,
+        found: impl FnMut(SocketAddr),
+    ) -> bool {
         let job = self.0.start_job(|engine, _| {
             let mut nodes = engine.recent_closest_nodes(&key);
             // Callers find the closest nodes most reliably.
             nodes.truncate(2 * DOORBELL_NODES_PER_POLL);
             let first = turn.wrapping_mul(DOORBELL_NODES_PER_POLL) % nodes.len().max(1);
-            let nodes = nodes.iter().cycle().skip(first).take(DOORBELL_NODES_PER_POLL.min(nodes.len()));
+            let nodes =
+                nodes.iter().cycle().skip(first).take(DOORBELL_NODES_PER_POLL.min(nodes.len()));
             let queries = nodes.map(|node| (node.address, KrpcQuery::GetPeers(key)));
             engine.start_query_batch(queries.collect(), JobPriority::Urgent)
         });
@@ -199,7 +225,8 @@ impl Dht {
         let (stored, closest) = self.find_newest_item(&signer.public(), salt, priority).await;
         // A clock that was ahead once may have left a higher number.
         let next = stored.map_or(0, |item| item.sequence.saturating_add(1));
-        let item = MutableItem::sign(signer, salt, i64::try_from(now).unwrap_or(0).max(next), value);
+        let item =
+            MutableItem::sign(signer, salt, i64::try_from(now).unwrap_or(0).max(next), value);
         let put = |token| KrpcQuery::Put { item: item.clone(), token };
         self.store_at_nodes(closest, priority, put).await
     }
@@ -217,12 +244,13 @@ impl Dht {
     ) -> (Option<MutableItem>, Vec<RespondingNode>) {
         let key = MutableItem::storage_key(signer.as_bytes(), salt);
         let mut newest: Option<MutableItem> = None;
-        let lookup = self.start_lookup(key, KrpcQuery::Get(key), priority).wait_for_responses(|body| {
-            let is_newer = body.seq > newest.as_ref().map(|item| item.sequence);
-            if is_newer && body.k.is_some_and(|found| *found == *signer.as_bytes()) {
-                newest = MutableItem::from_body(body, salt).or(newest.take());
-            }
-        });
+        let lookup =
+            self.start_lookup(key, KrpcQuery::Get(key), priority).wait_for_responses(|body| {
+                let is_newer = body.seq > newest.as_ref().map(|item| item.sequence);
+                if is_newer && body.k.is_some_and(|found| *found == *signer.as_bytes()) {
+                    newest = MutableItem::from_body(body, salt).or(newest.take());
+                }
+            });
         let closest = lookup.await;
         (newest, closest)
     }
@@ -249,7 +277,10 @@ impl Dht {
         let to_node = |(node, token): RespondingNode| Some((node.address, query(token?)));
         let queries = closest.into_iter().filter_map(to_node).collect();
         let mut is_stored = false;
-        self.0.start_job(|engine, _| engine.start_query_batch(queries, priority)).wait_for_responses(|_| is_stored = true).await;
+        self.0
+            .start_job(|engine, _| engine.start_query_batch(queries, priority))
+            .wait_for_responses(|_| is_stored = true)
+            .await;
         is_stored.then_some(()).ok_or_else(|| "no DHT node stored the item".to_owned())
     }
 }
@@ -259,7 +290,8 @@ impl Dht {
 fn dedup_and_shuffle_peers(order: Id, mut found: impl FnMut(SocketAddr)) -> impl FnMut(&KrpcBody) {
     let mut seen = BTreeSet::new();
     move |body| {
-        let mut new: Vec<SocketAddr> = body.peer_addresses().filter(|peer| seen.insert(*peer)).collect();
+        let mut new: Vec<SocketAddr> =
+            body.peer_addresses().filter(|peer| seen.insert(*peer)).collect();
         new.order_by_key(|peer| Id::hash(&[order.as_bytes(), &octets::from_socket(*peer)]));
         new.into_iter().for_each(&mut found);
     }

@@ -14,7 +14,8 @@ use crate::{
 };
 
 /// Signature checks for all sources together, and for one source.
-const SIGNATURE_CHECK_RATE: Rate = Rate::per_second(LAN_CHECKED_PER_SECOND_MAX, LAN_CHECKED_PER_SECOND_MAX);
+const SIGNATURE_CHECK_RATE: Rate =
+    Rate::per_second(LAN_CHECKED_PER_SECOND_MAX, LAN_CHECKED_PER_SECOND_MAX);
 const SIGNATURE_CHECK_RATE_PER_SOURCE: Rate =
     Rate::per_second(LAN_CHECKED_PER_SOURCE_MAX, LAN_CHECKED_PER_SOURCE_MAX);
 
@@ -79,14 +80,22 @@ impl BeaconIntake {
         }
         match Beacon::admit(bytes) {
             Ok(beacon) if beacon.key() == self.me => IntakeOutcome::Own(beacon),
-            Ok(beacon) if !beacon.is_expired(now.0) => self.store_beacon(digest, beacon, now, ticks),
+            Ok(beacon) if !beacon.is_expired(now.0) => {
+                self.store_beacon(digest, beacon, now, ticks)
+            }
             _ => IntakeOutcome::Refused,
         }
     }
 
     /// Remembers a beacon in place of an older one of its node. If there are too many, the one that came longest ago is
     /// forgotten.
-    fn store_beacon(&mut self, digest: Id, beacon: Beacon, now: Timestamp, ticks: Tick) -> IntakeOutcome {
+    fn store_beacon(
+        &mut self,
+        digest: Id,
+        beacon: Beacon,
+        now: Timestamp,
+        ticks: Tick,
+    ) -> IntakeOutcome {
         // A beacon dated too far ahead, by a clock that was wrong once, does not outrank a valid one.
         let rank = |beacon: &Beacon| (beacon.check_time(now.0).is_ok(), beacon.expires());
         let same = self.heard.iter().find(|(_, heard)| heard.beacon.key() == beacon.key());
@@ -175,7 +184,12 @@ mod tests {
         check(first.bytes(), Timestamp(0), Tick(later), IntakeOutcome::Refused);
         check(newer.bytes(), Timestamp(2000), Tick(later), IntakeOutcome::Refused);
         check(beacon(2, 1000).bytes(), Timestamp(2000), Tick(later), IntakeOutcome::Refused);
-        check(beacon(0, 1000).bytes(), Timestamp(0), Tick(later), IntakeOutcome::Own(beacon(0, 1000)));
+        check(
+            beacon(0, 1000).bytes(),
+            Timestamp(0),
+            Tick(later),
+            IntakeOutcome::Own(beacon(0, 1000)),
+        );
         check(b"", Timestamp(0), Tick(later), IntakeOutcome::Refused);
         check(&[0; BEACON_BYTES_MAX + 1], Timestamp(0), Tick(later), IntakeOutcome::Refused);
         let mut forged = beacon(3, 1000).bytes().to_vec();
@@ -197,12 +211,14 @@ mod tests {
             assert_eq!(intake.len(), LAN_NEIGHBOURS_MAX.min(n as usize));
         }
         let ticks = u64::from(most) * 2000;
-        assert_eq!(intake.receive_beacon(beacon(2, 1000).bytes(), None, Timestamp(0), Tick(ticks)), {
-            IntakeOutcome::Known(Some(beacon(2, 1000)))
-        });
-        assert_eq!(intake.receive_beacon(beacon(1, 1000).bytes(), None, Timestamp(0), Tick(ticks)), {
-            IntakeOutcome::New(beacon(1, 1000))
-        });
+        assert_eq!(
+            intake.receive_beacon(beacon(2, 1000).bytes(), None, Timestamp(0), Tick(ticks)),
+            { IntakeOutcome::Known(Some(beacon(2, 1000))) }
+        );
+        assert_eq!(
+            intake.receive_beacon(beacon(1, 1000).bytes(), None, Timestamp(0), Tick(ticks)),
+            { IntakeOutcome::New(beacon(1, 1000)) }
+        );
     }
 
     #[test]
@@ -212,7 +228,8 @@ mod tests {
         let quiet = "192.0.2.7".parse().ok();
         let share = LAN_CHECKED_PER_SOURCE_MAX;
         let taken = |intake: &mut BeaconIntake, n, source, ticks| {
-            intake.receive_beacon(beacon(n, 1000).bytes(), source, Timestamp(0), ticks) != IntakeOutcome::Refused
+            intake.receive_beacon(beacon(n, 1000).bytes(), source, Timestamp(0), ticks)
+                != IntakeOutcome::Refused
         };
         let count = (1..1000).filter(|n| taken(&mut intake, *n, loud, Tick(0))).count();
         assert_eq!(count as u64, share);
@@ -239,7 +256,10 @@ mod tests {
         assert_eq!(intake.sources.len(), LAN_SOURCES_MAX);
         let honest = beacon(1, 1000);
         let source = "192.0.2.7".parse().ok();
-        assert_eq!(intake.receive_beacon(honest.bytes(), source, Timestamp(0), Tick(0)), IntakeOutcome::Refused);
+        assert_eq!(
+            intake.receive_beacon(honest.bytes(), source, Timestamp(0), Tick(0)),
+            IntakeOutcome::Refused
+        );
         assert_eq!(
             intake.receive_beacon(honest.bytes(), source, Timestamp(0), Tick(1000)),
             IntakeOutcome::New(honest)

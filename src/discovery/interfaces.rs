@@ -9,7 +9,7 @@ use crate::{
         Beacon,
         scope::{is_global, is_public},
     },
-    limits::{BEACON_ADDRESSES_MAX, BEACON_ADDRESSES_ALWAYS_FITTING},
+    limits::{BEACON_ADDRESSES_ALWAYS_FITTING, BEACON_ADDRESSES_MAX},
     os::{
         interfaces::{default_routes, ipv6_states},
         platform::Platform,
@@ -53,7 +53,9 @@ pub(crate) fn public_ipv6(listening: &[SocketAddr], interface: u32) -> Option<So
 pub(crate) fn publishable_addresses() -> Vec<IpAddr> {
     let mut locals = local_addresses();
     locals.retain(|local| {
-        rank_address(&local.ip) < OFF_LINK_RANK_MAX && local.link != InterfaceKind::Guests && local.age != AddressLifetime::Deprecated
+        rank_address(&local.ip) < OFF_LINK_RANK_MAX
+            && local.link != InterfaceKind::Guests
+            && local.age != AddressLifetime::Deprecated
     });
     locals.retain(|local| local.link != InterfaceKind::Vpn || is_global(local.ip));
     locals.order_by_key(|local| (local.link, local.age, local.ip));
@@ -67,7 +69,9 @@ pub(crate) fn is_on_container_bridge(ip: IpAddr) -> bool {
     active_interfaces().iter().any(|interface| {
         let IfAddr::V4(own) = &interface.addr else { return false };
         let is_in_subnet = own.ip & own.netmask == ip & own.netmask;
-        is_in_subnet && classify_interface(&interface.name, interface.is_p2p(), false) == InterfaceKind::Guests
+        is_in_subnet
+            && classify_interface(&interface.name, interface.is_p2p(), false)
+                == InterfaceKind::Guests
     })
 }
 
@@ -121,7 +125,11 @@ const CONTAINER_INTERFACE_PREFIXES: [&str; 16] = [
     "VirtualBox",
 ];
 
-fn classify_interface(name: &str, is_point_to_point: bool, has_default_route: bool) -> InterfaceKind {
+fn classify_interface(
+    name: &str,
+    is_point_to_point: bool,
+    has_default_route: bool,
+) -> InterfaceKind {
     let is_among = |names: &[&str]| names.iter().any(|start| name.starts_with(start));
     let is_docker_network = name
         .strip_prefix("br-")
@@ -193,7 +201,10 @@ fn order_beacon_addresses(
 }
 
 /// The addresses on which this node listens, the most useful first.
-fn select_listen_addresses(listening: &[SocketAddr], locals: &[InterfaceAddress]) -> Vec<SocketAddr> {
+fn select_listen_addresses(
+    listening: &[SocketAddr],
+    locals: &[InterfaceAddress],
+) -> Vec<SocketAddr> {
     let mut found: Vec<(InterfaceAddress, u16)> = Vec::new();
     for socket in listening {
         if socket.ip().is_unspecified() {
@@ -203,28 +214,43 @@ fn select_listen_addresses(listening: &[SocketAddr], locals: &[InterfaceAddress]
             found.extend(accepted.map(|local| (*local, socket.port())));
         } else {
             // The operator chose this address, whatever its interface is.
-            let local =
-                InterfaceAddress { ip: socket.ip(), interface: 0, link: InterfaceKind::Other, age: AddressLifetime::Stable };
+            let local = InterfaceAddress {
+                ip: socket.ip(),
+                interface: 0,
+                link: InterfaceKind::Other,
+                age: AddressLifetime::Stable,
+            };
             found.push((local, socket.port()));
         }
     }
     found.retain(|(local, _)| !local.ip.is_unspecified() && !local.ip.is_multicast());
     // An IPv6 address gives way to a longer lasting one of the same interface and scope.
     let is_outlasted = |local: &InterfaceAddress| {
-        let scope = |local: &InterfaceAddress| (local.interface, local.ip.is_ipv6(), rank_address(&local.ip));
+        let scope = |local: &InterfaceAddress| {
+            (local.interface, local.ip.is_ipv6(), rank_address(&local.ip))
+        };
         locals.iter().any(|other| scope(other) == scope(local) && other.age < local.age)
     };
     found.retain(|(local, _)| !is_outlasted(local));
     // Only the best tier is kept.
     let tier = |local: &InterfaceAddress| match rank_address(&local.ip) {
-        ..=OFF_LINK_RANK_MAX => u8::from(local.link == InterfaceKind::Guests || local.age == AddressLifetime::Deprecated),
+        ..=OFF_LINK_RANK_MAX => u8::from(
+            local.link == InterfaceKind::Guests || local.age == AddressLifetime::Deprecated,
+        ),
         rank => rank,
     };
     let best = found.iter().map(|(local, _)| tier(local)).min();
     found.retain(|(local, _)| Some(tier(local)) == best);
     found.order_by_key(|(local, port)| {
         let rank = rank_address(&local.ip);
-        (rank == OFF_LINK_RANK_MAX, local.link >= InterfaceKind::Vpn, rank, local.link, local.ip, *port)
+        (
+            rank == OFF_LINK_RANK_MAX,
+            local.link >= InterfaceKind::Vpn,
+            rank,
+            local.link,
+            local.ip,
+            *port,
+        )
     });
     let mut addresses: Vec<_> =
         found.iter().map(|(local, port)| (local.ip, *port).into()).collect();
@@ -283,7 +309,13 @@ fn active_interfaces() -> Vec<Interface> {
         Vec::new()
     });
     let is_usable = |interface: &Interface| {
-        interface.is_oper_up() && !is_gateway_address(Platform::CURRENT, &interface.name, interface.index, interface.ip())
+        interface.is_oper_up()
+            && !is_gateway_address(
+                Platform::CURRENT,
+                &interface.name,
+                interface.index,
+                interface.ip(),
+            )
     };
     interfaces.into_iter().filter(is_usable).collect()
 }
@@ -332,14 +364,22 @@ mod tests {
                 None => AddressLifetime::Stable,
             };
             let interface = name.bytes().map(u32::from).sum();
-            InterfaceAddress { ip, interface, link: classify_interface(name, false, name == "eth0"), age }
+            InterfaceAddress {
+                ip,
+                interface,
+                link: classify_interface(name, false, name == "eth0"),
+                age,
+            }
         };
         lines.iter().map(|line| local(line.as_ref())).collect()
     }
 
     #[track_caller]
     fn check(listening: &[&str], interfaces: &[&str], expect: &[&str]) {
-        assert_eq!(order_beacon_addresses(&[], &[], &parse(listening), &locals(interfaces)), parse(expect));
+        assert_eq!(
+            order_beacon_addresses(&[], &[], &parse(listening), &locals(interfaces)),
+            parse(expect)
+        );
     }
 
     /// D7 refuses: addresses of bridges for containers, and short-lived IPv6 addresses.
@@ -368,7 +408,12 @@ mod tests {
     fn stated_and_observed_addresses_come_first() {
         let locals = locals(&["192.168.0.9", "2001:db8::3", "2001:db8::2 eth0 temporary"]);
         let observed = parse(&["10.1.1.1:7", "[2001:db8::2]:9", "192.168.0.9:9", "192.0.2.2:8"]);
-        let found = order_beacon_addresses(&parse(&["192.0.2.1:9"]), &observed, &parse(&["[::]:9"]), &locals);
+        let found = order_beacon_addresses(
+            &parse(&["192.0.2.1:9"]),
+            &observed,
+            &parse(&["[::]:9"]),
+            &locals,
+        );
         let expect =
             ["192.0.2.1:9", "192.0.2.2:8", "[2001:db8::3]:9", "192.168.0.9:9", "10.1.1.1:7"];
         assert_eq!(found, parse(&expect));

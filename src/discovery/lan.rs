@@ -105,7 +105,8 @@ impl MdnsDiscovery {
         let beacon = options.beacon.clone();
         let intake = BeaconIntake::new(beacon.key());
         let (daemon, events) = start_mdns(&beacon)?;
-        let state = Arc::new(Mutex::new(MdnsState { beacon, daemon: Some(daemon), stopped: false }));
+        let state =
+            Arc::new(Mutex::new(MdnsState { beacon, daemon: Some(daemon), stopped: false }));
         let now = options.now;
         let clock = MonotonicClock(options.ticks);
         let browser = MdnsBrowser { state: state.clone(), intake, now, clock, found };
@@ -174,7 +175,9 @@ impl MdnsBrowser {
         loop {
             let rest = schedule.looks_at.since(self.clock.now());
             match timeout(rest, events.recv_async()).await {
-                Ok(Ok(ServiceEvent::ServiceResolved(service))) => self.on_service_resolved(&service),
+                Ok(Ok(ServiceEvent::ServiceResolved(service))) => {
+                    self.on_service_resolved(&service)
+                }
                 // The responder was stopped, or gave up because events were not handled in time.
                 Ok(Err(_)) => return,
                 Ok(Ok(_)) | Err(_) => {}
@@ -186,7 +189,9 @@ impl MdnsBrowser {
             let ticks = self.clock.now();
             if ticks >= schedule.looks_at && schedule.is_due(ticks, process::resident_bytes()) {
                 let Some(daemon) = lock(&self.state).daemon.clone() else { return };
-                let count = count_cached_records(&daemon).await.filter(|count| *count <= LAN_CACHED_RECORDS_MAX);
+                let count = count_cached_records(&daemon)
+                    .await
+                    .filter(|count| *count <= LAN_CACHED_RECORDS_MAX);
                 let Some(count) = count else { return };
                 schedule.record_measurement(self.clock.now(), count);
             }
@@ -195,8 +200,12 @@ impl MdnsBrowser {
 
     fn on_service_resolved(&mut self, service: &ResolvedService) {
         let Some(bytes) = join_beacon_from_txt(service) else { return };
-        let beacon = match self.intake.receive_beacon(&bytes, None, Timestamp((self.now)()), self.clock.now())
-        {
+        let beacon = match self.intake.receive_beacon(
+            &bytes,
+            None,
+            Timestamp((self.now)()),
+            self.clock.now(),
+        ) {
             IntakeOutcome::New(beacon) | IntakeOutcome::Known(Some(beacon)) => beacon,
             IntakeOutcome::Own(beacon) if beacon != lock(&self.state).beacon => beacon,
             IntakeOutcome::Known(None) | IntakeOutcome::Own(_) | IntakeOutcome::Refused => return,
@@ -250,7 +259,8 @@ fn build_service_info(beacon: &Beacon) -> Result<ServiceInfo, mdns_sd::Error> {
     let id = name.rsplit(':').next().unwrap_or_default();
     // Each name has its own host name: the goodbye of an old name would remove the addresses of the new one as well.
     let host = format!("djdns-{id}-{}.local.", short.port());
-    let text: Vec<TxtProperty> = split_into_txt_strings(beacon.bytes()).map(TxtProperty::from).collect();
+    let text: Vec<TxtProperty> =
+        split_into_txt_strings(beacon.bytes()).map(TxtProperty::from).collect();
     let info = ServiceInfo::new(SERVICE_TYPE, &name, &host, (), lan_port(beacon), text)?;
     let mut info = info.enable_addr_auto();
     info.set_requires_probe(false);

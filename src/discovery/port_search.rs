@@ -14,11 +14,11 @@ use std::{
     net::SocketAddrV4,
 };
 
-use self::note::{Nonce, SearchNote, NatEndpoint, VerifiedNote};
+use self::note::{NatEndpoint, Nonce, SearchNote, VerifiedNote};
 use crate::{
     beacon::{
         scope::is_public,
-        ticket::{TicketProof, InvitationTicket},
+        ticket::{InvitationTicket, TicketProof},
     },
     id::Id,
     key::{PublicKey, SecretKey},
@@ -129,7 +129,12 @@ impl PeerRelation {
 
 impl PortSearches {
     /// Offers a search to a node that does not respond. True: a search has begun, and [`PortSearches::next_step`] has to drive it.
-    pub(crate) fn offer_search(&mut self, to: PublicKey, ties: &PeerRelation, own: OwnSearchContext<'_>) -> bool {
+    pub(crate) fn offer_search(
+        &mut self,
+        to: PublicKey,
+        ties: &PeerRelation,
+        own: OwnSearchContext<'_>,
+    ) -> bool {
         let is_new = ties.is_chosen_by_user(own.date)
             && !self.running.contains_key(&to)
             && self.running.len() < MEETINGS_MAX
@@ -141,7 +146,12 @@ impl PortSearches {
     }
 
     /// Takes in a note. True: a search has begun, and [`PortSearches::next_step`] has to drive it.
-    pub(crate) fn on_note(&mut self, VerifiedNote { sender, note }: VerifiedNote, ties: &PeerRelation, own: OwnSearchContext<'_>) -> bool {
+    pub(crate) fn on_note(
+        &mut self,
+        VerifiedNote { sender, note }: VerifiedNote,
+        ties: &PeerRelation,
+        own: OwnSearchContext<'_>,
+    ) -> bool {
         let is_guest = !ties.is_chosen_by_user(own.date);
         let is_invited = |proof: TicketProof| {
             ties.pages.iter().any(|page| proof.is_valid_for(&sender, own.key, page, own.date))
@@ -149,7 +159,8 @@ impl PortSearches {
         let search = self.running.get(&sender);
         let is_answer = search.is_some_and(|search| note.echo == Some(search.nonce));
         let age = note.date.since(own.date).max(own.date.since(note.date));
-        let is_fresh = is_answer || age <= PORT_SEARCH_NOTE_SKEW_MAX && !self.seen.contains(&note.nonce);
+        let is_fresh =
+            is_answer || age <= PORT_SEARCH_NOTE_SKEW_MAX && !self.seen.contains(&note.nonce);
         let is_proved = !is_guest || note.proof.is_some_and(is_invited);
         let place = search.map_or(own.place, |search| search.place);
         if !is_fresh || !is_proved || !can_connect(place, note.place) {
@@ -177,21 +188,28 @@ impl PortSearches {
     }
 
     /// The next step of the search with a node. After [`PortSearchStep::End`] the caller calls [`PortSearches::end_search`].
-    pub(crate) fn next_step(&mut self, with: &PublicKey, date: Timestamp, now: Tick) -> PortSearchStep {
+    pub(crate) fn next_step(
+        &mut self,
+        with: &PublicKey,
+        date: Timestamp,
+        now: Tick,
+    ) -> PortSearchStep {
         let Some(search) = self.running.get_mut(with).filter(|search| now < search.ends_at) else {
             return PortSearchStep::End;
         };
         if std::mem::take(&mut search.must_publish) {
             return search.publish_step(date);
         }
-        let Some(RemoteSide { place: NatEndpoint { address, .. }, is_open, .. }) = search.other else {
+        let Some(RemoteSide { place: NatEndpoint { address, .. }, is_open, .. }) = search.other
+        else {
             return PortSearchStep::Wait(search.ends_at);
         };
         if std::mem::take(&mut search.must_prepare) {
             return PortSearchStep::Prepare(address);
         }
         let is_probing = search.place.is_symmetric;
-        let (round, rounds) = if is_probing { (PORT_SEARCH_PROBES, 1) } else { (PORT_SEARCH_PORTS, 2) };
+        let (round, rounds) =
+            if is_probing { (PORT_SEARCH_PROBES, 1) } else { (PORT_SEARCH_PORTS, 2) };
         if search.sent >= round * rounds {
             return PortSearchStep::Wait(search.ends_at);
         }
@@ -210,7 +228,11 @@ impl PortSearches {
             return PortSearchStep::Wait(self.next_batch);
         }
         self.next_batch = now + PORT_SEARCH_BATCH_INTERVAL;
-        let step = if is_probing { search.probe_ports_step(address, now) } else { search.open_ports_step(address, now) };
+        let step = if is_probing {
+            search.probe_ports_step(address, now)
+        } else {
+            search.open_ports_step(address, now)
+        };
         if search.sent.is_multiple_of(round) {
             self.turn = None;
         }
@@ -225,9 +247,11 @@ impl PortSearches {
 
     /// Guests have a part of the budget, because an invitation may be handed on and keys cost nothing.
     fn has_budget(&self, with: &PublicKey, is_guest: bool, now: Tick) -> bool {
-        let recent = || self.spent.iter().filter(|spent| now < spent.at + PORT_SEARCH_BUDGET_PERIOD);
+        let recent =
+            || self.spent.iter().filter(|spent| now < spent.at + PORT_SEARCH_BUDGET_PERIOD);
         recent().count() < PORT_SEARCHES_MAX
-            && (!is_guest || recent().filter(|spent| spent.is_guest).count() < PORT_SEARCHES_OF_GUESTS_MAX)
+            && (!is_guest
+                || recent().filter(|spent| spent.is_guest).count() < PORT_SEARCHES_OF_GUESTS_MAX)
             && recent().filter(|spent| spent.with == *with).count() < PORT_SEARCHES_PER_NODE_MAX
     }
 }
@@ -271,7 +295,10 @@ impl ActivePortSearch {
             proof: self.proof,
         };
         let must_ring = std::mem::take(&mut self.must_ring);
-        PortSearchStep::Publish { note, ring: other.map(|other| other.place.address).filter(|_| must_ring) }
+        PortSearchStep::Publish {
+            note,
+            ring: other.map(|other| other.place.address).filter(|_| must_ring),
+        }
     }
 
     /// The probes follow the opening. A router without an input filter would remember an early probe, and change the port.
@@ -279,8 +306,10 @@ impl ActivePortSearch {
         if self.sent == 0 {
             self.due = now + PORT_SEARCH_REOPEN_AFTER;
         }
-        let numbers = (self.sent..).take(PORT_SEARCH_PORTS_PER_BATCH).map(|n| n % PORT_SEARCH_PORTS);
-        let addresses = numbers.map(|n| SocketAddrV4::new(*other.ip(), nth_random_port(&self.nonce, n)));
+        let numbers =
+            (self.sent..).take(PORT_SEARCH_PORTS_PER_BATCH).map(|n| n % PORT_SEARCH_PORTS);
+        let addresses =
+            numbers.map(|n| SocketAddrV4::new(*other.ip(), nth_random_port(&self.nonce, n)));
         let addresses = addresses.collect();
         self.sent += PORT_SEARCH_PORTS_PER_BATCH;
         self.must_publish |= self.sent == PORT_SEARCH_PORTS;

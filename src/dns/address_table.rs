@@ -154,7 +154,8 @@ impl AddressTable {
     }
 
     fn list_index_at(&self, at: usize) -> usize {
-        u32::from_ne_bytes(std::array::from_fn(|n| self.entries[at - ENTRY_HEADER_BYTES + n])) as usize
+        u32::from_ne_bytes(std::array::from_fn(|n| self.entries[at - ENTRY_HEADER_BYTES + n]))
+            as usize
     }
 }
 

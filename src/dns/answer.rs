@@ -96,7 +96,8 @@ pub(super) const EDE_INVALID_TYPE: u16 = 30;
 
 pub(crate) const CLASS_IN: u16 = 1;
 /// Text of the extended error for a page that may be outdated (T6).
-pub(super) const STALE_PAGE_TEXT: &str = "this page may be outdated: too few nodes confirm its version";
+pub(super) const STALE_PAGE_TEXT: &str =
+    "this page may be outdated: too few nodes confirm its version";
 /// Text of the extended error for a name outside the pages, by servers without a resolver.
 pub const NOT_ASKED: &str = "no page has this name, and the query is not forwarded upstream";
 /// The pseudo-type NXNAME. It exists neither in records nor in queries (RFC 9824 section 3.5).

@@ -15,7 +15,7 @@ use super::{
     options::Client,
     query_name::QueryName,
     response_cache::ResponseCache,
-    service::{PendingResponseFuture, MessageDispatch, QueryStartOutcome, TransportKind},
+    service::{MessageDispatch, PendingResponseFuture, QueryStartOutcome, TransportKind},
     shutdown::ShutdownSignal,
     view::{Authority, BatchLookup},
 };
@@ -129,7 +129,9 @@ impl<'s> BatchContext<'s> {
                         let place = group.finish_lookup(n, simple.path, simple.qtype);
                         self.try_fast_path(&view, place, simple, from, datagram)
                     }
-                    None => self.answer_by_general_path(datagram.query, from, datagram.buffer).map(|(len, _)| len),
+                    None => self
+                        .answer_by_general_path(datagram.query, from, datagram.buffer)
+                        .map(|(len, _)| len),
                 };
                 match answered {
                     Ok(len) => datagram.answer(len),
@@ -162,15 +164,15 @@ impl<'s> BatchContext<'s> {
 
         service.add_response_cookie(simple, client, &mut self.moment);
         let recursive = service.0.outside.is_some();
-        let (written, is_outside) = match fast_path::try_fast_path_at(view, place, simple, recursive, buffer)
-        {
-            FastPathOutcome::Written(written) => (Some(written), false),
-            FastPathOutcome::Outside => {
-                self.has_outside_name = true;
-                (self.replies.write_cached_response(simple, self.arrival, buffer), true)
-            }
-            FastPathOutcome::Unsupported | FastPathOutcome::TooLong => (None, false),
-        };
+        let (written, is_outside) =
+            match fast_path::try_fast_path_at(view, place, simple, recursive, buffer) {
+                FastPathOutcome::Written(written) => (Some(written), false),
+                FastPathOutcome::Outside => {
+                    self.has_outside_name = true;
+                    (self.replies.write_cached_response(simple, self.arrival, buffer), true)
+                }
+                FastPathOutcome::Unsupported | FastPathOutcome::TooLong => (None, false),
+            };
         if let Some(written) = written {
             self.tally.add(written.rcode, written.source);
             return Ok(written.len);
@@ -216,7 +218,8 @@ impl<'s> BatchContext<'s> {
     ) -> Result<(usize, Source), NoAnswerYet> {
         self.took_general_way = true;
         let client = Client { address: from.ip(), transport: Transport::Udp };
-        let begun = self.service.dispatch_message(message, client, TransportKind::Datagram(from.port()));
+        let begun =
+            self.service.dispatch_message(message, client, TransportKind::Datagram(from.port()));
         self.write_response_if_ready(begun, buffer)
     }
 
@@ -230,18 +233,29 @@ impl<'s> BatchContext<'s> {
     ) -> Result<(usize, Source), NoAnswerYet> {
         self.took_general_way = true;
         let client = Client { address: from.ip(), transport: Transport::Udp };
-        self.write_response_if_ready(MessageDispatch::WouldBlock(self.service.defer_forwarded_query(simple, client)), buffer)
+        self.write_response_if_ready(
+            MessageDispatch::WouldBlock(self.service.defer_forwarded_query(simple, client)),
+            buffer,
+        )
     }
 
     /// Writes the response, unless it has to wait.
-    fn write_response_if_ready(&self, begun: MessageDispatch, buffer: &mut Room) -> Result<(usize, Source), NoAnswerYet> {
+    fn write_response_if_ready(
+        &self,
+        begun: MessageDispatch,
+        buffer: &mut Room,
+    ) -> Result<(usize, Source), NoAnswerYet> {
         let (answer, source) = match begun {
-            MessageDispatch::Silence(_) | MessageDispatch::Transfer(_) => return Err(NoAnswerYet::Never),
+            MessageDispatch::Silence(_) | MessageDispatch::Transfer(_) => {
+                return Err(NoAnswerYet::Never);
+            }
             MessageDispatch::Now(answer, source) => (answer, source),
             MessageDispatch::WouldBlock(waiting) => {
                 match waiting.start(self.waiting.clone().try_acquire_owned().ok(), self.shutdown) {
                     QueryStartOutcome::Now(finished) => finished.into_response(),
-                    QueryStartOutcome::Later(answering) => return Err(NoAnswerYet::Later(answering)),
+                    QueryStartOutcome::Later(answering) => {
+                        return Err(NoAnswerYet::Later(answering));
+                    }
                 }
             }
         };

@@ -71,7 +71,9 @@ const TCP_BACKLOG: i32 = 1024;
 /// How often port 0 is tried again when the chosen UDP port is in use on TCP.
 const PORT_ATTEMPTS_MAX: usize = 16;
 
-pub(super) fn bind_udp_and_tcp(address: SocketAddr) -> Result<(Vec<UdpSocket>, TcpListener), ListenError> {
+pub(super) fn bind_udp_and_tcp(
+    address: SocketAddr,
+) -> Result<(Vec<UdpSocket>, TcpListener), ListenError> {
     let bind = || {
         let (udp, port) = bind_udp(address)?;
         Ok((udp, bind_tcp(SocketAddr::new(address.ip(), port))?))

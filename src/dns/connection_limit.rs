@@ -120,7 +120,8 @@ mod tests {
     #[tokio::test]
     async fn the_idlest_is_evicted_and_pending_answers_last() {
         let connection_limit = ConnectionLimit::new(3);
-        let mut slots: Vec<ConnectionSlot> = (0..3).map(|_| connection_limit.acquire_slot()).collect();
+        let mut slots: Vec<ConnectionSlot> =
+            (0..3).map(|_| connection_limit.acquire_slot()).collect();
         slots[0].record_activity(true);
         slots[1].record_activity(false);
         assert!(dismissed(&slots).await.is_empty());

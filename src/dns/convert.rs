@@ -50,7 +50,12 @@ fn decode_exact<'w, T: BinDecodable<'w>>(wire: &'w [u8]) -> Option<T> {
 }
 
 /// A record of class IN.
-pub(super) fn to_hickory_record(owner: &[u8], rtype: RecordType, ttl: u32, rdata: &[u8]) -> Option<Record> {
+pub(super) fn to_hickory_record(
+    owner: &[u8],
+    rtype: RecordType,
+    ttl: u32,
+    rdata: &[u8],
+) -> Option<Record> {
     Some(Record::from_rdata(read_name(owner)?, ttl, to_hickory_rdata(rtype, rdata)))
 }
 

@@ -140,7 +140,12 @@ fn day_number(time: u32) -> u64 {
 type SecretLookupFn<'s> = &'s dyn Fn(u32) -> [u8; 16];
 
 /// Seconds since the server cookie was made, negative where clocks differ. `None` when it is invalid.
-fn verify_and_get_age(secret: SecretLookupFn<'_>, cookie: &Cookie, client: IpAddr, now: u32) -> Option<i64> {
+fn verify_and_get_age(
+    secret: SecretLookupFn<'_>,
+    cookie: &Cookie,
+    client: IpAddr,
+    now: u32,
+) -> Option<i64> {
     let ReceivedServerCookie::Known(server) = &cookie.server else { return None };
     let (head, mac) = server.split_first_chunk::<8>()?;
     let made = u32::from_be_bytes([head[4], head[5], head[6], head[7]]);
@@ -152,7 +157,12 @@ fn verify_and_get_age(secret: SecretLookupFn<'_>, cookie: &Cookie, client: IpAdd
 }
 
 /// Returns the client's server cookie while it is recent, else a new one.
-fn build_response_cookie(secret: SecretLookupFn<'_>, cookie: &Cookie, client: IpAddr, now: u32) -> [u8; ANSWER] {
+fn build_response_cookie(
+    secret: SecretLookupFn<'_>,
+    cookie: &Cookie,
+    client: IpAddr,
+    now: u32,
+) -> [u8; ANSWER] {
     let young = COOKIE_RENEWED_AFTER.as_secs() as i64;
     let server = match cookie.server {
         ReceivedServerCookie::Known(server)
@@ -169,7 +179,12 @@ fn build_response_cookie(secret: SecretLookupFn<'_>, cookie: &Cookie, client: Ip
 }
 
 /// Makes a new server cookie (RFC 9018 section 4).
-fn make_server_cookie(secret: &[u8; 16], cookie: &[u8; CLIENT_COOKIE_BYTES], client: IpAddr, now: u32) -> [u8; OWN_SERVER_COOKIE_BYTES] {
+fn make_server_cookie(
+    secret: &[u8; 16],
+    cookie: &[u8; CLIENT_COOKIE_BYTES],
+    client: IpAddr,
+    now: u32,
+) -> [u8; OWN_SERVER_COOKIE_BYTES] {
     let mut head = [VERSION, 0, 0, 0, 0, 0, 0, 0];
     head[4..].copy_from_slice(&now.to_be_bytes());
     let mut server = [0; OWN_SERVER_COOKIE_BYTES];
@@ -179,7 +194,12 @@ fn make_server_cookie(secret: &[u8; 16], cookie: &[u8; CLIENT_COOKIE_BYTES], cli
 }
 
 /// Hash of a server cookie (RFC 9018 section 4.4).
-fn hash_server_cookie(secret: &[u8; 16], client: &[u8; CLIENT_COOKIE_BYTES], head: &[u8; 8], address: IpAddr) -> [u8; 8] {
+fn hash_server_cookie(
+    secret: &[u8; 16],
+    client: &[u8; CLIENT_COOKIE_BYTES],
+    head: &[u8; 8],
+    address: IpAddr,
+) -> [u8; 8] {
     let mut input = [0; CLIENT_COOKIE_BYTES + 8 + 16];
     input[..CLIENT_COOKIE_BYTES].copy_from_slice(client);
     input[CLIENT_COOKIE_BYTES..16].copy_from_slice(head);

@@ -154,7 +154,10 @@ impl Counters {
         count: u64,
     ) {
         add_to_counter(&self.transports[transport as usize], count);
-        let rcode = COUNTED_RCODES.iter().position(|counted| *counted == rcode).unwrap_or(COUNTED_RCODES.len());
+        let rcode = COUNTED_RCODES
+            .iter()
+            .position(|counted| *counted == rcode)
+            .unwrap_or(COUNTED_RCODES.len());
         add_to_counter(&self.rcodes[rcode], count);
         add_to_counter(&self.sources[source as usize], count);
         match source {

@@ -185,14 +185,17 @@ impl StreamContext {
         if let Some(bytes) = self.service.answer_by_fast_path(message, self.client) {
             return Ok(AnswerWithPermit { bytes, turn });
         }
-        let waiting = match self.service.dispatch_message(message, self.client, TransportKind::Request) {
-            MessageDispatch::Silence(reason) => return Err(reason),
-            MessageDispatch::Transfer(_) => return Err("zone transfers need TCP"),
-            MessageDispatch::Now(bytes, _) => return Ok(AnswerWithPermit { bytes, turn }),
-            MessageDispatch::WouldBlock(waiting) => waiting,
-        };
+        let waiting =
+            match self.service.dispatch_message(message, self.client, TransportKind::Request) {
+                MessageDispatch::Silence(reason) => return Err(reason),
+                MessageDispatch::Transfer(_) => return Err("zone transfers need TCP"),
+                MessageDispatch::Now(bytes, _) => return Ok(AnswerWithPermit { bytes, turn }),
+                MessageDispatch::WouldBlock(waiting) => waiting,
+            };
         match waiting.start(self.waiting.clone().try_acquire_owned().ok(), &self.shutdown) {
-            QueryStartOutcome::Now(finished) => Ok(AnswerWithPermit { bytes: finished.into_response().0, turn }),
+            QueryStartOutcome::Now(finished) => {
+                Ok(AnswerWithPermit { bytes: finished.into_response().0, turn })
+            }
             QueryStartOutcome::Later(answering) => {
                 drop(turn);
                 let (bytes, _) = answering.await.into_response();

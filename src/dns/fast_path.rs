@@ -147,7 +147,8 @@ pub(super) fn try_fast_path_at<const CAPACITY: usize>(
     let data = look_up_in_page(page, query, cut, first);
     // A light copy is sure only of the records right below its apex. Other names need more buckets (N12).
     if page.is_light_copy() {
-        let is_entry = cut == 1 && matches!((first, &data), (Some(Some(_)), PageLookupResult::Records(_)));
+        let is_entry =
+            cut == 1 && matches!((first, &data), (Some(Some(_)), PageLookupResult::Records(_)));
         if !(is_entry && page.has_data_for_owner(query.path.owner(0, 1))) {
             return FastPathOutcome::Unsupported;
         }
@@ -159,10 +160,15 @@ pub(super) fn try_fast_path_at<const CAPACITY: usize>(
         PageLookupResult::Unsupported => return FastPathOutcome::Unsupported,
     };
     // The servers of a delegated zone are asked for clients that want recursion.
-    if recursive && query.header[2] & FLAG_RD != 0 && matches!(data, PageLookupResult::Elsewhere(..)) {
+    if recursive
+        && query.header[2] & FLAG_RD != 0
+        && matches!(data, PageLookupResult::Elsewhere(..))
+    {
         return FastPathOutcome::Unsupported;
     }
-    let Some(len) = write_answer(query, at, data, rcode, buffer) else { return FastPathOutcome::TooLong };
+    let Some(len) = write_answer(query, at, data, rcode, buffer) else {
+        return FastPathOutcome::TooLong;
+    };
     // Only the built-in page of `localhost.` has no id.
     let is_made = page.meta().id == Id::ZERO;
     let source = if is_made { Source::Special } else { Source::Page };
@@ -401,7 +407,12 @@ impl<const CAPACITY: usize> AnswerWriter<'_, CAPACITY> {
 
     /// Appends prebuilt records. Their owner is the queried name, or the name that the pointer leads to.
     #[inline(always)]
-    fn write_records(&mut self, set: Prebuilt<'_>, owner: Option<[u8; 2]>, ttl_max: u32) -> Option<()> {
+    fn write_records(
+        &mut self,
+        set: Prebuilt<'_>,
+        owner: Option<[u8; 2]>,
+        ttl_max: u32,
+    ) -> Option<()> {
         let mut start = self.at;
         self.push(set.records)?;
         if owner.is_none() && ttl_max >= UNTRUSTED_PATH_TTL {

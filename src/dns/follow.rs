@@ -10,8 +10,8 @@ use std::{iter::successors, pin::Pin, time::Duration};
 
 use tokio::time::{sleep, timeout_at};
 
-pub(crate) use self::recursion::ServerPageFetcher;
 use self::recursion::RecursionContext;
+pub(crate) use self::recursion::ServerPageFetcher;
 use super::{
     Answer, Rcode, Resolver, View, Wanted,
     answer::{
@@ -62,7 +62,12 @@ pub(crate) fn follow_aliases<'a, 'v: 'a>(
     let is_forwarded = begun.outside.is_some_and(|name| name.wire() == wanted.name.wire())
         && !Referral::is_in_answer(&begun, &wanted.name);
     if !is_forwarded {
-        return follow_aliases_within_limits(view, begun, wanted, RecursionContext::new(outside, pages, deadline));
+        return follow_aliases_within_limits(
+            view,
+            begun,
+            wanted,
+            RecursionContext::new(outside, pages, deadline),
+        );
     }
     // Most names are in no page, and lead to none. Their future is small, and the resolver has a deadline.
     Box::pin(async move {
@@ -86,8 +91,13 @@ fn follow_aliases_within_limits<'a, 'v: 'a>(
     wanted: Wanted,
     recursion: RecursionContext<'a>,
 ) -> AnswerFuture<'a, 'v> {
-    let chase =
-        AliasFollower { view, wanted, outside: recursion.resolver, answer: begun, passed: Vec::new() };
+    let chase = AliasFollower {
+        view,
+        wanted,
+        outside: recursion.resolver,
+        answer: begun,
+        passed: Vec::new(),
+    };
     Box::pin(chase.run(recursion))
 }
 
@@ -206,9 +216,15 @@ impl<'v, 'o> AliasFollower<'v, 'o> {
     }
 
     /// Adds what was found for `name`, by the servers of `zone` if they have no other.
-    fn add_step_answer(&mut self, mut found: Answer<'static>, name: &QueryName, zone: Option<&QueryName>) {
+    fn add_step_answer(
+        &mut self,
+        mut found: Answer<'static>,
+        name: &QueryName,
+        zone: Option<&QueryName>,
+    ) {
         let Wanted { name: asked, qtype, .. } = &self.wanted;
-        let back = strip_overridden_records(self.view, &mut found, name, *qtype, self.outside, zone);
+        let back =
+            strip_overridden_records(self.view, &mut found, name, *qtype, self.outside, zone);
         found.add_hidden_name_error(self.view, name);
         let begun = std::mem::take(&mut self.answer);
         self.answer = match self.passed.is_empty() && name.wire() == asked.wire() {
@@ -313,7 +329,8 @@ fn retain_only_aliases(answer: &mut Answer<'_>, asked: &QueryName, aliases: &[Qu
         // The alias itself, or one made by a DNAME above it.
         let is_signed_dname = |rdata: &[u8]| rdata.starts_with(&RecordType::DNAME.0.to_be_bytes());
         let is_dname = part.rtype == RecordType::DNAME
-            || part.rtype == RecordType::RRSIG && part.iter().any(|record| is_signed_dname(record.rdata));
+            || part.rtype == RecordType::RRSIG
+                && part.iter().any(|record| is_signed_dname(record.rdata));
         aliases.iter().any(|name| name.cut_at(&owner).is_some_and(|label| label == 0 || is_dname))
     });
     answer.authority.clear();

@@ -209,7 +209,11 @@ impl Forward {
     }
 
     /// Queries authoritative servers whose zone is unknown, and follows no referral.
-    async fn query_authoritative_servers(&self, wanted: &Wanted, servers: &[SocketAddr]) -> Answer<'static> {
+    async fn query_authoritative_servers(
+        &self,
+        wanted: &Wanted,
+        servers: &[SocketAddr],
+    ) -> Answer<'static> {
         let scope = server_set_id(&Id::ZERO, servers);
         let zone = DelegatedZone { name: QueryName::ROOT, scope, digests: Vec::new() };
         let cached = self.current_network().find_cached_zone_answer(wanted, &zone);
@@ -371,7 +375,8 @@ impl ZoneResolver for Forward {
     ) -> BoxFuture<'a, Result<Answer<'static>, ZoneError>> {
         Box::pin(async move {
             loop {
-                if let Some(result) = self.current_network().query_zone(wanted, zone, servers, queries).await
+                if let Some(result) =
+                    self.current_network().query_zone(wanted, zone, servers, queries).await
                 {
                     return result;
                 }

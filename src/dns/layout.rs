@@ -56,7 +56,8 @@ pub(super) fn has_type(message: &[u8], at: usize, rtype: RecordType) -> bool {
 /// Position of the options in a message's first OPT. The message may end before them.
 pub(super) fn find_edns_options(message: &[u8]) -> Option<Range<usize>> {
     let mut at = question_end(message)?;
-    let counts = [ANCOUNT_OFFSET, NSCOUNT_OFFSET, ARCOUNT_OFFSET].map(|counter| u32::from(read_record_count(message, counter)));
+    let counts = [ANCOUNT_OFFSET, NSCOUNT_OFFSET, ARCOUNT_OFFSET]
+        .map(|counter| u32::from(read_record_count(message, counter)));
     for _ in 0..counts.iter().sum::<u32>() {
         let (_, end) = ttl_at(message, at)?;
         if has_type(message, at, RecordType::OPT) {

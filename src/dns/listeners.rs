@@ -27,7 +27,7 @@ use super::{
     encrypted::{self, Encrypted, Handshaker, TcpProtocol, Tls, doq::QuicListener},
     shutdown::ShutdownSignal,
     stream::StreamListener,
-    workers::{self, WorkerContext, UdpWorkers},
+    workers::{self, UdpWorkers, WorkerContext},
 };
 use crate::{
     limits::{
@@ -166,7 +166,8 @@ impl Listeners {
 /// Gives each worker a socket of every address. If systemd passed fewer or more sockets than there are
 /// workers, they are assigned in turn.
 fn assign_sockets_to_workers(udp: Vec<Vec<UdpSocket>>) -> io::Result<Vec<Vec<UdpSocket>>> {
-    let mut workers: Vec<Vec<UdpSocket>> = (0..workers::worker_count()).map(|_| Vec::new()).collect();
+    let mut workers: Vec<Vec<UdpSocket>> =
+        (0..workers::worker_count()).map(|_| Vec::new()).collect();
     for (n, sockets) in udp.into_iter().enumerate() {
         let first = if sockets.len() == 1 { n } else { 0 };
         for (m, socket) in sockets.into_iter().enumerate() {
@@ -205,7 +206,8 @@ impl Serving {
     /// [`DNS_FAREWELL`]. Returns when all sockets are closed.
     pub async fn shutdown(mut self) {
         drop(self.stop);
-        let _ = timeout(DNS_FAREWELL + DNS_FAREWELL_SENDING, self.workers.wait_until_finished()).await;
+        let _ =
+            timeout(DNS_FAREWELL + DNS_FAREWELL_SENDING, self.workers.wait_until_finished()).await;
         drop(self.workers);
         while self.tasks.join_next().await.is_some() {}
     }

@@ -89,7 +89,9 @@ impl<'v> Answer<'v> {
                 break;
             }
             if search.passed.len() >= CNAME_CHAIN_MAX {
-                search.answer.add_extended_error(EDE_OTHER, "the chain of aliases (CNAME) is too long");
+                search
+                    .answer
+                    .add_extended_error(EDE_OTHER, "the chain of aliases (CNAME) is too long");
                 break;
             }
             search.passed.push(target);
@@ -184,7 +186,11 @@ impl<'v> LookupState<'v> {
                 if !page.meta().fresh {
                     self.stale = self.stale.or(Some(page));
                 }
-                if page.is_light_copy() { self.descend_light_copy(&at) } else { self.descend_labels(&at) }
+                if page.is_light_copy() {
+                    self.descend_light_copy(&at)
+                } else {
+                    self.descend_labels(&at)
+                }
             }
             Authority::Missing(label, id, trouble) => {
                 let real = suffix::strip(name).unwrap_or(*name);
@@ -223,7 +229,8 @@ impl<'v> LookupState<'v> {
     fn answer_outside_pages(&mut self, name: &QueryName) {
         let own = self.view.local_overrides();
         // A name with an address exists, if on this machine alone.
-        let unless_own = |rcode| if own.contains_name(name.wire()) { Rcode::NOERROR } else { rcode };
+        let unless_own =
+            |rcode| if own.contains_name(name.wire()) { Rcode::NOERROR } else { rcode };
         if let Some(real) = suffix::strip(name) {
             // Names below the suffix are never forwarded.
             let zone = name.suffix(real.labels());
@@ -265,7 +272,8 @@ impl<'v> LookupState<'v> {
             self.answer.source = Source::Override;
             self.stale = None;
         }
-        let part = |rdata: &Vec<u8>| Part::made(self.record_owner(name), rtype, OWN_NAME_TTL, rdata);
+        let part =
+            |rdata: &Vec<u8>| Part::made(self.record_owner(name), rtype, OWN_NAME_TTL, rdata);
         let parts: Vec<Part<'v>> = rdata.iter().map(part).collect();
         self.answer.answer.extend(parts);
     }
@@ -335,7 +343,11 @@ impl<'v> LookupState<'v> {
     }
 
     /// Step 3a: the name exists, or a wildcard matches it.
-    fn answer_matched_name(&mut self, at: &PagePosition<'v, '_>, node: PackedName<'v>) -> Option<QueryName> {
+    fn answer_matched_name(
+        &mut self,
+        at: &PagePosition<'v, '_>,
+        node: PackedName<'v>,
+    ) -> Option<QueryName> {
         let follows = ![RecordType::CNAME, RecordType::ANY].contains(&self.qtype);
         if !(node.is_alias() && follows) {
             self.answer_queried_type(at, Some(node));
@@ -372,7 +384,9 @@ impl<'v> LookupState<'v> {
     fn forward_root_dnskey(&mut self, at: &PagePosition<'v, '_>) {
         let is_root = at.name.labels() == 0 && at.page.meta().name.is_root();
         let is_public = match self.qtype {
-            RecordType::NS | RecordType::SOA => at.page.provenance() == PageProvenance::Demonstration,
+            RecordType::NS | RecordType::SOA => {
+                at.page.provenance() == PageProvenance::Demonstration
+            }
             qtype => qtype == RecordType::DNSKEY,
         };
         if is_root && is_public && self.passed.is_empty() {
@@ -381,7 +395,11 @@ impl<'v> LookupState<'v> {
     }
 
     /// Answers ANY with one record set, the smallest (RFC 8482 section 4.1).
-    fn answer_any_query(&mut self, at: &PagePosition<'v, '_>, node: Option<PackedName<'v>>) -> bool {
+    fn answer_any_query(
+        &mut self,
+        at: &PagePosition<'v, '_>,
+        node: Option<PackedName<'v>>,
+    ) -> bool {
         let sets = node.into_iter().flat_map(PackedName::sets);
         let smallest = sets.min_by_key(|set| set.records.len());
         smallest.inspect(|set| self.push_answer(at, *set)).is_some()
@@ -402,7 +420,12 @@ impl<'v> LookupState<'v> {
     }
 
     /// Step 3b: answers with a referral, and with glue from this page (RFC 1034 section 4.3.2).
-    fn answer_with_referral(&mut self, at: &PagePosition<'v, '_>, label: usize, node: PackedName<'v>) {
+    fn answer_with_referral(
+        &mut self,
+        at: &PagePosition<'v, '_>,
+        label: usize,
+        node: PackedName<'v>,
+    ) {
         self.is_authentic = false;
         if self.passed.is_empty() {
             self.answer.authoritative = false;

@@ -63,7 +63,8 @@ const FLAG_SUBTREE_ALIAS: u8 = 4;
 const FLAG_LINK: u8 = 8;
 /// Flag: the link is ratified but not sealed yet, so its TTL is capped.
 const FLAG_SOFT_LINK: u8 = 16;
-const ALL_FLAGS: u8 = FLAG_DELEGATION | FLAG_ALIAS | FLAG_SUBTREE_ALIAS | FLAG_LINK | FLAG_SOFT_LINK;
+const ALL_FLAGS: u8 =
+    FLAG_DELEGATION | FLAG_ALIAS | FLAG_SUBTREE_ALIAS | FLAG_LINK | FLAG_SOFT_LINK;
 
 impl<'v> PackedName<'v> {
     /// Packs the records of `owner`. TTLs are capped at `ttl_cap` seconds.
@@ -148,7 +149,11 @@ impl<'v> PackedName<'v> {
             let len = u32::from_be_bytes([head[4], head[5], head[6], head[7]]) as usize;
             let (records, after) = after.split_at_checked(len)?;
             rest = after;
-            Some(Prebuilt { rtype: RecordType(read_be16(head, 0)), count: read_be16(head, 2), records })
+            Some(Prebuilt {
+                rtype: RecordType(read_be16(head, 0)),
+                count: read_be16(head, 2),
+                records,
+            })
         })
     }
 

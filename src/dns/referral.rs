@@ -55,7 +55,11 @@ impl Referral {
     }
 
     /// Takes a page's referral out of the answer to a query for `asked`.
-    pub(crate) fn take_from_answer(view: &View, answer: &mut Answer<'_>, asked: &QueryName) -> Option<Referral> {
+    pub(crate) fn take_from_answer(
+        view: &View,
+        answer: &mut Answer<'_>,
+        asked: &QueryName,
+    ) -> Option<Referral> {
         let referral = Referral::from_answer(view, answer, asked, None)?;
 
         answer.authority.clear();
@@ -117,11 +121,16 @@ impl Referral {
             scope.extend_from_slice(digest);
         }
 
-        let aliases = std::iter::successors(Some(*asked), |name| find_alias_target(answer, name, asked));
+        let aliases =
+            std::iter::successors(Some(*asked), |name| find_alias_target(answer, name, asked));
         let above = parent.map_or(Id::ZERO, |parent| parent.zone.scope);
         Some(Referral {
             name: aliases.take(answer.answer.len() + 1).last()?,
-            zone: DelegatedZone { name: zone, scope: Id::hash(&[above.as_bytes(), &scope]), digests },
+            zone: DelegatedZone {
+                name: zone,
+                scope: Id::hash(&[above.as_bytes(), &scope]),
+                digests,
+            },
             targets,
             is_truncated,
             depth: parent.map_or(0, |parent| parent.depth + 1),
@@ -250,7 +259,11 @@ pub(super) fn extract_addresses<'a, 'v: 'a>(
 }
 
 /// The target of the alias at `name`, in an answer to a query for `asked`.
-pub(crate) fn find_alias_target(found: &Answer<'_>, name: &QueryName, asked: &QueryName) -> Option<QueryName> {
+pub(crate) fn find_alias_target(
+    found: &Answer<'_>,
+    name: &QueryName,
+    asked: &QueryName,
+) -> Option<QueryName> {
     let is_its = |part: &&Part<'_>| {
         let owner = part.owner.as_deref().unwrap_or(asked.wire());
         part.rtype == RecordType::CNAME && owner == name.wire()

@@ -26,7 +26,7 @@ use crate::{
 mod long;
 
 pub(super) use long::COMPRESSED_NAMES_MAX;
-use long::{RawQuestionSection, SHORT_RECORDS_MAX, RecordSection};
+use long::{RawQuestionSection, RecordSection, SHORT_RECORDS_MAX};
 
 const HEADER_BYTES: usize = 12;
 /// Octets of an OPT without options.
@@ -196,8 +196,15 @@ impl DnsResponse {
         let question = (raw, asked.as_ref());
         let edns = self.edns.as_ref();
         let written = match self.is_long {
-            true => emit_message(&self.metadata, question, sections.map(|records| RecordSection(records)), edns),
-            false => emit_message(&self.metadata, question, sections.map(|records| records.iter()), edns),
+            true => emit_message(
+                &self.metadata,
+                question,
+                sections.map(|records| RecordSection(records)),
+                edns,
+            ),
+            false => {
+                emit_message(&self.metadata, question, sections.map(|records| records.iter()), edns)
+            }
         };
         written.unwrap_or_default()
     }
@@ -286,8 +293,9 @@ fn pad_message(bytes: &mut Vec<u8>, options: usize) {
 /// Octets of the options, if they end with padding.
 fn padded_options_len(edns: &Edns) -> Option<usize> {
     let options = edns.options().as_ref();
-    matches!(options.last(), Some((_, Unknown(PADDING_OPTION, _))))
-        .then(|| options.iter().map(|(_, option)| OPTION_HEADER_BYTES + usize::from(option.len())).sum())
+    matches!(options.last(), Some((_, Unknown(PADDING_OPTION, _)))).then(|| {
+        options.iter().map(|(_, option)| OPTION_HEADER_BYTES + usize::from(option.len())).sum()
+    })
 }
 
 /// Upper bound of the octets that these records take.

@@ -15,7 +15,9 @@ use foldhash::quality::RandomState;
 use super::{
     Rcode,
     batch::Room,
-    fast_path::{CookieOption, HEADER_BYTES, EMPTY_OPT_BYTES, SimpleQuery, Written, begins_with_cookie},
+    fast_path::{
+        CookieOption, EMPTY_OPT_BYTES, HEADER_BYTES, SimpleQuery, Written, begins_with_cookie,
+    },
     source::Source,
     view::BatchLookup,
     wire,
@@ -124,7 +126,8 @@ impl ResponseCache {
         buffer: &mut Room,
     ) -> Option<Written> {
         let key = ResponseCacheKey::for_query(query, &self.hasher)?;
-        let held = self.slots[self.find_slot_for_key(&key)].as_ref().filter(|held| now < held.until)?;
+        let held =
+            self.slots[self.find_slot_for_key(&key)].as_ref().filter(|held| now < held.until)?;
         let cookie = query.opt.as_ref().and_then(|opt| opt.response_cookie());
         let len = held.wire().len() + cookie.map_or(0, |cookie| cookie.len());
         if len > query.answer_size_limit() {
@@ -143,7 +146,9 @@ impl ResponseCache {
         let has_question = wire.len() >= HEADER_BYTES + query.raw.len();
         let ttl = u64::from(wire::smallest_ttl(wire));
         let is_whole = wire.get(2).is_some_and(|flags| flags & FLAG_TC == 0) && ttl > 1;
-        let Some(key) = ResponseCacheKey::for_query(query, &self.hasher).filter(|_| has_question && is_whole) else {
+        let Some(key) =
+            ResponseCacheKey::for_query(query, &self.hasher).filter(|_| has_question && is_whole)
+        else {
             return;
         };
         let Some((wire, options)) = strip_cookie(wire, query) else { return };
@@ -334,7 +339,9 @@ mod tests {
         if let (Some(cookie), Some(opt)) = (cookie, &mut simple.opt) {
             opt.set_response_cookie(&cookie);
         }
-        replies.write_cached_response(&simple, now, &mut buffer).map(|written| buffer[..written.len].to_vec())
+        replies
+            .write_cached_response(&simple, now, &mut buffer)
+            .map(|written| buffer[..written.len].to_vec())
     }
 
     fn keep(replies: &mut ResponseCache, query: &[u8], wire: &[u8], now: u64) {
@@ -364,7 +371,13 @@ mod tests {
         long[ttl] = 60;
         keep(&mut replies, &asked, &long, 0);
         let found = |now| find(&replies, &other, now).map(|reply| reply[ttl]);
-        let ttls = [MICROS_PER_SECOND - 1, 3 * MICROS_PER_SECOND, 6 * MICROS_PER_SECOND - 1, 6 * MICROS_PER_SECOND].map(found);
+        let ttls = [
+            MICROS_PER_SECOND - 1,
+            3 * MICROS_PER_SECOND,
+            6 * MICROS_PER_SECOND - 1,
+            6 * MICROS_PER_SECOND,
+        ]
+        .map(found);
         assert_eq!(ttls, [Some(60), Some(57), Some(55), None]);
     }
 

@@ -44,10 +44,12 @@ mod signed;
 mod waiting;
 
 use face::Face;
-pub(crate) use signed::{ParsedMessage, QueryingCredential, MessageRoute, SignedMessageHandler, TsigParseResult};
+pub(crate) use signed::{
+    MessageRoute, ParsedMessage, QueryingCredential, SignedMessageHandler, TsigParseResult,
+};
 use waiting::PendingQuery;
-pub(super) use waiting::{PendingResponseFuture, CompletedResponse, QueryStartOutcome};
-pub(crate) use waiting::{SignedMessageJob, JobResult, PendingWork};
+pub(super) use waiting::{CompletedResponse, PendingResponseFuture, QueryStartOutcome};
+pub(crate) use waiting::{JobResult, PendingWork, SignedMessageJob};
 
 #[doc(hidden)]
 pub use super::resolver::Resolver as Outside;
@@ -188,7 +190,9 @@ impl Service {
         {
             return Reply::Now(answer);
         }
-        self.dispatch_message(message, client, TransportKind::Call).into_reply().unwrap_or(Reply::Silence)
+        self.dispatch_message(message, client, TransportKind::Call)
+            .into_reply()
+            .unwrap_or(Reply::Silence)
     }
 
     /// Does the same as [`Service::reply`], for transports that can carry a zone transfer.
@@ -207,13 +211,20 @@ impl Service {
     pub async fn outside(&self, message: &[u8], client: Client) -> Vec<u8> {
         match self.dispatch_message(message, client, TransportKind::Call) {
             MessageDispatch::Now(answer, _) => answer,
-            MessageDispatch::WouldBlock(waiting) => waiting.run_without_limits().await.into_response().0,
+            MessageDispatch::WouldBlock(waiting) => {
+                waiting.run_without_limits().await.into_response().0
+            }
             MessageDispatch::Silence(_) | MessageDispatch::Transfer(_) => Vec::new(),
         }
     }
 
     /// Parses a message, and answers it if that needs no waiting.
-    pub(super) fn dispatch_message(&self, message: &[u8], client: Client, via: TransportKind) -> MessageDispatch {
+    pub(super) fn dispatch_message(
+        &self,
+        message: &[u8],
+        client: Client,
+        via: TransportKind,
+    ) -> MessageDispatch {
         let from = SocketAddr::new(client.address, 0);
         let protocol = match client.transport {
             Transport::Udp => Protocol::Udp,
@@ -243,8 +254,12 @@ impl Service {
             (MessageRoute::Query, Some(request)) if is_plain => {
                 Face::answer_now(self, request, client.transport).ok_or(PendingWork::Query)
             }
-            (MessageRoute::Query, _) => self.try_respond_now(&query, &exchange).map(write).ok_or(PendingWork::Query),
-            (MessageRoute::Answer(answer), _) => Ok(write(self.build_and_count_response(&query, &answer, &exchange))),
+            (MessageRoute::Query, _) => {
+                self.try_respond_now(&query, &exchange).map(write).ok_or(PendingWork::Query)
+            }
+            (MessageRoute::Answer(answer), _) => {
+                Ok(write(self.build_and_count_response(&query, &answer, &exchange)))
+            }
             (MessageRoute::Wait(work), _) => Err(work),
             (MessageRoute::TooLong, _) => return self.send_client_to_tcp(&query, &exchange),
             (MessageRoute::Transfer(transfer), _) => {
@@ -255,12 +270,18 @@ impl Service {
 
         match response {
             Ok((bytes, source)) => MessageDispatch::Now(bytes, source),
-            Err(work) => MessageDispatch::WouldBlock(PendingQuery::new(self.clone(), &query, exchange, work)),
+            Err(work) => {
+                MessageDispatch::WouldBlock(PendingQuery::new(self.clone(), &query, exchange, work))
+            }
         }
     }
 
     /// Takes a common query for a name outside the pages. It is likely to wait, so no answer is looked for first.
-    pub(super) fn defer_forwarded_query(&self, simple: &SimpleQuery<'_>, client: Client) -> Box<PendingQuery> {
+    pub(super) fn defer_forwarded_query(
+        &self,
+        simple: &SimpleQuery<'_>,
+        client: Client,
+    ) -> Box<PendingQuery> {
         let exchange = self.new_request_context(simple.header, client);
         PendingQuery::new(self.clone(), &simple.to_query(), exchange, PendingWork::Query)
     }
@@ -361,7 +382,13 @@ impl Service {
         self.servfail_for_message(message, client, EDE_NOT_READY, STOPPING_TEXT)
     }
 
-    fn servfail_for_message(&self, message: &[u8], client: Client, code: u16, text: &'static str) -> Vec<u8> {
+    fn servfail_for_message(
+        &self,
+        message: &[u8],
+        client: Client,
+        code: u16,
+        text: &'static str,
+    ) -> Vec<u8> {
         let exchange = self.new_request_context(message, client);
         let query = Query::read(message);
         query.map_or_else(Vec::new, |query| self.servfail_for_query(&query, &exchange, code, text))
@@ -384,7 +411,9 @@ impl Service {
     fn try_respond_now(&self, query: &Query<'_>, exchange: &RequestContext) -> Option<DnsResponse> {
         let view = exchange.view_for_query(self.0.views.load_full());
         let mut answer = self.answer_from_view(&view, query, exchange);
-        if (view.is_hosts_file_pending() && answer.needs_hosts_file()) || self.may_missing_page_arrive(&answer, query) {
+        if (view.is_hosts_file_pending() && answer.needs_hosts_file())
+            || self.may_missing_page_arrive(&answer, query)
+        {
             return None;
         }
 
@@ -402,7 +431,9 @@ impl Service {
     /// The response to a query, however long it takes.
     async fn resolve_query(&self, query: &Query<'_>, exchange: &RequestContext) -> DnsResponse {
         let mut view = exchange.view_for_query(self.0.views.load_full());
-        if view.is_hosts_file_pending() && self.answer_from_view(&view, query, exchange).needs_hosts_file() {
+        if view.is_hosts_file_pending()
+            && self.answer_from_view(&view, query, exchange).needs_hosts_file()
+        {
             view = exchange.view_for_query(Box::pin(self.wait_for_hosts_file()).await);
         }
 
@@ -416,7 +447,9 @@ impl Service {
                     let left = if begun.lacking.is_none() { pages_left } else { 0 };
                     let answer = self.resolve_outside_pages(&view, begun, query, exchange).await;
                     match self.check_for_missing_page(answer, query, left) {
-                        Ok(answer) => return self.build_and_count_response(query, &answer, exchange),
+                        Ok(answer) => {
+                            return self.build_and_count_response(query, &answer, exchange);
+                        }
                         Err(awaited) => awaited,
                     }
                 }
@@ -485,7 +518,8 @@ impl Service {
         query: &Query<'_>,
         exchange: &RequestContext,
     ) -> Answer<'v> {
-        let pages = self.0.fetch.as_deref().map(|fetch| ServerPageFetcher { fetch, views: &self.0.views });
+        let pages =
+            self.0.fetch.as_deref().map(|fetch| ServerPageFetcher { fetch, views: &self.0.views });
         let following = match self.query_to_forward(&answer, query, exchange) {
             Some((outside, wanted)) => follow::follow_aliases(view, answer, wanted, outside, pages),
             None => return self.fail_alias_loop(answer, query),
@@ -587,7 +621,11 @@ impl Service {
     }
 
     /// The answer to a query that its EDNS options alone decide.
-    fn answer_from_edns_options(&self, query: &Query<'_>, client: Client) -> Option<Answer<'static>> {
+    fn answer_from_edns_options(
+        &self,
+        query: &Query<'_>,
+        client: Client,
+    ) -> Option<Answer<'static>> {
         let edns = query.edns.filter(|_| matches!(query.fault, None | Some(Fault::Questions)))?;
         if edns.keepalive == Keepalive::Malformed && client.transport.has_keepalive() {
             let text = "edns-tcp-keepalive must have no data in a query";
@@ -613,12 +651,19 @@ impl Service {
     }
 
     /// Makes the response to a query, and counts it.
-    fn build_and_count_response(&self, query: &Query<'_>, answer: &Answer<'_>, exchange: &RequestContext) -> DnsResponse {
+    fn build_and_count_response(
+        &self,
+        query: &Query<'_>,
+        answer: &Answer<'_>,
+        exchange: &RequestContext,
+    ) -> DnsResponse {
         let RequestContext { client, arrival, .. } = *exchange;
         let options = self.options(query, client);
         let response = DnsResponse::new(query, answer, client.transport, &options)
             // A credential reads its page whether or not the page is trusted.
-            .with_ad_flag(answer.has_ad_flag(query, exchange.wants_ad) && exchange.reader.is_none());
+            .with_ad_flag(
+                answer.has_ad_flag(query, exchange.wants_ad) && exchange.reader.is_none(),
+            );
         if let Some(observer) = &self.0.observer {
             observer.record_answer(query, answer, client, response.is_truncated(), arrival);
         }

@@ -71,7 +71,9 @@ impl Special {
         let record = special_record_at(name, zone == 0 && *rule != SpecialZoneKind::Absent, qtype);
         let exists = match rule {
             SpecialZoneKind::Absent => false,
-            SpecialZoneKind::Empty | SpecialZoneKind::Unsigned => zone == 0 || is_loopback_reverse_name(name),
+            SpecialZoneKind::Empty | SpecialZoneKind::Unsigned => {
+                zone == 0 || is_loopback_reverse_name(name)
+            }
             SpecialZoneKind::Bare => true,
         };
         let rcode = if exists { Rcode::NOERROR } else { Rcode::NXDOMAIN };
@@ -85,8 +87,9 @@ pub(super) const HOME_DOMAINS: [&str; 5] = ["corp", "home", "internal", "lan", "
 /// The special zones that the resolver of a home or company network answers itself: `home.arpa.` and the reverse zones
 /// of private, shared and link-local addresses.
 pub(crate) fn local_network_zones() -> impl Iterator<Item = Name> {
-    let zones =
-        ZONES.keys().filter(|zone| LOCAL_NETWORK_SUFFIXES.iter().any(|above| zone.ends_with(&name_to_wire(above))));
+    let zones = ZONES.keys().filter(|zone| {
+        LOCAL_NETWORK_SUFFIXES.iter().any(|above| zone.ends_with(&name_to_wire(above)))
+    });
     zones.filter_map(|zone| Name::from_wire(zone).ok())
 }
 
@@ -109,9 +112,15 @@ pub fn soa() -> Vec<u8> {
 }
 
 /// The record at this name, if there is one.
-fn special_record_at(name: &QueryName, is_apex: bool, qtype: RecordType) -> Option<(RecordType, Vec<u8>)> {
+fn special_record_at(
+    name: &QueryName,
+    is_apex: bool,
+    qtype: RecordType,
+) -> Option<(RecordType, Vec<u8>)> {
     let is = |wanted: RecordType| qtype == wanted || qtype == RecordType::ANY;
-    if LOOPBACK_REVERSE_NAMES.iter().any(|loopback| **loopback == *name.wire()) && is(RecordType::PTR) {
+    if LOOPBACK_REVERSE_NAMES.iter().any(|loopback| **loopback == *name.wire())
+        && is(RecordType::PTR)
+    {
         Some((RecordType::PTR, apex::SERVER.to_vec()))
     } else if is_apex && is(RecordType::SOA) {
         Some((RecordType::SOA, soa()))
@@ -142,10 +151,14 @@ const INVALID_REASON: &str = "names below invalid. never exist (RFC 6761 section
 const TEST_REASON: &str = "names below test. are not in the public DNS (RFC 6761 section 6.2)";
 const ALT_REASON: &str = "names below alt. are not in the DNS (RFC 9476 section 2)";
 const HOME_ARPA_REASON: &str = "names below home.arpa. belong to the local home network (RFC 8375)";
-const SERVICE_ARPA_REASON: &str = "names below service.arpa. belong to the local network (RFC 9665)";
-const RESOLVER_ARPA_REASON: &str = "this server advertises no encrypted DNS resolver (RFC 9462 section 4)";
-const CANARY_REASON: &str = "this name is blocked so that browsers use djdns, not their own secure DNS";
-const PRIVATE_ADDRESS_REASON: &str = "private or reserved address: no public reverse name (RFC 6303)";
+const SERVICE_ARPA_REASON: &str =
+    "names below service.arpa. belong to the local network (RFC 9665)";
+const RESOLVER_ARPA_REASON: &str =
+    "this server advertises no encrypted DNS resolver (RFC 9462 section 4)";
+const CANARY_REASON: &str =
+    "this name is blocked so that browsers use djdns, not their own secure DNS";
+const PRIVATE_ADDRESS_REASON: &str =
+    "private or reserved address: no public reverse name (RFC 6303)";
 const CGNAT_ADDRESS_REASON: &str = "carrier-grade NAT address: no public reverse name (RFC 7793)";
 
 /// Special zones with a rule of their own.
@@ -203,9 +216,13 @@ type ZoneKindAndReason = (SpecialZoneKind, &'static str);
 /// All special zones by their names in wire form.
 static ZONES: LazyLock<HashMap<Box<[u8]>, ZoneKindAndReason, RandomState>> = LazyLock::new(|| {
     let named = NAMED_ZONES.into_iter().map(|(zone, rule, why)| (name_to_wire(zone), (rule, why)));
-    let reverse = REVERSE_ZONES.into_iter().map(|zone| (name_to_wire(zone), (SpecialZoneKind::Empty, PRIVATE_ADDRESS_REASON)));
+    let reverse = REVERSE_ZONES
+        .into_iter()
+        .map(|zone| (name_to_wire(zone), (SpecialZoneKind::Empty, PRIVATE_ADDRESS_REASON)));
     let counted = |range: std::ops::RangeInclusive<u8>, above: &'static str, why| {
-        range.map(move |n| (name_to_wire(&format!("{n}.{above}.in-addr.arpa")), (SpecialZoneKind::Empty, why)))
+        range.map(move |n| {
+            (name_to_wire(&format!("{n}.{above}.in-addr.arpa")), (SpecialZoneKind::Empty, why))
+        })
     };
     let rfc1918 = counted(16..=31, "172", PRIVATE_ADDRESS_REASON);
     let shared = counted(64..=127, "100", CGNAT_ADDRESS_REASON);

@@ -19,9 +19,9 @@ use tokio::{
 use super::{
     Service,
     connection_limit::ConnectionLimit,
-    encrypted::{Handshaker, ClientSession, TcpProtocol, doh},
+    encrypted::{ClientSession, Handshaker, TcpProtocol, doh},
     options::Client,
-    service::{MessageDispatch, CompletedResponse, QueryStartOutcome, TransportKind},
+    service::{CompletedResponse, MessageDispatch, QueryStartOutcome, TransportKind},
     shutdown::ShutdownSignal,
     transfer::Transfer,
 };
@@ -129,7 +129,8 @@ async fn serve_tcp(session: ClientSession, mut stream: TcpStream) {
 
 /// Does the TLS handshake, and serves the connection.
 async fn serve_tls(session: ClientSession, stream: TcpStream, handshaker: Handshaker) {
-    if let Some(stream) = handshaker.accept_tls(stream, handshaker.tls.dot_config(), &session).await {
+    if let Some(stream) = handshaker.accept_tls(stream, handshaker.tls.dot_config(), &session).await
+    {
         let (read, write) = tokio_io::split(stream);
         StreamConnection::new(session, true).serve(read, write).await;
     }
@@ -313,7 +314,10 @@ impl StreamConnection {
             StreamEvent::Resolved(Some(finished)) => self.queue_response(finished),
             StreamEvent::Received(Ok(0)) | StreamEvent::Stopping => self.is_closing = true,
             StreamEvent::Received(Ok(_)) | StreamEvent::Resolved(None) => {}
-            StreamEvent::Written(_) | StreamEvent::Flushed(Err(_)) | StreamEvent::Received(Err(_)) | StreamEvent::Close => {
+            StreamEvent::Written(_)
+            | StreamEvent::Flushed(Err(_))
+            | StreamEvent::Received(Err(_))
+            | StreamEvent::Close => {
                 return ControlFlow::Break(());
             }
         }
@@ -369,7 +373,9 @@ impl StreamConnection {
 
     fn queue_response(&mut self, finished: CompletedResponse) {
         match finished {
-            CompletedResponse::Response(answer, _) => push_with_length_prefix(&mut self.unread, &answer),
+            CompletedResponse::Response(answer, _) => {
+                push_with_length_prefix(&mut self.unread, &answer)
+            }
             CompletedResponse::Transfer(transfer) => self.transfer = Some(transfer),
         }
     }

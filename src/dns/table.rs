@@ -77,7 +77,11 @@ impl PackedNameTable {
     /// An empty table.
     pub(crate) fn new() -> PackedNameTable {
         let empty = NameBucket::from_names(&[]);
-        PackedNameTable { buckets: RadixVec::from_iter([empty]), len: 0, hashing: TableHasher::new() }
+        PackedNameTable {
+            buckets: RadixVec::from_iter([empty]),
+            len: 0,
+            hashing: TableHasher::new(),
+        }
     }
 
     /// Builds a table from packed names. A later one replaces an earlier one with the same owner.
@@ -92,7 +96,10 @@ impl PackedNameTable {
 
     /// Rebuilds a table from the buckets of [`PackedNameTable::buckets`]. `None` when they are invalid: each name must
     /// be in its bucket, and only once.
-    pub(crate) fn from_buckets(seeds: HasherSeeds, buckets: impl Iterator<Item = Bytes>) -> Option<PackedNameTable> {
+    pub(crate) fn from_buckets(
+        seeds: HasherSeeds,
+        buckets: impl Iterator<Item = Bytes>,
+    ) -> Option<PackedNameTable> {
         let hashing = TableHasher::from_seeds(seeds);
         let buckets: RadixVec<NameBucket> = buckets.map(NameBucket).collect();
         let mut len = 0;
@@ -140,7 +147,9 @@ impl PackedNameTable {
 
     /// All names, unordered.
     pub(crate) fn iter(&self) -> impl Iterator<Item = PackedName<'_>> {
-        self.buckets.iter().flat_map(|bucket| bucket.tagged_names().map(|(_, node)| PackedName(node)))
+        self.buckets
+            .iter()
+            .flat_map(|bucket| bucket.tagged_names().map(|(_, node)| PackedName(node)))
     }
 
     /// Inserts a name, or replaces the one with the same owner.
@@ -192,7 +201,9 @@ impl PackedNameTable {
         }
         let end = bucket.end_offset(n);
         let start = end - node.octets().len();
-        bucket.modify_in_place(|octets| PackedName::set_child_count(&mut octets[start..end], children));
+        bucket.modify_in_place(|octets| {
+            PackedName::set_child_count(&mut octets[start..end], children)
+        });
         true
     }
 
@@ -202,8 +213,9 @@ impl PackedNameTable {
         let source = bucket_index(new as u64, new);
         let parted = self.buckets[source].clone();
         let hash = |node: &[u8]| self.hashing.hash(PackedName(node).owner());
-        let (stay, go): (Vec<_>, Vec<_>) =
-            parted.tagged_names().partition(|(_, node)| bucket_index(hash(node), new + 1) == source);
+        let (stay, go): (Vec<_>, Vec<_>) = parted
+            .tagged_names()
+            .partition(|(_, node)| bucket_index(hash(node), new + 1) == source);
         self.buckets[source] = NameBucket::from_names(&stay);
         self.buckets.push(NameBucket::from_names(&go));
     }
@@ -229,7 +241,13 @@ impl<'t> StagedLookup<'t> {
     /// Brings the tags and offsets of a typical bucket into the processor's cache.
     #[inline]
     pub(super) fn prefetch_bucket(&self) {
-        octets::prefetch_first_and_last(&self.bucket.0[..self.bucket.0.len().min(BUCKET_HEADER_BYTES + (1 + END_OFFSET_BYTES) * INITIAL_NAMES_PER_BUCKET)]);
+        octets::prefetch_first_and_last(
+            &self.bucket.0[..self
+                .bucket
+                .0
+                .len()
+                .min(BUCKET_HEADER_BYTES + (1 + END_OFFSET_BYTES) * INITIAL_NAMES_PER_BUCKET)],
+        );
     }
 
     /// Chooses the candidate by its tag.
@@ -241,7 +259,8 @@ impl<'t> StagedLookup<'t> {
             Some(octets) if tags.len() <= 32 => find_tag(octets, self.tag),
             _ => memchr::memchr(self.tag, tags).unwrap_or(tags.len()),
         };
-        self.candidate = (first < tags.len()).then(|| PackedName(name_bytes_at(ends, nodes, first)));
+        self.candidate =
+            (first < tags.len()).then(|| PackedName(name_bytes_at(ends, nodes, first)));
     }
 
     /// Brings the candidate into the processor's cache.
@@ -268,7 +287,8 @@ fn find_tag(octets: &[u8; 32], tag: u8) -> usize {
     for (n, word) in octets.as_chunks().0.iter().enumerate() {
         let differences = u64::from_le_bytes(*word) ^ (ONE_IN_EACH_BYTE * u64::from(tag));
         // Marks the first zero octet, and perhaps later octets. The product gathers the marks in its top octet.
-        let marks = (differences.wrapping_sub(ONE_IN_EACH_BYTE) & !differences) >> 7 & ONE_IN_EACH_BYTE;
+        let marks =
+            (differences.wrapping_sub(ONE_IN_EACH_BYTE) & !differences) >> 7 & ONE_IN_EACH_BYTE;
         bits |= ((marks.wrapping_mul(0x0102_0408_1020_4080) >> 56) as u32) << (8 * n);
     }
     bits.trailing_zeros() as usize
@@ -310,7 +330,8 @@ fn hash_tag(hash: u64) -> u8 {
 impl NameBucket {
     fn from_names(nodes: &[(u8, &[u8])]) -> NameBucket {
         let octets: usize = nodes.iter().map(|(_, node)| node.len()).sum();
-        let mut bytes = Vec::with_capacity(BUCKET_HEADER_BYTES + nodes.len() * (1 + END_OFFSET_BYTES) + octets);
+        let mut bytes =
+            Vec::with_capacity(BUCKET_HEADER_BYTES + nodes.len() * (1 + END_OFFSET_BYTES) + octets);
         bytes.extend_from_slice(&(nodes.len() as u16).to_le_bytes());
         bytes.extend(nodes.iter().map(|(tag, _)| *tag));
         let mut end = 0;
@@ -419,7 +440,10 @@ mod tests {
             assert_eq!(found, Some((owner.clone(), *children)));
         }
         let count = table.buckets.len();
-        assert!(table.len <= NAMES_PER_BUCKET_MAX * count && (count == 1 || table.len >= NAMES_PER_BUCKET_MIN * count));
+        assert!(
+            table.len <= NAMES_PER_BUCKET_MAX * count
+                && (count == 1 || table.len >= NAMES_PER_BUCKET_MIN * count)
+        );
     }
 
     proptest! {

@@ -64,9 +64,9 @@ pub use self::{
 };
 
 use ixfr::IxfrDiff;
-use metrics::{TransferEvent, RunningTransfer};
+use metrics::{RunningTransfer, TransferEvent};
 use refusal::Refusal;
-use tsig::{Fault, Malformed, Signed, Signer, ResponseSigner};
+use tsig::{Fault, Malformed, ResponseSigner, Signed, Signer};
 
 /// Which clients may transfer pages.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -274,15 +274,21 @@ impl Transfers {
         if !rules.allows_address(client.address) {
             self.record_refusal(client, query, &Refusal::NotAllowed);
             // Such a client learns nothing about the key, unless it has the key.
-            let valid = taken.ok().flatten().filter(|signed| signed.check(&key, &[], self.now()).is_ok());
-            let signing = valid.map_or(ResponseSigner::None, |signed| ResponseSigner::Signer(signed.signer(key)));
+            let valid =
+                taken.ok().flatten().filter(|signed| signed.check(&key, &[], self.now()).is_ok());
+            let signing = valid
+                .map_or(ResponseSigner::None, |signed| ResponseSigner::Signer(signed.signer(key)));
             let answer = refused_answer("zone transfers are not allowed from this address");
             return TransferAction::Answer(answer.into(), signing);
         }
         let signed = match taken {
             Err(error) => {
                 self.record_refusal(client, query, &Refusal::Malformed);
-                return reply_unsigned(Answer::failed(Rcode::FORMERR, EDE_OTHER, error.to_string()));
+                return reply_unsigned(Answer::failed(
+                    Rcode::FORMERR,
+                    EDE_OTHER,
+                    error.to_string(),
+                ));
             }
             Ok(None) => {
                 self.record_refusal(client, query, &Refusal::unsigned(&key));
@@ -329,7 +335,8 @@ impl Transfers {
         let state = Sealed { serial: page.height() as u32, state: page.state().clone() };
         let zone = Arc::new(ZoneHistory::new(page.name().clone(), state));
         let servers = self.nameservers_for_zone(&zone);
-        Transfer::start_axfr(query, (zone, servers), signer, running).restrict_to_credential(credential)
+        Transfer::start_axfr(query, (zone, servers), signer, running)
+            .restrict_to_credential(credential)
     }
 
     /// Counts and reports a refused request.
@@ -374,7 +381,11 @@ impl Transfers {
             let answer = Answer::failed(Rcode::NOTAUTH, EDE_OTHER, NO_PAGE_TEXT);
             return TransferAction::Answer(answer.into(), ResponseSigner::Signer(signer));
         };
-        self.seen.notify_observer(client.address, zone.name(), TransferEvent::Asked(zone.now().serial));
+        self.seen.notify_observer(
+            client.address,
+            zone.name(),
+            TransferEvent::Asked(zone.now().serial),
+        );
         let answer = match (question.qtype, client.transport) {
             (RecordType::AXFR, Transport::Udp) => {
                 self.record_page_refusal(client, question, &Refusal::Malformed);

@@ -273,7 +273,8 @@ impl View {
     /// operator chose that name.
     pub fn collides(&self, name: &Name) -> bool {
         let path = QueryName::from(name);
-        self.find_deepest_anchor(&path).is_some_and(|(label, _)| self.is_hidden_by_public_dns(&path, label))
+        self.find_deepest_anchor(&path)
+            .is_some_and(|(label, _)| self.is_hidden_by_public_dns(&path, label))
     }
 
     /// Adds an anchor: trusts `page` for `name` and everything below it (T2).
@@ -327,7 +328,9 @@ impl View {
         sets: &RecordSets,
         ttl_cap: Option<u32>,
     ) -> View {
-        self.with_page_modified(page, |page| page.put_entry(owner.wire(), sets, ttl_cap.unwrap_or(u32::MAX)))
+        self.with_page_modified(page, |page| {
+            page.put_entry(owner.wire(), sets, ttl_cap.unwrap_or(u32::MAX))
+        })
     }
 
     /// Does the same as [`View::with_entry`] for many entries of one page.
@@ -523,7 +526,9 @@ impl View {
                 first: None,
             });
         }
-        let Some((mut label, mut id)) = self.find_deepest_anchor(path) else { return Authority::Nowhere };
+        let Some((mut label, mut id)) = self.find_deepest_anchor(path) else {
+            return Authority::Nowhere;
+        };
         if real.is_none() && self.is_hidden_by_public_dns(path, label) {
             self.page(&id).into_iter().for_each(passing);
             return Authority::Nowhere;
@@ -593,7 +598,13 @@ impl Default for View {
 
 impl PageView {
     fn new(meta: PageMeta, nodes: PackedNameTable) -> PageView {
-        PageView { meta, nodes, asked: Arc::default(), buckets: None, trust: PageTrustState::default() }
+        PageView {
+            meta,
+            nodes,
+            asked: Arc::default(),
+            buckets: None,
+            trust: PageTrustState::default(),
+        }
     }
 
     /// Builds a page. Later entries with the same owner replace earlier ones.
@@ -765,7 +776,10 @@ fn count_at_parent(counts: &mut ChildCounts, owner: &[u8]) {
 /// Calls `look` for each parent with the number of its children, longest names first, because a parent is
 /// shorter than its children. `look` returns true if the parent is a new empty non-terminal, which then
 /// counts as a child itself; `None` stops.
-fn visit_parents_bottom_up(counts: ChildCounts, mut look: impl FnMut(&[u8], u32) -> Option<bool>) -> Option<()> {
+fn visit_parents_bottom_up(
+    counts: ChildCounts,
+    mut look: impl FnMut(&[u8], u32) -> Option<bool>,
+) -> Option<()> {
     let rows = counts.into_iter().map(|(owner, count)| ((owner.len(), owner), count));
     let mut rows: BTreeMap<(usize, Box<[u8]>), u32> = rows.collect();
     while let Some(((_, owner), count)) = rows.pop_last() {

@@ -2,7 +2,10 @@
 
 pub use super::response::{write, write_with};
 use super::{
-    layout::{ANCOUNT_OFFSET, ARCOUNT_OFFSET, HEADER_BYTES, NSCOUNT_OFFSET, read_record_count, has_type, question_end, skip_name, ttl_at},
+    layout::{
+        ANCOUNT_OFFSET, ARCOUNT_OFFSET, HEADER_BYTES, NSCOUNT_OFFSET, has_type, question_end,
+        read_record_count, skip_name, ttl_at,
+    },
     query::Query,
 };
 use crate::{
@@ -111,7 +114,8 @@ pub fn smallest_ttl(response: &[u8]) -> u32 {
 /// Offset of the last record.
 pub(super) fn last_record_offset(response: &[u8]) -> Option<usize> {
     let mut at = question_end(response)?;
-    let counts = [ANCOUNT_OFFSET, NSCOUNT_OFFSET, ARCOUNT_OFFSET].map(|counter| u32::from(read_record_count(response, counter)));
+    let counts = [ANCOUNT_OFFSET, NSCOUNT_OFFSET, ARCOUNT_OFFSET]
+        .map(|counter| u32::from(read_record_count(response, counter)));
     let records: u32 = counts.iter().sum();
     for _ in 1..records {
         (_, at) = ttl_at(response, at)?;
@@ -124,7 +128,8 @@ pub(super) fn last_record_offset(response: &[u8]) -> Option<usize> {
 pub(super) fn find_tsig_offset(message: &[u8]) -> Option<Option<usize>> {
     message.get(..HEADER_BYTES)?;
     let mut at = question_end(message)?;
-    let counts = [ANCOUNT_OFFSET, NSCOUNT_OFFSET, ARCOUNT_OFFSET].map(|counter| u32::from(read_record_count(message, counter)));
+    let counts = [ANCOUNT_OFFSET, NSCOUNT_OFFSET, ARCOUNT_OFFSET]
+        .map(|counter| u32::from(read_record_count(message, counter)));
     let mut found = None;
     for _ in 0..counts.iter().sum::<u32>() {
         if found.is_some() {

@@ -148,7 +148,10 @@ struct WorkerSocket {
 impl WorkerSocket {
     fn new(socket: UdpSocket) -> io::Result<WorkerSocket> {
         let socket = Arc::new(socket);
-        Ok(WorkerSocket { watch: ReadWatch::new(&socket)?, outbox: Arc::new(DeferredResponseQueue::new(socket)) })
+        Ok(WorkerSocket {
+            watch: ReadWatch::new(&socket)?,
+            outbox: Arc::new(DeferredResponseQueue::new(socket)),
+        })
     }
 
     /// Hands a busy socket back to the runtime.
@@ -196,7 +199,13 @@ impl UdpWorker {
             if runtime.num_alive_tasks() == 0 {
                 waiter.take_if(|waiter| {
                     sources.iter_mut().for_each(|source| source.watch.stop());
-                    !self.serve_blocking_until_task(&sources, waiter, &runtime, &mut buffers, &alive)
+                    !self.serve_blocking_until_task(
+                        &sources,
+                        waiter,
+                        &runtime,
+                        &mut buffers,
+                        &alive,
+                    )
                 });
             }
 
@@ -253,7 +262,8 @@ impl UdpWorker {
                     }
 
                     let is_drained = received < batch_size;
-                    batch_size = (received * BUFFERS_PER_DATAGRAM).clamp(BUFFERS_PER_DATAGRAM, DNS_UDP_BATCH);
+                    batch_size = (received * BUFFERS_PER_DATAGRAM)
+                        .clamp(BUFFERS_PER_DATAGRAM, DNS_UDP_BATCH);
                     if is_drained {
                         break;
                     }
@@ -264,9 +274,15 @@ impl UdpWorker {
     }
 
     /// Answers a limited number of batches from one socket. Returns whether it may have more.
-    fn serve_socket_batches(&self, source: &mut WorkerSocket, buffers: &mut BatchBuffers, alive: &PendingQueryGuard) -> bool {
+    fn serve_socket_batches(
+        &self,
+        source: &mut WorkerSocket,
+        buffers: &mut BatchBuffers,
+        alive: &PendingQueryGuard,
+    ) -> bool {
         let outbox = source.outbox.clone();
-        let mut answer_batch = || self.receive_and_answer_batch(&outbox, DNS_UDP_BATCH, buffers, alive);
+        let mut answer_batch =
+            || self.receive_and_answer_batch(&outbox, DNS_UDP_BATCH, buffers, alive);
         let have_tasks = || alive.strong_count() > 1;
 
         if source.watch.is_started() {
@@ -294,7 +310,10 @@ impl UdpWorker {
         for round in 1..=BATCHES_PER_SOCKET_MAX {
             match answer_batch() {
                 Err(_) => return false,
-                Ok(received) if have_tasks() && (received < DNS_UDP_BATCH || round >= BATCHES_BEFORE_YIELD_MAX) => {
+                Ok(received)
+                    if have_tasks()
+                        && (received < DNS_UDP_BATCH || round >= BATCHES_BEFORE_YIELD_MAX) =>
+                {
                     break;
                 }
                 Ok(_) => {}
@@ -313,7 +332,9 @@ impl UdpWorker {
     ) -> io::Result<usize> {
         let received = receive_batch(&outbox.socket, &mut buffers.batch, batch_size)?;
         // A panic in one query must not stop the worker.
-        if catch_unwind(AssertUnwindSafe(|| self.answer_received_batch(outbox, buffers, alive))).is_err() {
+        if catch_unwind(AssertUnwindSafe(|| self.answer_received_batch(outbox, buffers, alive)))
+            .is_err()
+        {
             tracing::error!("a UDP query was not answered because of a bug in djdns");
             buffers.may_have_task = true;
         }
@@ -341,7 +362,12 @@ impl UdpWorker {
 }
 
 /// Sends the response to a query when it is ready.
-fn send_when_ready(answering: PendingResponseFuture, path: ReturnPath, outbox: Arc<DeferredResponseQueue>, alive: PendingQueryGuard) {
+fn send_when_ready(
+    answering: PendingResponseFuture,
+    path: ReturnPath,
+    outbox: Arc<DeferredResponseQueue>,
+    alive: PendingQueryGuard,
+) {
     tokio::spawn(async move {
         let (answer, _) = answering.await.into_response();
         outbox.queue_response(path, answer).await;
@@ -385,7 +411,11 @@ impl DeferredResponseQueue {
 }
 
 /// The first socket from `next` on that has datagrams.
-fn poll_readable_socket(sources: &[WorkerSocket], next: usize, context: &mut Context<'_>) -> Poll<usize> {
+fn poll_readable_socket(
+    sources: &[WorkerSocket],
+    next: usize,
+    context: &mut Context<'_>,
+) -> Poll<usize> {
     let count = sources.len();
     let mut places = (next..next + count).map(|n| n % count);
     let ready = places.find(|n| sources[*n].watch.poll_ready(context).is_ready());

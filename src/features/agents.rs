@@ -56,7 +56,10 @@ pub use own::OwnAgent;
 pub use rows::{AgentRefusal, Asked, Attempt, Change, Job, Outgoing, Received, Recipient, Row};
 pub use task::TaskState;
 
-use rows::{HostHandoverState, HeldMessage, RemoteAgentCard, RelayState, decode_row, encode_row, agent_row_id};
+use rows::{
+    HeldMessage, HostHandoverState, RelayState, RemoteAgentCard, agent_row_id, decode_row,
+    encode_row,
+};
 
 /// All state of agents on a node.
 #[derive(Clone, Default)]
@@ -111,7 +114,9 @@ impl Agents {
     pub fn take_changes(&mut self) -> Vec<Change> {
         let mut changes = std::mem::take(&mut self.changes);
         // Both ends of a task between two agents of this node refer to the same files.
-        changes.retain(|change| !matches!(change, Change::Forget(file) if self.is_content_needed(file)));
+        changes.retain(
+            |change| !matches!(change, Change::Forget(file) if self.is_content_needed(file)),
+        );
         changes
     }
 
@@ -129,7 +134,10 @@ impl Agents {
             let input = Some(&job.order.input).filter(|_| !job.state.is_final());
             input.into_iter().chain(&job.result)
         });
-        of_asked.chain(of_jobs).filter_map(Attachment::content).any(|sealed| sealed.content == *content)
+        of_asked
+            .chain(of_jobs)
+            .filter_map(Attachment::content)
+            .any(|sealed| sealed.content == *content)
     }
 
     /// The agents of this node.
@@ -313,7 +321,8 @@ impl Agents {
         ) -> impl Iterator<Item = (Row, Id, Vec<u8>)> {
             rows.iter().map(move |(id, value)| (row, *id, encode_row(value)))
         }
-        let cards = self.cards.iter().map(|(key, card)| (Row::Card, agent_row_id(key), encode_row(card)));
+        let cards =
+            self.cards.iter().map(|(key, card)| (Row::Card, agent_row_id(key), encode_row(card)));
         cards
             .chain(encode_rows(Row::Outgoing, &self.outgoing))
             .chain(encode_rows(Row::Held, &self.held))
@@ -345,7 +354,10 @@ impl Agents {
         self.expired_at = now;
         self.expire_removed_agents(now);
         let held = self.held.iter().filter(|(_, held)| now.0 >= held.message.until);
-        held.map(|(id, _)| *id).collect::<Vec<_>>().iter().for_each(|id| self.drop_held_message(id));
+        held.map(|(id, _)| *id)
+            .collect::<Vec<_>>()
+            .iter()
+            .for_each(|id| self.drop_held_message(id));
         let seen = self.seen.iter().filter(|(_, until)| now >= **until).map(|(id, _)| *id);
         for id in seen.collect::<Vec<_>>() {
             self.seen.remove(&id);

@@ -78,7 +78,8 @@ impl StreamRequest {
     pub(crate) const HEAD_BYTES: usize = 34;
 
     pub(crate) fn new(target: &ServiceTarget, caller: CallerKind) -> StreamRequest {
-        let is_guest = !matches!(caller, CallerKind::Participant | CallerKind::Gateway { has_pass: true });
+        let is_guest =
+            !matches!(caller, CallerKind::Participant | CallerKind::Gateway { has_pass: true });
         let is_gateway = matches!(caller, CallerKind::Gateway { .. });
         StreamRequest { page: target.page, name: target.name.clone(), is_guest, is_gateway }
     }
@@ -92,7 +93,8 @@ impl StreamRequest {
     /// `None` for a malformed name, and for unknown flags, which may restrict the stream.
     pub(crate) fn decode(head: &[u8; Self::HEAD_BYTES], name: &[u8]) -> Option<StreamRequest> {
         let [flags, page @ .., _] = *head;
-        let name = Name::from_wire(name).ok().filter(|_| flags & !(GUEST_FLAG | GATEWAY_FLAG) == 0)?;
+        let name =
+            Name::from_wire(name).ok().filter(|_| flags & !(GUEST_FLAG | GATEWAY_FLAG) == 0)?;
         let is_guest = flags & GUEST_FLAG != 0;
         let is_gateway = flags & GATEWAY_FLAG != 0;
         Some(StreamRequest { page: Id::from_bytes(page), name, is_guest, is_gateway })

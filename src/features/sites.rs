@@ -63,7 +63,10 @@ const WELL_KNOWN: &str = ".well-known";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum SiteRefusal {
-    #[error("it has more than {SITE_FILES_MAX} files or {}", format_exact_byte_size(SITE_BYTES_MAX))]
+    #[error(
+        "it has more than {SITE_FILES_MAX} files or {}",
+        format_exact_byte_size(SITE_BYTES_MAX)
+    )]
     TooLarge,
     #[error("its list of files is longer than {}", format_exact_byte_size(SITE_INDEX_BYTES_MAX as u64))]
     IndexTooLarge,
@@ -137,7 +140,10 @@ pub(crate) struct Manifest {
 
 impl Manifest {
     /// Reads the manifest of a version from verified bytes.
-    pub(crate) fn decode_and_check(record: &SiteRecord, bytes: &[u8]) -> Result<Manifest, SiteRefusal> {
+    pub(crate) fn decode_and_check(
+        record: &SiteRecord,
+        bytes: &[u8],
+    ) -> Result<Manifest, SiteRefusal> {
         let manifest: Manifest =
             codec::decode(bytes, SITE_MANIFEST_BYTES_MAX).map_err(|_| SiteRefusal::Manifest)?;
         let fits = |part: &SitePart| (1..=SITE_PART_BYTES_MAX).contains(&(part.size as usize));
@@ -301,7 +307,11 @@ impl SiteIndex {
 
     /// The part that holds a file's byte at `offset`, and the range of the part from there that belongs to the file.
     /// `None` at the end of the file.
-    pub(crate) fn locate_offset(&self, file: &SiteFile, offset: u64) -> Option<(SitePart, Range<usize>)> {
+    pub(crate) fn locate_offset(
+        &self,
+        file: &SiteFile,
+        offset: u64,
+    ) -> Option<(SitePart, Range<usize>)> {
         let rest = file.size.checked_sub(offset).filter(|rest| *rest > 0)?;
         let position = file.start + offset;
         let at = self.starts.partition_point(|start| *start <= position) - 1;

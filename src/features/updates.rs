@@ -135,7 +135,8 @@ impl From<UpdateRefusal> for UpdateRejection {
 }
 
 /// The result of [`UpdateBackend::apply`], once it is known.
-pub(crate) type UpdateFuture = Pin<Box<dyn Future<Output = Result<UpdateOutcome, UpdateRefusal>> + Send>>;
+pub(crate) type UpdateFuture =
+    Pin<Box<dyn Future<Output = Result<UpdateOutcome, UpdateRefusal>> + Send>>;
 
 /// Applies updates. No method waits for the disk, except where it says so.
 pub(crate) trait UpdateBackend: Send + Sync {
@@ -165,7 +166,11 @@ pub(crate) trait UpdateBackend: Send + Sync {
     ///
     /// # Errors
     /// The credential is not for the whole of this page.
-    fn page_with_unsealed_changes(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal>;
+    fn page_with_unsealed_changes(
+        &self,
+        credential: &Credential,
+        zone: &Name,
+    ) -> Result<Page, UpdateRefusal>;
 }
 
 impl DnsUpdate {
@@ -184,7 +189,10 @@ impl DnsUpdate {
                 .into_iter()
                 .map(Prerequisite::from_wire_record)
                 .collect::<Result<_, _>>()?,
-            changes: changes.into_iter().map(RecordUpdate::from_wire_record).collect::<Result<_, _>>()?,
+            changes: changes
+                .into_iter()
+                .map(RecordUpdate::from_wire_record)
+                .collect::<Result<_, _>>()?,
         })
     }
 

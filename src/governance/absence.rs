@@ -36,7 +36,12 @@ impl Governance {
             seating.set_further_machines(key.raw(), machines);
         }
 
-        Governance::with_power_counted(self.page.clone(), self.past.clone(), sealed_presences, seating)
+        Governance::with_power_counted(
+            self.page.clone(),
+            self.past.clone(),
+            sealed_presences,
+            seating,
+        )
     }
 
     /// Counts the lent power and the power of each node. `seating` has the further machines already.
@@ -164,7 +169,10 @@ impl Governance {
 
     /// Takes sealed presences as the newest ones, unless a newer one is known. Lent power is not
     /// counted again by this.
-    pub(super) fn apply_sealed_presences<'s>(&mut self, sealed: impl Iterator<Item = &'s Statement>) {
+    pub(super) fn apply_sealed_presences<'s>(
+        &mut self,
+        sealed: impl Iterator<Item = &'s Statement>,
+    ) {
         let sequence = |presence: &Statement| presence.as_presence().map(|said| said.sequence);
         for statement in sealed {
             let author = statement.author();

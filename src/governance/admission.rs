@@ -10,7 +10,10 @@ use super::{
 
 impl Governance {
     /// Admits one statement; returns the registers to be walked again.
-    pub(super) fn admit_statement(&mut self, statement: &Statement) -> Result<OrdSet<Register>, Refusal> {
+    pub(super) fn admit_statement(
+        &mut self,
+        statement: &Statement,
+    ) -> Result<OrdSet<Register>, Refusal> {
         if statement.page() != self.page.id() {
             return Err(Refusal::OtherPage(statement.page()));
         }
@@ -20,7 +23,9 @@ impl Governance {
 
         let before = self.evidence.get(&statement.author()).cloned();
         match self.admit_participant_statement(statement) {
-            Err(refusal) if refusal.depends_on_arrival_order() => self.record_refused_statement(statement, before, refusal),
+            Err(refusal) if refusal.depends_on_arrival_order() => {
+                self.record_refused_statement(statement, before, refusal)
+            }
             Err(refusal) => Err(refusal),
             Ok(touched) => {
                 self.detect_contradiction(statement, before);
@@ -133,7 +138,9 @@ impl Governance {
 
         let is_open = |target: &Id| ended(target).is_none();
         let counted: Vec<Id> = targets()
-            .filter(|target| is_open(target) && self.outranks_earlier_ballot(statement, ballot, target))
+            .filter(|target| {
+                is_open(target) && self.outranks_earlier_ballot(statement, ballot, target)
+            })
             .collect();
         if counted.is_empty() {
             return match self.record_ballot_contradiction(statement, ballot) {
@@ -144,7 +151,8 @@ impl Governance {
         }
 
         let is_new = |target: &&Id| {
-            !self.knows_vote_target(target) && !self.rows.get(*target).is_some_and(|r| r.contains_key(&voter))
+            !self.knows_vote_target(target)
+                && !self.rows.get(*target).is_some_and(|r| r.contains_key(&voter))
         };
         let waiting = counted.iter().filter(is_new).count();
         let waiting = waiting + self.waiting.get(&voter).copied().unwrap_or(0);

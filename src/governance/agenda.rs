@@ -29,12 +29,22 @@ pub(crate) fn list_items(page: &Governance) -> Vec<AgendaItem<'_>> {
             // A replaced batch stays together for a co-author.
             if is_replaced {
                 item.operations.retain(|operation| !listed.contains(&operation.statement.id()));
-                if item.operations.iter().filter(|proposal| page.state(proposal) == State::Open).count() < 2 {
+                if item
+                    .operations
+                    .iter()
+                    .filter(|proposal| page.state(proposal) == State::Open)
+                    .count()
+                    < 2
+                {
                     continue;
                 }
             }
 
-            for operation in item.operations.iter().filter(|proposal| batch_vote_counts_for(page, batch, proposal)) {
+            for operation in item
+                .operations
+                .iter()
+                .filter(|proposal| batch_vote_counts_for(page, batch, proposal))
+            {
                 listed.insert(operation.statement.id());
             }
             if !item.operations.is_empty() {
@@ -108,12 +118,16 @@ impl<'p> AgendaItem<'p> {
             if operation.sets().is_some() && operation.statement.author() == statement.author() {
                 let source = granting_ballot(operation).unwrap_or(statement);
                 let unit = units.entry(source.id());
-                unit.or_insert(AtomicChangeGroup { page, source, open: Vec::new() }).open.push(operation);
+                unit.or_insert(AtomicChangeGroup { page, source, open: Vec::new() })
+                    .open
+                    .push(operation);
             }
         }
 
         for unit in units.values().filter(|unit| unit.has_failed_change()) {
-            for operation in unit.open.iter().filter(|proposal| page.state(proposal) != State::Ratified) {
+            for operation in
+                unit.open.iter().filter(|proposal| page.state(proposal) != State::Ratified)
+            {
                 item.stranded.insert(operation.statement.id());
             }
         }
@@ -135,7 +149,8 @@ impl<'p> AgendaItem<'p> {
 
     /// Whether no operation is left that should get an approval.
     pub(crate) fn is_stranded(&self) -> bool {
-        !self.stranded.is_empty() && self.approvable_operations().is_some_and(|rest| rest.is_empty())
+        !self.stranded.is_empty()
+            && self.approvable_operations().is_some_and(|rest| rest.is_empty())
     }
 
     /// Its operations that are offered to voters.
@@ -199,7 +214,8 @@ impl<'p> AgendaItem<'p> {
 
     /// Whether some names of a batch are changed already, although the batch asks for one decision.
     pub(crate) fn is_partly_in_effect(&self) -> bool {
-        self.votable_operations().any(|proposal| proposal.sets().is_some() && granting_ballot(proposal).is_none())
+        self.votable_operations()
+            .any(|proposal| proposal.sets().is_some() && granting_ballot(proposal).is_none())
             && batch_operations(self.statement).iter().any(|id| is_in_effect(self.page, id))
     }
 }
@@ -321,7 +337,9 @@ fn is_abandoned_by_author(page: &Governance, operation: &Proposal) -> bool {
     let author = operation.statement.author();
     let sequence = |proposal: &Proposal| proposal.last_vote(&author).map(|vote| vote.sequence);
 
-    let own = page.proposals_on(&operation.register()).filter(|proposal| proposal.statement.author() == author);
+    let own = page
+        .proposals_on(&operation.register())
+        .filter(|proposal| proposal.statement.author() == author);
     own.max_by_key(|proposal| sequence(proposal))
         .is_some_and(|last| page.is_abandoned(last) && !last.is_replaced())
 }
@@ -331,6 +349,8 @@ fn would_split_batch(page: &Governance, operation: &Proposal) -> bool {
     if operation.sets().is_none() || page.chain(&operation.register()).is_empty() {
         return false;
     }
-    let Some(BlockingOperation::Rival(rival)) = page.find_blocking_operation(operation) else { return false };
+    let Some(BlockingOperation::Rival(rival)) = page.find_blocking_operation(operation) else {
+        return false;
+    };
     page.proposal(&rival).is_some_and(|rival| batch_of(page, rival).is_some())
 }

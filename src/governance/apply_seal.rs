@@ -19,7 +19,11 @@ struct EndedOperationEffects {
 impl Governance {
     /// The page under its next seal, which lists these statements, operations in their order.
     /// Returns it with the owners whose answers differ, if only in that they are final.
-    pub(super) fn advance_to_next_seal(&self, page: Page, listed: &[Statement]) -> (Governance, Vec<Owner>) {
+    pub(super) fn advance_to_next_seal(
+        &self,
+        page: Page,
+        listed: &[Statement],
+    ) -> (Governance, Vec<Owner>) {
         let mut next = self.clone();
         let is_new_order = page.roster_version() != self.page.roster_version();
         let mut touched = next.admit_listed_statements(listed);
@@ -149,10 +153,16 @@ impl Governance {
 
     /// Ends the operations that change a past version of a register, then those that build on them,
     /// until none is left.
-    fn end_orphans(&mut self, register: &Register, outcome: Outcome, ending: &mut EndedOperationEffects) {
+    fn end_orphans(
+        &mut self,
+        register: &Register,
+        outcome: Outcome,
+        ending: &mut EndedOperationEffects,
+    ) {
         let Some(standing) = self.registers.get(register) else { return };
         let is_orphan = |page: &Governance, id: &Id| {
-            page.parent_version(id).is_some_and(|parent| page.is_replaced_version(register, &parent))
+            page.parent_version(id)
+                .is_some_and(|parent| page.is_replaced_version(register, &parent))
         };
         let mut orphans: Vec<Id> = standing.operations.iter().copied().collect();
         orphans.retain(|id| is_orphan(self, id));
@@ -201,7 +211,12 @@ impl Governance {
         }
     }
 
-    fn end_batch(&mut self, statement: &Statement, outcome: Outcome, ending: &mut EndedOperationEffects) {
+    fn end_batch(
+        &mut self,
+        statement: &Statement,
+        outcome: Outcome,
+        ending: &mut EndedOperationEffects,
+    ) {
         let id = statement.id();
         self.forget_ballot_rows(&id);
         let named = self.forget_batch(&id);
@@ -222,7 +237,12 @@ impl Governance {
     }
 
     /// Takes an operation or batch out of its slot. Its competitor for the slot may count then.
-    fn release_slot(&mut self, statement: &Statement, slot: u32, ending: &mut EndedOperationEffects) {
+    fn release_slot(
+        &mut self,
+        statement: &Statement,
+        slot: u32,
+        ending: &mut EndedOperationEffects,
+    ) {
         let place = (statement.author(), statement.kind(), slot);
         let Some(contenders) = self.slots.get(&place) else { return };
         let rank = contenders.iter().find(|(_, id)| *id == statement.id()).copied();

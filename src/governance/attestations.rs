@@ -178,8 +178,9 @@ impl Attestations {
 
     /// Changes the attestations of a node, and updates the index by id.
     fn update_node(&mut self, node: &PublicKey, change: impl FnOnce(&mut Attestations)) {
-        let ids =
-            |field: &Attestations| -> Vec<Attestation> { field.all_for_node(node).cloned().collect() };
+        let ids = |field: &Attestations| -> Vec<Attestation> {
+            field.all_for_node(node).cloned().collect()
+        };
         ids(self).iter().for_each(|said| drop(self.said.remove(&said.id())));
         change(self);
         self.said.extend(ids(self).into_iter().map(|said| (said.id(), said)));
@@ -187,7 +188,8 @@ impl Attestations {
 
     /// All attestations of a node, some of them twice.
     fn all_for_node(&self, node: &PublicKey) -> impl Iterator<Item = &Attestation> {
-        let evidence = self.evidence.get(node).into_iter().flat_map(|(first, other)| [first, other]);
+        let evidence =
+            self.evidence.get(node).into_iter().flat_map(|(first, other)| [first, other]);
         self.latest_for_node(node).chain(evidence)
     }
 
@@ -237,7 +239,10 @@ impl Attestations {
 
     /// The time and height of a node's latest attestation or commit that is not dated after `now`.
     pub(crate) fn last_signed(&self, node: &PublicKey, now: u64) -> Option<(u64, u64)> {
-        let words = self.latest_for_node(node).map(SealClaim::from_attestation).chain(self.commit_claim(node));
+        let words = self
+            .latest_for_node(node)
+            .map(SealClaim::from_attestation)
+            .chain(self.commit_claim(node));
         words.map(|word| (word.time, word.height)).filter(|(time, _)| *time <= now).max()
     }
 
@@ -254,7 +259,9 @@ impl Attestations {
     /// The nodes with an attestation that is dated `time` or later, or a commit that is dated `sealed` or later.
     fn recent_signers(&self, time: u64, sealed: u64) -> impl Iterator<Item = &PublicKey> {
         let attested = self.heard.keys();
-        let attested = attested.filter(move |node| self.latest_for_node(node).any(|attestation| attestation.time() >= time));
+        let attested = attested.filter(move |node| {
+            self.latest_for_node(node).any(|attestation| attestation.time() >= time)
+        });
         let certified =
             self.certified.iter().filter(move |certified| certified.head.time >= sealed);
         attested.chain(certified.flat_map(|certified| &certified.nodes))
@@ -348,7 +355,9 @@ impl SealClaim {
 
     /// Of two nodes for one seat the newer attestation counts; at one time, that of the smaller
     /// node.
-    fn seat_priority_key((word, node): &(SealClaim, PublicKey)) -> (impl Ord + use<>, Reverse<PublicKey>) {
+    fn seat_priority_key(
+        (word, node): &(SealClaim, PublicKey),
+    ) -> (impl Ord + use<>, Reverse<PublicKey>) {
         (word.priority_key(), Reverse(*node))
     }
 

@@ -62,10 +62,12 @@ impl Governance {
     /// Keeps the signers that need no enclosed presence, and as few other signers as a quorum needs.
     fn trim_signers_to_quorum(&self, signers: &mut Vec<SeatPrecommit<'_>>) {
         let roster = self.page.roster();
-        let power =
-            |(speaker, _): &SeatPrecommit<'_>| roster.power(&speaker.participant).map_or(0, u64::from);
-        signers
-            .order_by_key(|signer| (signer.0.unsealed.is_some(), Reverse(power(signer)), enclosed_presence_bytes(signer)));
+        let power = |(speaker, _): &SeatPrecommit<'_>| {
+            roster.power(&speaker.participant).map_or(0, u64::from)
+        };
+        signers.order_by_key(|signer| {
+            (signer.0.unsealed.is_some(), Reverse(power(signer)), enclosed_presence_bytes(signer))
+        });
 
         let needed = quorum(self.page.parameters().track2_bp, roster.total());
         let mut signed = 0;

@@ -144,7 +144,8 @@ impl ChainProof {
         let Certificate { commits, presences, .. } = &self.certificate;
         let seats: usize = commits.iter().map(|commit| commit.seats.len()).sum();
         let enclosed: usize = presences.iter().map(|presence| presence.0.len()).sum();
-        let below: usize = self.below.iter().map(|(_, excerpt)| excerpt.approximate_encoded_size()).sum();
+        let below: usize =
+            self.below.iter().map(|(_, excerpt)| excerpt.approximate_encoded_size()).sum();
 
         seats * LISTED_ID_BYTES + enclosed + self.known.approximate_encoded_size() + below
     }
@@ -201,7 +202,11 @@ impl ChainProof {
     }
 
     /// The seal right below: one from the proof, above the known one, or the known one itself.
-    fn resolve_previous_seal(&self, known: &Known, below: Option<&Seal>) -> Result<Known, ChainRefusal> {
+    fn resolve_previous_seal(
+        &self,
+        known: &Known,
+        below: Option<&Seal>,
+    ) -> Result<Known, ChainRefusal> {
         let seal = &self.seal;
         let below = match below {
             None => *known,

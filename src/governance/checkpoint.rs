@@ -18,7 +18,11 @@ impl Governance {
     /// Writes everything but the sealed page. Returns `None` if it could not be read back exactly.
     pub(crate) fn write_checkpoint(&self, to: &mut FieldWriter) -> Option<()> {
         let open = self.open_statements();
-        if !self.has_same_derived_state(&Governance::with_open_statements(self.page.clone(), &self.past, &open)) {
+        if !self.has_same_derived_state(&Governance::with_open_statements(
+            self.page.clone(),
+            &self.past,
+            &open,
+        )) {
             return None;
         }
         self.past.write_checkpoint(to);
@@ -112,7 +116,10 @@ impl Governance {
 }
 
 /// Writes a list of statements.
-pub(crate) fn write_statements(to: &mut FieldWriter, statements: &mut dyn Iterator<Item = &Statement>) {
+pub(crate) fn write_statements(
+    to: &mut FieldWriter,
+    statements: &mut dyn Iterator<Item = &Statement>,
+) {
     for statement in statements {
         to.write_bool(true);
         to.write_bytes(statement.bytes());

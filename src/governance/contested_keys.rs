@@ -21,10 +21,14 @@ impl Governance {
         let is_alive = |proposal: &&Proposal| {
             self.state(proposal) != State::Defeated || !proposal.is_rejected_by_others()
         };
-        let Some(own) = proposed_key_replacement(proposal).filter(|_| is_alive(&proposal)) else { return false };
+        let Some(own) = proposed_key_replacement(proposal).filter(|_| is_alive(&proposal)) else {
+            return false;
+        };
 
-        let mut others =
-            self.proposals_on(&Register::Roster).filter(is_alive).filter_map(proposed_key_replacement);
+        let mut others = self
+            .proposals_on(&Register::Roster)
+            .filter(is_alive)
+            .filter_map(proposed_key_replacement);
         others.any(|other| other.old == own.old && other.new != own.new)
     }
 
@@ -32,7 +36,8 @@ impl Governance {
     pub(crate) fn contested_keys(&self) -> Vec<(PublicKey, Id)> {
         let mut keys: Vec<(PublicKey, Id)> = Vec::new();
         for proposal in self.proposals_on(&Register::Roster) {
-            if let Some(Ok(old)) = proposed_key_replacement(proposal).map(|keys| PublicKey::admit(keys.old))
+            if let Some(Ok(old)) =
+                proposed_key_replacement(proposal).map(|keys| PublicKey::admit(keys.old))
                 && keys.iter().all(|(key, _)| *key != old)
                 && self.is_key_contested(proposal)
             {

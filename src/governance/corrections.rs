@@ -3,7 +3,10 @@
 //! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
 
 use super::{
-    ballot::{ADDITION_MARK_PREFIX, Ballot, COAUTHOR_MARK, IMPORT_MARK, split_addition_mark, strip_reason_marks},
+    ballot::{
+        ADDITION_MARK_PREFIX, Ballot, COAUTHOR_MARK, IMPORT_MARK, split_addition_mark,
+        strip_reason_marks,
+    },
     petition::citation::RequestCitation,
     *,
 };
@@ -52,7 +55,11 @@ pub(crate) fn lasting_marks(reason: &str) -> Option<&str> {
 /// The mark is omitted if the reason would exceed its length limit.
 pub(crate) fn append_mark(own: &str, mark: &str) -> String {
     let fits = own.len() + mark.len() <= REASON_BYTES_MAX;
-    if fits && RequestCitation::parse_ballot_reason(own).is_none() { format!("{own}{mark}") } else { own.to_owned() }
+    if fits && RequestCitation::parse_ballot_reason(own).is_none() {
+        format!("{own}{mark}")
+    } else {
+        own.to_owned()
+    }
 }
 
 /// A participant's newest vote on an operation.
@@ -74,7 +81,8 @@ impl LastVote {
 }
 
 fn is_replacing_ballot(ballot: &Statement, choice: Option<Choice>) -> bool {
-    choice == Some(Choice::Withdraw) && ballot.as_ballot().is_some_and(|ballot| ballot.reason == REPLACED_REASON)
+    choice == Some(Choice::Withdraw)
+        && ballot.as_ballot().is_some_and(|ballot| ballot.reason == REPLACED_REASON)
 }
 
 impl Proposal {
@@ -97,7 +105,9 @@ impl Proposal {
     /// The requests that its approvals cite (G13).
     pub(crate) fn citations(&self) -> impl Iterator<Item = RequestCitation> {
         let approvals = self.cast.values().filter(|cast| cast.choice == Choice::Approve);
-        approvals.filter_map(|cast| Some(RequestCitation::parse_ballot_reason(&cast.ballot.as_ballot()?.reason)?.0))
+        approvals.filter_map(|cast| {
+            Some(RequestCitation::parse_ballot_reason(&cast.ballot.as_ballot()?.reason)?.0)
+        })
     }
 
     /// Whether any participant rejects it.
@@ -123,7 +133,9 @@ impl Proposal {
     /// Whether its author has withdrawn it for a later change, and no co-author is left. Other participants may still approve it.
     pub(crate) fn is_replaced(&self) -> bool {
         self.sets().is_some()
-            && self.author_vote().is_some_and(|cast| is_replacing_ballot(&cast.ballot, Some(cast.choice)))
+            && self
+                .author_vote()
+                .is_some_and(|cast| is_replacing_ballot(&cast.ballot, Some(cast.choice)))
             && !self.cast.keys().any(|voter| self.has_coauthor(voter))
     }
 }
@@ -224,7 +236,10 @@ impl Governance {
     pub(super) fn can_reuse_slot(&self, contenders: &OrdSet<SlotPriority>, base_time: u64) -> bool {
         for (place, (Reverse(base), id)) in contenders.iter().enumerate() {
             // Two operations in one slot under one seal are evidence against their author (G11).
-            if *base >= base_time || !self.operations.contains_key(id) || self.is_open_and_wanted(id) {
+            if *base >= base_time
+                || !self.operations.contains_key(id)
+                || self.is_open_and_wanted(id)
+            {
                 return false;
             }
             // A third operation drops the second. Rows that name it would then wait for ever, and use up their voters' limit.

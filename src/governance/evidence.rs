@@ -68,7 +68,8 @@ impl Governance {
     ) -> bool {
         let mut is_new = self.detect_ballot_contradiction(statement);
         for other in before.into_iter().flat_map(|(first, other)| [first, other]) {
-            is_new |= is_contradiction(statement, &other) && self.record_contradiction(statement, &other);
+            is_new |=
+                is_contradiction(statement, &other) && self.record_contradiction(statement, &other);
         }
         let author = statement.author();
         let uncounted = self.apart.uncounted.get(&author).cloned().unwrap_or_default();

@@ -266,7 +266,8 @@ impl OpenHeight {
     /// The state that the exchange with peers needs, even if this node only passes messages on.
     pub(crate) fn peer_exchange_state(&self) -> OpenRounds {
         // A node that may not vote has no timer, and waits only for messages.
-        let wake_at = self.rounds.wake_at().filter(|_| !self.is_barred_from_voting()).unwrap_or(u64::MAX);
+        let wake_at =
+            self.rounds.wake_at().filter(|_| !self.is_barred_from_voting()).unwrap_or(u64::MAX);
         OpenRounds { wake_at, previous: self.place.previous, version: self.version }
     }
 
@@ -345,10 +346,9 @@ impl OpenHeight {
     /// Keeps a statement if a proposed seal lists it and has not been replayed yet. Returns whether it is kept.
     pub fn take_listed(&mut self, statement: &Statement) -> bool {
         let id = statement.id();
-        let is_listed = self
-            .candidates
-            .values()
-            .any(|candidate| candidate.proposal.is_none() && candidate.value.contents.lists_statement(&id));
+        let is_listed = self.candidates.values().any(|candidate| {
+            candidate.proposal.is_none() && candidate.value.contents.lists_statement(&id)
+        });
 
         if is_listed {
             self.listed.insert(id, statement.clone());
@@ -371,7 +371,9 @@ impl OpenHeight {
     /// because the page may need it, and its seats already count as faulty (S2).
     pub(crate) fn may_fork(&self) -> bool {
         let Electorate { quorum, total, .. } = self.electorate;
-        self.is_doubled() && SingleNodeRisk::for_power(self.own_power(), quorum, total) >= Some(SingleNodeRisk::Fork)
+        self.is_doubled()
+            && SingleNodeRisk::for_power(self.own_power(), quorum, total)
+                >= Some(SingleNodeRisk::Fork)
     }
 
     /// Other nodes that voted for two seals in one step, which no honest node does (S2).
@@ -511,7 +513,8 @@ impl OpenHeight {
             }
             if !is_refused && self.rounds.is_to_propose(&self.electorate) {
                 let left_out = self.objections.upheld(&self.electorate);
-                match page.propose_seal_excluding(&left_out, clocks.unix, !self.has_quorum_online()) {
+                match page.propose_seal_excluding(&left_out, clocks.unix, !self.has_quorum_online())
+                {
                     Ok(proposal) if may_propose(&proposal) => self.propose_seal(proposal, node),
                     _ => is_refused = true,
                 }

@@ -288,7 +288,8 @@ impl Past {
     pub(super) fn read_checkpoint(from: &mut FieldReader) -> Option<Past> {
         let mut past = Past::default();
         for _ in 0..from.read_u64()? {
-            let head = Head { height: from.read_u64()?, seal: from.read_id()?, time: from.read_u64()? };
+            let head =
+                Head { height: from.read_u64()?, seal: from.read_id()?, time: from.read_u64()? };
             past.seals.insert(head.seal, head);
             past.by_time.insert((head.time, head.seal));
         }

@@ -86,7 +86,9 @@ impl IncrementalBundle {
     pub(crate) fn decode(file: &[u8]) -> Result<IncrementalBundle, IncrementRefusal> {
         let mut records = bundle::verify_and_iter_records(file)?;
         match (records.next(), records.next()) {
-            (Some((RECORD_KIND, record)), None) => Ok(codec::decode(record, INCREMENTAL_BUNDLE_BYTES_MAX)?),
+            (Some((RECORD_KIND, record)), None) => {
+                Ok(codec::decode(record, INCREMENTAL_BUNDLE_BYTES_MAX)?)
+            }
             _ => Err(IncrementRefusal::OtherRecords),
         }
     }
@@ -121,7 +123,8 @@ impl IncrementalBundle {
             if record.seal.height != height || record.seal.page != place.page {
                 return Err(IncrementRefusal::Order);
             }
-            let listed = self.check_statements(listed, &|bytes| Statement::admit_listed(known, bytes))?;
+            let listed =
+                self.check_statements(listed, &|bytes| Statement::admit_listed(known, bytes))?;
             seals.push((record, listed));
         }
 
@@ -138,11 +141,16 @@ impl IncrementalBundle {
         }
 
         let open = self.check_statements(&self.open, &|bytes| Statement::admit_by(known, bytes))?;
-        let listed = self.check_statements(&self.listed, &|bytes| Statement::admit_by(known, bytes))?;
+        let listed =
+            self.check_statements(&self.listed, &|bytes| Statement::admit_by(known, bytes))?;
         Ok(VerifiedIncrement { seals, open, listed })
     }
 
-    fn check_statements(&self, all: &[Rdata], admit: StatementValidator) -> Result<Vec<Statement>, IncrementRefusal> {
+    fn check_statements(
+        &self,
+        all: &[Rdata],
+        admit: StatementValidator,
+    ) -> Result<Vec<Statement>, IncrementRefusal> {
         let mut statements = Vec::new();
         for bytes in all {
             let statement = admit(&bytes.0)

@@ -124,7 +124,10 @@ pub(crate) fn find_link(sets: &[RecordSet]) -> Option<PageLink> {
 }
 
 /// The new known seal of a link, if nothing else differs between two versions of its entry.
-pub(crate) fn find_seal_only_change(before: &[RecordSet], after: &[RecordSet]) -> Option<KnownSeal> {
+pub(crate) fn find_seal_only_change(
+    before: &[RecordSet],
+    after: &[RecordSet],
+) -> Option<KnownSeal> {
     let mut link = find_link(before)?;
     let new = KnownSeal::from_entry(after)?;
     if KnownSeal::in_link(&link.beacons) == Some(new) {
@@ -259,8 +262,10 @@ mod tests {
     #[test]
     fn a_new_seal_may_bring_no_other_change() {
         let entry = |page, ttl, beacons: &[&str]| {
-            let link =
-                PageLink { page, beacons: beacons.iter().map(|&beacon| beacon.to_owned()).collect() };
+            let link = PageLink {
+                page,
+                beacons: beacons.iter().map(|&beacon| beacon.to_owned()).collect(),
+            };
             let rdata = vec![crate::page::entry::Rdata(link.to_rdata().unwrap().into())];
             [RecordSet { rtype: RecordType::PAGE, ttl, rdata }]
         };
@@ -269,7 +274,10 @@ mod tests {
         let after = entry(Id::ZERO, 60, &["host", &new]);
 
         assert_eq!(find_seal_only_change(&before, &after), Some(example(2)));
-        assert_eq!(find_seal_only_change(&entry(Id::ZERO, 60, &["host"]), &after), Some(example(2)));
+        assert_eq!(
+            find_seal_only_change(&entry(Id::ZERO, 60, &["host"]), &after),
+            Some(example(2))
+        );
         for other in [
             before.clone(),
             entry(Id::ZERO, 60, &["host"]),

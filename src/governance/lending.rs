@@ -116,9 +116,13 @@ impl Lending {
     pub fn from_rows(powers: Arc<[u32]>, rows: impl IntoIterator<Item = (u32, Rows)>) -> Lending {
         let mut lending = Lending::new(powers);
         lending.rows = rows.into_iter().collect();
-        lending.rows.iter().for_each(|(who, rows)| lending.assert_valid_positions(*who, Some(rows)));
+        lending
+            .rows
+            .iter()
+            .for_each(|(who, rows)| lending.assert_valid_positions(*who, Some(rows)));
         let all = lending.compute_incoming_power(|_| false);
-        lending.arrivals = (0u32..).zip(all).filter(|(_, arrivals)| *arrivals != NO_INCOMING_POWER).collect();
+        lending.arrivals =
+            (0u32..).zip(all).filter(|(_, arrivals)| *arrivals != NO_INCOMING_POWER).collect();
         lending
     }
 
@@ -132,11 +136,19 @@ impl Lending {
     pub fn set_rows(&mut self, who: u32, rows: Option<Rows>) -> Relending {
         self.assert_valid_positions(who, rows.as_ref());
         let turn = LendingChange { who, before: self.rows.get(&who), after: rows.as_ref() };
-        let changes = turn.propagate(self.own_power(who), |who| self.incoming_power(who), |x| self.rows.get(&x));
+        let changes = turn.propagate(
+            self.own_power(who),
+            |who| self.incoming_power(who),
+            |x| self.rows.get(&x),
+        );
         let mut arrivals_before = Vec::with_capacity(changes.len());
         for IncomingPowerChange { who, before, after } in changes {
             arrivals_before.push((who, before));
-            set_or_remove(&mut self.arrivals, who, Some(after).filter(|after| *after != NO_INCOMING_POWER));
+            set_or_remove(
+                &mut self.arrivals,
+                who,
+                Some(after).filter(|after| *after != NO_INCOMING_POWER),
+            );
         }
         let rows_before = self.rows.get(&who).cloned();
         set_or_remove(&mut self.rows, who, rows);
@@ -275,7 +287,10 @@ impl Flow {
             return false;
         }
         if let Some(before) = before {
-            self.remove_from_tally(before, lending.ballot_weight(who, &self.incoming_power(lending, who)));
+            self.remove_from_tally(
+                before,
+                lending.ballot_weight(who, &self.incoming_power(lending, who)),
+            );
             self.casters.remove(&who);
         }
         if before.is_some() != choice.is_some() {
@@ -284,12 +299,17 @@ impl Flow {
             let before = passes(before.is_some());
             let after = passes(choice.is_some());
             let changes =
-                self.propagate_change(lending, &LendingChange { who, before, after }, |y| self.incoming_power(lending, y));
+                self.propagate_change(lending, &LendingChange { who, before, after }, |y| {
+                    self.incoming_power(lending, y)
+                });
             self.apply_power_changes(lending, &changes);
         }
         if let Some(choice) = choice {
             self.casters.insert(who, choice);
-            self.add_to_tally(choice, lending.ballot_weight(who, &self.incoming_power(lending, who)));
+            self.add_to_tally(
+                choice,
+                lending.ballot_weight(who, &self.incoming_power(lending, who)),
+            );
         }
         self.tally != tally
     }
@@ -318,13 +338,19 @@ impl Flow {
             let base = || found.map_or_else(|_| lending.incoming_power(y), |at| touched[at].1);
             self.overrides.get(&y).copied().unwrap_or_else(base)
         };
-        let unchanged =
-            |y| IncomingPowerChange { who: y, before: arrivals_before(y), after: arrivals_before(y) };
+        let unchanged = |y| IncomingPowerChange {
+            who: y,
+            before: arrivals_before(y),
+            after: arrivals_before(y),
+        };
         let mut changes: BTreeMap<u32, IncomingPowerChange> =
             change.arrivals_before.iter().map(|(who, _)| (*who, unchanged(*who))).collect_tree();
         if !self.casters.contains_key(&who) {
-            let turn =
-                LendingChange { who, before: change.rows_before.as_ref(), after: lending.rows.get(&who) };
+            let turn = LendingChange {
+                who,
+                before: change.rows_before.as_ref(),
+                after: lending.rows.get(&who),
+            };
             let carried = self.propagate_change(lending, &turn, arrivals_before);
             changes.extend(carried.into_iter().map(|change| (change.who, change)));
         }
@@ -348,7 +374,11 @@ impl Flow {
     }
 
     /// Keeps new arrivals that differ from those of the lending, and counts those of casters.
-    fn apply_power_changes<'a>(&mut self, lending: &Lending, changes: impl IntoIterator<Item = &'a IncomingPowerChange>) {
+    fn apply_power_changes<'a>(
+        &mut self,
+        lending: &Lending,
+        changes: impl IntoIterator<Item = &'a IncomingPowerChange>,
+    ) {
         for IncomingPowerChange { who, before, after } in changes {
             if let Some(sum) = self.casters.get(who).copied().and_then(|c| self.total_mut(c)) {
                 *sum -= u128::from(before.iter().sum::<u64>());

@@ -49,7 +49,11 @@ impl Presence {
         self.beacons.retain(|entry| !entry.starts_with(LENT_SEAT_MARK));
 
         if let Some((node, delegate)) = self.node.first().zip(delegate) {
-            let mark = format!("{LENT_SEAT_MARK}{} {}", Id::from_bytes(node.0), Id::from_bytes(delegate.0));
+            let mark = format!(
+                "{LENT_SEAT_MARK}{} {}",
+                Id::from_bytes(node.0),
+                Id::from_bytes(delegate.0)
+            );
             self.beacons.insert(0, mark);
         }
     }
@@ -188,7 +192,8 @@ impl Governance {
     ) -> u128 {
         let lending = self.simulate_lending(members, lends_to);
         let voters = voters.filter(|voter| !members.contains(voter));
-        let ballots = voters.filter_map(|voter| Some((self.roster_position(&voter)?, Choice::Approve)));
+        let ballots =
+            voters.filter_map(|voter| Some((self.roster_position(&voter)?, Choice::Approve)));
         Flow::count(&lending, ballots).tally().approve
     }
 }
@@ -240,7 +245,8 @@ mod tests {
     #[test]
     fn the_risk_grows_with_the_power() {
         let risks = [30, 31, 39, 40, 69, 70].map(|power| SingleNodeRisk::for_power(power, 70, 100));
-        let [stall, fork, alone] = [SingleNodeRisk::Stall, SingleNodeRisk::Fork, SingleNodeRisk::SealAlone].map(Some);
+        let [stall, fork, alone] =
+            [SingleNodeRisk::Stall, SingleNodeRisk::Fork, SingleNodeRisk::SealAlone].map(Some);
         assert_eq!(risks, [None, stall, stall, fork, fork, alone]);
     }
 }

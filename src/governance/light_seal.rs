@@ -132,7 +132,8 @@ pub(crate) fn deciding_excerpt(proof: &ChainProof) -> &Excerpt {
 impl KnownSeat {
     fn from_seat(key: &PublicKey, seat: &Seat) -> KnownSeat {
         let presence = seat.presence.as_deref().and_then(|bytes| Statement::reopen(bytes).ok());
-        let sequence = presence.as_ref().and_then(Statement::as_presence).map(|presence| presence.sequence);
+        let sequence =
+            presence.as_ref().and_then(Statement::as_presence).map(|presence| presence.sequence);
         KnownSeat {
             key: key.raw(),
             power: seat.power,
@@ -214,7 +215,9 @@ impl LightSealState {
 
     /// Whether the newest seal is this seal, or was proved directly from it.
     pub(crate) fn is_proved_from(&self, known: KnownSeal) -> bool {
-        [self.newest, self.foot].iter().any(|seal| (seal.height, seal.id) == (known.height, known.id))
+        [self.newest, self.foot]
+            .iter()
+            .any(|seal| (seal.height, seal.id) == (known.height, known.id))
     }
 
     /// The height from which the newest seal is proved.
@@ -300,7 +303,11 @@ impl LightSealState {
             let Some((height, _)) = shown.find(|(at, id)| self.contradicts(*at, id)) else {
                 continue;
             };
-            if self.signers.check_quorum(&self.from_verified_proof(proof, foot)?.signers, height).is_ok() {
+            if self
+                .signers
+                .check_quorum(&self.from_verified_proof(proof, foot)?.signers, height)
+                .is_ok()
+            {
                 return Err(LightProofError::Forked(height));
             }
             other_history.get_or_insert(height);
@@ -363,7 +370,11 @@ impl LightSealState {
     }
 
     /// The seal of a proof that was checked from `foot`.
-    fn from_verified_proof(&self, proof: &ChainProof, foot: &Known) -> Result<LightSealState, ChainRefusal> {
+    fn from_verified_proof(
+        &self,
+        proof: &ChainProof,
+        foot: &Known,
+    ) -> Result<LightSealState, ChainRefusal> {
         let below = proof.below.first().map_or(*foot, |(seal, _)| Known::seal(seal));
         let roll = Roll::read(deciding_excerpt(proof), &below.state_root);
         let roll = roll.map_err(|why| ChainRefusal::Roll { height: below.head.height, why })?;
@@ -440,7 +451,8 @@ mod tests {
     /// N12 refuses: a seal that cannot have a quorum at the held seal.
     #[test]
     fn only_unknown_seats_lower_the_quorum() {
-        let is_followed = |known, signers| roster(known, 2).check_quorum(&roster(signers, 2), 9).is_ok();
+        let is_followed =
+            |known, signers| roster(known, 2).check_quorum(&roster(signers, 2), 9).is_ok();
         assert!(is_followed(0..10, 3..10) && !is_followed(0..10, 4..20));
         assert!(is_followed(0..9, 3..10) && !is_followed(0..9, 4..20));
         assert!(is_followed(0..7, 3..10) && !is_followed(0..7, 4..20));

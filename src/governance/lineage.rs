@@ -37,7 +37,9 @@ struct Ancestry {
 impl Ancestry {
     fn hindrance(self, child: &Proposal) -> Option<BlockingOperation> {
         let awaited = self.stalled.filter(|_| !child.is_addition()).or(self.open);
-        self.failed.map(BlockingOperation::FailedParent).or(awaited.map(BlockingOperation::OpenParent))
+        self.failed
+            .map(BlockingOperation::FailedParent)
+            .or(awaited.map(BlockingOperation::OpenParent))
     }
 }
 
@@ -120,7 +122,10 @@ impl Governance {
 
             let is_pending = matches!(self.state(proposal), State::Open | State::Passed)
                 && !self.is_abandoned(proposal)
-                && matches!(self.find_blocking_operation(proposal), None | Some(BlockingOperation::OpenParent(_)));
+                && matches!(
+                    self.find_blocking_operation(proposal),
+                    None | Some(BlockingOperation::OpenParent(_))
+                );
             is_pending.then_some((*member, proposal))
         })
     }
@@ -139,14 +144,20 @@ impl Governance {
             let next = tree.children(&version).iter().filter_map(|id| self.operations.get(id));
             // A handover can wait for ever, and the remedy is another change of the roster (G14).
             let next = next.filter_map(|proposal| match self.state(proposal) {
-                State::Ratified | State::Passed if !self.awaits_nodes(proposal) => Some((true, proposal)),
+                State::Ratified | State::Passed if !self.awaits_nodes(proposal) => {
+                    Some((true, proposal))
+                }
                 // An addition that is held back counts like an open addition.
-                State::Open | State::Passed if !self.is_founder_handover(proposal) && !proposal.is_taken_back() => {
-                    (self.has_founders_approval(proposal) && is_expected(proposal)).then_some((false, proposal))
+                State::Open | State::Passed
+                    if !self.is_founder_handover(proposal) && !proposal.is_taken_back() =>
+                {
+                    (self.has_founders_approval(proposal) && is_expected(proposal))
+                        .then_some((false, proposal))
                 }
                 _ => None,
             });
-            let Some((_, best)) = next.max_by_key(|(has_votes, proposal)| (*has_votes, preference_key(proposal)))
+            let Some((_, best)) =
+                next.max_by_key(|(has_votes, proposal)| (*has_votes, preference_key(proposal)))
             else {
                 break;
             };
@@ -159,7 +170,8 @@ impl Governance {
     /// The version on which a participant is added: the last change that has its votes or is an open addition, so that
     /// both can become final (G4).
     pub fn version_for_newcomer(&self) -> Id {
-        let path = self.expected_operations(&Register::Roster, self.roster_tree(), &Proposal::is_addition);
+        let path =
+            self.expected_operations(&Register::Roster, self.roster_tree(), &Proposal::is_addition);
         path.last().map_or(self.page.roster_version(), |last| last.statement.id())
     }
 
@@ -180,7 +192,8 @@ impl Governance {
                 open.vote_by(author).is_some_and(|cast| cast.choice == Choice::Approve);
             // An addition can be held back for ever, and the remedy is a removal.
             !is_independent
-                && (matches!(change, RosterChange::Add(_)) || !self.would_addition_stall_sealing(open))
+                && (matches!(change, RosterChange::Add(_))
+                    || !self.would_addition_stall_sealing(open))
                 && !is_of_rules(change)
                 && !open.roster_change().is_some_and(is_of_rules)
                 && (is_approved || open.is_addition() && matches!(change, RosterChange::Add(_)))
@@ -201,7 +214,8 @@ impl Governance {
                 None => self.roster_after(first).ok(),
             });
             reached = after.filter(|(people, rules)| {
-                people.power(author).is_some() && roster::check_change(people, rules, change).is_ok()
+                people.power(author).is_some()
+                    && roster::check_change(people, rules, change).is_ok()
             });
             if reached.is_none() {
                 break;
@@ -234,7 +248,11 @@ impl Governance {
     }
 
     /// The hindrances of all operations on a register.
-    fn hindrances(&self, register: &Register, tree: &OperationTree) -> BTreeMap<Id, BlockingOperation> {
+    fn hindrances(
+        &self,
+        register: &Register,
+        tree: &OperationTree,
+    ) -> BTreeMap<Id, BlockingOperation> {
         let mut winners = BTreeMap::new();
         for accepted in self.expected_operations(register, tree, &|_| false) {
             winners.insert(accepted.operation().change.parent(), accepted.statement.id());
@@ -248,7 +266,9 @@ impl Governance {
             let rival = winners.get(&parent).copied().filter(|winner| *winner != id);
             let mut ancestry = ancestries.get(&parent).copied().unwrap_or_default();
 
-            if let Some(hindrance) = rival.map(BlockingOperation::Rival).or(ancestry.hindrance(proposal)) {
+            if let Some(hindrance) =
+                rival.map(BlockingOperation::Rival).or(ancestry.hindrance(proposal))
+            {
                 hindrances.insert(id, hindrance);
             }
             if tree.children(&id).is_empty() {
@@ -258,7 +278,9 @@ impl Governance {
             match self.state(proposal) {
                 _ if rival.is_some() || self.is_abandoned(proposal) => ancestry.failed = Some(id),
                 State::Open => ancestry.open = ancestry.open.or(Some(id)),
-                State::Passed if self.would_addition_stall_sealing(proposal) => ancestry.stalled = Some(id),
+                State::Passed if self.would_addition_stall_sealing(proposal) => {
+                    ancestry.stalled = Some(id)
+                }
                 State::Ratified | State::Passed | State::Waiting => {}
                 _ => ancestry.failed = Some(id),
             }
@@ -270,6 +292,9 @@ impl Governance {
     /// Whether votes on an operation are in vain, because it builds on an operation that will not take effect.
     pub(crate) fn has_failed_parent(&self, proposal: &Proposal) -> bool {
         self.operations.contains_key(&proposal.operation().change.parent())
-            && matches!(self.find_blocking_operation(proposal), Some(BlockingOperation::FailedParent(_)))
+            && matches!(
+                self.find_blocking_operation(proposal),
+                Some(BlockingOperation::FailedParent(_))
+            )
     }
 }

@@ -29,7 +29,11 @@ pub(crate) struct MachineLane(u16);
 
 impl MachineLane {
     /// The lane of a machine that is not listed. Of 256 slots, it starts at the same slot as version 0.3.
-    pub(crate) fn for_unlisted_machine(page: &Id, participant: &RawKey, node: &RawKey) -> MachineLane {
+    pub(crate) fn for_unlisted_machine(
+        page: &Id,
+        participant: &RawKey,
+        node: &RawKey,
+    ) -> MachineLane {
         let hash = Id::hash(&[&node.0, &participant.0, page.as_bytes()]);
         MachineLane(u16::from_le_bytes([hash.as_bytes()[2], hash.as_bytes()[3]]))
     }
@@ -37,7 +41,8 @@ impl MachineLane {
     /// The lane of a machine that signs on top of this presence.
     pub(crate) fn for_machine(page: &Id, presence: &Presence, node: &RawKey) -> MachineLane {
         let listed = MachineList::from_presence(presence).get(node).map(|machine| machine.lane);
-        listed.unwrap_or_else(|| MachineLane::for_unlisted_machine(page, &presence.participant, node))
+        listed
+            .unwrap_or_else(|| MachineLane::for_unlisted_machine(page, &presence.participant, node))
     }
 
     /// The first of `count` slots that the machine tries.
@@ -47,7 +52,8 @@ impl MachineLane {
 
     /// The machine's smallest sequence that is at least `least`.
     pub(crate) fn next_sequence(self, least: u64) -> u64 {
-        let ahead = (self.sequence_residue() + SEQUENCE_STEP - least % SEQUENCE_STEP) % SEQUENCE_STEP;
+        let ahead =
+            (self.sequence_residue() + SEQUENCE_STEP - least % SEQUENCE_STEP) % SEQUENCE_STEP;
         least.saturating_add(ahead)
     }
 
@@ -92,7 +98,11 @@ impl ListedMachine {
 
     fn to_entry(&self) -> String {
         let ListedMachine { node, lane, added, named, name } = self;
-        format!("{MACHINE_ENTRY_PREFIX}{} {} {added} {named} {name}", Id::from_bytes(node.0), lane.0)
+        format!(
+            "{MACHINE_ENTRY_PREFIX}{} {} {added} {named} {name}",
+            Id::from_bytes(node.0),
+            lane.0
+        )
     }
 }
 
@@ -131,7 +141,8 @@ impl PresenceChangeStamps {
 
     fn to_entry(&self) -> String {
         let PresenceChangeStamps { sealing, name, lending, forgotten, removals } = self;
-        let mut words = vec![format!("{STAMPS_ENTRY_PREFIX}{sealing} {name} {lending} {forgotten}")];
+        let mut words =
+            vec![format!("{STAMPS_ENTRY_PREFIX}{sealing} {name} {lending} {forgotten}")];
         words.extend(removals.iter().map(|(node, stamp)| format!("{node:016x}={stamp}")));
         words.join(" ")
     }
@@ -163,7 +174,12 @@ impl MachineList {
     pub(crate) fn from_presence(presence: &Presence) -> MachineList {
         let entries = || presence.beacons.iter().map(String::as_str);
         let all = presence.sequence;
-        let unstamped = PresenceChangeStamps { sealing: all, name: all, lending: all, ..PresenceChangeStamps::default() };
+        let unstamped = PresenceChangeStamps {
+            sealing: all,
+            name: all,
+            lending: all,
+            ..PresenceChangeStamps::default()
+        };
         MachineList {
             machines: entries().filter_map(ListedMachine::parse).take(MACHINES_MAX).collect(),
             stamps: entries().find_map(PresenceChangeStamps::parse).unwrap_or(unstamped),
@@ -181,8 +197,9 @@ impl MachineList {
         }
         self.machines.sort_by_key(|machine| (machine.added, machine.node));
         let entries = &mut presence.beacons;
-        entries
-            .retain(|entry| !entry.starts_with(MACHINE_ENTRY_PREFIX) && !entry.starts_with(STAMPS_ENTRY_PREFIX));
+        entries.retain(|entry| {
+            !entry.starts_with(MACHINE_ENTRY_PREFIX) && !entry.starts_with(STAMPS_ENTRY_PREFIX)
+        });
         entries.push(self.stamps.to_entry());
         entries.extend(self.machines.iter().map(ListedMachine::to_entry));
         presence.drop_surplus_endorsement();
@@ -295,7 +312,9 @@ impl Presence {
     pub(crate) fn stamp_changes(&mut self, before: &Presence) {
         let mut list = MachineList::from_presence(self);
         let PresenceChangeStamps { sealing, name, lending, .. } = &mut list.stamps;
-        for (stamp, is_same) in [sealing, name, lending].into_iter().zip(self.compare_settings(before)) {
+        for (stamp, is_same) in
+            [sealing, name, lending].into_iter().zip(self.compare_settings(before))
+        {
             if !is_same {
                 *stamp = self.sequence;
             }
@@ -307,7 +326,8 @@ impl Presence {
     pub(crate) fn has_same_settings(&self, other: &Presence) -> bool {
         self.compare_settings(other) == [true; 3]
             && self.successor() == other.successor()
-            && MachineList::from_presence(self).machines == MachineList::from_presence(other).machines
+            && MachineList::from_presence(self).machines
+                == MachineList::from_presence(other).machines
     }
 
     /// Whether the sealing node, the name and the lending are the same.
@@ -345,7 +365,8 @@ impl Presence {
         let mut union = old.union(&new);
         let names_removed = |presence: &Presence, list: &MachineList| {
             presence.node.iter().any(|node| {
-                union.is_removed(node) && union.stamps.removal_stamp(node) > list.stamps.removal_stamp(node)
+                union.is_removed(node)
+                    && union.stamps.removal_stamp(node) > list.stamps.removal_stamp(node)
             })
         };
         let is_old_removed = names_removed(older, &old);

@@ -27,7 +27,8 @@ impl Governance {
         let is_newcomer = move |key: &&PublicKey| {
             let presence = self.presence(key).and_then(Statement::as_presence);
             self.joined_by(key).is_some()
-                && presence.is_none_or(|presence| presence.node.is_empty() && !presence.away.is_empty())
+                && presence
+                    .is_none_or(|presence| presence.node.is_empty() && !presence.away.is_empty())
         };
 
         self.page.roster().iter().map(|(key, _)| key).filter(is_newcomer)

@@ -63,7 +63,10 @@ impl Seating {
     }
 
     /// The participants that list this node as a further machine.
-    pub(crate) fn participants_listing(&self, node: &PublicKey) -> impl Iterator<Item = PublicKey> + use<'_> {
+    pub(crate) fn participants_listing(
+        &self,
+        node: &PublicKey,
+    ) -> impl Iterator<Item = PublicKey> + use<'_> {
         let rows = self
             .by_machine
             .range((node.raw(), RawKey([0; 32]))..=(node.raw(), RawKey([u8::MAX; 32])));

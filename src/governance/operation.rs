@@ -185,7 +185,8 @@ pub fn write_acceptance(acceptance: &Signature) -> String {
 
 /// Reads such a code. An operation with it is checked for its key and page.
 pub fn read_acceptance(code: &str) -> Option<Signature> {
-    let bytes = BASE64URL_NOPAD.decode(code.strip_prefix(ACCEPTANCE_CODE_PREFIX)?.as_bytes()).ok()?;
+    let bytes =
+        BASE64URL_NOPAD.decode(code.strip_prefix(ACCEPTANCE_CODE_PREFIX)?.as_bytes()).ok()?;
     bytes.try_into().ok().map(Signature)
 }
 

@@ -128,13 +128,16 @@ pub(crate) fn owner_record_name(name: &Owner, page: &Name) -> Option<Owner> {
     if name.is_apex() || name.is_wildcard() || owned_name_for_record(name).is_some() {
         return None;
     }
-    Owner::from_wire(&[name.wire(), OWNERS_LABEL].concat()).ok().filter(|record| record.at(page).is_ok())
+    Owner::from_wire(&[name.wire(), OWNERS_LABEL].concat())
+        .ok()
+        .filter(|record| record.at(page).is_ok())
 }
 
 /// The name whose owner is recorded at `record`. `None` unless `record` is at or below `_owners`.
 pub(crate) fn owned_name_for_record(record: &Owner) -> Option<Owner> {
     let labels = record.wire().strip_suffix(OWNERS_LABEL)?;
-    (record.labels().next_back() == Some(&OWNERS_LABEL[1..])).then(|| Owner::from_wire(labels).ok())?
+    (record.labels().next_back() == Some(&OWNERS_LABEL[1..]))
+        .then(|| Owner::from_wire(labels).ok())?
 }
 
 /// The key in the [`nearest_record`].
@@ -146,14 +149,16 @@ pub(crate) fn nearest_owner_key(page: &Governance, name: &Owner) -> Option<Publi
 ///
 /// It reads two entries for each label. Unlike [`OwnerRegistry`], it does not look for other people's names below.
 pub(crate) fn nearest_record(page: &Governance, name: &Owner) -> Option<OwnerRecord> {
-    name_and_ancestors(&owned_name_for_record(name).unwrap_or_else(|| name.clone())).find_map(|name| {
-        let record = page.ratified(&owner_record_name(&name, page.page().name())?).0;
-        let record = OwnerRecord::from_record_sets(record.as_slice())?;
-        let origin = origin_version(&page.page().id(), &name);
-        let is_deleted =
-            page.ratified(&name).0.is_empty() && page.version(&Register::Entry(name)) != origin;
-        (!is_deleted).then_some(record)
-    })
+    name_and_ancestors(&owned_name_for_record(name).unwrap_or_else(|| name.clone())).find_map(
+        |name| {
+            let record = page.ratified(&owner_record_name(&name, page.page().name())?).0;
+            let record = OwnerRecord::from_record_sets(record.as_slice())?;
+            let origin = origin_version(&page.page().id(), &name);
+            let is_deleted =
+                page.ratified(&name).0.is_empty() && page.version(&Register::Entry(name)) != origin;
+            (!is_deleted).then_some(record)
+        },
+    )
 }
 
 /// A name and the names above it, without the apex.

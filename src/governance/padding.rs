@@ -23,7 +23,8 @@ impl Certificate {
             let author = Statement::reopen(&bytes.0).map(|presence| presence.author());
             author.is_ok_and(|author| signers.binary_search(&author).is_ok() && seen.insert(author))
         };
-        let needed: Vec<&Rdata> = self.presences.iter().rev().filter(|presence| is_needed(presence)).collect();
+        let needed: Vec<&Rdata> =
+            self.presences.iter().rev().filter(|presence| is_needed(presence)).collect();
 
         (needed.len() < self.presences.len()).then(|| Certificate {
             round: self.round,

@@ -179,8 +179,9 @@ impl Governance {
     /// (T7). A withdrawn operation leaves its slot to an operation with a newer base.
     pub fn is_taken(&self, author: &PublicKey, kind: Kind, slot: u32, base: &Id) -> bool {
         let is_older = *base != self.page.seal();
-        let is_reusable =
-            |contenders| self.past.time(base).is_some_and(|time| self.can_reuse_slot(contenders, time));
+        let is_reusable = |contenders| {
+            self.past.time(base).is_some_and(|time| self.can_reuse_slot(contenders, time))
+        };
         self.slots.get(&(*author, kind, slot)).is_some_and(|contenders| !is_reusable(contenders))
             || is_older && self.past.is_used(*base, *author, kind, slot)
     }
@@ -202,8 +203,9 @@ impl Governance {
             false => hash.as_bytes().first_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes)),
         };
         let presence = self.presence(author).and_then(Statement::as_presence);
-        let list =
-            presence.filter(|_| !self.page.is_demonstration()).map(machines::MachineList::from_presence);
+        let list = presence
+            .filter(|_| !self.page.is_demonstration())
+            .map(machines::MachineList::from_presence);
         let lane = list.and_then(|list| Some(list.get(&node.raw())?.lane));
         let from = |kind, slots, count| {
             let first = lane.map_or(chance, |lane| lane.first_slot(slots));

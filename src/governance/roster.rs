@@ -56,7 +56,9 @@ fn plan_roster_edit<'a>(
 ) -> Result<(RosterEdit, &'a Parameters), RosterChangeRefusal> {
     let mut edit = RosterEdit::default();
     match change {
-        RosterChange::Add(new) => edit.added = Some((require_non_participant(roster, new.key)?, new.power)),
+        RosterChange::Add(new) => {
+            edit.added = Some((require_non_participant(roster, new.key)?, new.power))
+        }
         RosterChange::Remove(key) => edit.removed = Some(require_participant(roster, *key)?.0),
         RosterChange::SetPower(set) => {
             let (key, _) = require_participant(roster, set.key)?;
@@ -75,7 +77,10 @@ fn plan_roster_edit<'a>(
 }
 
 /// A key of the roster, with its power.
-fn require_participant(roster: &Roster, key: RawKey) -> Result<(PublicKey, u32), RosterChangeRefusal> {
+fn require_participant(
+    roster: &Roster,
+    key: RawKey,
+) -> Result<(PublicKey, u32), RosterChangeRefusal> {
     let key = PublicKey::admit(key)?;
     let power = roster.power(&key).ok_or(RosterChangeRefusal::TakesNoPart(key))?;
     Ok((key, power))

@@ -430,12 +430,19 @@ impl Rounds {
     pub fn step(&mut self, now: u64, electorate: &Electorate) -> Vec<Action> {
         let now = Tick(now);
         let mut actions = Vec::new();
-        while self.phase != RoundPhase::Decided && self.apply_next_rule(now, electorate, &mut actions) {}
+        while self.phase != RoundPhase::Decided
+            && self.apply_next_rule(now, electorate, &mut actions)
+        {}
         actions
     }
 
     /// Applies the first rule that changes something. Returns whether there was such a rule.
-    fn apply_next_rule(&mut self, now: Tick, electorate: &Electorate, actions: &mut Vec<Action>) -> bool {
+    fn apply_next_rule(
+        &mut self,
+        now: Tick,
+        electorate: &Electorate,
+        actions: &mut Vec<Action>,
+    ) -> bool {
         // A quorum of precommits in any round decides the seal.
         if let Some((round, seal)) = self.find_committed_seal(electorate) {
             self.phase = RoundPhase::Decided;
@@ -488,7 +495,9 @@ impl Rounds {
                 self.cast_vote(Step::Precommit, None, electorate, actions);
                 true
             }
-            RoundPhase::Precommit if self.is_late || self.is_quorum_impossible(Step::Precommit, electorate) => {
+            RoundPhase::Precommit
+                if self.is_late || self.is_quorum_impossible(Step::Precommit, electorate) =>
+            {
                 self.enter_round(self.round.saturating_add(1), now);
                 true
             }
@@ -576,7 +585,8 @@ impl Rounds {
             // Only a shown quorum of a later round ends a lock.
             // One round has two quorums only if seats have voted through two nodes. The quorum of the present nodes then wins.
             let is_shown_by_replaced_nodes = valid_round == Some(locked_round)
-                && self.find_quorum_value(locked_round, Step::Prevote, electorate) != Some(Some(seal));
+                && self.find_quorum_value(locked_round, Step::Prevote, electorate)
+                    != Some(Some(seal));
             return match cited {
                 _ if valid_round < Some(locked_round) => Some(None),
                 _ if is_shown_by_replaced_nodes => None,
@@ -669,13 +679,19 @@ impl Rounds {
     }
 
     /// The value that a quorum has voted for in a step, if any. `Some(None)` is a quorum of nil votes.
-    fn find_quorum_value(&self, round: u32, step: Step, electorate: &Electorate) -> Option<Option<Id>> {
+    fn find_quorum_value(
+        &self,
+        round: u32,
+        step: Step,
+        electorate: &Electorate,
+    ) -> Option<Option<Id>> {
         let slot = self.votes.get(&(round, step))?;
         if electorate.sum_power(slot.keys()) < electorate.quorum {
             return None;
         }
 
-        let has_quorum = |seal: &&Option<Id>| sum_power_for_value(slot, seal, electorate) >= electorate.quorum;
+        let has_quorum =
+            |seal: &&Option<Id>| sum_power_for_value(slot, seal, electorate) >= electorate.quorum;
         slot.values().flatten().find(has_quorum).copied()
     }
 }

@@ -94,7 +94,13 @@ impl BundleVisitLog {
     }
 
     /// Adds the visits that a file lists, and then the present visit of this node.
-    pub(crate) fn merge_and_record_visit(&mut self, listed: &[BundleVisit], page: &Governance, me: &PublicKey, now: Timestamp) {
+    pub(crate) fn merge_and_record_visit(
+        &mut self,
+        listed: &[BundleVisit],
+        page: &Governance,
+        me: &PublicKey,
+        now: Timestamp,
+    ) {
         let height = page.page().height();
         let is_members = |node: PublicKey| {
             page.is_named(&node) || page.seating().participants_listing(&node).next().is_some()
@@ -145,14 +151,17 @@ impl BundleVisitLog {
         let electorate = page.electorate();
         let machines = self.machine_owners(page);
         let is_own = |member: &PublicKey| {
-            machines.get(me) == Some(member) || page.seating().participants_listing(me).any(|participant| participant == *member)
+            machines.get(me) == Some(member)
+                || page.seating().participants_listing(me).any(|participant| participant == *member)
         };
 
         let items = agenda::list_items(page);
-        let offered: Vec<&Proposal> = items.iter().flat_map(agenda::AgendaItem::votable_operations).collect();
+        let offered: Vec<&Proposal> =
+            items.iter().flat_map(agenda::AgendaItem::votable_operations).collect();
         let lacks_vote =
             |member: &PublicKey| offered.iter().any(|proposal| !proposal.cast.contains_key(member));
-        let awaits_vote = |member: &PublicKey| lacks_vote(member) && page.should_ask_to_vote(member);
+        let awaits_vote =
+            |member: &PublicKey| lacks_vote(member) && page.should_ask_to_vote(member);
 
         // Each candidate has a rank, and the time of its last visit. The stick returns last to where it has just been.
         let mut candidates: Vec<(u8, Timestamp, RouteStop)> = Vec::new();
@@ -211,8 +220,11 @@ impl BundleVisitLog {
         }
 
         candidates.sort_by_cached_key(|(rank, time, stop)| {
-            let power =
-                if stop.errand == BundleTask::Vote { page.own_plus_borrowed_power(&stop.member) } else { 0 };
+            let power = if stop.errand == BundleTask::Vote {
+                page.own_plus_borrowed_power(&stop.member)
+            } else {
+                0
+            };
             (*rank, *time, std::cmp::Reverse(power), stop.member)
         });
         let mut seen = BTreeSet::new();
@@ -225,7 +237,8 @@ impl BundleVisitLog {
     fn machine_owners(&self, page: &Governance) -> BTreeMap<PublicKey, PublicKey> {
         let mut machines = BTreeMap::new();
         for (node, seats) in page.seats_by_node() {
-            let first_seat = || Some(page.speakers().find(|speaker| speaker.node == node)?.participant);
+            let first_seat =
+                || Some(page.speakers().find(|speaker| speaker.node == node)?.participant);
             if let Some(member) = seats.owner.or_else(first_seat) {
                 machines.insert(node, member);
             }

@@ -221,7 +221,10 @@ pub(super) struct PresenceNode {
 impl PresenceNode {
     /// `None` if the statement is no presence.
     pub(super) fn from_statement(statement: &Statement) -> Option<PresenceNode> {
-        Some(PresenceNode { sequence: statement.as_presence()?.sequence, node: presence_node(statement) })
+        Some(PresenceNode {
+            sequence: statement.as_presence()?.sequence,
+            node: presence_node(statement),
+        })
     }
 }
 
@@ -231,7 +234,11 @@ type SeatNodeLookup<'a> = dyn Fn(&PublicKey) -> Option<PresenceNode> + 'a;
 /// The nodes that presences name, by participant. Checks nothing.
 pub(super) fn nodes_from_presences(presences: &[Rdata]) -> BTreeMap<PublicKey, PresenceNode> {
     let statements = presences.iter().filter_map(|bytes| Statement::reopen(&bytes.0).ok());
-    statements.filter_map(|statement| Some((statement.author(), PresenceNode::from_statement(&statement)?))).collect_tree()
+    statements
+        .filter_map(|statement| {
+            Some((statement.author(), PresenceNode::from_statement(&statement)?))
+        })
+        .collect_tree()
 }
 
 /// The nodes that may sign for each participant at one height (S2).
@@ -283,7 +290,8 @@ impl<'a> Seats<'a> {
             if (self.sealed)(&author).is_some_and(|sealed| sealed.sequence >= presence.sequence) {
                 return Err(CertificateRefusal::OldPresence(author));
             }
-            self.enclosed.extend(PresenceNode::from_statement(&statement).map(|named| (author, named)));
+            self.enclosed
+                .extend(PresenceNode::from_statement(&statement).map(|named| (author, named)));
         }
         Ok(self)
     }
@@ -427,9 +435,14 @@ impl Certificate {
         }
         let mut unlisted = vec![Vec::new(); self.commits.len()];
         if self.is_short() {
-            self.for_each_unlisted_seat(page, &seats.enclosed, sealed_node, &mut |at, position, _| {
-                unlisted[at].push(position);
-            });
+            self.for_each_unlisted_seat(
+                page,
+                &seats.enclosed,
+                sealed_node,
+                &mut |at, position, _| {
+                    unlisted[at].push(position);
+                },
+            );
         }
         let vote = seal.encode_vote_body(self.round, Step::Precommit);
         let mut has_signed = vec![false; roster.len()];

@@ -44,7 +44,11 @@ impl Governance {
 
     /// The ballots that count on an operation, and the batches through which they do. When the
     /// ballots take more than `bytes_max`, or half of a seal's ids, only the strongest approving ones that are enough.
-    pub(super) fn supporting_statements(&self, proposal: &Proposal, bytes_max: usize) -> Vec<Statement> {
+    pub(super) fn supporting_statements(
+        &self,
+        proposal: &Proposal,
+        bytes_max: usize,
+    ) -> Vec<Statement> {
         let mut support: Vec<Statement> =
             proposal.cast.values().map(|cast| cast.ballot.clone()).collect();
         let bytes: usize = support.iter().map(|ballot| ballot.bytes().len()).sum();

@@ -46,11 +46,16 @@ impl Governance {
 
     /// Notes when the newest seal has arrived, and the open operations as far as their base is older than a day at `clock`.
     /// `stored_at` is asked once for each operation.
-    pub(crate) fn record_arrival_times(&mut self, clock: u64, stored_at: &dyn Fn(&Id) -> Option<u64>) {
+    pub(crate) fn record_arrival_times(
+        &mut self,
+        clock: u64,
+        stored_at: &dyn Fn(&Id) -> Option<u64>,
+    ) {
         let first_seen = self.newest_seal_arrival().min(clock);
         self.seal_arrival = Some(SealArrival { seal: self.page.seal(), clock: first_seen });
 
-        let is_old = |(base, _): &&(u64, Id)| clock.saturating_sub(*base) > BASE_SEAL_AGE_MAX.as_secs();
+        let is_old =
+            |(base, _): &&(u64, Id)| clock.saturating_sub(*base) > BASE_SEAL_AGE_MAX.as_secs();
 
         let mut arrivals = OrdMap::new();
         for (_, id) in self.by_base.iter().take_while(is_old) {
@@ -78,7 +83,12 @@ impl Governance {
 
     /// Whether an operation or batch was proposed within the last 30 days, and is based on one of the newest
     /// seals. The second condition keeps a participant from stopping seal time by voting again and again.
-    pub(super) fn is_recently_proposed(&self, (base, id): &(u64, Id), clock: u64, by: OperationAgeSource) -> bool {
+    pub(super) fn is_recently_proposed(
+        &self,
+        (base, id): &(u64, Id),
+        clock: u64,
+        by: OperationAgeSource,
+    ) -> bool {
         if *base < self.past.oldest_time_of(RECENT_SEALS) {
             return false;
         }
@@ -94,15 +104,22 @@ impl Governance {
         let life = OPERATION_LIFE.as_secs();
         let id = proposal.statement.id();
 
-        let is_spared = self.is_recently_proposed(&(base, id), base + life, OperationAgeSource::Arrival);
+        let is_spared =
+            self.is_recently_proposed(&(base, id), base + life, OperationAgeSource::Arrival);
         let proposed_at = self.proposed_at(&id, base + life, OperationAgeSource::Arrival);
         proposed_at.filter(|_| is_spared).unwrap_or(base).saturating_add(life)
     }
 
     /// Whether a seal with this date would expire an operation that is recent at `clock`. A seal that only expires
     /// operations has to wait until that operation is decided or old.
-    pub(crate) fn would_expire_recent(&self, date: u64, clock: u64, by: OperationAgeSource) -> bool {
-        self.proposals_expiring_at(date).any(|proposal| self.is_recently_proposed(proposal, clock, by))
+    pub(crate) fn would_expire_recent(
+        &self,
+        date: u64,
+        clock: u64,
+        by: OperationAgeSource,
+    ) -> bool {
+        self.proposals_expiring_at(date)
+            .any(|proposal| self.is_recently_proposed(proposal, clock, by))
     }
 
     /// The time of a seal with these contents, made at `clock`. `is_slow`: its signatures may take days, in which more
@@ -118,8 +135,11 @@ impl Governance {
         let applied: OrdSet<Id> =
             contents.operations.iter().chain(&contents.batches).copied().collect();
         let mut open = self.proposals_expiring_at(clock).filter(|(_, id)| !applied.contains(id));
-        let spared =
-            open.find(|proposal| self.is_recently_proposed(proposal, clock, OperationAgeSource::Arrival)).map(|(base, _)| *base);
+        let spared = open
+            .find(|proposal| {
+                self.is_recently_proposed(proposal, clock, OperationAgeSource::Arrival)
+            })
+            .map(|(base, _)| *base);
         let unknown = is_slow && history::has_expired(newest, clock);
         let Some(base) = spared.or(unknown.then_some(newest)) else { return clock.max(newest + 1) };
 
@@ -134,7 +154,9 @@ impl Governance {
     fn choose_empty_seal_date(&self, earliest: u64, clock: u64) -> u64 {
         // A loan ends even if that expires an operation. Otherwise its delegate could prolong it by proposing.
         match self.ends.get_min() {
-            Some((until, _)) if self.would_expire_recent(clock, clock, OperationAgeSource::Arrival) => {
+            Some((until, _))
+                if self.would_expire_recent(clock, clock, OperationAgeSource::Arrival) =>
+            {
                 (*until).max(earliest).min(clock)
             }
             _ => clock,

@@ -194,7 +194,10 @@ impl Governance {
     /// The statements that the next seal applies, and the page after it. When an operation has more
     /// ballots than fit, the chosen ones may not be enough to replay it: its register is left for a
     /// later seal.
-    fn choose_seal_contents(&self, mut left: OrdSet<Register>) -> Result<(Contents, ReplayOutcome), Unready> {
+    fn choose_seal_contents(
+        &self,
+        mut left: OrdSet<Register>,
+    ) -> Result<(Contents, ReplayOutcome), Unready> {
         let said = self.said();
         loop {
             let contents = self.select_seal_contents(&left);
@@ -327,7 +330,11 @@ impl Governance {
     }
 
     /// The registers that these contents change otherwise than this node would, in their order.
-    pub(super) fn find_disputed_registers(&self, contents: &Contents, find: Lookup) -> Vec<Register> {
+    pub(super) fn find_disputed_registers(
+        &self,
+        contents: &Contents,
+        find: Lookup,
+    ) -> Vec<Register> {
         let mut applied: OrdMap<Register, Vec<Id>> = OrdMap::new();
         for id in &contents.operations {
             let known = self.operations.get(id).map(Proposal::register);
@@ -393,7 +400,9 @@ impl Governance {
     ) -> Result<(Governance, Vec<Owner>), SealRefusal> {
         self.check_seal_is_next(&record.seal)?;
         let statements = self.resolve_listed_statements(&record.contents, find)?;
-        let page = self.apply_statements(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))?;
+        let page = self
+            .apply_statements(&statements)
+            .map_err(|(id, why)| SealRefusal::Statement(id, why))?;
         let named = record.seal.state_root;
         let found = page.state_root();
         if named != found {
@@ -405,7 +414,11 @@ impl Governance {
     }
 
     /// Replays a list of statements on the sealed page, without any other statement (S4). All nodes get the same result.
-    fn replay_seal_contents(&self, contents: &Contents, find: Lookup) -> Result<ReplayOutcome, SealRefusal> {
+    fn replay_seal_contents(
+        &self,
+        contents: &Contents,
+        find: Lookup,
+    ) -> Result<ReplayOutcome, SealRefusal> {
         if !contents.is_normalized() {
             return Err(SealRefusal::NotSorted);
         }
@@ -429,22 +442,29 @@ impl Governance {
             if statement.is_covered() && !cover.covers_operation(statement) {
                 return Err(SealRefusal::Statement(statement.id(), Refusal::NotCovered));
             }
-            let taken = bare.check_presence_sequence(statement).and_then(|()| bare.admit_statement(statement));
+            let taken = bare
+                .check_presence_sequence(statement)
+                .and_then(|()| bare.admit_statement(statement));
             match taken {
                 // A ballot that does not count changes nothing.
                 Ok(_) | Err(Refusal::Outranked) if statement.kind() == Kind::Ballot => {}
                 taken => drop(taken.map_err(|why| SealRefusal::Statement(statement.id(), why))?),
             }
         }
-        let eligible: Vec<Id> =
-            bare.registers.keys().flat_map(|register| bare.find_chain_for_replay(register)).collect();
+        let eligible: Vec<Id> = bare
+            .registers
+            .keys()
+            .flat_map(|register| bare.find_chain_for_replay(register))
+            .collect();
         if eligible != contents.operations {
             let is_out = |id: &&Id| !eligible.contains(id);
             let out = contents.operations.iter().find(is_out).copied();
             return Err(out.map_or(SealRefusal::Order, SealRefusal::NotEligible));
         }
 
-        let page = self.apply_statements(&statements).map_err(|(id, why)| SealRefusal::Statement(id, why))?;
+        let page = self
+            .apply_statements(&statements)
+            .map_err(|(id, why)| SealRefusal::Statement(id, why))?;
         Ok(ReplayOutcome { page, needless: bare.find_irrelevant_statement(contents) })
     }
 

@@ -108,7 +108,10 @@ impl Governance {
         let owners = &self.seat_table().owners;
         let first = owners.partition_point(|(node, _)| node < machine);
         let sealing = owners[first..].iter().take_while(|(node, _)| node == machine);
-        sealing.map(|(_, member)| *member).chain(self.seating.participants_listing(machine)).collect()
+        sealing
+            .map(|(_, member)| *member)
+            .chain(self.seating.participants_listing(machine))
+            .collect()
     }
 }
 
@@ -175,7 +178,8 @@ impl SeatTable {
             let named_at = self.named_at.entry(node).or_default();
             *named_at = signed_at.max(*named_at);
         }
-        self.delegates.extend(newest.into_iter().flat_map(|presence| &presence.away).map(|(to, _)| *to));
+        self.delegates
+            .extend(newest.into_iter().flat_map(|presence| &presence.away).map(|(to, _)| *to));
 
         let further = further.iter().copied().map(PublicKey::from_prevalidated);
         let machines = chosen.and_then(own).into_iter().chain(further).collect();

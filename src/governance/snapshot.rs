@@ -250,7 +250,8 @@ impl Window {
             return Err(WindowRefusal::OtherNewest { wanted, found });
         };
         // The next one might have been as large as a seal can be.
-        let is_full = self.seals.len() == WINDOW_SEALS_MAX || self.estimated_bytes() > Window::SUFFICIENT_BYTES;
+        let is_full = self.seals.len() == WINDOW_SEALS_MAX
+            || self.estimated_bytes() > Window::SUFFICIENT_BYTES;
         let is_all = oldest.height == 1 && oldest.previous == known.page;
         match is_all || is_full || history::has_expired(oldest.time, known.head.time) {
             true => Ok(()),
@@ -365,7 +366,9 @@ const COMPACT_PASSAGE_TAG: u8 = 0x93;
 impl Snapshot {
     /// The proofs and the window, as stored beside the leaves.
     pub fn passage(&self) -> Vec<u8> {
-        if self.proofs.iter().map(ChainProof::estimated_bytes).sum::<usize>() <= PLAIN_PASSAGE_BYTES_MAX {
+        if self.proofs.iter().map(ChainProof::estimated_bytes).sum::<usize>()
+            <= PLAIN_PASSAGE_BYTES_MAX
+        {
             return codec::encode(&(&self.proofs, &self.window));
         }
         self.encode_compact_passage()

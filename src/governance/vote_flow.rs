@@ -48,8 +48,9 @@ impl Governance {
     pub(crate) fn lenders_to(&self, delegate: &PublicKey) -> impl Iterator<Item = PublicKey> {
         let position = self.roster_position(delegate);
         let lenders = self.lending.lenders();
-        let own =
-            lenders.filter(move |(_, rows)| rows.split_among_delegates(0).any(|(to, _)| Some(to) == position));
+        let own = lenders.filter(move |(_, rows)| {
+            rows.split_among_delegates(0).any(|(to, _)| Some(to) == position)
+        });
         own.map(|(lender, _)| self.key_at_position(lender))
     }
 
@@ -66,8 +67,11 @@ impl Governance {
         counts: &dyn Fn(&PublicKey) -> bool,
     ) -> u16 {
         let rows = self.roster_position(lender).and_then(|position| self.lending.rows(position));
-        let rows = rows.into_iter().flat_map(|rows| rows.split_among_delegates(BASIS_POINTS.into()));
-        rows.filter(|(to, _)| counts(&self.key_at_position(*to))).map(|(_, share)| share as u16).sum()
+        let rows =
+            rows.into_iter().flat_map(|rows| rows.split_among_delegates(BASIS_POINTS.into()));
+        rows.filter(|(to, _)| counts(&self.key_at_position(*to)))
+            .map(|(_, share)| share as u16)
+            .sum()
     }
 
     /// Follows a lender's vote to the participants who have cast a ballot or do not lend. Empty if the vote is not lent.
@@ -76,16 +80,21 @@ impl Governance {
         lender: &PublicKey,
         has_cast: &dyn Fn(&PublicKey) -> bool,
     ) -> VotePath {
-        let Some((position, power)) = self.roster_position(lender).zip(self.page.roster().power(lender))
+        let Some((position, power)) =
+            self.roster_position(lender).zip(self.page.roster().power(lender))
         else {
             return VotePath::default();
         };
-        let trace = self.lending.trace_power(position, |other| has_cast(&self.key_at_position(other)));
+        let trace =
+            self.lending.trace_power(position, |other| has_cast(&self.key_at_position(other)));
 
         let whole = u128::from(power) * POWER_UNITS;
         let share = |units: u64| (u128::from(units) * u128::from(BASIS_POINTS) / whole) as u16;
-        let mut ends: Vec<(PublicKey, u16)> =
-            trace.ends.iter().map(|(end, units)| (self.key_at_position(*end), share(*units))).collect();
+        let mut ends: Vec<(PublicKey, u16)> = trace
+            .ends
+            .iter()
+            .map(|(end, units)| (self.key_at_position(*end), share(*units)))
+            .collect();
         ends.order_by_key(|(_, share)| Reverse(*share));
 
         let passed = trace.passed.iter().map(|other| self.key_at_position(*other)).collect();
@@ -106,13 +115,20 @@ impl Governance {
     }
 
     /// At most `most` circles of loans: the circles that one lender's vote runs into, or else any.
-    pub(crate) fn find_loan_cycles(&self, of: Option<&PublicKey>, most: usize) -> Vec<Vec<PublicKey>> {
+    pub(crate) fn find_loan_cycles(
+        &self,
+        of: Option<&PublicKey>,
+        most: usize,
+    ) -> Vec<Vec<PublicKey>> {
         let circles = match of {
-            Some(lender) => self.lending.find_cycles(self.roster_position(lender).into_iter(), most),
+            Some(lender) => {
+                self.lending.find_cycles(self.roster_position(lender).into_iter(), most)
+            }
             None => self.lending.find_cycles(self.lending.lenders().map(|(who, _)| who), most),
         };
 
-        let keys = |circle: Vec<u32>| circle.into_iter().map(|who| self.key_at_position(who)).collect();
+        let keys =
+            |circle: Vec<u32>| circle.into_iter().map(|who| self.key_at_position(who)).collect();
         circles.into_iter().map(keys).collect()
     }
 
@@ -127,7 +143,8 @@ impl Governance {
 
     /// A participant's own power and the power that is lent to her, in units, while no ballot is cast.
     pub(crate) fn own_plus_borrowed_power(&self, key: &PublicKey) -> u128 {
-        self.roster_position(key).map_or(0, |position| self.lending.own_plus_borrowed_power(position))
+        self.roster_position(key)
+            .map_or(0, |position| self.lending.own_plus_borrowed_power(position))
     }
 
     /// At most `most` of these participants, ordered by the power that they carry. Of equals, a lender comes last.

@@ -49,7 +49,11 @@ impl HttpAcceptor {
     ///
     /// # Errors
     /// If the socket cannot be registered with the runtime.
-    pub(crate) fn start(self, runtime: &Spawner, listener: std::net::TcpListener) -> io::Result<Serving> {
+    pub(crate) fn start(
+        self,
+        runtime: &Spawner,
+        listener: std::net::TcpListener,
+    ) -> io::Result<Serving> {
         let address = listener.local_addr()?;
         let _within = runtime.enter();
         let accepting = runtime.spawn(self.run_accept_loop(TcpListener::from_std(listener)?));
@@ -105,7 +109,10 @@ impl ConnectionTracker {
             }
         };
         let number = self.clock.fetch_add(1, Relaxed);
-        let activity = Arc::new(ConnectionActivity { last_used: number.into(), ..ConnectionActivity::default() });
+        let activity = Arc::new(ConnectionActivity {
+            last_used: number.into(),
+            ..ConnectionActivity::default()
+        });
         lock(&self.open).insert(number, activity.clone());
         HttpConnectionSlot { activity, number, all: self.clone(), _permit: permit }
     }
@@ -176,7 +183,10 @@ impl ConnectionActivity {
     }
 
     /// Runs the connection until it ends, or has to make way for a new client.
-    pub(crate) async fn run_until_evicted(self: Arc<Self>, mut conversation: BoxFuture<'static, ()>) {
+    pub(crate) async fn run_until_evicted(
+        self: Arc<Self>,
+        mut conversation: BoxFuture<'static, ()>,
+    ) {
         loop {
             tokio::select! {
                 biased;
@@ -195,7 +205,10 @@ mod tests {
     use super::*;
 
     /// Admits another connection, for which `expected` has to make way.
-    async fn admit_in_place_of(all: &Arc<ConnectionTracker>, expected: HttpConnectionSlot) -> HttpConnectionSlot {
+    async fn admit_in_place_of(
+        all: &Arc<ConnectionTracker>,
+        expected: HttpConnectionSlot,
+    ) -> HttpConnectionSlot {
         let evicted = async move {
             expected.activity.clone().run_until_evicted(Box::pin(pending())).await;
             drop(expected);

@@ -97,8 +97,12 @@ pub fn text(families: &[Family]) -> String {
         let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
         for (labels, value) in series {
             match value {
-                MetricValue::Number(number) => write_sample_line(&mut out, name, "", labels, None, *number),
-                MetricValue::Histogram(histogram) => write_histogram(&mut out, name, labels, histogram),
+                MetricValue::Number(number) => {
+                    write_sample_line(&mut out, name, "", labels, None, *number)
+                }
+                MetricValue::Histogram(histogram) => {
+                    write_histogram(&mut out, name, labels, histogram)
+                }
             }
         }
     }

@@ -51,7 +51,12 @@ impl EntityTag {
     }
 
     /// Whether a header lists this tag. `None` if the request does not have the header.
-    fn is_listed_in_header(&self, headers: &HeaderMap, name: HeaderName, accepts_weak: bool) -> Option<bool> {
+    fn is_listed_in_header(
+        &self,
+        headers: &HeaderMap,
+        name: HeaderName,
+        accepts_weak: bool,
+    ) -> Option<bool> {
         let is_same = |listed: &[u8]| {
             listed == self.0 || accepts_weak && listed.strip_prefix(b"W/") == Some(&self.0[..])
         };
@@ -64,7 +69,12 @@ impl EntityTag {
 }
 
 /// Evaluates a GET or HEAD request in the order of section 13.2.2. Files have no dates, so conditions on dates are ignored.
-pub(crate) fn evaluate_conditions_and_range(headers: &HeaderMap, is_head: bool, tag: &EntityTag, size: u64) -> RangeOutcome {
+pub(crate) fn evaluate_conditions_and_range(
+    headers: &HeaderMap,
+    is_head: bool,
+    tag: &EntityTag,
+    size: u64,
+) -> RangeOutcome {
     if tag.is_listed_in_header(headers, header::IF_MATCH, false) == Some(false) {
         return RangeOutcome::Changed;
     }
@@ -74,7 +84,9 @@ pub(crate) fn evaluate_conditions_and_range(headers: &HeaderMap, is_head: bool, 
     let is_current = headers.get(header::IF_RANGE).is_none_or(|known| known.as_bytes() == tag.0);
     // Ranges are defined only for GET (section 14.2).
     let requested = headers.get(header::RANGE).filter(|_| is_current && !is_head && size > 0);
-    requested.and_then(|value| parse_range_header(value.to_str().ok()?, size)).unwrap_or(RangeOutcome::Whole)
+    requested
+        .and_then(|value| parse_range_header(value.to_str().ok()?, size))
+        .unwrap_or(RangeOutcome::Whole)
 }
 
 /// Reads a `Range` header. `None` if it is ignored, as section 14.2 allows: it is malformed, has another unit, or has more

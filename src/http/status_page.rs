@@ -107,7 +107,10 @@ mod tests {
     #[test]
     fn text_and_tables_become_html() {
         let check = |found: String, expect: &str| assert_eq!(found, expect);
-        check(render_inline_text("run `a <b>` or `c`"), "run <code>a &lt;b&gt;</code> or <code>c</code>");
+        check(
+            render_inline_text("run `a <b>` or `c`"),
+            "run <code>a &lt;b&gt;</code> or <code>c</code>",
+        );
         check(render_inline_text("a ` alone"), "a ` alone");
         check(render_inline_text(""), "");
         check(render_list_item("one"), "<li>one</li>\n");
@@ -115,8 +118,9 @@ mod tests {
         let expect =
             "<li>Ways out:\n<ul>\n<li>stop <code>x</code></li>\n<li>wait</li>\n</ul>\n</li>\n";
         check(render_list_item(ways), expect);
-        let of =
-            |rows: Vec<Vec<String>>| render_table(&List { title: "1 page".into(), head: vec!["A"], rows });
+        let of = |rows: Vec<Vec<String>>| {
+            render_table(&List { title: "1 page".into(), head: vec!["A"], rows })
+        };
         check(of(Vec::new()), "<h2>1 page</h2>\n");
         let table =
             "<h2>1 page</h2>\n<table>\n<tr><th>A</th></tr>\n<tr><td>&amp;</td></tr>\n</table>\n";

@@ -52,8 +52,13 @@ impl BackendConnection {
         let unread = Vec::new();
         let mended = Bytes::new();
         let stream = EarlyResponseStream::new(stream);
-        let stream =
-            LenientStream { stream, expects_head: expects_head.clone(), unread, mended, chunks: None };
+        let stream = LenientStream {
+            stream,
+            expects_head: expects_head.clone(),
+            unread,
+            mended,
+            chunks: None,
+        };
         let handshake = Builder::new()
             // Small devices often expect the typical spelling of header names.
             .title_case_headers(true)
@@ -68,7 +73,10 @@ impl BackendConnection {
     }
 
     /// Sends a request, and waits for the head of its response.
-    pub(crate) async fn send(&mut self, request: Request<UpstreamRequestBody>) -> hyper::Result<Response<Incoming>> {
+    pub(crate) async fn send(
+        &mut self,
+        request: Request<UpstreamRequestBody>,
+    ) -> hyper::Result<Response<Incoming>> {
         self.sender.ready().await?;
         self.expects_head.store(true, Relaxed);
         self.sender.send_request(request).await
@@ -176,8 +184,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for LenientStream<S> {
             if !this.expects_head.load(Relaxed) {
                 let start = buffer.filled().len();
                 ready!(Pin::new(&mut this.stream).poll_read(cx, buffer))?;
-                let mended =
-                    this.chunks.as_mut().and_then(|chunks| chunks.repair_bytes(&buffer.filled()[start..]));
+                let mended = this
+                    .chunks
+                    .as_mut()
+                    .and_then(|chunks| chunks.repair_bytes(&buffer.filled()[start..]));
                 let Some(mended) = mended else { return Poll::Ready(Ok(())) };
                 buffer.set_filled(start);
                 this.mended = mended.into();

@@ -88,7 +88,8 @@ impl HashEngine {
             match parts.iter().map(|part| part.len()).sum::<usize>() {
                 0..=119 => return Midstate::INITIAL.finish(pad(&mut [[0; 64]; 2], parts)),
                 120..=567 => {
-                    return Midstate::INITIAL.finish(pad(&mut [[0; 64]; SHORT_MESSAGE_BLOCKS_MAX], parts));
+                    return Midstate::INITIAL
+                        .finish(pad(&mut [[0; 64]; SHORT_MESSAGE_BLOCKS_MAX], parts));
                 }
                 _ => {}
             }
@@ -106,7 +107,13 @@ impl HashEngine {
 
     /// The hash of a [padded](pad) message of `len` octets. `known` is the state after its first `skipped` blocks.
     #[inline(always)]
-    pub(crate) fn hash_padded(self, blocks: &[Block], len: usize, known: Midstate, skipped: usize) -> Id {
+    pub(crate) fn hash_padded(
+        self,
+        blocks: &[Block],
+        len: usize,
+        known: Midstate,
+        skipped: usize,
+    ) -> Id {
         if self.uses_ring {
             // ring cannot continue from a state, and is faster nevertheless.
             return self.hash_streaming(&[&blocks.as_flattened()[..len]]);

@@ -92,6 +92,7 @@ pub(crate) const PORT_SEARCHES_PER_NODE_MAX: usize = 6;
 pub(crate) const PORT_SEARCH_NONCES_MAX: usize = 256;
 
 const _: () = assert!(
-    DOORBELL_RING_PAST_MARGIN.as_secs() + DOORBELL_RING_FUTURE_MARGIN.as_secs() <= DOORBELL_WINDOW.as_secs()
+    DOORBELL_RING_PAST_MARGIN.as_secs() + DOORBELL_RING_FUTURE_MARGIN.as_secs()
+        <= DOORBELL_WINDOW.as_secs()
         && 3600_u64.is_multiple_of(DOORBELL_WINDOW.as_secs())
 );

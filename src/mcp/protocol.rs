@@ -57,7 +57,8 @@ const UNKNOWN_ID_REPLY: ResponseBuilder = ResponseBuilder { id: Value::Null, is_
 /// Reads a line. `tools` returns the descriptions of the tools.
 pub(crate) fn parse_line(line: &[u8], tools: &dyn Fn() -> Value) -> ParsedLine {
     let single = |step| ParsedLine { steps: vec![step], is_batch: false };
-    let refuse = |why: String| single(ServerAction::Send(UNKNOWN_ID_REPLY.invalid_request_response(&why)));
+    let refuse =
+        |why: String| single(ServerAction::Send(UNKNOWN_ID_REPLY.invalid_request_response(&why)));
     if line.len() > MCP_LINE_BYTES_MAX {
         return refuse(format!("the message is longer than {MCP_LINE_BYTES_MAX} bytes"));
     }
@@ -69,19 +70,22 @@ pub(crate) fn parse_line(line: &[u8], tools: &dyn Fn() -> Value) -> ParsedLine {
             refuse(format!("a batch needs 1 to {MCP_BATCH_MAX} messages"))
         }
         Ok(Value::Array(batch)) => {
-            let steps = batch.into_iter().map(|message| action_for_message(message, tools)).collect();
+            let steps =
+                batch.into_iter().map(|message| action_for_message(message, tools)).collect();
             ParsedLine { steps, is_batch: true }
         }
         Ok(message) => single(action_for_message(message, tools)),
-        Err(error) => {
-            single(ServerAction::Send(UNKNOWN_ID_REPLY.error_response(PARSE_ERROR, &format!("invalid JSON: {error}"))))
-        }
+        Err(error) => single(ServerAction::Send(
+            UNKNOWN_ID_REPLY.error_response(PARSE_ERROR, &format!("invalid JSON: {error}")),
+        )),
     }
 }
 
 fn action_for_message(mut message: Value, tools: &dyn Fn() -> Value) -> ServerAction {
     if !message.is_object() {
-        return ServerAction::Send(UNKNOWN_ID_REPLY.invalid_request_response("a message has to be a JSON object"));
+        return ServerAction::Send(
+            UNKNOWN_ID_REPLY.invalid_request_response("a message has to be a JSON object"),
+        );
     }
     let params = message["params"].take();
     let is_response = message.get("result").is_some() || message.get("error").is_some();
@@ -93,27 +97,41 @@ fn action_for_message(mut message: Value, tools: &dyn Fn() -> Value) -> ServerAc
         }
         (None, Some(_)) => return ServerAction::Nothing,
         (Some(id), _) if id.is_string() || id.is_i64() || id.is_u64() => id.clone(),
-        _ => return ServerAction::Send(UNKNOWN_ID_REPLY.invalid_request_response("a request needs a string or an integer as its id")),
+        _ => {
+            return ServerAction::Send(
+                UNKNOWN_ID_REPLY
+                    .invalid_request_response("a request needs a string or an integer as its id"),
+            );
+        }
     };
     let revision = params["_meta"][REVISION_KEY].as_str();
     let is_stateless = revision == Some(REVISIONS[0]) || method == Some("server/discover");
     let reply = ResponseBuilder { id, is_stateless };
     let Some(method) = method else {
-        return ServerAction::Send(reply.invalid_request_response("a request needs `\"jsonrpc\": \"2.0\"` and a method"));
+        return ServerAction::Send(
+            reply.invalid_request_response("a request needs `\"jsonrpc\": \"2.0\"` and a method"),
+        );
     };
     if let Some(revision) = revision.filter(|revision| !REVISIONS.contains(revision)) {
-        let mut response = reply.error_response(UNSUPPORTED_REVISION, "unsupported protocol version");
+        let mut response =
+            reply.error_response(UNSUPPORTED_REVISION, "unsupported protocol version");
         response["error"]["data"] = json!({ "requested": revision, "supported": REVISIONS });
         return ServerAction::Send(response);
     }
     action_for_request(reply, method, &params, tools)
 }
 
-fn action_for_request(reply: ResponseBuilder, method: &str, params: &Value, tools: &dyn Fn() -> Value) -> ServerAction {
+fn action_for_request(
+    reply: ResponseBuilder,
+    method: &str,
+    params: &Value,
+    tools: &dyn Fn() -> Value,
+) -> ServerAction {
     let capabilities = json!({ "tools": {} });
     ServerAction::Send(match method {
         "initialize" => {
-            let offered = REVISIONS[1..].iter().find(|revision| params["protocolVersion"] == **revision);
+            let offered =
+                REVISIONS[1..].iter().find(|revision| params["protocolVersion"] == **revision);
             reply.result_response(json!({
                 "protocolVersion": offered.unwrap_or(&REVISIONS[1]),
                 "capabilities": capabilities,
@@ -137,8 +155,10 @@ fn action_for_request(reply: ResponseBuilder, method: &str, params: &Value, tool
                 (Some(tool), Some(arguments)) => {
                     return ServerAction::Call { reply, tool: tool.to_owned(), arguments };
                 }
-                _ => reply
-                    .error_response(INVALID_PARAMS, "a call needs a `name`, and an object as `arguments`"),
+                _ => reply.error_response(
+                    INVALID_PARAMS,
+                    "a call needs a `name`, and an object as `arguments`",
+                ),
             }
         }
         _ => reply.error_response(METHOD_NOT_FOUND, "this server has only tools"),
@@ -151,7 +171,11 @@ fn server_info() -> Value {
 
 impl ResponseBuilder {
     /// The response to a call. `result` is `None` if there is no such tool.
-    pub(crate) fn tool_call_response(&self, tool: &str, result: Option<Result<Value, String>>) -> Value {
+    pub(crate) fn tool_call_response(
+        &self,
+        tool: &str,
+        result: Option<Result<Value, String>>,
+    ) -> Value {
         let content = |text: String| json!([{ "type": "text", "text": text }]);
         match result {
             Some(Ok(value)) => self.result_response(json!({
@@ -159,7 +183,9 @@ impl ResponseBuilder {
                 "structuredContent": value,
                 "isError": false,
             })),
-            Some(Err(why)) => self.result_response(json!({ "content": content(why), "isError": true })),
+            Some(Err(why)) => {
+                self.result_response(json!({ "content": content(why), "isError": true }))
+            }
             None => self.error_response(INVALID_PARAMS, &format!("there is no tool `{tool}`")),
         }
     }

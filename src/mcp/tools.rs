@@ -157,7 +157,9 @@ impl Tool {
             let mut schema = match parameter.kind {
                 ToolParameterType::Text => json!({ "type": "string" }),
                 ToolParameterType::OneOf(words) => json!({ "type": "string", "enum": words }),
-                ToolParameterType::Number(most) => json!({ "type": "integer", "minimum": 0, "maximum": most }),
+                ToolParameterType::Number(most) => {
+                    json!({ "type": "integer", "minimum": 0, "maximum": most })
+                }
                 ToolParameterType::Flag => json!({ "type": "boolean" }),
             };
             schema["description"] = parameter.description.into();
@@ -220,7 +222,9 @@ impl Tool {
                 ToolParameterType::OneOf(words) if !words.iter().any(|word| value == word) => {
                     format!("one of {}", words.join(", "))
                 }
-                ToolParameterType::Number(most) if value.as_u64().is_none_or(|number| number > *most) => {
+                ToolParameterType::Number(most)
+                    if value.as_u64().is_none_or(|number| number > *most) =>
+                {
                     format!("a whole number from 0 to {most}")
                 }
                 ToolParameterType::Flag if !value.is_boolean() => "true or false".to_owned(),

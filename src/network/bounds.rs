@@ -72,4 +72,5 @@ impl Bounds {
 }
 
 /// The rate of requests to one peer.
-pub(super) const OUTBOUND_REQUEST_RATE: Rate = Rate::per_second(NETWORK_ASK_BURST as u64, NETWORK_ASK_RATE as u64);
+pub(super) const OUTBOUND_REQUEST_RATE: Rate =
+    Rate::per_second(NETWORK_ASK_BURST as u64, NETWORK_ASK_RATE as u64);

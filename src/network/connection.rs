@@ -20,11 +20,14 @@ use tokio::{
 };
 
 use super::{
-    ProgressCallback, Peer, PeerLook, NetworkState,
+    NetworkState, Peer, PeerLook, ProgressCallback,
     bounds::OUTBOUND_REQUEST_RATE,
     connection_limits::ConnectionPermit,
-    fault::{self, AskError, CANCELLED_STREAM_CODE, CloseReason, CloseCode, Misbehaviour, close_with_code, describe_close_reason},
-    keep_alive::{Liveness, KeepAliveTimer},
+    fault::{
+        self, AskError, CANCELLED_STREAM_CODE, CloseCode, CloseReason, Misbehaviour,
+        close_with_code, describe_close_reason,
+    },
+    keep_alive::{KeepAliveTimer, Liveness},
     news::ConnectionEvent,
     slow_readers::PeerReadProgress,
     transfer,
@@ -211,7 +214,9 @@ impl PeerConnection {
         let _ = exchange.send.write_all(&head.write()).await;
         let _ = exchange.send.write_all(request).await;
         let _ = exchange.send.finish();
-        let answer = receive_single_frame::<AnswerHead>(&mut exchange.recv, answer_bytes_max, on_progress).await;
+        let answer =
+            receive_single_frame::<AnswerHead>(&mut exchange.recv, answer_bytes_max, on_progress)
+                .await;
         let (head, answer) = answer.map_err(|broken| match broken {
             FrameReadError::Gone => left(),
             FrameReadError::Fault(fault) => {
@@ -310,7 +315,10 @@ impl PeerConnection {
                 // The peer acknowledges the datagram, and ignores it.
                 Liveness::NeedsKeepAlive => drop(self.connection.send_datagram(Bytes::new())),
                 Liveness::Lost => {
-                    self.close(CloseCode::Enough, &describe_close_reason(&quinn::ConnectionError::TimedOut));
+                    self.close(
+                        CloseCode::Enough,
+                        &describe_close_reason(&quinn::ConnectionError::TimedOut),
+                    );
                 }
             }
             sleep(NETWORK_HEARD_EVERY).await;
@@ -337,7 +345,9 @@ impl PeerConnection {
                 match self.write_with_timeout(&shared, &mut send, part).await {
                     Some(Ok(())) => {}
                     Some(Err(quinn::WriteError::ConnectionLost(_))) => return,
-                    Some(Err(_)) => return self.report_misbehaviour(&shared, Misbehaviour::Notices),
+                    Some(Err(_)) => {
+                        return self.report_misbehaviour(&shared, Misbehaviour::Notices);
+                    }
                     None => return self.report_misbehaviour(&shared, Misbehaviour::Unread),
                 }
             }
@@ -355,16 +365,23 @@ impl PeerConnection {
         // The peer makes room only after it has read a good part of its window.
         let bytes_max = NETWORK_STREAM_WINDOW_BYTES as usize;
         let writing = pin!(send.write_chunk(part));
-        transfer::run_with_min_rate(&self.connection, shared.bounds.unread_time, bytes_max, writing).await
+        transfer::run_with_min_rate(&self.connection, shared.bounds.unread_time, bytes_max, writing)
+            .await
     }
 
-    async fn receive_notices(self: Arc<PeerConnection>, shared: Arc<NetworkState>, mut recv: RecvStream) {
+    async fn receive_notices(
+        self: Arc<PeerConnection>,
+        shared: Arc<NetworkState>,
+        mut recv: RecvStream,
+    ) {
         let mut intake = Intake::<NoticeHead>::new(NETWORK_NOTICE_BYTES_MAX);
         loop {
             let chunk = match recv.read_chunk(NETWORK_BUFFER_BYTES, true).await {
                 Ok(Some(chunk)) => chunk.bytes,
                 Err(quinn::ReadError::ConnectionLost(_)) => return,
-                Ok(None) | Err(_) => return self.report_misbehaviour(&shared, Misbehaviour::Notices),
+                Ok(None) | Err(_) => {
+                    return self.report_misbehaviour(&shared, Misbehaviour::Notices);
+                }
             };
             let mut arrived = &chunk[..];
             while !arrived.is_empty() {
@@ -376,7 +393,9 @@ impl PeerConnection {
                         let Ok(permit) = permit else { return };
                         shared.table.queue_notice(&self, notice, permit);
                     }
-                    Err(fault) => return self.report_misbehaviour(&shared, Misbehaviour::Notice(fault)),
+                    Err(fault) => {
+                        return self.report_misbehaviour(&shared, Misbehaviour::Notice(fault));
+                    }
                 }
             }
         }
@@ -408,11 +427,22 @@ impl PeerConnection {
     }
 
     /// Reads a request and sends its answer.
-    async fn serve_request(self: &Arc<PeerConnection>, shared: &Arc<NetworkState>, mut exchange: RequestStream) {
+    async fn serve_request(
+        self: &Arc<PeerConnection>,
+        shared: &Arc<NetworkState>,
+        mut exchange: RequestStream,
+    ) {
         let received = {
             let bytes_max = NETWORK_REQUEST_BYTES_MAX;
-            let receiving = pin!(receive_single_frame::<RequestHead>(&mut exchange.recv, bytes_max, &|_| {}));
-            transfer::run_with_min_rate(&self.connection, shared.bounds.request_time, bytes_max, receiving).await
+            let receiving =
+                pin!(receive_single_frame::<RequestHead>(&mut exchange.recv, bytes_max, &|_| {}));
+            transfer::run_with_min_rate(
+                &self.connection,
+                shared.bounds.request_time,
+                bytes_max,
+                receiving,
+            )
+            .await
         };
         let (head, request) = match received {
             None => return self.report_misbehaviour(shared, Misbehaviour::Silence),
@@ -449,7 +479,11 @@ impl PeerConnection {
         request: Vec<u8>,
     ) -> (Status, Option<(Vec<u8>, MemoryReservation)>) {
         let answer_bytes_max = answer_bytes_max.min(NETWORK_ANSWER_BYTES_MAX);
-        let turn = timeout(shared.bounds.turn_time, self.acquire_worker_and_memory(shared, answer_bytes_max)).await;
+        let turn = timeout(
+            shared.bounds.turn_time,
+            self.acquire_worker_and_memory(shared, answer_bytes_max),
+        )
+        .await;
         let Ok(Some((turn, mut reservation))) = turn else { return (Status::Busy, None) };
         let serving = shared.clone();
         let peer = self.peer.clone();
@@ -482,7 +516,11 @@ impl PeerConnection {
 
     /// Waits for a worker, and for memory for an answer of typical length. The share of the peer is taken first, so
     /// that a peer with many requests does not block other peers.
-    async fn acquire_worker_and_memory(&self, shared: &NetworkState, answer_bytes_max: usize) -> Option<(WorkerPermit, MemoryReservation)> {
+    async fn acquire_worker_and_memory(
+        &self,
+        shared: &NetworkState,
+        answer_bytes_max: usize,
+    ) -> Option<(WorkerPermit, MemoryReservation)> {
         let bytes = answer_bytes_max.min(NETWORK_ANSWER_BYTES_USUAL);
         let one = |of: &Arc<Semaphore>| of.clone().acquire_owned();
         let many = |of: &Arc<Semaphore>| of.clone().acquire_many_owned(bytes as u32);
@@ -515,7 +553,10 @@ impl MemoryReservation {
             drop(permit.split(permit.num_permits().saturating_sub(bytes)));
         }
         if bytes > NETWORK_ANSWER_BYTES_USUAL {
-            let long = timeout(shared.bounds.turn_time, shared.reserve_response_memory(&shared.long_answers, 1));
+            let long = timeout(
+                shared.bounds.turn_time,
+                shared.reserve_response_memory(&shared.long_answers, 1),
+            );
             self.long = long.await.ok().flatten();
         }
         bytes <= NETWORK_ANSWER_BYTES_USUAL || self.long.is_some()
@@ -531,7 +572,12 @@ struct RequestStream {
 
 impl RequestStream {
     /// Sends an answer. False: the peer does not read it.
-    async fn send_response(&mut self, answer: Vec<u8>, shared: &NetworkState, live: &PeerConnection) -> bool {
+    async fn send_response(
+        &mut self,
+        answer: Vec<u8>,
+        shared: &NetworkState,
+        live: &PeerConnection,
+    ) -> bool {
         let _sent = live.reading.begin_response(answer.len(), shared.clock.now());
         let head = AnswerHead { status: Status::Answer, bytes: answer.len() as u32 };
         let mut rest = Bytes::from(answer);

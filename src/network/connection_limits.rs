@@ -18,7 +18,7 @@ use crate::{
     limits::{
         NETWORK_ADDRESS_HANDSHAKE_BURST, NETWORK_ADDRESS_HANDSHAKE_RATE,
         NETWORK_ADDRESSES_COUNTED_MAX, NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE,
-        NETWORK_PER_ADDRESS_MAX, NETWORK_RESERVED_HALF_OPEN, NETWORK_RESERVED_CONNECTIONS,
+        NETWORK_PER_ADDRESS_MAX, NETWORK_RESERVED_CONNECTIONS, NETWORK_RESERVED_HALF_OPEN,
     },
     time::Tick,
     util::{
@@ -88,11 +88,19 @@ impl ConnectionLimits {
             handshakes: RateLimiter::new(HANDSHAKE_RATE, ticks),
             handshakes_of: LruCache::new(counted),
         };
-        ConnectionLimits(Arc::new(ConnectionLimitsState { bounds: bounds.clone(), taken: Mutex::new(taken) }))
+        ConnectionLimits(Arc::new(ConnectionLimitsState {
+            bounds: bounds.clone(),
+            taken: Mutex::new(taken),
+        }))
     }
 
     /// Judges an Initial packet from this address. `shown`: the address is validated.
-    pub(super) fn check_handshake(&self, from: IpAddr, shown: bool, ticks: Tick) -> HandshakeVerdict {
+    pub(super) fn check_handshake(
+        &self,
+        from: IpAddr,
+        shown: bool,
+        ticks: Tick,
+    ) -> HandshakeVerdict {
         let bounds = &self.0.bounds;
         let mut taken = self.lock_used_slots();
         let from = rate_limit_subnet(from);
@@ -286,16 +294,32 @@ mod tests {
     #[test]
     fn addresses_are_validated_under_load() {
         let places = places(100, 100);
-        assert_eq!(places.check_handshake(ip("192.0.2.1"), false, Tick(0)), HandshakeVerdict::Welcome);
+        assert_eq!(
+            places.check_handshake(ip("192.0.2.1"), false, Tick(0)),
+            HandshakeVerdict::Welcome
+        );
         let easy = Bounds::default().half_open_easy;
         let busy: Vec<HandshakePermit> = (0..easy).map(|_| places.begin_handshake(None)).collect();
-        assert_eq!(places.check_handshake(ip("192.0.2.1"), false, Tick(0)), HandshakeVerdict::ShowAddress);
-        assert_eq!(places.check_handshake(ip("192.0.2.1"), true, Tick(0)), HandshakeVerdict::Welcome);
+        assert_eq!(
+            places.check_handshake(ip("192.0.2.1"), false, Tick(0)),
+            HandshakeVerdict::ShowAddress
+        );
+        assert_eq!(
+            places.check_handshake(ip("192.0.2.1"), true, Tick(0)),
+            HandshakeVerdict::Welcome
+        );
         let most = Bounds::default().half_open;
-        let more: Vec<HandshakePermit> = (easy..most).map(|_| places.begin_handshake(None)).collect();
-        assert_eq!(places.check_handshake(ip("192.0.2.1"), true, Tick(0)), HandshakeVerdict::Ignore);
+        let more: Vec<HandshakePermit> =
+            (easy..most).map(|_| places.begin_handshake(None)).collect();
+        assert_eq!(
+            places.check_handshake(ip("192.0.2.1"), true, Tick(0)),
+            HandshakeVerdict::Ignore
+        );
         drop((busy, more));
-        assert_eq!(places.check_handshake(ip("192.0.2.1"), false, Tick(0)), HandshakeVerdict::Welcome);
+        assert_eq!(
+            places.check_handshake(ip("192.0.2.1"), false, Tick(0)),
+            HandshakeVerdict::Welcome
+        );
     }
 
     #[test]
@@ -304,8 +328,14 @@ mod tests {
         let knocks = (0..1000).map(|_| places.check_handshake(ip("192.0.2.1"), true, Tick(0)));
         let welcome = knocks.filter(|verdict| *verdict == HandshakeVerdict::Welcome).count();
         assert_eq!(welcome, NETWORK_ADDRESS_HANDSHAKE_BURST as usize);
-        assert_eq!(places.check_handshake(ip("192.0.2.2"), true, Tick(0)), HandshakeVerdict::Welcome);
-        assert_eq!(places.check_handshake(ip("192.0.2.1"), true, Tick(1000)), HandshakeVerdict::Welcome);
+        assert_eq!(
+            places.check_handshake(ip("192.0.2.2"), true, Tick(0)),
+            HandshakeVerdict::Welcome
+        );
+        assert_eq!(
+            places.check_handshake(ip("192.0.2.1"), true, Tick(1000)),
+            HandshakeVerdict::Welcome
+        );
     }
 
     /// N7 accepts: a handshake from an expected address, during a flood from a thousand addresses.
@@ -323,8 +353,9 @@ mod tests {
         let friend = ip("192.0.2.1");
         assert_eq!(places.check_handshake(friend, false, Tick(0)), HandshakeVerdict::ShowAddress);
         assert_eq!(places.check_handshake(friend, true, Tick(0)), HandshakeVerdict::Ignore);
-        let calls =
-            (0..1000).filter(|_| places.check_expected_handshake(friend, Tick(0)) == HandshakeVerdict::Welcome);
+        let calls = (0..1000).filter(|_| {
+            places.check_expected_handshake(friend, Tick(0)) == HandshakeVerdict::Welcome
+        });
         assert_eq!(calls.count(), NETWORK_ADDRESS_HANDSHAKE_BURST as usize);
     }
 

@@ -13,13 +13,16 @@ use tokio::{
 };
 
 use super::{
-    Peer, NetworkState, unmap_ipv4_address,
-    connection::{PeerConnection, NoticeStreams},
+    NetworkState, Peer,
+    connection::{NoticeStreams, PeerConnection},
     connection_limits::{ConnectionPermit, HandshakePermit, HandshakeVerdict},
-    fault::{CloseReason, CloseCode, ConnectError, Misbehaviour, close_with_code, to_connect_error, is_closed_with_code},
+    fault::{
+        CloseCode, CloseReason, ConnectError, Misbehaviour, close_with_code, is_closed_with_code,
+        to_connect_error,
+    },
     hooks::NetworkHooks,
     news::ConnectionEvent,
-    sockets, tls, wire,
+    sockets, tls, unmap_ipv4_address, wire,
 };
 use crate::{
     hooks::Features,
@@ -30,11 +33,17 @@ use crate::{
 };
 
 /// Accepts inbound connections on a socket until it is closed. `only`: the socket is for this one address.
-pub(super) async fn accept_connections(shared: Arc<NetworkState>, endpoint: Endpoint, only: Option<SocketAddr>) {
+pub(super) async fn accept_connections(
+    shared: Arc<NetworkState>,
+    endpoint: Endpoint,
+    only: Option<SocketAddr>,
+) {
     while let Some(incoming) = endpoint.accept().await {
         let from = unmap_ipv4_address(incoming.remote_address());
         // Two ports mark the other ways.
-        if ConnectionPath::from_address(from) != ConnectionPath::Udp || only.is_some_and(|only| only != from) {
+        if ConnectionPath::from_address(from) != ConnectionPath::Udp
+            || only.is_some_and(|only| only != from)
+        {
             incoming.ignore();
             continue;
         }
@@ -50,7 +59,12 @@ pub(super) async fn accept_connections(shared: Arc<NetworkState>, endpoint: Endp
             HandshakeVerdict::ShowAddress => drop(incoming.retry()),
             HandshakeVerdict::Welcome => {
                 let half_open = shared.places.begin_handshake(shown.then_some(from.ip()));
-                drop(runtime::spawn(handle_inbound_connection(shared.clone(), incoming, half_open, None)));
+                drop(runtime::spawn(handle_inbound_connection(
+                    shared.clone(),
+                    incoming,
+                    half_open,
+                    None,
+                )));
             }
         }
     }
@@ -63,8 +77,12 @@ pub(super) fn acquire_connection_permit(
     address: SocketAddr,
     outbound: bool,
 ) -> Option<ConnectionPermit> {
-    let reserved =
-        || shared.handler.prefers(key, address).then(|| shared.places.acquire_reserved_slot(outbound))?;
+    let reserved = || {
+        shared
+            .handler
+            .prefers(key, address)
+            .then(|| shared.places.acquire_reserved_slot(outbound))?
+    };
     shared.places.acquire_slot(address.ip(), outbound).or_else(reserved)
 }
 
@@ -97,7 +115,13 @@ pub(super) async fn handle_inbound_connection(
     let from = match relayed {
         None => shared.streams.socket.display_address(connection.remote_address()),
         Some(relayed) if relayed.key == *key.as_bytes() => relayed.address,
-        Some(_) => return close_with_code(&connection, CloseCode::OtherNode, "the relay named another node"),
+        Some(_) => {
+            return close_with_code(
+                &connection,
+                CloseCode::OtherNode,
+                "the relay named another node",
+            );
+        }
     };
     if key == shared.me {
         return close_with_code(&connection, CloseCode::NotAdmitted, "this is the node itself");
@@ -113,7 +137,11 @@ pub(super) async fn handle_inbound_connection(
         return drop(runtime::spawn((protocol.serve)(shared, connection, key, from)));
     }
     let Some(place) = acquire_connection_permit(&shared, Some(&key), from, false) else {
-        return close_with_code(&connection, CloseCode::NotAdmitted, "it accepts no more connections for now");
+        return close_with_code(
+            &connection,
+            CloseCode::NotAdmitted,
+            "it accepts no more connections for now",
+        );
     };
     let receive = match timeout(time, accept_notice_stream(&connection)).await {
         Ok(Ok(stream)) => stream,
@@ -129,7 +157,8 @@ pub(super) async fn handle_inbound_connection(
     match shared.table.add_connection(&live, begun) {
         Ok(()) => {}
         Err(Some(_)) => {
-            return live.close(CloseCode::Duplicate, "another connection between the two nodes is kept");
+            return live
+                .close(CloseCode::Duplicate, "another connection between the two nodes is kept");
         }
         Err(None) => return live.close(CloseCode::Farewell, "the node shuts down"),
     }
@@ -142,7 +171,12 @@ pub(super) async fn handle_inbound_connection(
     }
 }
 
-fn report_misbehaviour(shared: &NetworkState, connection: &Connection, key: PublicKey, what: Misbehaviour) {
+fn report_misbehaviour(
+    shared: &NetworkState,
+    connection: &Connection,
+    key: PublicKey,
+    what: Misbehaviour,
+) {
     close_with_code(connection, CloseCode::Misbehaved, &what.to_string());
     shared.table.queue_event(ConnectionEvent::Misbehaved(key, what));
 }
@@ -164,10 +198,12 @@ pub(super) async fn connect(
         return Ok(live.peer.clone());
     }
     let full = || ConnectError::Full(shared.bounds.outbound);
-    let mut place = acquire_connection_permit(shared, expected.as_ref(), first, true).ok_or_else(full)?;
+    let mut place =
+        acquire_connection_permit(shared, expected.as_ref(), first, true).ok_or_else(full)?;
     let (address, connection) = dial_addresses(shared, addresses).await?;
     if address.ip() != first.ip() {
-        place = acquire_connection_permit(shared, expected.as_ref(), address, true).ok_or_else(full)?;
+        place =
+            acquire_connection_permit(shared, expected.as_ref(), address, true).ok_or_else(full)?;
     }
     let why = |why: tls::IdentityRefusal| ConnectError::NoNode { address, why: why.to_string() };
     let found = tls::authenticated_peer_key(&connection).map_err(why)?;
@@ -176,10 +212,21 @@ pub(super) async fn connect(
         return Err(ConnectError::Oneself(address));
     }
     if let Some(expected) = expected.filter(|expected| *expected != found) {
-        close_with_code(&connection, CloseCode::OtherNode, "another node was expected at this address");
+        close_with_code(
+            &connection,
+            CloseCode::OtherNode,
+            "another node was expected at this address",
+        );
         return Err(ConnectError::OtherNode { address, found, expected });
     }
-    match complete_outbound_connection(shared, connection, Peer { key: found, address, outbound: true }, place).await {
+    match complete_outbound_connection(
+        shared,
+        connection,
+        Peer { key: found, address, outbound: true },
+        place,
+    )
+    .await
+    {
         // A full node refuses only after the handshake, and another address may be that of another node.
         Err(refused @ ConnectError::Refused { .. }) if expected.is_none() => {
             let rest: Vec<_> = addresses.iter().copied().filter(|at| *at != address).collect();
@@ -202,7 +249,11 @@ pub(super) async fn complete_outbound_connection(
     let _claim = match shared.table.claim_outbound(&peer).await {
         Ok(claim) => claim,
         Err(live) => {
-            close_with_code(&connection, CloseCode::Duplicate, "another connection between the two nodes is kept");
+            close_with_code(
+                &connection,
+                CloseCode::Duplicate,
+                "another connection between the two nodes is kept",
+            );
             return Ok(live.peer.clone());
         }
     };
@@ -221,12 +272,19 @@ pub(super) async fn complete_outbound_connection(
         }
         Ok(Err(NoticeStreamError::Lost(error))) => {
             // The peer connected at the same time, and its connection has been accepted here.
-            let other = shared.table.get(&key).filter(|_| is_closed_with_code(&error, CloseCode::Duplicate));
+            let other = shared
+                .table
+                .get(&key)
+                .filter(|_| is_closed_with_code(&error, CloseCode::Duplicate));
             let found = other.map(|live| live.peer.clone());
             return found.ok_or_else(|| to_connect_error(address, &error, time));
         }
         Err(_) => {
-            close_with_code(&connection, CloseCode::Enough, "no notice stream was opened after the handshake");
+            close_with_code(
+                &connection,
+                CloseCode::Enough,
+                "no notice stream was opened after the handshake",
+            );
             return Err(ConnectError::TimedOut { address, time });
         }
     };
@@ -261,7 +319,9 @@ async fn dial_addresses(
     while let Some(done) = calls.join_next().await {
         match done {
             Ok(Ok(connected)) => return Ok(connected),
-            Ok(Err(error)) => most_specific = Some(choose_more_specific_error(most_specific, error)),
+            Ok(Err(error)) => {
+                most_specific = Some(choose_more_specific_error(most_specific, error))
+            }
             // The runtime shuts down.
             Err(_) => {}
         }
@@ -280,7 +340,8 @@ async fn dial_address(
         unreachable("this node has no listen address of that IP version".to_owned())
     })?;
     // A sandbox may refuse this check already.
-    let way = sockets::check_route_to(address).or_else(|error| socket.shared.record_send_result(address, Err(error)));
+    let way = sockets::check_route_to(address)
+        .or_else(|error| socket.shared.record_send_result(address, Err(error)));
     way.map_err(|error| unreachable(error.to_string()))?;
     let found = shared.found.endpoint_for(&address);
     let connecting = found

@@ -42,7 +42,12 @@ impl KeepAliveTimer {
     }
 
     /// To be called every [`NETWORK_HEARD_EVERY`].
-    pub(crate) fn check_liveness(&mut self, has_heard: bool, is_relaxed: bool, timeout: Duration) -> Liveness {
+    pub(crate) fn check_liveness(
+        &mut self,
+        has_heard: bool,
+        is_relaxed: bool,
+        timeout: Duration,
+    ) -> Liveness {
         if let Some(ago) = &mut self.since_migration {
             *ago += NETWORK_HEARD_EVERY;
         }
@@ -78,7 +83,9 @@ mod tests {
         let mut silence = KeepAliveTimer::default();
         (1..99)
             .map(|n| n * 2)
-            .find(|second| silence.check_liveness(false, *second <= relaxed_for, NETWORK_IDLE) == verdict)
+            .find(|second| {
+                silence.check_liveness(false, *second <= relaxed_for, NETWORK_IDLE) == verdict
+            })
             .unwrap()
     }
 

@@ -26,7 +26,8 @@ impl Network {
     /// Whether a QUIC server answers at an address although it has sent nothing to the source. The probe leaves from a
     /// new port, and asks for version negotiation, for which the server keeps no state.
     pub(crate) async fn probe_reachability(&self, address: SocketAddr, nonce: [u8; 8]) -> bool {
-        let Ok(socket) = self.new_connected_socket(address).and_then(tokio::net::UdpSocket::from_std)
+        let Ok(socket) =
+            self.new_connected_socket(address).and_then(tokio::net::UdpSocket::from_std)
         else {
             return false;
         };

@@ -8,7 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use super::Network;
 use crate::{
     beacon::scope::is_global,
-    limits::{NETWORK_HANDSHAKE_TIME, REFUSED_ADDRESSES_MAX, REFUSED_ADDRESS_RETENTION},
+    limits::{NETWORK_HANDSHAKE_TIME, REFUSED_ADDRESS_RETENTION, REFUSED_ADDRESSES_MAX},
     os::refused_sends::{SendRefusal, is_on_link},
     sync::introduction::ConnectionPath,
     time::Tick,
@@ -53,7 +53,8 @@ impl RefusedSends {
 
     /// Forgets an address, and all old refusals.
     pub(crate) fn forget(&mut self, to: SocketAddr, now: Tick) {
-        self.refused.retain(|(address, at)| *address != to && now.since(*at) < REFUSED_ADDRESS_RETENTION);
+        self.refused
+            .retain(|(address, at)| *address != to && now.since(*at) < REFUSED_ADDRESS_RETENTION);
     }
 
     /// The suspects, newest first.
@@ -62,7 +63,9 @@ impl RefusedSends {
             self.refused.iter().rev().filter(|(_, at)| now.since(*at) < REFUSED_ADDRESS_RETENTION);
         let is_open =
             |at| self.sent_to_internet.is_some_and(|sent| at < sent + NETWORK_HANDSHAKE_TIME);
-        recent.map(|&(address, at)| RefusedDestination { address, is_internet_open: is_open(at) }).collect()
+        recent
+            .map(|&(address, at)| RefusedDestination { address, is_internet_open: is_open(at) })
+            .collect()
     }
 }
 
@@ -71,13 +74,17 @@ impl Network {
     ///
     /// Many firewalls block only IPv6, or only the private addresses of other networks. So a refusal does not count while
     /// other sends reach the same side: the internet, or a peer on the link.
-    pub(crate) fn find_send_refusal(&self, is_meant: impl Fn(SocketAddr) -> bool) -> Option<SendRefusal> {
+    pub(crate) fn find_send_refusal(
+        &self,
+        is_meant: impl Fn(SocketAddr) -> bool,
+    ) -> Option<SendRefusal> {
         self.0.sockets.iter().find_map(|socket| {
             let suspects = socket.shared.refused_destinations();
             let is_suspect = |ip: IpAddr| suspects.iter().any(|suspect| suspect.address.ip() == ip);
             let is_link_open = || {
-                let mut direct =
-                    self.peers().into_iter().filter(|peer| ConnectionPath::from_address(peer.address) == ConnectionPath::Udp);
+                let mut direct = self.peers().into_iter().filter(|peer| {
+                    ConnectionPath::from_address(peer.address) == ConnectionPath::Udp
+                });
                 direct.any(|peer| !is_suspect(peer.address.ip()) && is_on_link(peer.address.ip()))
             };
             suspects.iter().filter(|suspect| is_meant(suspect.address)).find_map(|suspect| {

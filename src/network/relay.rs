@@ -14,7 +14,7 @@ use quinn::{Endpoint, IdleTimeout, TokioRuntime, TransportConfig, VarInt};
 
 pub(crate) use self::quota::{RelayLimits, RelayStats};
 use self::{connect::DialLocks, switch::RelaySwitch};
-use super::{Bounds, Network, NetworkError, quic, reset, build_transport_config};
+use super::{Bounds, Network, NetworkError, build_transport_config, quic, reset};
 use crate::{
     key::{PublicKey, SecretKey},
     limits::{RELAY_IDLE_TIMEOUT, RELAY_KEEP_ALIVE_INTERVAL},

@@ -102,7 +102,8 @@ impl Network {
         (address, key): (SocketAddr, PublicKey),
     ) -> Result<Peer, ConnectError> {
         let unreachable = |why: String| ConnectError::Unreachable { address, why };
-        let (_, server) = quic(own, &self.0.bounds).map_err(|error| unreachable(error.to_string()))?;
+        let (_, server) =
+            quic(own, &self.0.bounds).map_err(|error| unreachable(error.to_string()))?;
         sockets::enlarge_buffers(&socket2::SockRef::from(&socket));
         let socket = ListenSocket::from_udp_socket(socket, own, server, self.0.clock)
             .map_err(|error| unreachable(error.to_string()))?;
@@ -113,7 +114,11 @@ impl Network {
             found.close_socket(&address);
             found.open.insert(address, socket);
         }
-        runtime::spawn(handshake::accept_connections(self.0.clone(), endpoint.clone(), Some(address)));
+        runtime::spawn(handshake::accept_connections(
+            self.0.clone(),
+            endpoint.clone(),
+            Some(address),
+        ));
         let shared = self.0.clone();
         let (report, result) = tokio::sync::oneshot::channel();
         // A task of its own, so that the socket is closed even if the caller stops waiting.

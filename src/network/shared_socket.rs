@@ -23,8 +23,8 @@ use tokio::{
 };
 
 use super::{
-    unmap_ipv4_address,
     refused::{RefusedDestination, RefusedSends},
+    unmap_ipv4_address,
 };
 use crate::{
     os::{
@@ -114,7 +114,11 @@ impl SharedSocket {
     }
 
     /// Notes the result of a send, and returns it.
-    pub(crate) fn record_send_result(&self, to: SocketAddr, result: io::Result<()>) -> io::Result<()> {
+    pub(crate) fn record_send_result(
+        &self,
+        to: SocketAddr,
+        result: io::Result<()>,
+    ) -> io::Result<()> {
         let is_refused = result.as_ref().is_err_and(may_be_refusal);
         if is_refused || self.has_suspects.load(Ordering::Relaxed) {
             let to = unmap_ipv4_address(to);

@@ -99,7 +99,9 @@ impl NetworkState {
         }
         let unread = |reading: &PeerReadProgress| {
             let holds_it = !needs_long_place || reading.long_under_way.load(Ordering::Relaxed) > 0;
-            reading.time_since_last_read(ticks).filter(|unread| holds_it && *unread >= NETWORK_UNREAD_PRESSED)
+            reading
+                .time_since_last_read(ticks)
+                .filter(|unread| holds_it && *unread >= NETWORK_UNREAD_PRESSED)
         };
         let lives = self.table.all_connections();
         let longest = lives.iter().filter_map(|live| Some((unread(&live.reading)?, live)));

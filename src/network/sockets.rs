@@ -100,7 +100,11 @@ fn not_unicast_error(what: &str) -> io::Error {
 }
 
 /// Rates how well a socket bound to `bound` can reach `address`, higher is better. None: it cannot.
-pub(super) fn score_socket_for_address(bound: SocketAddr, both: bool, address: SocketAddr) -> Option<u8> {
+pub(super) fn score_socket_for_address(
+    bound: SocketAddr,
+    both: bool,
+    address: SocketAddr,
+) -> Option<u8> {
     let family = bound.is_ipv4() == address.is_ipv4() || (both && bound.ip().is_unspecified());
     let alike = bound.ip().is_loopback() == address.ip().is_loopback();
     match (family, bound.ip().is_unspecified(), alike) {
@@ -154,7 +158,11 @@ mod tests {
     #[test]
     fn sockets_are_rated_by_reachability() {
         let check = |bound: &str, both: bool, to: &str, expect: Option<u8>| {
-            assert_eq!(score_socket_for_address(address(bound), both, address(to)), expect, "{bound} to {to}");
+            assert_eq!(
+                score_socket_for_address(address(bound), both, address(to)),
+                expect,
+                "{bound} to {to}"
+            );
         };
         check("[::]:1", true, "192.0.2.1:1", Some(2));
         check("[::]:1", false, "192.0.2.1:1", None);

@@ -34,8 +34,8 @@ use self::{
     socket::{StreamRegistration, StreamSocket},
 };
 use super::{
-    Bounds, Network, NetworkError, Peer, NetworkState, connection::PeerConnection, connection_limits::HandshakeVerdict,
-    handshake, quic, reset, tls, build_transport_config,
+    Bounds, Network, NetworkError, NetworkState, Peer, build_transport_config,
+    connection::PeerConnection, connection_limits::HandshakeVerdict, handshake, quic, reset, tls,
 };
 use crate::{
     key::{PublicKey, SecretKey},
@@ -61,7 +61,10 @@ pub(super) struct WebSocketTransport {
 }
 
 impl WebSocketTransport {
-    pub(crate) fn new(key: &SecretKey, bounds: &Bounds) -> Result<WebSocketTransport, NetworkError> {
+    pub(crate) fn new(
+        key: &SecretKey,
+        bounds: &Bounds,
+    ) -> Result<WebSocketTransport, NetworkError> {
         let mut congestion = CubicConfig::default();
         congestion.initial_window(INITIAL_WINDOW_BYTES);
         let mut transport = build_transport_config(bounds);
@@ -86,7 +89,10 @@ impl WebSocketTransport {
 
 impl Network {
     /// Connects to the node at a web address. Returns the existing connection, if its way is no worse.
-    pub(crate) async fn connect_over_websocket(&self, dial: &WebSocketDialer) -> Result<Peer, String> {
+    pub(crate) async fn connect_over_websocket(
+        &self,
+        dial: &WebSocketDialer,
+    ) -> Result<Peer, String> {
         let shared = &self.0;
         let (websocket, ip) = dial.open().await?;
         let stream = shared.streams.socket.add_outbound(ip);
@@ -111,7 +117,9 @@ impl Network {
         let place = handshake::acquire_connection_permit(shared, Some(&key), address, true);
         let place = place.ok_or("this node has too many connections")?;
         let peer = Peer { key, address, outbound: true };
-        handshake::complete_outbound_connection(shared, connection, peer, place).await.map_err(|error| error.to_string())
+        handshake::complete_outbound_connection(shared, connection, peer, place)
+            .await
+            .map_err(|error| error.to_string())
     }
 
     /// Responds to a request for a stream. `visitor` is the address for which the limits count.
@@ -141,7 +149,12 @@ impl Network {
                 timeout(STREAM_OPEN_TIMEOUT, hyper::upgrade::on(request)).await
             {
                 let io: Box<dyn StreamIo> = Box::new(TokioIo::new(upgraded));
-                pump_packets(shared, ServerBuilder::new().limits(websocket_limits()).serve(io), stream).await;
+                pump_packets(
+                    shared,
+                    ServerBuilder::new().limits(websocket_limits()).serve(io),
+                    stream,
+                )
+                .await;
             }
         });
 
@@ -154,7 +167,10 @@ impl Network {
     }
 
     /// The endpoint and address for another connection in the stream of a peer (W4).
-    pub(crate) fn websocket_endpoint_for(&self, key: &PublicKey) -> Option<(&Endpoint, SocketAddr)> {
+    pub(crate) fn websocket_endpoint_for(
+        &self,
+        key: &PublicKey,
+    ) -> Option<(&Endpoint, SocketAddr)> {
         Some((&self.0.streams.endpoint, self.0.table.get(key)?.connection.remote_address()))
     }
 }
@@ -184,18 +200,28 @@ fn websocket_limits() -> Limits {
 pub(super) async fn accept_connections(shared: Arc<NetworkState>) {
     while let Some(incoming) = shared.streams.endpoint.accept().await {
         let ip = shared.streams.socket.display_address(incoming.remote_address()).ip();
-        if shared.places.check_handshake(ip, true, shared.clock.now()) != HandshakeVerdict::Welcome {
+        if shared.places.check_handshake(ip, true, shared.clock.now()) != HandshakeVerdict::Welcome
+        {
             incoming.ignore();
             continue;
         }
 
         let half_open = shared.places.begin_handshake(Some(ip));
-        runtime::spawn(handshake::handle_inbound_connection(shared.clone(), incoming, half_open, None));
+        runtime::spawn(handshake::handle_inbound_connection(
+            shared.clone(),
+            incoming,
+            half_open,
+            None,
+        ));
     }
 }
 
 /// Carries packets in both directions until the stream ends, is idle, or breaks a limit.
-async fn pump_packets(shared: Arc<NetworkState>, websocket: WebSocket, mut stream: StreamRegistration) {
+async fn pump_packets(
+    shared: Arc<NetworkState>,
+    websocket: WebSocket,
+    mut stream: StreamRegistration,
+) {
     let address = stream.address;
     let (sink, source) = websocket.split();
     let unused = async {
@@ -218,8 +244,15 @@ async fn pump_packets(shared: Arc<NetworkState>, websocket: WebSocket, mut strea
     }
 }
 
-fn find_connection_on_stream(shared: &NetworkState, address: SocketAddr) -> Option<Arc<PeerConnection>> {
-    shared.table.all_connections().into_iter().find(|live| live.connection.remote_address() == address)
+fn find_connection_on_stream(
+    shared: &NetworkState,
+    address: SocketAddr,
+) -> Option<Arc<PeerConnection>> {
+    shared
+        .table
+        .all_connections()
+        .into_iter()
+        .find(|live| live.connection.remote_address() == address)
 }
 
 async fn read_packets(

@@ -14,10 +14,12 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use super::{
     ConnectionHandler, Peer,
     connection::PeerConnection,
-    fault::{CloseReason, CloseCode, REPLACED_BY_DIRECT_REASON, REPLACED},
+    fault::{CloseCode, CloseReason, REPLACED, REPLACED_BY_DIRECT_REASON},
     news::ConnectionEvent,
 };
-use crate::{key::PublicKey, runtime, sync::introduction::ConnectionPath, time::Tick, util::mutex::lock};
+use crate::{
+    key::PublicKey, runtime, sync::introduction::ConnectionPath, time::Tick, util::mutex::lock,
+};
 
 pub(crate) struct ConnectionTable {
     me: PublicKey,
@@ -50,7 +52,9 @@ enum DuplicateWinner {
 
 impl ConnectionTable {
     /// Returns an empty table, and the queue of its events.
-    pub(super) fn new(me: PublicKey) -> (ConnectionTable, mpsc::UnboundedReceiver<ConnectionEvent>) {
+    pub(super) fn new(
+        me: PublicKey,
+    ) -> (ConnectionTable, mpsc::UnboundedReceiver<ConnectionEvent>) {
         let (news, receiver) = mpsc::unbounded_channel();
         let rows = Mutex::default();
         (ConnectionTable { me, rows, news, changed: watch::Sender::new(()) }, receiver)
@@ -71,7 +75,10 @@ impl ConnectionTable {
 
     /// Claims the right to complete an outbound connection, or returns the existing one. Waits while another call
     /// holds the claim. A relayed connection does not stand in the way of a direct one.
-    pub(super) async fn claim_outbound(&self, peer: &Peer) -> Result<OutboundClaim<'_>, Arc<PeerConnection>> {
+    pub(super) async fn claim_outbound(
+        &self,
+        peer: &Peer,
+    ) -> Result<OutboundClaim<'_>, Arc<PeerConnection>> {
         let key = peer.key;
         let mut changed = self.changed.subscribe();
         loop {
@@ -79,9 +86,10 @@ impl ConnectionTable {
             {
                 let mut rows = self.lock_state();
                 let live = rows.live.get(&key);
-                if let Some(live) =
-                    live.filter(|live| ConnectionPath::from_address(peer.address) <= ConnectionPath::from_address(live.peer.address))
-                {
+                if let Some(live) = live.filter(|live| {
+                    ConnectionPath::from_address(peer.address)
+                        <= ConnectionPath::from_address(live.peer.address)
+                }) {
                     return Err(live.clone());
                 }
                 if rows.claims.insert(key) {
@@ -97,7 +105,11 @@ impl ConnectionTable {
     ///
     /// # Errors
     /// The connection that stays; none: the network is closed.
-    pub(super) fn add_connection(&self, new: &Arc<PeerConnection>, begun: Tick) -> Result<(), Option<Arc<PeerConnection>>> {
+    pub(super) fn add_connection(
+        &self,
+        new: &Arc<PeerConnection>,
+        begun: Tick,
+    ) -> Result<(), Option<Arc<PeerConnection>>> {
         let mut rows = self.lock_state();
         if rows.closed {
             return Err(None);
@@ -107,13 +119,20 @@ impl ConnectionTable {
             // A peer accepts an outbound connection before this node does, and completes no connection of its own while it
             // has one. So if its handshake began after that, it has lost the old connection, however young that is.
             let aged = begun > old.since;
-            let way = ConnectionPath::from_address(new.peer.address).cmp(&ConnectionPath::from_address(old.peer.address));
+            let way = ConnectionPath::from_address(new.peer.address)
+                .cmp(&ConnectionPath::from_address(old.peer.address));
             let stays = match way {
                 Ordering::Greater => DuplicateWinner::New,
                 // Only a peer that has lost its connection opens a worse connection afterwards.
                 Ordering::Less if aged && !new.peer.outbound => DuplicateWinner::New,
                 Ordering::Less => DuplicateWinner::Old,
-                Ordering::Equal => choose_duplicate_winner(self.me, key, old.peer.outbound, new.peer.outbound, aged),
+                Ordering::Equal => choose_duplicate_winner(
+                    self.me,
+                    key,
+                    old.peer.outbound,
+                    new.peer.outbound,
+                    aged,
+                ),
             };
             if stays == DuplicateWinner::Old {
                 return Err(Some(old.clone()));
@@ -146,7 +165,12 @@ impl ConnectionTable {
     }
 
     /// Queues a notice for the handler. Notices on a connection that was replaced are dropped.
-    pub(super) fn queue_notice(&self, from: &PeerConnection, notice: Vec<u8>, permit: OwnedSemaphorePermit) {
+    pub(super) fn queue_notice(
+        &self,
+        from: &PeerConnection,
+        notice: Vec<u8>,
+        permit: OwnedSemaphorePermit,
+    ) {
         let rows = self.lock_state();
         if rows.live.get(&from.peer.key).is_some_and(|live| live.is_same_connection(from)) {
             self.queue_event(ConnectionEvent::Notice(from.peer.key, notice, permit));
@@ -172,7 +196,13 @@ impl Drop for OutboundClaim<'_> {
 
 /// Decides which of two connections between `me` and `peer` stays. `aged`: the peer had accepted the old connection
 /// before the new one began.
-fn choose_duplicate_winner(me: PublicKey, peer: PublicKey, old_mine: bool, new_mine: bool, aged: bool) -> DuplicateWinner {
+fn choose_duplicate_winner(
+    me: PublicKey,
+    peer: PublicKey,
+    old_mine: bool,
+    new_mine: bool,
+    aged: bool,
+) -> DuplicateWinner {
     match (old_mine, new_mine) {
         // This node never opens a second connection on purpose.
         (true | false, true) if old_mine || aged => DuplicateWinner::Old,
@@ -221,8 +251,10 @@ mod tests {
     fn both_sides_keep_the_same_connection() {
         let (small, large) = keys();
         for (first_by_small, then_by_small) in [(true, false), (false, true)] {
-            let at_small = choose_duplicate_winner(small, large, first_by_small, then_by_small, false);
-            let at_large = choose_duplicate_winner(large, small, !first_by_small, !then_by_small, false);
+            let at_small =
+                choose_duplicate_winner(small, large, first_by_small, then_by_small, false);
+            let at_large =
+                choose_duplicate_winner(large, small, !first_by_small, !then_by_small, false);
             assert_eq!(at_small, at_large);
             let expect = if first_by_small { DuplicateWinner::Old } else { DuplicateWinner::New };
             assert_eq!(at_small, expect, "the connection of the smaller key stays");
@@ -233,7 +265,10 @@ mod tests {
     fn a_peer_that_reconnects_replaces_its_connection() {
         let (small, large) = keys();
         for (me, peer) in [(small, large), (large, small)] {
-            assert_eq!(choose_duplicate_winner(me, peer, false, false, false), DuplicateWinner::New);
+            assert_eq!(
+                choose_duplicate_winner(me, peer, false, false, false),
+                DuplicateWinner::New
+            );
             assert_eq!(choose_duplicate_winner(me, peer, true, false, true), DuplicateWinner::New);
             assert_eq!(choose_duplicate_winner(me, peer, true, true, true), DuplicateWinner::Old);
             assert_eq!(choose_duplicate_winner(me, peer, false, true, true), DuplicateWinner::Old);

@@ -75,7 +75,10 @@ impl PeerTlsConfigs {
         PeerTlsConfigs::with_protocol(key, ALPN)
     }
 
-    pub(crate) fn with_protocol(key: &SecretKey, alpn: &[u8]) -> Result<PeerTlsConfigs, CryptoError> {
+    pub(crate) fn with_protocol(
+        key: &SecretKey,
+        alpn: &[u8],
+    ) -> Result<PeerTlsConfigs, CryptoError> {
         let provider = Arc::new(ring::default_provider());
         let verifier = Arc::new(NodeKeyVerifier(provider.clone()));
         let certificate = build_self_signed_certificate(key)?;
@@ -133,7 +136,9 @@ fn extract_spki(
 }
 
 /// The node key that the peer of a connection has proved to own.
-pub(crate) fn authenticated_peer_key(connection: &quinn::Connection) -> Result<PublicKey, IdentityRefusal> {
+pub(crate) fn authenticated_peer_key(
+    connection: &quinn::Connection,
+) -> Result<PublicKey, IdentityRefusal> {
     let identity_of_peer = connection.peer_identity();
     let certificates =
         identity_of_peer.and_then(|any| any.downcast::<Vec<CertificateDer<'static>>>().ok());
@@ -145,7 +150,11 @@ pub(crate) fn authenticated_peer_key(connection: &quinn::Connection) -> Result<P
 struct NodeKeyVerifier(Arc<CryptoProvider>);
 
 impl NodeKeyVerifier {
-    fn check_certificate(&self, one: &CertificateDer<'_>, more: &[CertificateDer<'_>]) -> Result<(), Error> {
+    fn check_certificate(
+        &self,
+        one: &CertificateDer<'_>,
+        more: &[CertificateDer<'_>],
+    ) -> Result<(), Error> {
         let count = 1 + more.len();
         let who = if count > 1 {
             Err(IdentityRefusal::Certificates(count))

@@ -16,7 +16,7 @@ use tokio::{
 };
 
 use crate::{
-    beacon::scope::{is_global, is_carrier_grade_nat},
+    beacon::scope::{is_carrier_grade_nat, is_global},
     limits::{MAPPING_FAREWELL, MAPPING_RENEWED_AFTER, MAPPING_RETRY, MAPPING_STEP_TIME},
     runtime,
 };

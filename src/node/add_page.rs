@@ -77,7 +77,11 @@ impl Node {
     ) -> Result<Governance, Failure> {
         let genesis = Genesis::decode(&page_log.raw.genesis).ok();
         let known = genesis.and_then(|genesis| {
-            known_seals::required_seal_for_bundle(&self.lock_state(), &genesis.id(), &genesis.raw().name)
+            known_seals::required_seal_for_bundle(
+                &self.lock_state(),
+                &genesis.id(),
+                &genesis.raw().name,
+            )
         });
 
         let mut has_replayed_known = false;

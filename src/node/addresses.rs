@@ -14,7 +14,7 @@ use std::{
 
 use super::{
     Node,
-    entry_index::{EntryIndex, EntryFilter},
+    entry_index::{EntryFilter, EntryIndex},
     sentence,
 };
 use crate::{
@@ -140,7 +140,12 @@ struct AddressHistory(Vec<AddressHistoryRow>);
 
 impl AddressHistory {
     /// Adds the present addresses. An address is lost when another has taken its place, and no interface has it.
-    fn record_addresses(&mut self, addresses: &MachineAddresses, interfaces: &[IpAddr], now: Timestamp) {
+    fn record_addresses(
+        &mut self,
+        addresses: &MachineAddresses,
+        interfaces: &[IpAddr],
+        now: Timestamp,
+    ) {
         let present = [Scope::Public, Scope::Lan].into_iter().flat_map(|scope| {
             let known = addresses.for_scope(scope).into_iter().filter_map(AddressReading::known_ip);
             known.map(move |ip| AddressHistoryRow { ip, scope, lost_at: None })
@@ -192,7 +197,11 @@ impl AddressHistory {
             let ip = words.next()?.parse().ok()?;
             let scope = if words.next()? == "lan" { Scope::Lan } else { Scope::Public };
             let lost_at = u64::from(words.next()?.parse::<u32>().ok()?);
-            Some(AddressHistoryRow { ip, scope, lost_at: (lost_at > 0).then_some(Timestamp(lost_at)) })
+            Some(AddressHistoryRow {
+                ip,
+                scope,
+                lost_at: (lost_at > 0).then_some(Timestamp(lost_at)),
+            })
         };
         AddressHistory(text.lines().filter_map(row).collect())
     }
@@ -224,12 +233,17 @@ struct LostAddressIndex {
 }
 
 fn with_history<T>(node: &Node, call: impl FnOnce(&mut AddressHistory) -> T) -> T {
-    let read = || AddressHistory::parse(&String::from_utf8_lossy(&node.store.load(files::ADDRESSES)));
+    let read =
+        || AddressHistory::parse(&String::from_utf8_lossy(&node.store.load(files::ADDRESSES)));
     call(lock(&node.addresses.history).get_or_insert_with(read))
 }
 
 /// Records the present addresses of this machine. Returns whether a lost address is recorded, which a later call has to expire.
-pub(crate) fn record_addresses(node: &Node, addresses: &MachineAddresses, interfaces: &[IpAddr]) -> bool {
+pub(crate) fn record_addresses(
+    node: &Node,
+    addresses: &MachineAddresses,
+    interfaces: &[IpAddr],
+) -> bool {
     with_history(node, |history| {
         let before = history.clone();
         history.record_addresses(addresses, interfaces, node.timestamp());
@@ -247,7 +261,8 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
     let lost = with_history(node, |history| history.lost_addresses());
     let mut search = lock(&node.addresses.search);
     if !search.addresses.iter().eq(lost.keys()) {
-        *search = LostAddressIndex { addresses: lost.keys().copied().collect(), pages: BTreeMap::new() };
+        *search =
+            LostAddressIndex { addresses: lost.keys().copied().collect(), pages: BTreeMap::new() };
     }
     if lost.is_empty() {
         return Vec::new();
@@ -263,7 +278,8 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
     let mut names = Vec::new();
     let pages = chosen.keys().filter_map(|id| node.page(id));
     for page in pages.filter(|page| node.is_linked(page.page())) {
-        for (owner, sets) in search.pages.entry(page.page().id()).or_default().find_matching(&page, &filter)
+        for (owner, sets) in
+            search.pages.entry(page.page().id()).or_default().find_matching(&page, &filter)
         {
             for address in addresses_in_records(&sets) {
                 let Some(&(lost_at, successor)) = lost.get(&address) else { continue };
@@ -342,7 +358,11 @@ mod tests {
         let mut history = AddressHistory::default();
         let mut check = |interfaces: &[&str], now, expect: &[(&str, u64, &str)]| {
             let evidence = machine(interfaces);
-            history.record_addresses(&evidence.best_addresses(), &evidence.interfaces, Timestamp(now));
+            history.record_addresses(
+                &evidence.best_addresses(),
+                &evidence.interfaces,
+                Timestamp(now),
+            );
             let expect = expect.iter().map(|(old, at, new)| (ip(old), (Timestamp(*at), ip(new))));
             assert_eq!(history.lost_addresses(), expect.collect(), "{interfaces:?}");
             assert_eq!(AddressHistory::parse(&history.to_text()), history);
@@ -355,7 +375,11 @@ mod tests {
         check(&["10.0.0.1"], 5 + LOST_ADDRESS_RETENTION.as_secs(), &[]);
         for n in 0..200 {
             let evidence = machine(&[&format!("10.0.1.{n}")]);
-            history.record_addresses(&evidence.best_addresses(), &evidence.interfaces, Timestamp(9));
+            history.record_addresses(
+                &evidence.best_addresses(),
+                &evidence.interfaces,
+                Timestamp(9),
+            );
         }
         assert_eq!(history.0.len(), LOST_ADDRESSES_MAX);
     }

@@ -54,7 +54,10 @@ pub(crate) struct StateGuard<'a> {
 }
 
 impl<'a> StateGuard<'a> {
-    pub(super) fn lock(state: &'a Mutex<ManuallyDrop<NodeState>>, alarm: &'a SealWakeSignal) -> StateGuard<'a> {
+    pub(super) fn lock(
+        state: &'a Mutex<ManuallyDrop<NodeState>>,
+        alarm: &'a SealWakeSignal,
+    ) -> StateGuard<'a> {
         StateGuard { state: lock(state), alarm: Some(alarm) }
     }
 }

@@ -126,7 +126,12 @@ impl Node {
         flow::log_stored_seal(record, decided.is_some());
 
         state.entry_or_default(id).certificates = Some(pending.certificates);
-        self.publish_sealed_page(state, pending.page, (&record.seal, &record.certificate), &pending.changed);
+        self.publish_sealed_page(
+            state,
+            pending.page,
+            (&record.seal, &record.certificate),
+            &pending.changed,
+        );
         Ok(())
     }
 

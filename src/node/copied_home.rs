@@ -68,13 +68,17 @@ fn read_file_identity(path: &Path) -> Option<FileIdentity> {
 impl Node {
     /// Compares the file of the node key, which is at this path, with the last start.
     pub(super) fn detect_copied_directory(&self, key_file: &Path, is_key_touched: bool) {
-        let (Some(key), Some(key_file)) = (self.nameable_key(), read_file_identity(key_file)) else { return };
+        let (Some(key), Some(key_file)) = (self.nameable_key(), read_file_identity(key_file))
+        else {
+            return;
+        };
         let stored = self.load_origin();
         // The file of a lost or repaired key is new, though the directory is no copy.
         let is_key_touched = is_key_touched
             && !self.store.is_file_lost(files::NODE_KEY)
             && !self.store.was_repaired(files::NODE_KEY);
-        let origin = DirectoryOrigin::at_start(stored.clone(), key.to_string(), key_file, is_key_touched);
+        let origin =
+            DirectoryOrigin::at_start(stored.clone(), key.to_string(), key_file, is_key_touched);
 
         if stored.as_ref() != Some(&origin)
             && let Err(error) = self.save_origin(&origin)
@@ -97,7 +101,10 @@ impl Node {
     ///
     /// # Errors
     /// If there is no such question, or the disk fails.
-    pub(crate) fn apply_copy_answer(&self, request: CopiedHomeRequest) -> Result<Option<CopiedHomeStage>, Failure> {
+    pub(crate) fn apply_copy_answer(
+        &self,
+        request: CopiedHomeRequest,
+    ) -> Result<Option<CopiedHomeStage>, Failure> {
         use CopiedHomeStage::*;
 
         let origin = self.load_origin().and_then(|origin| Some((origin.stage?, origin)));
@@ -108,7 +115,8 @@ impl Node {
         };
 
         origin.stage = match (request, stage) {
-            (CopiedHomeRequest::OldMachineGone, Unanswered) | (CopiedHomeRequest::Listed, Unlisted) => None,
+            (CopiedHomeRequest::OldMachineGone, Unanswered)
+            | (CopiedHomeRequest::Listed, Unlisted) => None,
             (CopiedHomeRequest::OldMachineGone, _) => {
                 return Err(Failure::refused(
                     "you have already answered that the old machine stays in use\n\
@@ -146,7 +154,12 @@ impl Node {
 mod tests {
     use super::{CopiedHomeStage::*, *};
 
-    fn start(stored: &DirectoryOrigin, node: &str, file: u64, is_key_touched: bool) -> DirectoryOrigin {
+    fn start(
+        stored: &DirectoryOrigin,
+        node: &str,
+        file: u64,
+        is_key_touched: bool,
+    ) -> DirectoryOrigin {
         DirectoryOrigin::at_start(Some(stored.clone()), node.to_owned(), (file, 0), is_key_touched)
     }
 

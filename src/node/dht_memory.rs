@@ -46,7 +46,9 @@ impl AcceptedInvitation {
         Some(AcceptedInvitation {
             page: Id::from_hex(words.next()?)?,
             inviter: PublicKey::parse(words.next()?).ok()?,
-            ticket: InvitationTicket(HEXLOWER.decode(words.next()?.as_bytes()).ok()?.try_into().ok()?),
+            ticket: InvitationTicket(
+                HEXLOWER.decode(words.next()?.as_bytes()).ok()?.try_into().ok()?,
+            ),
         })
     }
 }
@@ -91,7 +93,9 @@ impl DhtMemory {
                 Some(("public", "explained")) => memory.permission = PublicDhtPermission::Explained,
                 Some(("address", address)) => memory.address = address.parse().ok(),
                 Some(("reachable", flag)) => memory.is_reachable = flag.parse().ok(),
-                Some(("invitation", rest)) => memory.invitations.extend(AcceptedInvitation::parse(rest)),
+                Some(("invitation", rest)) => {
+                    memory.invitations.extend(AcceptedInvitation::parse(rest))
+                }
                 _ => memory.nodes.extend(line.parse::<SocketAddrV4>()),
             }
         }
@@ -131,7 +135,8 @@ mod tests {
         let address = "192.0.2.9:31415".parse().ok();
         let is_reachable = Some(false);
         let inviter = crate::key::SecretKey::from_seed(&[1; 32]).public();
-        let invitations = vec![AcceptedInvitation { page: Id::ZERO, inviter, ticket: InvitationTicket([7; 18]) }];
+        let invitations =
+            vec![AcceptedInvitation { page: Id::ZERO, inviter, ticket: InvitationTicket([7; 18]) }];
         let memory = DhtMemory {
             permission: PublicDhtPermission::Given,
             address,

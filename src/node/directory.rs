@@ -109,7 +109,8 @@ impl Node {
             let people = state.page(&id).map(chosen_names).unwrap_or_default();
             state.directory.set_participant_names(&id, people);
         }
-        let named = |key: &PublicKey| Some((*key, state.directory.participant_name(key.raw())?.to_owned()));
+        let named =
+            |key: &PublicKey| Some((*key, state.directory.participant_name(key.raw())?.to_owned()));
         let roster = page.page().roster().iter();
         roster.filter_map(|(key, _)| named(key)).collect()
     }
@@ -118,7 +119,9 @@ impl Node {
 /// The names that the participants of a page give themselves there.
 fn chosen_names(page: &Governance) -> Vec<(RawKey, String)> {
     let presences = page.presences().filter_map(Statement::as_presence);
-    presences.filter_map(|presence| Some((presence.participant, presence.name()?.to_owned()))).collect()
+    presences
+        .filter_map(|presence| Some((presence.participant, presence.name()?.to_owned())))
+        .collect()
 }
 
 #[cfg(test)]

@@ -32,7 +32,11 @@ impl EntryIndex {
     }
 
     /// The matching entries as they are served, including changes that are not sealed yet.
-    pub(super) fn find_matching(&mut self, page: &Governance, filter: &EntryFilter) -> Vec<(Owner, RecordSets)> {
+    pub(super) fn find_matching(
+        &mut self,
+        page: &Governance,
+        filter: &EntryFilter,
+    ) -> Vec<(Owner, RecordSets)> {
         let before = &self.state;
         let owners = &mut self.owners;
         let entry = |value: Option<&[u8]>| Page::entry_with(value?, filter.types);

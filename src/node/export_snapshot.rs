@@ -6,7 +6,7 @@ use super::{
     install_snapshot::empty_genesis_state,
     log::{
         append::PendingAppend,
-        snapshot::{build_landing, landing_record, encode_leaf_records, passage_records},
+        snapshot::{build_landing, encode_leaf_records, landing_record, passage_records},
     },
 };
 use crate::{
@@ -74,6 +74,7 @@ fn leaf_records(state: Trie) -> impl Iterator<Item = Record> {
     let mut last: Option<Id> = None;
     std::iter::from_fn(move || {
         let after = last;
-        encode_leaf_records(state.after(after.as_ref()).inspect(|(key, _)| last = Some(**key))).next()
+        encode_leaf_records(state.after(after.as_ref()).inspect(|(key, _)| last = Some(**key)))
+            .next()
     })
 }

@@ -168,7 +168,10 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
 ///
 /// # Errors
 /// [`Failure`] if the selector is neither a stored page nor a whole page id.
-pub(crate) fn resolve_page_selector(node: &Node, selector: &str) -> Result<(Id, Option<Name>), Failure> {
+pub(crate) fn resolve_page_selector(
+    node: &Node,
+    selector: &str,
+) -> Result<(Id, Option<Name>), Failure> {
     let failure = match node.select(&selector.to_owned()) {
         Ok(page) => return Ok((page.page().id(), Some(page.page().name().clone()))),
         Err(failure) => failure,
@@ -280,14 +283,19 @@ mod tests {
             format!("{page} live - bytes x rate -"),
             format!("{page} live - bytes - rate - more"),
         ] {
-            assert_eq!(parse_policies(format!("{page} live - bytes - rate -\n{line}").as_bytes()), Err(2));
+            assert_eq!(
+                parse_policies(format!("{page} live - bytes - rate -\n{line}").as_bytes()),
+                Err(2)
+            );
         }
     }
 
     #[test]
     fn a_change_leaves_what_it_does_not_name() {
         let before = Wish { pace: Pace::Paused, bytes_max: Some(5), bytes_per_second_max: Some(6) };
-        let check = |change: WishChange, expect: Wish| assert_eq!(apply_policy_change(before, &change), expect);
+        let check = |change: WishChange, expect: Wish| {
+            assert_eq!(apply_policy_change(before, &change), expect)
+        };
         let none = WishChange::default;
         check(none(), before);
         check(WishChange { pace: Some(Pace::Live), ..none() }, Wish { pace: Pace::Live, ..before });

@@ -79,7 +79,10 @@ impl MissingAddressTimer {
 /// Records this machine's addresses, and changes the followed names that differ from them. Waits for the disk.
 ///
 /// Returns the time after which it has to be called again, even if no address changes.
-pub(crate) fn update_followed_names(node: &Node, gather: &dyn Fn() -> AddressEvidence) -> Option<Duration> {
+pub(crate) fn update_followed_names(
+    node: &Node,
+    gather: &dyn Fn() -> AddressEvidence,
+) -> Option<Duration> {
     let mut absences = lock(&node.follower.absences);
     let evidence = gather();
     let now = node.tick();
@@ -124,8 +127,12 @@ pub(crate) fn find_name_problem(node: &Node, name: &Name) -> Option<NameProblem>
 fn unknown_address_problem(scope: Scope, readings: [AddressReading; 2]) -> Option<NameProblem> {
     match (readings, scope) {
         ([AddressReading::Unknown, _], _) => Some(NameProblem::AddressUnknown),
-        ([AddressReading::Absent, AddressReading::Absent], Scope::Public) => Some(NameProblem::NoInternet),
-        ([AddressReading::Absent, AddressReading::Absent], Scope::Lan) => Some(NameProblem::NoNetwork),
+        ([AddressReading::Absent, AddressReading::Absent], Scope::Public) => {
+            Some(NameProblem::NoInternet)
+        }
+        ([AddressReading::Absent, AddressReading::Absent], Scope::Lan) => {
+            Some(NameProblem::NoNetwork)
+        }
         _ => None,
     }
 }
@@ -151,13 +158,18 @@ fn publish_addresses(
     }
     Features::apply_own_changes(node, &key.page(), changes)
         .map_err(|cause| NameProblem::Refused { cause })?;
-    let addresses: Vec<IpAddr> = readings.into_iter().filter_map(AddressReading::known_ip).collect();
+    let addresses: Vec<IpAddr> =
+        readings.into_iter().filter_map(AddressReading::known_ip).collect();
     tracing::info!(%name, ?addresses, "a followed name has new addresses");
     Ok(())
 }
 
 /// The changes that give an entry these addresses. Empty if it has them.
-fn address_changes(name: &Name, present: &RecordSets, readings: [AddressReading; 2]) -> Vec<RecordUpdate> {
+fn address_changes(
+    name: &Name,
+    present: &RecordSets,
+    readings: [AddressReading; 2],
+) -> Vec<RecordUpdate> {
     let mut changes = Vec::new();
     for (rtype, reading) in ADDRESS_TYPES.into_iter().zip(readings) {
         let rdata = match reading {
@@ -174,8 +186,12 @@ fn address_changes(name: &Name, present: &RecordSets, readings: [AddressReading;
         };
         if !is_right {
             changes.push(RecordUpdate::DeleteSet(name.clone(), rtype));
-            let add =
-                |rdata| RecordUpdate::Add { name: name.clone(), rtype, ttl: FOLLOW_TTL_SECONDS, rdata };
+            let add = |rdata| RecordUpdate::Add {
+                name: name.clone(),
+                rtype,
+                ttl: FOLLOW_TTL_SECONDS,
+                rdata,
+            };
             changes.extend(rdata.map(add));
         }
     }

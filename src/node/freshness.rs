@@ -67,7 +67,13 @@ impl Node {
     /// Attests the newest seal held here, if a seat names this node and an attestation is due.
     /// Forked pages (T4), pages that wait for the chosen seal, pages that are being repaired (T3),
     /// pages that were left for a sealed successor (G16), and demonstrations (P6) are not attested.
-    fn attest_newest_seal(&self, state: &mut NodeState, id: &Id, now: Timestamp, is_signal: bool) -> bool {
+    fn attest_newest_seal(
+        &self,
+        state: &mut NodeState,
+        id: &Id,
+        now: Timestamp,
+        is_signal: bool,
+    ) -> bool {
         let (Some(page), Some(node)) = (state.page(id), self.nameable_key()) else {
             return false;
         };
@@ -86,7 +92,8 @@ impl Node {
             return false;
         };
         // An attestation in the same second as the last one would be dated ahead.
-        let is_signal = is_signal && attestations.nodes_signed_since(now.0).all(|signer| *signer != node);
+        let is_signal =
+            is_signal && attestations.nodes_signed_since(now.0).all(|signer| *signer != node);
         if !is_signal && !attestations.is_due(page, &node, now.0) {
             return false;
         }

@@ -78,8 +78,9 @@ impl Node {
             return true;
         }
         let setting = self.lock_state().history.is_whole.get(id).copied();
-        setting
-            .unwrap_or_else(|| self.name_key(id).is_none() && self.who_chose_page(id) == PageChooser::User)
+        setting.unwrap_or_else(|| {
+            self.name_key(id).is_none() && self.who_chose_page(id) == PageChooser::User
+        })
     }
 
     /// Starts a thread that shortens the logs that are due, unless it runs already.

@@ -10,7 +10,7 @@ use std::{
 };
 
 use super::{
-    Node, Progress, Reopening, NodeState, check_no_demonstration,
+    Node, NodeState, Progress, Reopening, check_no_demonstration,
     history::backfill::Backfill,
     log::{
         append::PendingAppend,
@@ -88,7 +88,13 @@ pub(crate) fn import_bundle(
         node.on_seat_arrived(&mut node.lock_state(), &id);
         node.on_source_exhausted(&id);
         let bundle_height = page.page().height();
-        return Ok(BundleImportResult { page, outcome: CarryOutcome::New, statements, seals, bundle_height });
+        return Ok(BundleImportResult {
+            page,
+            outcome: CarryOutcome::New,
+            statements,
+            seals,
+            bundle_height,
+        });
     }
     let was_named = node.page(&id).is_some_and(|page| page.is_named(&node.key()));
     let bundle = verify_bundle(page_log, progress)?;
@@ -144,7 +150,12 @@ pub(crate) fn import_bundle(
 ///
 /// # Errors
 /// If the disk has no space for them, unless the import `has_news` besides. `status` reports the holes in both cases.
-fn fill_holes(node: &Node, id: &Id, bundle: &VerifiedBundle, has_news: bool) -> Result<usize, Failure> {
+fn fill_holes(
+    node: &Node,
+    id: &Id,
+    bundle: &VerifiedBundle,
+    has_news: bool,
+) -> Result<usize, Failure> {
     let Some(page) = node.page(id).filter(|_| node.keeps_full_history(id)) else { return Ok(0) };
 
     let mut backfill = Backfill::new(node, page)?;
@@ -249,7 +260,12 @@ impl StoredLogContents {
     }
 
     /// Reads the log on from `end`.
-    fn read_new_records(&mut self, node: &Node, page: &Id, end: &mut Cursor) -> Result<(), Failure> {
+    fn read_new_records(
+        &mut self,
+        node: &Node,
+        page: &Id,
+        end: &mut Cursor,
+    ) -> Result<(), Failure> {
         let mut fault = None;
         let read = node.store.read(page, *end, &mut |record| match Kind::from_tag(record.kind) {
             Some(Kind::Seal) => match SealRecord::decode(&record.bytes) {
@@ -271,7 +287,10 @@ impl StoredLogContents {
 }
 
 /// The first seal of the bundle that differs from the held one of its height.
-fn find_conflicting_seal<'b>(held: &HashMap<u64, Id>, seals: &'b [SealRecord]) -> Option<&'b SealRecord> {
+fn find_conflicting_seal<'b>(
+    held: &HashMap<u64, Id>,
+    seals: &'b [SealRecord],
+) -> Option<&'b SealRecord> {
     seals.iter().find(|record| conflicts_with_stored_seal(held, &record.seal))
 }
 
@@ -283,7 +302,8 @@ fn conflicts_with_stored_seal(held: &HashMap<u64, Id>, seal: &Seal) -> bool {
 /// which could be kept as evidence.
 fn check_same_history(held: &HashMap<u64, Id>, bundle: &VerifiedBundle) -> Result<(), Failure> {
     let shown = bundle.jumps.iter().flat_map(|jump| jump.window.shown(&jump.proofs));
-    let lowest = shown.filter(|seal| conflicts_with_stored_seal(held, seal)).min_by_key(|seal| seal.height);
+    let lowest =
+        shown.filter(|seal| conflicts_with_stored_seal(held, seal)).min_by_key(|seal| seal.height);
     lowest.map_or(Ok(()), |other| Err(other_history_error(bundle, other)))
 }
 
@@ -427,7 +447,8 @@ pub(super) fn is_irrelevant_ballot(
 ) -> bool {
     let Some(ballot) = statement.as_ballot() else { return false };
     let is_open = |id: &Id| page.proposal(id).is_some() || page.batch(id).is_some();
-    let is_proof = |(first, other): &(Statement, Statement)| first == statement || other == statement;
+    let is_proof =
+        |(first, other): &(Statement, Statement)| first == statement || other == statement;
     !ballot.rows.iter().any(|(id, _)| is_open(id) || to_come.contains(id))
         && !page.evidence().any(|(_, pair)| is_proof(pair))
 }

@@ -137,13 +137,18 @@ impl Node {
 
     /// Installs a page without seals, whose genesis has the state root of its entries (P6). This is
     /// a jump to height 0, so that the fetched leaves are written only once.
-    fn install_genesis_snapshot(&self, genesis: Genesis, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
+    fn install_genesis_snapshot(
+        &self,
+        genesis: Genesis,
+        snapshot: &Snapshot,
+    ) -> Result<(), AdoptRefusal> {
         let genesis = Arc::new(genesis);
         let page = Page::at_founding(genesis.clone(), snapshot.state.clone());
         let page = Governance::new(page.map_err(|why| Box::new(JumpRefusal::State(why)))?);
         let certificates = CertificateChain::new(page.page());
         let before = empty_genesis_state(&snapshot.genesis);
-        let landing = self.write_snapshot_records(&page.page().id(), &genesis, &before, snapshot)?;
+        let landing =
+            self.write_snapshot_records(&page.page().id(), &genesis, &before, snapshot)?;
         self.install_as_new_page(page, certificates, snapshot, &landing)
     }
 
@@ -299,8 +304,12 @@ impl Node {
             })?;
             self.begin_download(id, genesis)?;
         }
-        let more =
-            || memory::estimate_for_leaves(leaves.len(), leaves.iter().map(|(_, value)| value.len()).sum());
+        let more = || {
+            memory::estimate_for_leaves(
+                leaves.len(),
+                leaves.iter().map(|(_, value)| value.len()).sum(),
+            )
+        };
         self.check_memory_for_part(&mut self.lock_state(), id, more)?;
         let rows = leaves.iter().map(|(key, value)| (key, &value[..]));
         self.append_parts(id, snapshot::encode_leaf_records(rows))?;
@@ -322,7 +331,9 @@ impl Node {
         }
         let ready = {
             let mut state = self.lock_state();
-            self.check_memory_for_part(&mut state, id, || memory::estimate_for_fetched(&fetched.leaves))?;
+            self.check_memory_for_part(&mut state, id, || {
+                memory::estimate_for_fetched(&fetched.leaves)
+            })?;
             let kept = state.entry_or_default(id).download.get_or_insert_default();
             kept.unwritten.extend(fetched);
             let written = kept.leaves.bytes() + kept.fetched.bytes();
@@ -334,7 +345,12 @@ impl Node {
 
     fn write_fetched_parts(&self, id: &Id, ready: FetchedParts) -> Result<(), Failure> {
         self.append_parts(id, ready.encoded.into_iter().map(snapshot::part_record))?;
-        self.lock_state().entry_or_default(id).download.get_or_insert_default().fetched.extend(ready.leaves);
+        self.lock_state()
+            .entry_or_default(id)
+            .download
+            .get_or_insert_default()
+            .fetched
+            .extend(ready.leaves);
         Ok(())
     }
 
@@ -349,7 +365,9 @@ impl Node {
         if let Some(refusal) = self.too_large_pages().remove(id) {
             return Err(Failure::refused(refusal));
         }
-        self.check_memory_for_part(&mut self.lock_state(), id, || memory::estimate_for_genesis(genesis))?;
+        self.check_memory_for_part(&mut self.lock_state(), id, || {
+            memory::estimate_for_genesis(genesis)
+        })?;
         if Genesis::decode(genesis).map(|genesis| genesis.id()).ok() != Some(*id) {
             return Err(Failure::refused(format!("that is not the genesis of the page {id}")));
         }
@@ -443,7 +461,8 @@ impl Node {
     /// The fetched parts of a page's state, with which a restarted download goes on.
     pub fn stashed(&self, id: &Id) -> Stashed {
         let mut stashed = self.written_parts(id);
-        let unwritten = self.lock_state().partial_download(id).map(|kept| kept.unwritten.leaves.clone());
+        let unwritten =
+            self.lock_state().partial_download(id).map(|kept| kept.unwritten.leaves.clone());
         unwritten.iter().for_each(|unwritten| stashed.leaves.add(unwritten));
         stashed
     }

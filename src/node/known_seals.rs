@@ -17,7 +17,7 @@ use crate::{
         trust::{TrustFault, TrustProblem},
     },
     governance::{
-        known_seal::{KnownSealAgreement, KnownSeal, has_former_quorum},
+        known_seal::{KnownSeal, KnownSealAgreement, has_former_quorum},
         seal::SealRecord,
     },
     id::Id,
@@ -51,7 +51,8 @@ pub(crate) fn required_seal(state: &NodeState, page: &Id, name: &Name) -> Option
         return given;
     }
 
-    let link = pages_above(state, name).pop().and_then(|parent| next_link_towards(state, &parent, name));
+    let link =
+        pages_above(state, name).pop().and_then(|parent| next_link_towards(state, &parent, name));
     match link.filter(|link| link.page == *page) {
         Some(link) => KnownSeal::in_link(&link.beacons),
         // The parent may have been removed during the search.
@@ -60,7 +61,11 @@ pub(crate) fn required_seal(state: &NodeState, page: &Id, name: &Name) -> Option
 }
 
 /// [`required_seal`] for a bundle. The parents in a tree's file arrive before the user trusts the top page, so they count too.
-pub(super) fn required_seal_for_bundle(state: &NodeState, page: &Id, name: &Name) -> Option<KnownSeal> {
+pub(super) fn required_seal_for_bundle(
+    state: &NodeState,
+    page: &Id,
+    name: &Name,
+) -> Option<KnownSeal> {
     let required = required_seal(state, page, name);
     if required.is_some() || state.anchors.get(name) == Some(page) {
         return required;
@@ -68,7 +73,8 @@ pub(super) fn required_seal_for_bundle(state: &NodeState, page: &Id, name: &Name
 
     let above = name.parent()?;
     let parents = state.pages_named(&above).map(|parent| parent.page().id());
-    let mut imported = parents.filter(|id| state.pages.get(id).is_some_and(|parent| !parent.is_fetched));
+    let mut imported =
+        parents.filter(|id| state.pages.get(id).is_some_and(|parent| !parent.is_fetched));
     imported.find_map(|parent| seal_in_link(next_link_towards(state, &parent, name)?, page))
 }
 
@@ -105,7 +111,8 @@ pub(crate) fn seals_to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
     // The page may have been fetched while the file with its required seal was lost.
     let row = state.known_seals.row(page);
     let mut seals = Vec::new();
-    for known in [row.offered, seal_in_sealed_link(&state, page), row.repair_floor()].into_iter().flatten()
+    for known in
+        [row.offered, seal_in_sealed_link(&state, page), row.repair_floor()].into_iter().flatten()
     {
         if !seals.contains(&known) {
             seals.push(known);
@@ -116,7 +123,8 @@ pub(crate) fn seals_to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
 
 /// Whether a reader would accept the export of a subpage below its parent. True also if the subpage is not stored whole.
 pub(crate) fn export_proves_link(node: &Node, parent: &Id, page: &Id, is_snapshot: bool) -> bool {
-    let known = served_link(&node.lock_state(), parent, page).and_then(|link| seal_in_link(link, page));
+    let known =
+        served_link(&node.lock_state(), parent, page).and_then(|link| seal_in_link(link, page));
     let Some((known, ladder)) = known.zip(node.ladder(page)) else { return true };
 
     if is_snapshot {
@@ -159,7 +167,8 @@ pub(crate) fn is_proved_locally(node: &Node, page: &Id, known: KnownSeal) -> boo
 
     // A log has the record of a seal only if the page was at that seal, and went on from there.
     let logged = || SealRecord::decode(&node.store.find_in(page, &known.id).ok()??.bytes).ok();
-    ladder.can_prove_seal(known) || logged().is_some_and(|record| record.seal.height == known.height)
+    ladder.can_prove_seal(known)
+        || logged().is_some_and(|record| record.seal.height == known.height)
 }
 
 /// Whether the stored history has another seal at that height. Without a peer's proof, either may be false.
@@ -175,7 +184,11 @@ pub(crate) fn has_other_seal(node: &Node, id: &Id, known: KnownSeal) -> bool {
 }
 
 /// How the stored copy relates to a seal. `None` if peers have to be asked.
-pub(crate) fn compare_with_stored_copy(node: &Node, page: &Id, known: KnownSeal) -> Option<KnownSealAgreement> {
+pub(crate) fn compare_with_stored_copy(
+    node: &Node,
+    page: &Id,
+    known: KnownSeal,
+) -> Option<KnownSealAgreement> {
     if is_proved_locally(node, page, known) {
         return Some(KnownSealAgreement::Agrees);
     }
@@ -186,7 +199,12 @@ pub(crate) fn compare_with_stored_copy(node: &Node, page: &Id, known: KnownSeal)
 }
 
 /// Remembers the result of a comparison until the copy is removed or the node stops.
-pub(crate) fn cache_agreement(state: &mut NodeState, page: &Id, known: KnownSeal, agreement: KnownSealAgreement) {
+pub(crate) fn cache_agreement(
+    state: &mut NodeState,
+    page: &Id,
+    known: KnownSeal,
+    agreement: KnownSealAgreement,
+) {
     if state.page_name(page).is_none() {
         return;
     }
@@ -203,17 +221,30 @@ pub(crate) fn set_required_seal(
     page: &Id,
     known: Option<KnownSeal>,
 ) -> Result<(), Failure> {
-    save_row(node, &mut node.lock_state(), page, PageKnownSeals { required: known, ..PageKnownSeals::default() })
+    save_row(
+        node,
+        &mut node.lock_state(),
+        page,
+        PageKnownSeals { required: known, ..PageKnownSeals::default() },
+    )
 }
 
 /// Stores a seal from which the stored copy is proved, unless a later seal is stored.
-pub(crate) fn store_confirmed_seal(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
+pub(crate) fn store_confirmed_seal(
+    node: &Node,
+    page: &Id,
+    known: KnownSeal,
+) -> Result<(), Failure> {
     // The user has decided for the stored history, against the seals that contradict it.
     let row = node.lock_state().known_seals.row(page);
     let fits = |seal: &KnownSeal| !is_contradicted(node, page, *seal);
     let later = row.required.filter(|seal| seal.height > known.height).filter(fits);
 
-    let row = PageKnownSeals { required: later.or(Some(known)), offered: None, floor: row.floor.filter(fits) };
+    let row = PageKnownSeals {
+        required: later.or(Some(known)),
+        offered: None,
+        floor: row.floor.filter(fits),
+    };
     save_row(node, &mut node.lock_state(), page, row)
 }
 
@@ -232,7 +263,8 @@ pub(crate) fn raise_repair_floor(node: &Node, id: &Id) -> Result<(), Failure> {
         return Ok(());
     }
 
-    let floor = node.lock_state().known_seals.row(id).repair_floor().map_or(0, |known| known.height);
+    let floor =
+        node.lock_state().known_seals.row(id).repair_floor().map_or(0, |known| known.height);
     let founders = (floor == 0).then(|| Roll::from_genesis(page.page().genesis()));
     let mut rolls = founders.into_iter().chain(ladder.outdated_rolls(floor, page.page()));
     let is_too_low = rolls.any(|roll| has_former_quorum(&roll, &page));
@@ -271,7 +303,12 @@ pub(super) fn forget_seals_from_height(
     save_row(node, state, page, row)
 }
 
-fn save_row(node: &Node, state: &mut NodeState, page: &Id, row: PageKnownSeals) -> Result<(), Failure> {
+fn save_row(
+    node: &Node,
+    state: &mut NodeState,
+    page: &Id,
+    row: PageKnownSeals,
+) -> Result<(), Failure> {
     if state.known_seals.row(page) == row {
         return Ok(());
     }
@@ -296,7 +333,8 @@ fn save_row(node: &Node, state: &mut NodeState, page: &Id, row: PageKnownSeals) 
 /// The known seal of a missing page, if a peer with the page has failed to prove that seal.
 pub(crate) fn find_unproved_seal(state: &NodeState, page: &Id) -> Option<(Name, KnownSeal)> {
     let (name, known) = state.pages.get(page)?.unproved.clone()?;
-    let is_current = state.page_name(page).is_none() && required_seal(state, page, &name) == Some(known);
+    let is_current =
+        state.page_name(page).is_none() && required_seal(state, page, &name) == Some(known);
     is_current.then_some((name, known))
 }
 

@@ -7,7 +7,7 @@ use crate::{
     key::PublicKey,
     limits::{LAST_SEEN_CONNECTED_TIME_MIN, LAST_SEEN_UPTIME_MIN},
     store::page_files::PageFile,
-    sync::last_heard::{LastSeenTable, LastSeenRequest, read_response},
+    sync::last_heard::{LastSeenRequest, LastSeenTable, read_response},
     time::Timestamp,
 };
 
@@ -27,7 +27,11 @@ impl Node {
     }
 
     /// The request for a peer that holds a page. None if all nodes of the page were heard of lately.
-    pub(crate) fn build_last_seen_request(&self, id: &Id, peer: &PublicKey) -> Option<LastSeenRequest> {
+    pub(crate) fn build_last_seen_request(
+        &self,
+        id: &Id,
+        peer: &PublicKey,
+    ) -> Option<LastSeenRequest> {
         let page = self.page(id)?;
         let own = self.key();
         let nodes = page.speakers().map(|speaker| speaker.node);
@@ -35,7 +39,11 @@ impl Node {
         if nodes.is_empty() {
             return None;
         }
-        self.load_last_seen(&mut self.lock_state(), id)?.build_request(*id, &nodes, self.timestamp())
+        self.load_last_seen(&mut self.lock_state(), id)?.build_request(
+            *id,
+            &nodes,
+            self.timestamp(),
+        )
     }
 
     /// Responds to the request of a peer. None if it is malformed.
@@ -43,7 +51,11 @@ impl Node {
         let request = LastSeenRequest::decode(request)?;
         let mut state = self.lock_state();
         let nothing = LastSeenTable::new(Timestamp::EPOCH);
-        Some(self.load_last_seen(&mut state, &request.page).map_or(&nothing, |table| table).build_response(&request))
+        Some(
+            self.load_last_seen(&mut state, &request.page)
+                .map_or(&nothing, |table| table)
+                .build_response(&request),
+        )
     }
 
     /// Takes the response of a peer.
@@ -53,7 +65,12 @@ impl Node {
     }
 
     /// Keeps each of these attestations that is newer than the stored attestation of its node.
-    pub(super) fn record_last_seen(&self, state: &mut NodeState, id: &Id, attestations: &[Attestation]) {
+    pub(super) fn record_last_seen(
+        &self,
+        state: &mut NodeState,
+        id: &Id,
+        attestations: &[Attestation],
+    ) {
         if attestations.is_empty() {
             return;
         }

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     api::{
-        error::page::{PageError, FullCopyReason},
+        error::page::{FullCopyReason, PageError},
         problem::StorageProblem,
         request::Failure,
     },
@@ -43,7 +43,7 @@ use crate::{
         trie::{Trie, partial::KeyPrefix},
     },
     store::{StoreError, files},
-    sync::light_copy::{CopyPolicy, LightCopy, LightSeats, LightStore, APEX_WILDCARD},
+    sync::light_copy::{APEX_WILDCARD, CopyPolicy, LightCopy, LightSeats, LightStore},
     time::Timestamp,
     util::{collect::CollectTree as _, mutex::lock},
 };
@@ -104,7 +104,10 @@ impl Node {
             strays.remove(&id.to_string());
             buckets.keys().for_each(|prefix| _ = strays.remove(&bucket_file(&id, *prefix)));
             let seal = Some(copy.seal.newest.id);
-            saved.insert(id, LightCopyFiles { seal, buckets, seats: copy.seats.clone(), has_failed: false });
+            saved.insert(
+                id,
+                LightCopyFiles { seal, buckets, seats: copy.seats.clone(), has_failed: false },
+            );
             copies.insert(id, copy);
         }
         strays.remove(OWN_KEYS_FILE);
@@ -178,7 +181,8 @@ impl Node {
 
     /// Applies the setting `light-copies`. Forbidding them deletes them. Returns whether the setting has changed.
     pub(crate) fn set_light_copies_allowed(&self, is_allowed: bool) -> bool {
-        let was_forbidden = std::mem::replace(&mut self.lock_state().light.is_forbidden, !is_allowed);
+        let was_forbidden =
+            std::mem::replace(&mut self.lock_state().light.is_forbidden, !is_allowed);
         for copy in self.light_copies().iter().filter(|_| !is_allowed) {
             tracing::info!(page = %copy.name, "removed a light copy: the configuration forbids it");
             self.remove_light_copy(&copy.id());
@@ -349,7 +353,8 @@ impl Node {
     fn serve_light_copy(&self, state: &mut NodeState, copy: LightCopy, now: Timestamp) {
         if state.is_shown {
             let view = self.view.load();
-            let before = state.light.copies.get(&copy.id()).filter(|_| view.is_light_copy(&copy.id()));
+            let before =
+                state.light.copies.get(&copy.id()).filter(|_| view.is_light_copy(&copy.id()));
             self.view.store(Arc::new(update_view_with_copy(&view, before, &copy, now)));
         }
         state.light.copies.insert(copy.id(), copy);
@@ -420,7 +425,8 @@ impl Node {
         for (id, copy) in state.light.copies.iter().filter(|_| state.is_shown) {
             let view = self.view.load();
             let fresh = copy.staleness(now).is_none();
-            if view.page(id).is_some_and(|page| page.is_light_copy() && page.meta().fresh != fresh) {
+            if view.page(id).is_some_and(|page| page.is_light_copy() && page.meta().fresh != fresh)
+            {
                 self.view.store(Arc::new(view.with_fresh(id, fresh)));
             }
         }
@@ -458,7 +464,12 @@ impl LightStore for Node {
 
         // The engine has proved the copy from this seal.
         if let Some(known) = known.filter(|_| is_added) {
-            known_seals::cache_agreement(&mut self.lock_state(), &id, known, KnownSealAgreement::Agrees);
+            known_seals::cache_agreement(
+                &mut self.lock_state(),
+                &id,
+                known,
+                KnownSealAgreement::Agrees,
+            );
         }
         is_added
     }
@@ -528,7 +539,8 @@ fn find_bucket_to_evict(copies: &BTreeMap<Id, LightCopy>) -> Option<(LightCopy, 
     if count <= LIGHT_BUCKETS_MAX && bytes <= LIGHT_BYTES_MAX {
         return None;
     }
-    let all = copies.values().flat_map(|copy| copy.buckets.iter().map(move |bucket| (copy, bucket)));
+    let all =
+        copies.values().flat_map(|copy| copy.buckets.iter().map(move |bucket| (copy, bucket)));
     let (copy, (prefix, _)) =
         all.min_by_key(|(copy, (prefix, bucket))| (copy.buckets.is_queried(prefix), bucket.used))?;
     Some((copy.clone(), *prefix))

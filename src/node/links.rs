@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{
     Node, NodeState,
-    entry_index::{EntryIndex, EntryFilter},
+    entry_index::{EntryFilter, EntryIndex},
     name_path::next_link_towards,
     pages_towards,
 };
@@ -21,7 +21,8 @@ impl Node {
     pub(crate) fn parent_of(&self, name: &Name, page: &Id) -> Option<Id> {
         let state = self.lock_state();
         let parent = pages_above(&state, name).pop()?;
-        let is_demonstration = state.page(&parent).is_some_and(|parent| parent.page().is_demonstration());
+        let is_demonstration =
+            state.page(&parent).is_some_and(|parent| parent.page().is_demonstration());
         let link = next_link_towards(&state, &parent, name)?;
 
         Some(parent).filter(|_| link.page == *page && !is_demonstration)

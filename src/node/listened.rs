@@ -41,7 +41,12 @@ impl Node {
     }
 
     /// Notes today for the pages in which this node is a member's machine. `previous` is the time of the last call.
-    pub(super) fn record_listening_day(&self, state: &NodeState, previous: Timestamp, now: Timestamp) {
+    pub(super) fn record_listening_day(
+        &self,
+        state: &NodeState,
+        previous: Timestamp,
+        now: Timestamp,
+    ) {
         let period = |time: Timestamp| time.0 / LAST_SEEN_UPTIME_MIN.as_secs();
         if period(previous) == period(now) || self.clock_steady_for() < LAST_SEEN_UPTIME_MIN {
             return;

@@ -62,7 +62,11 @@ impl PendingLoads {
 }
 
 /// Takes the image of a page, if it is valid.
-pub(crate) fn load_page_image(images: &mut BTreeMap<Id, PageView>, page: &Id, octets: &Bytes) -> bool {
+pub(crate) fn load_page_image(
+    images: &mut BTreeMap<Id, PageView>,
+    page: &Id,
+    octets: &Bytes,
+) -> bool {
     match PageView::of_image(octets) {
         Ok(image) if image.meta().id == *page => {
             images.insert(*page, image);

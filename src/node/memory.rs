@@ -88,7 +88,8 @@ pub(crate) fn estimate_for_page_log(page_log: &PageLog) -> u64 {
 
 pub(super) fn estimate_for_page(page: &Page) -> u64 {
     let participants = page.roster().len() as u64;
-    estimate_for_leaves(page.state().len(), page.state().bytes()) + participants * MEMORY_PER_PARTICIPANT
+    estimate_for_leaves(page.state().len(), page.state().bytes())
+        + participants * MEMORY_PER_PARTICIPANT
 }
 
 fn estimate_for_partial_state(partial: &PartialState) -> u64 {
@@ -180,7 +181,11 @@ impl Node {
         let max = self.memory_max?;
         let other_pages = state.pages.iter().filter(|(other, _)| Some(*other) != id);
         let taken = other_pages.map(|(id, page)| self.memory_needed(id, page)).sum();
-        Some(MemoryBudget { max, taken, is_chosen: id.is_none_or(|id| self.is_chosen_page(state, id)) })
+        Some(MemoryBudget {
+            max,
+            taken,
+            is_chosen: id.is_none_or(|id| self.is_chosen_page(state, id)),
+        })
     }
 
     fn is_chosen_page(&self, state: &NodeState, id: &Id) -> bool {
@@ -212,7 +217,9 @@ impl Node {
         let id = page.id();
         let Some(budget) = self.memory_budget(state, Some(&id)) else { return Ok(()) };
         let appended: usize = records.iter().map(|record| record.bytes.len()).sum();
-        budget.check(estimate_for_page(page) + self.memory_for_log(&id) + estimate_for_log(appended as u64))
+        budget.check(
+            estimate_for_page(page) + self.memory_for_log(&id) + estimate_for_log(appended as u64),
+        )
     }
 
     /// Checks a page whose download gets a part that needs `more` bytes.
@@ -254,14 +261,22 @@ impl Node {
 }
 
 /// Checks a page that is founded or imported, before it is replayed.
-pub(super) fn check_new_page_fits(node: &Node, page_log: &PageLog) -> Result<(), PageTooLargeError> {
+pub(super) fn check_new_page_fits(
+    node: &Node,
+    page_log: &PageLog,
+) -> Result<(), PageTooLargeError> {
     let budget = node.memory_budget(&node.lock_state(), None);
     budget.map_or(Ok(()), |budget| budget.check(estimate_for_page_log(page_log)))
 }
 
 /// Checks a page that a client is sending. Other pages do not count yet, since it may be a copy of one of them.
-pub(crate) fn check_staged_page_fits(node: &Node, page_log: &PageLog) -> Result<(), PageTooLargeError> {
-    node.memory_max.map_or(Ok(()), |max| MemoryBudget::for_single_page(max).check(estimate_for_page_log(page_log)))
+pub(crate) fn check_staged_page_fits(
+    node: &Node,
+    page_log: &PageLog,
+) -> Result<(), PageTooLargeError> {
+    node.memory_max.map_or(Ok(()), |max| {
+        MemoryBudget::for_single_page(max).check(estimate_for_page_log(page_log))
+    })
 }
 
 #[cfg(test)]
@@ -270,7 +285,9 @@ mod tests {
 
     #[test]
     fn large_pages_leave_a_reserve_for_small_pages() {
-        let fits = |taken, needed| MemoryBudget { taken, ..MemoryBudget::for_single_page(6400) }.check(needed).is_ok();
+        let fits = |taken, needed| {
+            MemoryBudget { taken, ..MemoryBudget::for_single_page(6400) }.check(needed).is_ok()
+        };
         assert!(fits(0, 5600) && !fits(0, 5601));
         assert!(fits(5000, 600) && !fits(5000, 601));
         assert!(fits(5600, 100) && !fits(5600, 101));
@@ -281,7 +298,8 @@ mod tests {
     #[test]
     fn a_refusal_has_its_cause_and_a_remedy() {
         let refusal = |taken: u64| {
-            let budget = MemoryBudget { taken: taken << 20, ..MemoryBudget::for_single_page(768 << 20) };
+            let budget =
+                MemoryBudget { taken: taken << 20, ..MemoryBudget::for_single_page(768 << 20) };
             budget.check(700 << 20).unwrap_err().to_string()
         };
         assert_eq!(

@@ -197,7 +197,10 @@ impl Node {
     ///
     /// # Errors
     /// Why this machine must not change the page, and what to do.
-    pub(crate) fn require_hosted_name_page(&self, key: &NameKey) -> Result<Governance, NameProblem> {
+    pub(crate) fn require_hosted_name_page(
+        &self,
+        key: &NameKey,
+    ) -> Result<Governance, NameProblem> {
         let page = self.page_of_name_key(key)?;
         if sealing_node(&page, key) == Some(self.key()) {
             return Ok(page);
@@ -296,7 +299,8 @@ impl Node {
         if bytes.is_empty() {
             return Ok(NameKeyMap::new());
         }
-        let rows: Vec<StoredNameKey> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
+        let rows: Vec<StoredNameKey> =
+            codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
         let key = |StoredNameKey { page, name, seed, followed }| {
             let seed = Zeroizing::new(<[u8; 32]>::try_from(&*seed.0).ok()?);
             let scope = |is_lan| if is_lan == 0 { Scope::Public } else { Scope::Lan };

@@ -17,7 +17,8 @@ impl Node {
     /// `None` if no anchor is above the name, or the responsible page has nothing at or below it.
     pub(crate) fn name_source(&self, name: &Name) -> Option<(Id, NameSource)> {
         let (page, source) = responsible_page(&self.lock_state(), name)?;
-        (source != NameSource::Records || self.page_covers_name(&page, name)).then_some((page, source))
+        (source != NameSource::Records || self.page_covers_name(&page, name))
+            .then_some((page, source))
     }
 
     /// The page that `page` would replace for a name, unless it is only a demonstration.
@@ -54,7 +55,8 @@ impl Node {
         }
         let above: Vec<Owner> = std::iter::successors(owner.parent(), Owner::parent).collect();
         let mut nodes = above.iter().filter_map(|above| page.node(above.wire()));
-        let encloser = above.iter().find(|owner| owner.is_apex() || page.node(owner.wire()).is_some());
+        let encloser =
+            above.iter().find(|owner| owner.is_apex() || page.node(owner.wire()).is_some());
         nodes.any(|node| node.is_delegation() || node.is_subtree_alias())
             || encloser.is_some_and(|owner| page.node(&[b"\x01*", owner.wire()].concat()).is_some())
     }

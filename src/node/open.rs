@@ -63,7 +63,9 @@ impl LogDefects {
 
     fn scan_record(&mut self, record: &Record) {
         match record.kind {
-            replay::REPAIR_RECORD_KIND => RepairState::apply_record(&mut self.repair, &record.bytes),
+            replay::REPAIR_RECORD_KIND => {
+                RepairState::apply_record(&mut self.repair, &record.bytes)
+            }
             _ => self.gaps.scan_record(record),
         }
     }
@@ -139,7 +141,10 @@ impl Node {
         let budget = self.memory_budget(&self.lock_state(), Some(id));
         let (found, defects) = self.reopen_page(id, budget, false, progress)?;
         if !matches!(found, LogContents::TooLarge(_)) {
-            self.lock_state().entry_or_default(id).recovery.restore_defects(defects.repair, defects.gaps.into_gaps());
+            self.lock_state()
+                .entry_or_default(id)
+                .recovery
+                .restore_defects(defects.repair, defects.gaps.into_gaps());
         }
         match found {
             LogContents::Page { mut forks, reopened, partial, attestations, origin } => {
@@ -157,7 +162,9 @@ impl Node {
                 self.mark_stale_if_unhealthy(&self.lock_state(), id);
                 self.fill_gaps_from_log(id);
             }
-            LogContents::Download(partial) => self.lock_state().entry_or_default(id).download = Some(partial),
+            LogContents::Download(partial) => {
+                self.lock_state().entry_or_default(id).download = Some(partial)
+            }
             LogContents::TooLarge(refusal) => {
                 self.mark_too_large(id, &refusal);
                 return Ok(());

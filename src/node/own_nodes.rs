@@ -35,7 +35,9 @@ impl Node {
             if page.is_some_and(|page| self.hosting_depends_on_others(&state, page)) {
                 watchlist.add(id);
             }
-            let seating = page.filter(|page| self.is_trusted_or_hosted(&state, page)).map(Governance::seating);
+            let seating = page
+                .filter(|page| self.is_trusted_or_hosted(&state, page))
+                .map(Governance::seating);
             if seatings.get(&id) != seating {
                 *is_own = None;
                 seatings.remove(&id);

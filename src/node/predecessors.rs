@@ -48,7 +48,9 @@ impl PageReplacementTable {
 
     /// The end of the chain of pages to which a page's settings have moved.
     fn final_successor(&self, old: &Id) -> Option<Id> {
-        std::iter::successors(self.direct_successor(old), |page| self.direct_successor(page)).take(CHAIN_MAX).last()
+        std::iter::successors(self.direct_successor(old), |page| self.direct_successor(page))
+            .take(CHAIN_MAX)
+            .last()
     }
 
     fn direct_successor(&self, old: &Id) -> Option<Id> {
@@ -59,7 +61,8 @@ impl PageReplacementTable {
     fn add(&mut self, old: Id, new: Id, old_height: Option<u64>, is_carried: bool, now: Timestamp) {
         let known = self.find_by_new_page(&new).copied();
         // Going back to a page ends the old page's row, so that the same step can be taken again.
-        let is_undone = self.find_by_new_page(&old).is_some_and(|back| back.old == new && back.is_carried);
+        let is_undone =
+            self.find_by_new_page(&old).is_some_and(|back| back.old == new && back.is_carried);
         let same = known.filter(|known| known.old == old && !is_undone);
         // Serials have 32 bits and wrap around (RFC 1982).
         let above_old =

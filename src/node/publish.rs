@@ -96,7 +96,8 @@ impl Node {
             hidden.iter().map(|page| hidden_page_problem(page.name().clone(), page.id())).collect();
 
         let Some(root) = anchors.get(&Name::root()) else { return problems };
-        let UnservedRootNames { public: mut names, offered, own } = root_names::find_unserved_entries(self, *root);
+        let UnservedRootNames { public: mut names, offered, own } =
+            root_names::find_unserved_entries(self, *root);
         if !offered.is_empty() {
             problems.push(InternalProblem::ReverseNamesOffered { names: offered }.into());
         }
@@ -143,7 +144,8 @@ pub fn shows(shown: &PageView, page: &Governance) -> bool {
         (Owner::clone(owner), sets, cap)
     });
     let fresh = shown.meta().fresh;
-    *shown.meta() == PageMeta { fresh, ..build_page_meta(page) } && shown.holds_encoded(sealed, ratified)
+    *shown.meta() == PageMeta { fresh, ..build_page_meta(page) }
+        && shown.holds_encoded(sealed, ratified)
 }
 
 /// The view with a page in its ratified state.

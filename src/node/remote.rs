@@ -19,7 +19,7 @@ use super::{
         verify_parallel::{Admitted, admit_all_listed, admit_each},
     },
     petitions::inbox,
-    recovery::forks::{would_ignore_rival, store_fork_evidence},
+    recovery::forks::{store_fork_evidence, would_ignore_rival},
     sealing::Sealer,
     sentence,
     verify::check_forks,
@@ -260,7 +260,8 @@ impl Replica for Node {
     ) -> Result<Option<RoundMessages>, String> {
         // Requests have this span already.
         let _peer = is_answer.then(|| flow::peer_span(peer).entered());
-        Sealer::new(self, &mut self.lock_state(), *page).handle_round_messages(peer, messages, is_answer)
+        Sealer::new(self, &mut self.lock_state(), *page)
+            .handle_round_messages(peer, messages, is_answer)
     }
 
     fn round_lacking(&self, page: &Id) -> Vec<Id> {
@@ -350,7 +351,8 @@ impl Node {
     /// Decodes statements and checks their signatures, on all cores. Statements of keys that take
     /// no part are refused unchecked, since such keys cost nothing to make.
     fn verify_items(&self, page: &Governance, all: &[Vec<u8>]) -> Vec<DecodedPeerItem> {
-        let mut items: Vec<DecodedPeerItem> = all.iter().map(|bytes| decode_item(page, bytes)).collect();
+        let mut items: Vec<DecodedPeerItem> =
+            all.iter().map(|bytes| decode_item(page, bytes)).collect();
 
         let is_wanted = |item: &DecodedPeerItem| matches!(item, DecodedPeerItem::Statement(_));
         let places: Vec<usize> = (0..all.len()).filter(|n| is_wanted(&items[*n])).collect();
@@ -393,18 +395,20 @@ impl Node {
                 DecodedPeerItem::Statement(_) if is_forked => Verdict::NotNow(
                     "the page is forked: it has two conflicting seals (T4)".to_owned(),
                 ),
-                DecodedPeerItem::Statement(statement) => match pending.add_statement(&statement, false) {
-                    Ok(()) => {
-                        stored.push(statement);
-                        Verdict::New
+                DecodedPeerItem::Statement(statement) => {
+                    match pending.add_statement(&statement, false) {
+                        Ok(()) => {
+                            stored.push(statement);
+                            Verdict::New
+                        }
+                        Err(Refusal::Known) => Verdict::Known,
+                        Err(_) if state.keep_if_listed(id, &statement) => Verdict::New,
+                        Err(refusal) => {
+                            has_refused = true;
+                            Verdict::NotNow(refusal.to_string())
+                        }
                     }
-                    Err(Refusal::Known) => Verdict::Known,
-                    Err(_) if state.keep_if_listed(id, &statement) => Verdict::New,
-                    Err(refusal) => {
-                        has_refused = true;
-                        Verdict::NotNow(refusal.to_string())
-                    }
-                },
+                }
                 DecodedPeerItem::Attestation(attestation) => {
                     let taken = attestations.take(&pending.page, &attestation, now);
                     let page = &pending.page;
@@ -452,7 +456,12 @@ impl Node {
     }
 
     /// Takes in new attestations where no statement is new.
-    fn apply_attestations(&self, state: &mut NodeState, page: Governance, attestations: Attestations) {
+    fn apply_attestations(
+        &self,
+        state: &mut NodeState,
+        page: Governance,
+        attestations: Attestations,
+    ) {
         let id = page.page().id();
         let held = state.entry_or_default(&id);
         if let Some(open) = &mut held.open_set {
@@ -512,7 +521,11 @@ impl Node {
     }
 
     /// Admits the statements that came with a seal.
-    fn admit_seal_statements(&self, page: &Id, statements: &[Vec<u8>]) -> Result<Vec<Statement>, Refused> {
+    fn admit_seal_statements(
+        &self,
+        page: &Id,
+        statements: &[Vec<u8>],
+    ) -> Result<Vec<Statement>, Refused> {
         let bytes: Vec<&[u8]> = statements.iter().map(Vec::as_slice).collect();
         let admitted = admit_all_listed(&self.known_keys(), &bytes).map_err(|(_, refusal)| {
             Refused::Fault(format!(
@@ -622,7 +635,8 @@ fn fork_verdict(refusal: &WholeRefusal) -> Verdict {
 /// The verdict on an item before its signature is checked. A returned statement may still be
 /// forged.
 fn decode_item(page: &Governance, bytes: &[u8]) -> DecodedPeerItem {
-    let fault = |why: &dyn std::fmt::Display| DecodedPeerItem::Rejected(Verdict::Fault(why.to_string()));
+    let fault =
+        |why: &dyn std::fmt::Display| DecodedPeerItem::Rejected(Verdict::Fault(why.to_string()));
     match Statement::reopen(bytes) {
         Ok(statement) if statement.page() != page.page().id() => {
             fault(&Refusal::OtherPage(statement.page()))
@@ -639,11 +653,16 @@ fn decode_item(page: &Governance, bytes: &[u8]) -> DecodedPeerItem {
     }
 }
 
-fn decode_attestation(page: &Governance, bytes: &[u8]) -> Result<DecodedPeerItem, AttestationRefusal> {
+fn decode_attestation(
+    page: &Governance,
+    bytes: &[u8],
+) -> Result<DecodedPeerItem, AttestationRefusal> {
     let attestation = Attestation::admit(bytes)?;
     Ok(match attestation.page() == page.page().id() {
         true => DecodedPeerItem::Attestation(attestation),
-        false => DecodedPeerItem::Rejected(Verdict::Fault(Refusal::OtherPage(attestation.page()).to_string())),
+        false => DecodedPeerItem::Rejected(Verdict::Fault(
+            Refusal::OtherPage(attestation.page()).to_string(),
+        )),
     })
 }
 

@@ -77,7 +77,8 @@ impl Node {
         let state = self.lock_state();
         let trusted = Name::parse(selector).ok().and_then(|name| state.anchors.get(&name));
         let is_meant = |id: &&Id| {
-            trusted == Some(*id) || damage::may_be_id_prefix(selector) && id.has_hex_prefix(selector)
+            trusted == Some(*id)
+                || damage::may_be_id_prefix(selector) && id.has_hex_prefix(selector)
         };
         let is_stored = |id: &Id| {
             let page = state.pages.get(id);

@@ -65,7 +65,12 @@ impl Node {
         });
     }
 
-    fn store_parent_report(&self, rows: &mut BTreeMap<Id, ReportedParent>, page: Id, reported: ReportedParent) {
+    fn store_parent_report(
+        &self,
+        rows: &mut BTreeMap<Id, ReportedParent>,
+        page: Id,
+        reported: ReportedParent,
+    ) {
         rows.retain(|page, _| self.store.has(page));
         rows.insert(page, reported);
 
@@ -97,10 +102,14 @@ impl Node {
         }
     }
 
-    fn with_reported_parents<T>(&self, action: impl FnOnce(&mut BTreeMap<Id, ReportedParent>) -> T) -> T {
+    fn with_reported_parents<T>(
+        &self,
+        action: impl FnOnce(&mut BTreeMap<Id, ReportedParent>) -> T,
+    ) -> T {
         let load = || {
             let bytes = self.store.load(files::PARENTS);
-            let rows: Vec<(Id, ReportedParent)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
+            let rows: Vec<(Id, ReportedParent)> =
+                codec::decode(&bytes, bytes.len()).unwrap_or_default();
             rows.into_iter().collect_tree()
         };
         action(lock(&self.reported_parents.0).get_or_insert_with(load))

@@ -36,14 +36,16 @@ pub(crate) mod trees;
 
 use choice::PageChooser;
 use last_queried::LastQueryTimes;
-use policy::{RetentionLimits, PageRetentionInfo};
+use policy::{PageRetentionInfo, RetentionLimits};
 
 /// How many pages and bytes may be kept only for queries.
-pub(crate) const QUERIED_PAGE_LIMITS: RetentionLimits = RetentionLimits { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
+pub(crate) const QUERIED_PAGE_LIMITS: RetentionLimits =
+    RetentionLimits { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
 
 /// The pages that are removed last only because their seats name this node (choice: the pages of many friends, and most of
 /// the space stays free for queries).
-const SEAL_ONLY_PAGE_LIMITS: RetentionLimits = RetentionLimits { pages: 64, bytes: ASKED_BYTES_MAX / 4 };
+const SEAL_ONLY_PAGE_LIMITS: RetentionLimits =
+    RetentionLimits { pages: 64, bytes: ASKED_BYTES_MAX / 4 };
 
 impl Node {
     /// Why a page is kept.
@@ -51,7 +53,9 @@ impl Node {
         let state = self.lock_state();
         let own = match state.page(id) {
             Some(page) => self.displayed_retention_reason(&state, page),
-            None => state.light.copies.get(id).map(|_| self.light_copy_retention_reason(&state, id))?,
+            None => {
+                state.light.copies.get(id).map(|_| self.light_copy_retention_reason(&state, id))?
+            }
         };
         let is_needed = || {
             self.is_retained_subpage(id)
@@ -66,7 +70,9 @@ impl Node {
         let state = self.lock_state();
         let parents = self.parents_of_chosen_pages(&state);
         let reason = |(id, page): (&Id, &Governance)| {
-            let is_needed = parents.contains(id) || self.is_retained_subpage(id) || self.is_in_followed_tree(id);
+            let is_needed = parents.contains(id)
+                || self.is_retained_subpage(id)
+                || self.is_in_followed_tree(id);
             let other = if is_needed { Kept::Way } else { Kept::Asked };
             (*id, self.displayed_retention_reason(&state, page).unwrap_or(other))
         };
@@ -87,7 +93,9 @@ impl Node {
     /// Parents of the pages that the user chose.
     fn parents_of_chosen_pages(&self, state: &NodeState) -> BTreeSet<Id> {
         let rows = self.retention_rows(state, &BTreeSet::new());
-        policy::parents_of_retained_pages(&rows, |row| row.stays || self.is_retained_subpage(&row.page))
+        policy::parents_of_retained_pages(&rows, |row| {
+            row.stays || self.is_retained_subpage(&row.page)
+        })
     }
 
     /// Why a page is kept, if not for queries or as the parent of another.
@@ -97,7 +105,11 @@ impl Node {
     }
 
     /// The ways in which the user has chosen a page, the strongest first.
-    fn user_retention_reasons(&self, state: &NodeState, page: &Governance) -> impl Iterator<Item = Kept> + use<> {
+    fn user_retention_reasons(
+        &self,
+        state: &NodeState,
+        page: &Governance,
+    ) -> impl Iterator<Item = Kept> + use<> {
         let id = page.page().id();
         let held = state.pages.get(&id);
         let reasons = [
@@ -118,7 +130,8 @@ impl Node {
 
     /// [`Node::direct_retention_reason`] as it is reported. [`Kept::Hosted`] is left for the pages that the user did not choose.
     fn displayed_retention_reason(&self, state: &NodeState, page: &Governance) -> Option<Kept> {
-        let is_subpage = || self.who_chose_page_locked(state, &page.page().id()) == PageChooser::Subpage;
+        let is_subpage =
+            || self.who_chose_page_locked(state, &page.page().id()) == PageChooser::Subpage;
         let reason = self.direct_retention_reason(state, page)?;
         Some(if reason == Kept::Hosted && is_subpage() { Kept::Way } else { reason })
     }
@@ -135,9 +148,9 @@ impl Node {
             queried_at: 0,
             parents: pages_above(state, name).into_iter().chain(self.reported_parent(id)).collect(),
         };
-        let complete = state
-            .stored_pages()
-            .map(|(id, page)| row(id, page.page().name(), self.direct_retention_reason(state, page)));
+        let complete = state.stored_pages().map(|(id, page)| {
+            row(id, page.page().name(), self.direct_retention_reason(state, page))
+        });
         let unfinished = state.pages.iter().filter(|(_, page)| page.governance.is_none());
         let parts = unfinished.filter_map(|(id, page)| Some((id, page.download.as_ref()?)));
         let parts = parts.map(|(id, kept)| {
@@ -146,8 +159,10 @@ impl Node {
             row(id, &name.unwrap_or(Name::root()), self.light_copy_retention_reason(state, id))
         });
         // Buckets have their own limit.
-        let light = state.light.copies.iter().filter(|(id, _)| state.partial_download(id).is_none());
-        let light = light.map(|(id, copy)| row(id, &copy.name, self.light_copy_retention_reason(state, id)));
+        let light =
+            state.light.copies.iter().filter(|(id, _)| state.partial_download(id).is_none());
+        let light = light
+            .map(|(id, copy)| row(id, &copy.name, self.light_copy_retention_reason(state, id)));
         complete.chain(parts).chain(light).collect()
     }
 
@@ -162,7 +177,11 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], and the page is kept as before.
-    pub(crate) fn record_page_imported(&self, state: &mut NodeState, id: &Id) -> Result<(), Failure> {
+    pub(crate) fn record_page_imported(
+        &self,
+        state: &mut NodeState,
+        id: &Id,
+    ) -> Result<(), Failure> {
         if state.pages.get(id).is_some_and(|page| page.is_fetched) {
             let note = Note::new(self.now(), Cause::Carried);
             self.store.append(id, &[note.record()]).map_err(sentence)?;
@@ -195,7 +214,8 @@ impl Node {
         };
         let is_of_tree = |reason: Kept| reason == Kept::Brought && self.was_imported_with_tree(id);
 
-        self.user_retention_reasons(state, page).all(is_of_tree) && !self.is_hosted_locked(state, page)
+        self.user_retention_reasons(state, page).all(is_of_tree)
+            && !self.is_hosted_locked(state, page)
     }
 
     /// Whether this machine sent a petition to a page. Petitions of other machines are no reason to
@@ -232,7 +252,9 @@ impl Node {
             }
         }
         let sealed = rows.iter_mut().filter(|row| row.is_hosted && !row.stays);
-        demote_excess_seal_only_pages(sealed.filter(|row| !self.is_retained_subpage(&row.page)).collect());
+        demote_excess_seal_only_pages(
+            sealed.filter(|row| !self.is_retained_subpage(&row.page)).collect(),
+        );
         let mut gone = policy::choose_pages_to_evict(&rows, bounds);
         gone.retain(|id| self.remove_page_unless_used(id));
         self.save_query_times(false);
@@ -247,7 +269,8 @@ impl Node {
 
     /// The bytes for which [`Node::make_space_for_page`] would succeed.
     pub(super) fn space_for_page(&self, id: &Id) -> u64 {
-        self.evictable_priority_for_page(id).map_or(u64::MAX, |highest| self.space_for_download(highest))
+        self.evictable_priority_for_page(id)
+            .map_or(u64::MAX, |highest| self.space_for_download(highest))
     }
 
     /// The highest priority that gives way to a page's download. `None` if the page may use the reserve.
@@ -366,7 +389,10 @@ mod tests {
         assert!(!rows[0].is_hosted);
         assert_eq!(policy::choose_pages_to_evict(&rows, QUERIED_PAGE_LIMITS), []);
         rows.push(row(100, false, 9));
-        let gone = policy::choose_pages_to_evict(&rows, RetentionLimits { pages: 100, ..QUERIED_PAGE_LIMITS });
+        let gone = policy::choose_pages_to_evict(
+            &rows,
+            RetentionLimits { pages: 100, ..QUERIED_PAGE_LIMITS },
+        );
         assert!(matches!(gone[..], [page] if page != rows[100].page));
     }
 }

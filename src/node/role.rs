@@ -35,7 +35,8 @@ impl PageRole {
 impl Node {
     pub(crate) fn page_role(&self, page: &Page) -> PageRole {
         let id = page.id();
-        let Some(successor) = self.active_migration_target(&id).or_else(|| self.successor_page(page))
+        let Some(successor) =
+            self.active_migration_target(&id).or_else(|| self.successor_page(page))
         else {
             return if self.unchosen_successors().contains(&id) {
                 PageRole::Candidate
@@ -65,19 +66,23 @@ impl Node {
     /// people that only has the same name replaces nothing.
     fn successor_page(&self, old: &Page) -> Option<Id> {
         let state = self.lock_state();
-        if let Some(id) = self.chosen_successor_locked(&state, old).filter(|id| state.page(id).is_some()) {
+        if let Some(id) =
+            self.chosen_successor_locked(&state, old).filter(|id| state.page(id).is_some())
+        {
             return Some(id);
         }
 
         let next = state.page(pages_towards(&state, old.name()).last()?)?.page();
         let is_other = next.id() != old.id() && next.name() == old.name();
         let is_endorsed = || {
-            let endorsed = state.page(&old.id()).map(Governance::endorsed_successors).unwrap_or_default();
+            let endorsed =
+                state.page(&old.id()).map(Governance::endorsed_successors).unwrap_or_default();
             endorsed.iter().any(|successor| successor.page == next.id())
         };
 
         // Version 0.4 endorses nothing.
-        Some(next.id()).filter(|_| is_other && (is_renewal_of(old, next, self.now()) || is_endorsed()))
+        Some(next.id())
+            .filter(|_| is_other && (is_renewal_of(old, next, self.now()) || is_endorsed()))
     }
 
     /// The name of a page for commands.

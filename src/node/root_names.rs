@@ -34,7 +34,9 @@ pub(crate) fn publish_to_dns_view(node: &Node) {
     // The lock keeps other changes of the view out.
     let _alone = node.lock_state();
     let consent = match stored_reverse_name_consent(node) {
-        Some((root, true)) => Some(Arc::new(ReverseConsent { root, own_networks: local_networks() })),
+        Some((root, true)) => {
+            Some(Arc::new(ReverseConsent { root, own_networks: local_networks() }))
+        }
         _ => None,
     };
     if node.view.load().reverse_consent() != consent.as_deref() {
@@ -58,7 +60,9 @@ pub(crate) fn local_networks() -> Vec<AddressPrefix> {
 pub(crate) fn find_unserved_entries(node: &Node, root: Id) -> UnservedRootNames {
     publish_to_dns_view(node);
     let view = node.view.load().with_anchor(&Name::root(), root);
-    let answer = stored_reverse_name_consent(node).filter(|(page, _)| *page == root).map(|(_, agrees)| agrees);
+    let answer = stored_reverse_name_consent(node)
+        .filter(|(page, _)| *page == root)
+        .map(|(_, agrees)| agrees);
 
     let mut names = UnservedRootNames::default();
     for entry in view.entries_in_public_domains(&root) {

@@ -82,7 +82,8 @@ impl SealClock {
 
     /// Takes a reading of both clocks, in seconds.
     pub(crate) fn advance(&mut self, wall: u64, ticks: u64) {
-        let jump = signed_difference(wall, self.wall.saturating_add(ticks.saturating_sub(self.ticks)));
+        let jump =
+            signed_difference(wall, self.wall.saturating_add(ticks.saturating_sub(self.ticks)));
         (self.wall, self.ticks) = (wall, ticks);
         if (-CLOCK_STEP_SECONDS..=GAP_SECONDS_MAX).contains(&jump) {
             return;
@@ -132,7 +133,11 @@ impl SealClock {
     pub(crate) fn record_peer_time(&mut self, time: u64) {
         match ignore_small_lag(signed_difference(self.wall, time)) {
             0 => self.confirm(),
-            lag if lag > 0 && self.lag.is_none_or(|before| lag < before.saturating_sub(CLOCK_STEP_SECONDS)) => {
+            lag if lag > 0
+                && self
+                    .lag
+                    .is_none_or(|before| lag < before.saturating_sub(CLOCK_STEP_SECONDS)) =>
+            {
                 self.set_lag(lag);
             }
             _ => {}
@@ -182,7 +187,11 @@ impl SealClock {
         codec::encode(&StoredSealClock {
             wall: self.wall,
             confirmed: self.lag.iter().map(|lag| self.time_with_lag(*lag)).collect(),
-            pages: self.page_lags.iter().map(|(page, lag)| (*page, self.time_with_lag(*lag))).collect(),
+            pages: self
+                .page_lags
+                .iter()
+                .map(|(page, lag)| (*page, self.time_with_lag(*lag)))
+                .collect(),
         })
     }
 

@@ -69,7 +69,10 @@ fn wall_clock_offset(wall: u64, ticks: Tick) -> i64 {
 }
 
 /// Reads the stored seal clock. If it is damaged, a new clock is returned with a message.
-pub(super) fn load_seal_clock(store: &Store, env: &Environment) -> (SealClock, Option<StorageProblem>) {
+pub(super) fn load_seal_clock(
+    store: &Store,
+    env: &Environment,
+) -> (SealClock, Option<StorageProblem>) {
     let wall = env.now();
     let ticks = (env.ticks)() / 1000;
     if store.is_file_lost(files::CLOCK) {
@@ -173,7 +176,11 @@ fn page_lag(clock: &mut SealClock, page: &Governance) -> Duration {
     if page.is_demonstration() {
         return Duration::ZERO;
     }
-    Duration::from_secs(clock.lag_for_page(&page.id(), page.head().time, page.parameters().seal_interval))
+    Duration::from_secs(clock.lag_for_page(
+        &page.id(),
+        page.head().time,
+        page.parameters().seal_interval,
+    ))
 }
 
 #[cfg(test)]
@@ -189,7 +196,11 @@ mod tests {
         let wait = SEAL_LEAP_WAIT.as_millis() as u64;
         let mut steady = ClockJumpDetector::start(wall, Tick(1000));
         let mut check = |wall: u64, ticks: u64, expect: u64| {
-            assert_eq!(steady.measure_steady_time(wall, Tick(ticks)), Duration::from_millis(expect), "{ticks}");
+            assert_eq!(
+                steady.measure_steady_time(wall, Tick(ticks)),
+                Duration::from_millis(expect),
+                "{ticks}"
+            );
         };
         check(wall + 15_000, 16_000, 15_000);
         check(wall + 15_500 + leap, 16_500, 0);

@@ -27,7 +27,7 @@ pub(super) use self::reports::wait_problem;
 pub(crate) use self::sealer::Sealer;
 use self::{
     carrying::RoundMessageFile,
-    decision::{SealWaitReason, SealSituation, decide_next_action},
+    decision::{SealSituation, SealWaitReason, decide_next_action},
     page_peers::PagePeers,
     replacement::ReplacementFile,
     sync_wait::SyncWait,

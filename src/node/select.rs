@@ -110,8 +110,10 @@ impl Node {
 
         let light = state.light.copies.iter().filter(|(_, copy)| copy.name == *page.name());
         let mut namesakes = state.directory.pages_named(page.name()).chain(light.map(|(id, _)| id));
-        let has_real_root = state.anchors.get(&Name::root()).is_some_and(|id| !demo::is_demo_page(id));
-        let is_chosen = |id: &Id| has_real_root || self.who_chose_page_locked(&state, id) == PageChooser::User;
+        let has_real_root =
+            state.anchors.get(&Name::root()).is_some_and(|id| !demo::is_demo_page(id));
+        let is_chosen =
+            |id: &Id| has_real_root || self.who_chose_page_locked(&state, id) == PageChooser::User;
 
         is_trusted || namesakes.any(|id| !demo::is_demo_page(id) && is_chosen(id))
     }
@@ -164,9 +166,10 @@ pub(crate) fn parent_page(node: &Node, name: &Name) -> ParentPage {
     let Some((page, _)) = responsible else { return ParentPage::None };
 
     match state.page_name(&page) {
-        Some(stored) if *stored == above => {
-            ParentPage::Stored { page, linked: next_link_towards(&state, &page, name).map(|link| link.page) }
-        }
+        Some(stored) if *stored == above => ParentPage::Stored {
+            page,
+            linked: next_link_towards(&state, &page, name).map(|link| link.page),
+        },
         Some(_) => ParentPage::None,
         None => ParentPage::Unavailable,
     }
@@ -183,7 +186,11 @@ fn find_matching_pages(state: &NodeState, selector: &PageSelector) -> Vec<Govern
 }
 
 /// The page that answers for a name, and the name's owner in it.
-pub(crate) fn find_answering_page(node: &Node, view: &View, name: &Name) -> Option<(Governance, Owner)> {
+pub(crate) fn find_answering_page(
+    node: &Node,
+    view: &View,
+    name: &Name,
+) -> Option<(Governance, Owner)> {
     let id = view.walk(name).last()?.meta().id;
     let page = node.page(&id)?;
     let owner = name.relative_to(page.page().name()).ok()?;

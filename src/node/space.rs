@@ -5,7 +5,7 @@ use std::sync::MutexGuard;
 use super::{Node, hooks::NodeHooks};
 use crate::{
     api::space::{DiskUse, SpaceReport},
-    content::budget::{self, ItemKind, NoSpace, RetentionPriority, RESERVE_MAX, StoredItem},
+    content::budget::{self, ItemKind, NoSpace, RESERVE_MAX, RetentionPriority, StoredItem},
     hooks::Features,
     os::file_system,
     store::content::ContentStore,
@@ -34,7 +34,13 @@ impl Node {
         let music = self.content().map_or(0, ContentStore::disk_bytes);
         let sites = Features::stored_bytes(self);
         let free = self.free_bytes();
-        DiskUse { pages, music, sites, free, reserve: budget::compute_disk_reserve(free, pages + music + sites) }
+        DiskUse {
+            pages,
+            music,
+            sites,
+            free,
+            reserve: budget::compute_disk_reserve(free, pages + music + sites),
+        }
     }
 
     /// Makes space for a download. Items up to the priority `highest` give way, but only if that is enough.
@@ -53,7 +59,8 @@ impl Node {
         let DiskUse { free, reserve, .. } = self.disk_use();
         let lacking = reserve.saturating_add(bytes).saturating_sub(free);
         if lacking > 0 {
-            let eviction = budget::plan_eviction(self.stored_items(), highest, lacking, reserve / 16);
+            let eviction =
+                budget::plan_eviction(self.stored_items(), highest, lacking, reserve / 16);
             if !eviction.is_enough {
                 return Err(NoSpace);
             }
@@ -83,8 +90,12 @@ impl Node {
         let _guard = lock(&self.content_store.allocation);
         let DiskUse { free, reserve, .. } = self.disk_use();
         if free < reserve {
-            let eviction =
-                budget::plan_eviction(self.stored_items(), RetentionPriority::Cached, reserve - free, reserve / 16);
+            let eviction = budget::plan_eviction(
+                self.stored_items(),
+                RetentionPriority::Cached,
+                reserve - free,
+                reserve / 16,
+            );
             self.remove_items(&eviction.items);
         }
     }

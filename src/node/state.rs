@@ -3,8 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
-    NodeNotice, anchors::Anchors, directory::PageDirectory, doubts::DataLossDoubts, light::state::LightCopyTable,
-    partial_state::PartialState, recovery::PageRecoveryState, sealing::SealingState,
+    NodeNotice, anchors::Anchors, directory::PageDirectory, doubts::DataLossDoubts,
+    light::state::LightCopyTable, partial_state::PartialState, recovery::PageRecoveryState,
+    sealing::SealingState,
 };
 use crate::{
     api::trust::{FalseSeal, HistoryGap, HistoryGapCause},
@@ -144,7 +145,10 @@ impl NodeState {
     }
 
     /// The held pages with this name, in the order of their ids.
-    pub(crate) fn pages_named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Governance> {
+    pub(crate) fn pages_named<'a>(
+        &'a self,
+        name: &'a Name,
+    ) -> impl Iterator<Item = &'a Governance> {
         self.directory.pages_named(name).filter_map(|id| self.page(id))
     }
 

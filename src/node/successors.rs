@@ -84,7 +84,8 @@ impl Node {
         let decision = self.successor_decision(&old.page().id());
         let total = old.page().roster().total();
 
-        let mut endorsed = if decision.declined.is_empty() { Vec::new() } else { old.endorsed_successors() };
+        let mut endorsed =
+            if decision.declined.is_empty() { Vec::new() } else { old.endorsed_successors() };
         endorsed.retain(|successor| decision.is_declined(&successor.page, successor.power, total));
         endorsed.into_iter().map(|successor| successor.page).chain(decision.oversized).collect()
     }
@@ -113,7 +114,9 @@ impl Node {
             tracing::info!(page = %id.short(), "removed a successor that has outgrown its limit");
             self.remove_unused_comparison_page(&id);
             for old in old_pages {
-                if let Err(failure) = self.update_successor_decision(old.page().id(), |decision| decision.record_oversized(id)) {
+                if let Err(failure) = self.update_successor_decision(old.page().id(), |decision| {
+                    decision.record_oversized(id)
+                }) {
                     tracing::warn!("an oversized successor may be fetched again: {failure}");
                 }
             }
@@ -144,8 +147,11 @@ impl Node {
         };
 
         for id in self.watchlists.successors.take_pending_pages(&state) {
-            let endorsed =
-                state.page(&id).filter(is_chosen).map(Governance::endorsed_successors).unwrap_or_default();
+            let endorsed = state
+                .page(&id)
+                .filter(is_chosen)
+                .map(Governance::endorsed_successors)
+                .unwrap_or_default();
             let strongest: Vec<Id> =
                 endorsed.iter().take(SUCCESSORS_MAX).map(|successor| successor.page).collect();
 
@@ -178,7 +184,9 @@ impl Node {
         let left = pages.filter(|old| self.chosen_successor(old.page()) == Some(*new));
 
         // A rival that the user had switched to first has no endorsements of this page.
-        left.max_by_key(|old| old.endorsed_successors().iter().any(|endorsed| endorsed.page == *new))
+        left.max_by_key(|old| {
+            old.endorsed_successors().iter().any(|endorsed| endorsed.page == *new)
+        })
     }
 
     /// Trusts a stored successor for its name, and records that it replaces the old page.
@@ -196,7 +204,9 @@ impl Node {
         }
 
         if let Some(rival) = rival {
-            self.update_successor_decision(rival, |decision| decision.switched_to = Some(new.id()))?;
+            self.update_successor_decision(rival, |decision| {
+                decision.switched_to = Some(new.id())
+            })?;
         }
         if self.successor_decision(&new.id()).switched_to.is_some_and(|id| Some(id) == rival) {
             self.update_successor_decision(new.id(), |decision| decision.switched_to = None)?;
@@ -255,8 +265,9 @@ impl Node {
         // A change is missed again once its proposal on the successor has expired.
         let new_contents = (contents_fingerprint(&new, &id), new.operation_count());
         let known = lock(&self.successors.counted).get(&id).copied();
-        let is_current =
-            |missed: &MissedChangeCount| missed.old_contents == old_contents && missed.new_contents == new_contents;
+        let is_current = |missed: &MissedChangeCount| {
+            missed.old_contents == old_contents && missed.new_contents == new_contents
+        };
         match known.filter(is_current) {
             Some(MissedChangeCount { count: 0, .. }) => return None,
             Some(known) if limit == 0 => {
@@ -300,7 +311,10 @@ impl Node {
         let half = page.page().roster().total() / 2;
 
         state.page(&id).is_some_and(|new| new.page().height() > 0)
-            && page.endorsed_successors().iter().any(|successor| successor.page == id && successor.power > half)
+            && page
+                .endorsed_successors()
+                .iter()
+                .any(|successor| successor.page == id && successor.power > half)
     }
 
     /// Whether this node has left a page for a successor that has a seal. It then no longer attests the page (T6).

@@ -1,6 +1,8 @@
 //! Decides which page secondaries get under a name. Anyone can found a page of any name, and queries can bring it here.
 
-use super::{Node, name_path::responsible_page, retention::choice::PageChooser, role::is_renewal_of};
+use super::{
+    Node, name_path::responsible_page, retention::choice::PageChooser, role::is_renewal_of,
+};
 use crate::{
     api::report::replacement::NameSource,
     governance::Governance,
@@ -30,8 +32,9 @@ impl Node {
         if let Some(linked) = linked.filter(|_| !is_hidden) {
             return linked;
         }
-        let is_chosen =
-            |page: &&Governance| self.who_chose_page_locked(&state, &page.page().id()) == PageChooser::User;
+        let is_chosen = |page: &&Governance| {
+            self.who_chose_page_locked(&state, &page.page().id()) == PageChooser::User
+        };
         let chosen: Vec<&Governance> = state.pages_named(name).filter(is_chosen).collect();
         let is_replaced = |old: &Page| {
             let mut others = chosen.iter().map(|next| next.page());
@@ -44,7 +47,9 @@ impl Node {
         }
         match left[..] {
             [page] => IntendedPage::Page(page.page().id()),
-            _ if state.pages_named(name).next().is_none() => linked.unwrap_or(IntendedPage::Nothing),
+            _ if state.pages_named(name).next().is_none() => {
+                linked.unwrap_or(IntendedPage::Nothing)
+            }
             _ => linked.filter(|_| chosen.is_empty()).unwrap_or(IntendedPage::Unclear),
         }
     }

@@ -149,7 +149,10 @@ fn verify_once(
 }
 
 /// Compares the replayed state with the served one.
-fn compare_with_served_state(replayed: &Governance, served: &Governance) -> Result<(), &'static str> {
+fn compare_with_served_state(
+    replayed: &Governance,
+    served: &Governance,
+) -> Result<(), &'static str> {
     if replayed.page().head() != served.page().head()
         || replayed.page().state_root() != served.page().state_root()
     {
@@ -208,7 +211,14 @@ impl CertificateVerifier {
         let head = page.head();
         let state_root = page.state_root();
         let known = Known { page: page.id(), head, state_root };
-        CertificateVerifier { all, known, page: page.clone(), since: Vec::new(), seals: 0, checked: 0 }
+        CertificateVerifier {
+            all,
+            known,
+            page: page.clone(),
+            since: Vec::new(),
+            seals: 0,
+            checked: 0,
+        }
     }
 
     fn on_seal(&mut self, record: &SealRecord, page: &Page) -> Result<(), ChainRefusal> {

@@ -24,7 +24,9 @@ use super::{
 use crate::{
     api::{
         error::increment::IncrementError,
-        increment::{OwnSealVote, PendingSeal, IncrementAdditions, NotSigningReason, IncrementReport},
+        increment::{
+            IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal,
+        },
         problem::Problem,
         request::Failure,
     },
@@ -85,7 +87,8 @@ pub(crate) fn import_increment(node: &Node, file: &[u8]) -> Result<IncrementRepo
 
     // A proposed seal may list a statement that is open for the writer, and replaced here.
     let brought = [verified.open, verified.listed].concat();
-    let signatures = visit.run_consensus_steps(is_meeting, Some((&increment.messages, &brought[..])))?;
+    let signatures =
+        visit.run_consensus_steps(is_meeting, Some((&increment.messages, &brought[..])))?;
 
     let page = visit.page()?;
     visit.visits.merge_and_record_visit(&increment.visits, &page, &node.key(), visit.now);
@@ -109,7 +112,11 @@ pub(crate) fn import_increment(node: &Node, file: &[u8]) -> Result<IncrementRepo
 ///
 /// # Errors
 /// If the node lacks these seals, the file would be too large, or the disk fails.
-pub(crate) fn export_increment(node: &Node, id: Id, since: u64) -> Result<(Vec<u8>, IncrementReport), Failure> {
+pub(crate) fn export_increment(
+    node: &Node,
+    id: Id,
+    since: u64,
+) -> Result<(Vec<u8>, IncrementReport), Failure> {
     let page = node.page(&id).ok_or(IncrementError::NoPage { page: id })?;
     let name = page.page().name().clone();
     if since > page.page().height() {
@@ -193,7 +200,10 @@ fn complete_report(
     report.is_named = named.is_ok_and(|named| named.page().id() == report.page);
 
     if page.page().height() > start_height {
-        report.sealed = Some(seals::summarize_changes(page, &seals::read_seals_above(node, page, start_height)?));
+        report.sealed = Some(seals::summarize_changes(
+            page,
+            &seals::read_seals_above(node, page, start_height)?,
+        ));
     }
     Ok(report)
 }
@@ -215,14 +225,26 @@ struct BundleVisitSession<'a> {
 }
 
 impl<'a> BundleVisitSession<'a> {
-    fn begin(node: &'a Node, state: &'a mut NodeState, id: Id) -> Result<BundleVisitSession<'a>, Failure> {
+    fn begin(
+        node: &'a Node,
+        state: &'a mut NodeState,
+        id: Id,
+    ) -> Result<BundleVisitSession<'a>, Failure> {
         check_not_forked(state, &id)?;
         let page = state.page(&id).ok_or(IncrementError::NoPage { page: id })?;
         let start_height = page.page().height();
 
         let stored = node.store.read_page_file(&id, PageFile::Visits);
         let visits = stored.as_deref().map(BundleVisitLog::decode).unwrap_or_default();
-        Ok(BundleVisitSession { node, state, id, now: node.timestamp(), start_height, visits, signed: None })
+        Ok(BundleVisitSession {
+            node,
+            state,
+            id,
+            now: node.timestamp(),
+            start_height,
+            visits,
+            signed: None,
+        })
     }
 
     fn page(&self) -> Result<Governance, Failure> {
@@ -291,7 +313,9 @@ impl<'a> BundleVisitSession<'a> {
         let mut must_step = true;
         for _ in 0..PASSES_MAX {
             let page = self.page()?;
-            let Some(taken) = self.sealer().import_bundle_messages(&page, file, is_meeting) else { break };
+            let Some(taken) = self.sealer().import_bundle_messages(&page, file, is_meeting) else {
+                break;
+            };
 
             let vote_before = self.open_height().and_then(OpenHeight::last_own_vote);
             signatures += taken;
@@ -350,7 +374,10 @@ impl<'a> BundleVisitSession<'a> {
         let mut listed = Vec::new();
         for wanted in messages.values.iter().flat_map(|value| value.contents.ids()) {
             if written.insert(*wanted) {
-                let statement = self.state.find_in_memory_statement(&self.id, wanted).or_else(|| logged(wanted));
+                let statement = self
+                    .state
+                    .find_in_memory_statement(&self.id, wanted)
+                    .or_else(|| logged(wanted));
                 listed.extend(statement.as_ref().map(statement_bytes));
             }
         }
@@ -370,7 +397,11 @@ impl<'a> BundleVisitSession<'a> {
     }
 
     /// The report, without the parts that [`complete_report`] adds.
-    fn build_report(&mut self, since: u64, received: Option<IncrementAdditions>) -> Result<IncrementReport, Failure> {
+    fn build_report(
+        &mut self,
+        since: u64,
+        received: Option<IncrementAdditions>,
+    ) -> Result<IncrementReport, Failure> {
         let witness_problem = self.sealer().witness_problem();
 
         let page = self.page()?;
@@ -418,13 +449,21 @@ impl<'a> BundleVisitSession<'a> {
         })
     }
 
-    fn reason_for_not_signing(&self, height: &OpenHeight, witness_problem: Option<Problem>) -> Option<NotSigningReason> {
+    fn reason_for_not_signing(
+        &self,
+        height: &OpenHeight,
+        witness_problem: Option<Problem>,
+    ) -> Option<NotSigningReason> {
         let has_seat = height.electorate().power.contains_key(&self.node.key().raw());
         if has_seat && !height.may_vote() && self.state.doubts.is_page_doubted(&self.id) {
             let is_assumed = Platform::CURRENT == Platform::Windows
                 && !self.state.doubts.is_restored(&self.id)
                 && !self.state.doubts.is_log_doubted(&self.id);
-            return Some(if is_assumed { NotSigningReason::MayBeCopy } else { NotSigningReason::Restored });
+            return Some(if is_assumed {
+                NotSigningReason::MayBeCopy
+            } else {
+                NotSigningReason::Restored
+            });
         }
 
         let problem = wait_problem(self.node, self.state, &self.id).or(witness_problem)?;

@@ -72,7 +72,11 @@ pub(crate) enum RequiredLogin {
 ///
 /// # Errors
 /// If another command is set up for this program, or the entry cannot be written.
-pub(crate) fn enable(program: AutostartProgram, command: &[String], now: bool) -> io::Result<AutostartEntry> {
+pub(crate) fn enable(
+    program: AutostartProgram,
+    command: &[String],
+    now: bool,
+) -> io::Result<AutostartEntry> {
     if command.iter().any(|word| word.contains(char::is_control)) {
         return Err(io::Error::other(
             "the path of djdns or of one of its files has a control character",

@@ -78,7 +78,13 @@ pub(crate) fn clickable_notice(title: &str, text: &str) -> Command {
     let (title, text) = escape_markup(title, text);
 
     let mut notify_send = detached("notify-send");
-    notify_send.args(["--app-name=djdns", &format!("--action={DEFAULT_CLICK_ACTION}=Open"), "--", &title, &text]);
+    notify_send.args([
+        "--app-name=djdns",
+        &format!("--action={DEFAULT_CLICK_ACTION}=Open"),
+        "--",
+        &title,
+        &text,
+    ]);
     notify_send
 }
 

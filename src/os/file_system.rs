@@ -32,9 +32,9 @@ use self::portable as system;
 use self::unix as family;
 pub(crate) use self::{
     family::{
-        FileVersion, changed_at, create_link, file_number, free_bytes, has_other_names, is_same_file,
-        modified_at, open_to_sync, open_without_blocking, path_from_bytes, stamp, sync_dir,
-        try_lock, try_lock_dir, write_all_at,
+        FileVersion, changed_at, create_link, file_number, free_bytes, has_other_names,
+        is_same_file, modified_at, open_to_sync, open_without_blocking, path_from_bytes, stamp,
+        sync_dir, try_lock, try_lock_dir, write_all_at,
     },
     system::{allocate, sync_all, sync_data, sync_tree},
 };
@@ -151,7 +151,9 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
 /// Whether a file manager creates files of this name in the folders that it shows or copies.
 pub(crate) fn is_file_manager_file(name: &str) -> bool {
     name.starts_with("._")
-        || [".DS_Store", "desktop.ini", "Thumbs.db"].iter().any(|known_name| known_name.eq_ignore_ascii_case(name))
+        || [".DS_Store", "desktop.ini", "Thumbs.db"]
+            .iter()
+            .any(|known_name| known_name.eq_ignore_ascii_case(name))
 }
 
 /// Renames a file, unless another file has the new name. The old name may remain as a hard link.

@@ -91,7 +91,11 @@ pub(crate) fn default_routes() -> [Option<DefaultRoute>; 2] {
 /// The index of the interface with this name. `read` returns the text of a system file.
 pub(crate) fn index_of(name: &str, read: impl FnOnce(&Path) -> Option<String>) -> Option<u32> {
     if Platform::CURRENT != Platform::Linux {
-        return if_addrs::get_if_addrs().ok()?.into_iter().find(|interface| interface.name == name)?.index;
+        return if_addrs::get_if_addrs()
+            .ok()?
+            .into_iter()
+            .find(|interface| interface.name == name)?
+            .index;
     }
     if name.contains('/') || name.starts_with('.') {
         return None;

@@ -48,7 +48,9 @@ pub(crate) fn find(process: u32) -> ProcessLauncher {
 
     let groups = fs::read_to_string(format!("/proc/{process}/cgroup")).unwrap_or_default();
     match enclosing_unit(&groups) {
-        Some((_, Some(user))) if user != users::real_id().to_string() => return ProcessLauncher::Unknown,
+        Some((_, Some(user))) if user != users::real_id().to_string() => {
+            return ProcessLauncher::Unknown;
+        }
         Some((name, user)) => {
             // A terminal or an SSH server is a unit too, but has another main process.
             let unit = SystemdUnit { name: name.to_owned(), is_of_user: user.is_some() };

@@ -29,8 +29,10 @@ pub(crate) fn cause(path: &Path, error: &io::Error) -> Option<String> {
     error.raw_os_error()?;
     find_blocking_component(path).or_else(|| {
         let existing = path.ancestors().map(current_dir_if_empty).find(|above| above.exists())?;
-        let missing = path.ancestors().take_while(|above| !current_dir_if_empty(above).exists()).last();
-        let reserved = || path.file_name()?.to_str()?.chars().find(|c| RESERVED_CHARACTERS.contains(c));
+        let missing =
+            path.ancestors().take_while(|above| !current_dir_if_empty(above).exists()).last();
+        let reserved =
+            || path.file_name()?.to_str()?.chars().find(|c| RESERVED_CHARACTERS.contains(c));
         match error.kind() {
             ErrorKind::ReadOnlyFilesystem => Some(read_only_message(existing)),
             ErrorKind::PermissionDenied
@@ -41,7 +43,9 @@ pub(crate) fn cause(path: &Path, error: &io::Error) -> Option<String> {
             {
                 Some("it is a directory".to_owned())
             }
-            ErrorKind::PermissionDenied => Some(describe_missing_permission(existing, missing.is_some())),
+            ErrorKind::PermissionDenied => {
+                Some(describe_missing_permission(existing, missing.is_some()))
+            }
             ErrorKind::AlreadyExists if path.is_dir() => Some("it is a directory".to_owned()),
             ErrorKind::AlreadyExists => Some("it already exists".to_owned()),
             ErrorKind::NotFound if missing != Some(path) => {
@@ -84,7 +88,9 @@ pub(crate) fn find_blocking_component(path: &Path) -> Option<String> {
             ErrorKind::NotFound if above.is_file() => {
                 Some(format!("{} is not a directory", above.display()))
             }
-            ErrorKind::PermissionDenied => Some(permission_denied_message("enter the directory", &above)),
+            ErrorKind::PermissionDenied => {
+                Some(permission_denied_message("enter the directory", &above))
+            }
             ErrorKind::InvalidFilename => {
                 let bytes = part.as_os_str().len();
                 Some(format!("a name of {bytes} bytes is too long for this file system"))
@@ -110,7 +116,8 @@ fn read_only_message(existing: &Path) -> String {
 
 /// The permission that is missing for a file, or for the directory in which a file is to be made.
 fn describe_missing_permission(existing: &Path, is_parent: bool) -> String {
-    let dir = if is_parent { existing } else { existing.parent().map_or(existing, current_dir_if_empty) };
+    let dir =
+        if is_parent { existing } else { existing.parent().map_or(existing, current_dir_if_empty) };
     if !is_parent && is_read_denied(existing) {
         permission_denied_message("read", existing)
     } else if !is_parent && is_write_denied(existing) {

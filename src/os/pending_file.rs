@@ -72,7 +72,9 @@ impl PendingFile {
     /// Symbolic links are followed, so that the link itself stays. `create` applies only if there is no such file.
     pub(crate) fn begin_replacement(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
         let path = follow_symlinks(path)?;
-        let Some(present) = existing_file_metadata(&path)? else { return PendingFile::begin(&path, create) };
+        let Some(present) = existing_file_metadata(&path)? else {
+            return PendingFile::begin(&path, create);
+        };
 
         // Another user must not open the file before it has its permissions. On Windows these come from the folder.
         let create: CreateFileFn = match Platform::CURRENT {

@@ -14,7 +14,8 @@ pub(crate) use windows::give_up;
 pub(crate) use super::windows::is_elevated as is_root;
 
 /// Whether [`give_up`] takes from root the access to the files of other users.
-pub(crate) const CAN_RESTRICT_ROOT: bool = cfg!(all(target_os = "linux", not(feature = "portable")));
+pub(crate) const CAN_RESTRICT_ROOT: bool =
+    cfg!(all(target_os = "linux", not(feature = "portable")));
 
 /// Whether the process runs as root.
 #[cfg(unix)]

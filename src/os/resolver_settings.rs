@@ -24,7 +24,8 @@ pub(crate) fn adapter_servers() -> String {
 #[cfg(windows)]
 fn adapters() -> Vec<Adapter> {
     let all = ipconfig::get_adapters().unwrap_or_default();
-    let up = all.iter().filter(|adapter| adapter.oper_status() == ipconfig::OperStatus::IfOperStatusUp);
+    let up =
+        all.iter().filter(|adapter| adapter.oper_status() == ipconfig::OperStatus::IfOperStatusUp);
     up.map(|adapter| Adapter {
         // The metric of a protocol that is turned off is 0.
         metric: [adapter.ipv4_metric(), adapter.ipv6_metric()]

@@ -139,7 +139,9 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Record<'_>>, BundleRefusal> {
 ///
 /// # Errors
 /// Any [`BundleRefusal`].
-pub(crate) fn verify_and_iter_records(bytes: &[u8]) -> Result<impl Iterator<Item = Record<'_>>, BundleRefusal> {
+pub(crate) fn verify_and_iter_records(
+    bytes: &[u8],
+) -> Result<impl Iterator<Item = Record<'_>>, BundleRefusal> {
     if !is_bundle(bytes) {
         return Err(BundleRefusal::NotABundle);
     }

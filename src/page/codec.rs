@@ -195,7 +195,12 @@ impl CanonicalScanner<'_> {
 
     /// A big-endian number of `width` bytes that must be at least `least`, or it is too wide.
     #[inline]
-    fn scan_unsigned(&mut self, start: usize, width: usize, least: u64) -> Result<u32, CodecRefusal> {
+    fn scan_unsigned(
+        &mut self,
+        start: usize,
+        width: usize,
+        least: u64,
+    ) -> Result<u32, CodecRefusal> {
         if self.read_number(width)? < least {
             return Err(CodecRefusal::WideInteger(start));
         }
@@ -203,7 +208,12 @@ impl CanonicalScanner<'_> {
     }
 
     #[inline]
-    fn scan_length_prefixed(&mut self, start: usize, width: usize, least: u64) -> Result<u32, CodecRefusal> {
+    fn scan_length_prefixed(
+        &mut self,
+        start: usize,
+        width: usize,
+        least: u64,
+    ) -> Result<u32, CodecRefusal> {
         self.scan_unsigned(start, width, least)?;
         let len = self.last_read_number(width);
         self.skip(u64::from(len))

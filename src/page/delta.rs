@@ -50,7 +50,9 @@ impl EntryDelta {
     /// the first records of a type, so these replace unless the type is in `added`.
     fn replaces_records(&self, rtype: RecordType, added: &[RecordType]) -> bool {
         let Some(after) = find_record_set(&self.after, rtype) else { return false };
-        let Some(before) = find_record_set(&self.before, rtype) else { return !added.contains(&rtype) };
+        let Some(before) = find_record_set(&self.before, rtype) else {
+            return !added.contains(&rtype);
+        };
 
         let has_new = after.rdata.iter().any(|record| before.rdata.binary_search(record).is_err());
         has_new && !self.keeps_all_records(rtype)
@@ -62,13 +64,16 @@ impl EntryDelta {
     pub fn is_settled(&self, present: &[RecordSet], later: &[EntryDelta]) -> bool {
         let settles = |later: &EntryDelta, rtype| {
             later.after.is_empty() && !later.before.is_empty()
-                || find_record_set(&later.before, rtype).is_some() && !later.keeps_all_records(rtype)
+                || find_record_set(&later.before, rtype).is_some()
+                    && !later.keeps_all_records(rtype)
                 || self.is_applied_for_type(rtype, &later.after)
-                || later.changes_type(rtype) && self.could_retry_produce(rtype, &later.before, &later.after)
+                || later.changes_type(rtype)
+                    && self.could_retry_produce(rtype, &later.before, &later.after)
         };
 
         for rtype in self.types() {
-            if !self.is_applied_for_type(rtype, present) && !later.iter().any(|later| settles(later, rtype))
+            if !self.is_applied_for_type(rtype, present)
+                && !later.iter().any(|later| settles(later, rtype))
             {
                 return false;
             }
@@ -78,9 +83,15 @@ impl EntryDelta {
     }
 
     /// Whether a retry on the records `before` can lead to the records `after`, as an addition or as a replacement.
-    fn could_retry_produce(&self, rtype: RecordType, before: &[RecordSet], after: &[RecordSet]) -> bool {
+    fn could_retry_produce(
+        &self,
+        rtype: RecordType,
+        before: &[RecordSet],
+        after: &[RecordSet],
+    ) -> bool {
         let leads_there = |added: &[RecordType]| {
-            self.record_set_after_merge(rtype, before, added).as_ref() == find_record_set(after, rtype)
+            self.record_set_after_merge(rtype, before, added).as_ref()
+                == find_record_set(after, rtype)
         };
         leads_there(&[]) || leads_there(&[rtype])
     }
@@ -146,7 +157,11 @@ impl EntryDelta {
         self.record_set_after_apply(rtype, present).as_ref() == find_record_set(present, rtype)
     }
 
-    fn record_set_after_apply(&self, rtype: RecordType, present: &[RecordSet]) -> Option<RecordSet> {
+    fn record_set_after_apply(
+        &self,
+        rtype: RecordType,
+        present: &[RecordSet],
+    ) -> Option<RecordSet> {
         let mut after = find_record_set(&self.after, rtype)?.clone();
         if self.keeps_all_records(rtype)
             && let Some(before) = find_record_set(&self.before, rtype)

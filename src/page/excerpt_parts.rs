@@ -47,7 +47,8 @@ pub(crate) fn write_part(
     base: Option<&Excerpt>,
     bytes_max: usize,
 ) -> Option<Vec<u8>> {
-    let node = excerpt.root().node_at_path(&wanted.path).filter(|node| node.digest() == wanted.digest)?;
+    let node =
+        excerpt.root().node_at_path(&wanted.path).filter(|node| node.digest() == wanted.digest)?;
     let base = base.and_then(|base| base.root().node_at_path(&wanted.path));
 
     let mut writer = ExcerptEncoder { out: Vec::new(), bytes_max, is_outline: wanted.is_outline };
@@ -68,11 +69,14 @@ pub(crate) fn encode_excerpts(excerpts: &[Excerpt]) -> Vec<u8> {
 
 /// Reads what [`encode_excerpts`] wrote. This proves nothing yet.
 pub(crate) fn decode_excerpts(bytes: &[u8]) -> Option<Vec<Excerpt>> {
-    let mut reader = ExcerptDecoder { rest: bytes, sources: &[], memory: 0, memory_max: STORED_MEMORY_MAX };
+    let mut reader =
+        ExcerptDecoder { rest: bytes, sources: &[], memory: 0, memory_max: STORED_MEMORY_MAX };
     let mut excerpts: Vec<Excerpt> = Vec::new();
     while !reader.rest.is_empty() {
         let base = excerpts.last().map(Excerpt::root);
-        let PartialSubtree::Complete(root) = reader.read_node(&Path::ROOT, base).ok()? else { return None };
+        let PartialSubtree::Complete(root) = reader.read_node(&Path::ROOT, base).ok()? else {
+            return None;
+        };
 
         reader.charge_memory(size_of::<Excerpt>()).ok()?;
         excerpts.push(Excerpt::from_root(root));
@@ -167,7 +171,9 @@ impl PartialSubtree {
     fn digest(&self) -> Id {
         match self {
             PartialSubtree::Missing(digest) => *digest,
-            PartialSubtree::Open(mask, children) => branch_digest(*mask, children.iter().map(PartialSubtree::digest)),
+            PartialSubtree::Open(mask, children) => {
+                branch_digest(*mask, children.iter().map(PartialSubtree::digest))
+            }
             PartialSubtree::Complete(node) => node.digest(),
         }
     }
@@ -190,7 +196,9 @@ impl PartialSubtree {
         match (path.next(), &mut *self) {
             (None, PartialSubtree::Missing(_)) => *self = part,
             (Some(wanted), PartialSubtree::Open(mask, children)) => {
-                let Some(position) = nibbles_in_mask(*mask).position(|n| n == wanted) else { return };
+                let Some(position) = nibbles_in_mask(*mask).position(|n| n == wanted) else {
+                    return;
+                };
                 children[position].fill_missing(path, part);
                 *self = PartialSubtree::new_branch(*mask, std::mem::take(children));
             }
@@ -202,9 +210,10 @@ impl PartialSubtree {
     fn to_node(&self) -> ExcerptNode {
         match self {
             PartialSubtree::Missing(_) => ExcerptNode::Hidden(Id::ZERO),
-            PartialSubtree::Open(mask, children) => {
-                ExcerptNode::new_branch(*mask, children.iter().map(PartialSubtree::to_node).collect())
-            }
+            PartialSubtree::Open(mask, children) => ExcerptNode::new_branch(
+                *mask,
+                children.iter().map(PartialSubtree::to_node).collect(),
+            ),
             PartialSubtree::Complete(node) => node.clone(),
         }
     }
@@ -219,13 +228,23 @@ struct ExcerptDecoder<'a> {
 }
 
 impl ExcerptDecoder<'_> {
-    fn read_node(&mut self, path: &Path, base: Option<&ExcerptNode>) -> Result<PartialSubtree, PieceRefusal> {
+    fn read_node(
+        &mut self,
+        path: &Path,
+        base: Option<&ExcerptNode>,
+    ) -> Result<PartialSubtree, PieceRefusal> {
         let node = match take_bytes(&mut self.rest, 1)?[0] {
             TAG_HIDDEN => ExcerptNode::Hidden(read_id(&mut self.rest)?),
             TAG_BRANCH => return self.read_branch(path, base),
             kind @ (TAG_LEAF | TAG_SEAT) => self.read_leaf(kind, path)?,
             TAG_SAME_AS_BASE => base.ok_or(ProofRefusal::Siblings)?.clone(),
-            TAG_POSTPONED => return Ok(PartialSubtree::find_in_sources(path, read_id(&mut self.rest)?, self.sources)),
+            TAG_POSTPONED => {
+                return Ok(PartialSubtree::find_in_sources(
+                    path,
+                    read_id(&mut self.rest)?,
+                    self.sources,
+                ));
+            }
             kind => return Err(PartsRefusal::UnknownKind(kind).into()),
         };
         Ok(PartialSubtree::Complete(node))
@@ -307,7 +326,10 @@ impl ExcerptFetch {
         memory_max: usize,
     ) -> Result<usize, PieceRefusal> {
         let mut reader = ExcerptDecoder { rest: bytes, sources, memory: 0, memory_max };
-        let part = reader.read_node(&wanted.path, base.and_then(|base| base.root().node_at_path(&wanted.path)))?;
+        let part = reader.read_node(
+            &wanted.path,
+            base.and_then(|base| base.root().node_at_path(&wanted.path)),
+        )?;
 
         // A part that only repeats its digest would never end.
         if !reader.rest.is_empty() || matches!(part, PartialSubtree::Missing(_)) {

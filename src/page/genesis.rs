@@ -506,7 +506,8 @@ mod tests {
     fn parameters_that_break_g1_are_refused() {
         use ParameterRefusal::*;
         let check = |track1, two, expect| {
-            let parameters = Parameters { track1_bp: track1, track2_bp: two, ..Parameters::default() };
+            let parameters =
+                Parameters { track1_bp: track1, track2_bp: two, ..Parameters::default() };
             assert_eq!(parameters.check(), expect, "{track1} {two}");
         };
         check(3001, 7000, Ok(()));

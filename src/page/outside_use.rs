@@ -63,7 +63,8 @@ impl OutsideUse {
 /// Whether djdns can make certificates for the names below a name. Without them, only `djdns open` leads to a site.
 pub(crate) fn allows_https(name: &Name) -> bool {
     let Some(top) = name.labels().next_back() else { return true };
-    OutsideUse::for_name(name).is_none() && str::from_utf8(top).is_ok_and(is_tld_accepted_by_browsers)
+    OutsideUse::for_name(name).is_none()
+        && str::from_utf8(top).is_ok_and(is_tld_accepted_by_browsers)
 }
 
 /// Whether browsers accept a host name that ends in this label, which is in lower case.

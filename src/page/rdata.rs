@@ -181,7 +181,8 @@ pub fn parse_into(
     let mut words = TokenCursor::new(tokens);
     let generic = tokens.first().is_some_and(|token| !token.quoted && token.raw == b"\\#");
     if generic {
-        parse::parse_generic_rdata(&mut words, out).map_err(|refusal| (words.error_token_index(), refusal))?;
+        parse::parse_generic_rdata(&mut words, out)
+            .map_err(|refusal| (words.error_token_index(), refusal))?;
     } else if let Some(read) = rare::parse_rare_type(rtype, &mut words, origin, out) {
         let refuse = |fault| RdataRefusal::Field { field: "the data", fault };
         read.map_err(|fault| (words.error_token_index(), refuse(fault)))?;
@@ -206,7 +207,9 @@ pub fn parse_into(
 pub fn write_text(rtype: RecordType, rdata: &[u8], style: Style, out: &mut String) {
     let start = out.len();
     let fields = schema::fields_for_type(rtype).filter(|_| match style {
-        Style::GenericPrivate => is_widely_known(rtype) && !params::has_post_rfc9460_params(rtype, rdata),
+        Style::GenericPrivate => {
+            is_widely_known(rtype) && !params::has_post_rfc9460_params(rtype, rdata)
+        }
         Style::Mnemonic => rtype.has_mnemonic(),
     });
     let written = fields.filter(|_| !rdata.is_empty()).and_then(|fields| {

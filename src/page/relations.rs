@@ -19,7 +19,11 @@ pub struct NameReference {
 }
 
 /// The references in the records of one name.
-pub(crate) fn find_references(page: &Name, source: &Owner, sets: &[RecordSet]) -> Vec<NameReference> {
+pub(crate) fn find_references(
+    page: &Name,
+    source: &Owner,
+    sets: &[RecordSet],
+) -> Vec<NameReference> {
     let mut found = Vec::new();
     for set in sets {
         for target in find_targets_in_page(page, std::slice::from_ref(set)) {

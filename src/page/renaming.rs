@@ -106,7 +106,9 @@ fn rebase_names_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
 
 /// Replaces exactly the name `from` in the data of a record set.
 pub(crate) fn replace_name_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
-    map_names_in_set(set, &|wire| wire.eq_ignore_ascii_case(from.wire()).then(|| to.wire().to_vec()));
+    map_names_in_set(set, &|wire| {
+        wire.eq_ignore_ascii_case(from.wire()).then(|| to.wire().to_vec())
+    });
 }
 
 fn map_names_in_set(set: &mut RecordSet, map: &dyn Fn(&[u8]) -> Option<Vec<u8>>) {
@@ -171,7 +173,8 @@ mod tests {
     #[test]
     fn names_of_the_page_move_and_other_names_stay() {
         let check = |rtype, before: &str, after: &str| {
-            let renamed = rename_entries(entries(&[("a", rtype, before)]), &name("ff"), &name("ff.ct"));
+            let renamed =
+                rename_entries(entries(&[("a", rtype, before)]), &name("ff"), &name("ff.ct"));
             assert_eq!(plain(renamed.unwrap()), entries(&[("a", rtype, after)]), "{before}");
         };
 

@@ -72,11 +72,13 @@ impl AddressPrefix {
 
 /// Whether a name in wire form is in a reverse zone of private addresses.
 pub(crate) fn is_private(wire: &[u8]) -> bool {
-    AddressPrefix::from_reverse_name(wire).is_some_and(|network| network.is_within(&PRIVATE_PREFIXES))
+    AddressPrefix::from_reverse_name(wire)
+        .is_some_and(|network| network.is_within(&PRIVATE_PREFIXES))
 }
 
 pub(crate) fn is_loopback(wire: &[u8]) -> bool {
-    AddressPrefix::from_reverse_name(wire).is_some_and(|network| network.is_within(&LOOPBACK_PREFIXES))
+    AddressPrefix::from_reverse_name(wire)
+        .is_some_and(|network| network.is_within(&LOOPBACK_PREFIXES))
 }
 
 #[cfg(test)]

@@ -7,11 +7,12 @@ use std::sync::Arc;
 
 use super::{
     Head, KEY_HASH_BATCH_SIZE, LeafKind, Page, RawParameters, RollRefusal, check_initial_entry,
+    encode_parameters_leaf, encode_participant_leaf,
     entry::{Entry, EntryError, EntryRef},
     entry_key,
     genesis::{Genesis, ParameterRefusal, Roster, RosterRefusal},
-    initial_state, owner_key, parameters_key, encode_parameters_leaf, participant_key, encode_participant_leaf,
-    push_owner_key, read_leaf, read_seat,
+    initial_state, owner_key, parameters_key, participant_key, push_owner_key, read_leaf,
+    read_seat,
     trie::Trie,
 };
 use crate::{
@@ -102,14 +103,15 @@ impl Page {
         let root = genesis.raw().state_root;
         let head = Head { height: 0, seal: genesis.id(), time: genesis.raw().created };
         let founders = initial_state(&genesis, &[]).unwrap_or_default();
-        let check = |genesis: &Genesis, key: &Id, value: &[u8], owner_key: &Id| match read_checked_leaf(
-            genesis, key, value, owner_key,
-        )? {
-            content @ LeafContent::Entry { is_deleted: false, is_origin: true } => Ok(content),
-            LeafContent::Entry { .. } => Err(LeafRefusal::NotOrigin),
-            content if founders.get(key) == Some(value) => Ok(content),
-            _ => Err(LeafRefusal::NotOrigin),
-        };
+        let check =
+            |genesis: &Genesis, key: &Id, value: &[u8], owner_key: &Id| match read_checked_leaf(
+                genesis, key, value, owner_key,
+            )? {
+                content @ LeafContent::Entry { is_deleted: false, is_origin: true } => Ok(content),
+                LeafContent::Entry { .. } => Err(LeafRefusal::NotOrigin),
+                content if founders.get(key) == Some(value) => Ok(content),
+                _ => Err(LeafRefusal::NotOrigin),
+            };
         let page = Page::from_leaves(genesis, head, &root, state, Some(&check))?;
         let entries = page.entry_count();
         if page.state.len() - entries != founders.len() {
@@ -142,7 +144,10 @@ impl Page {
 
     /// The encoded entry in a leaf; `None` for any other leaf.
     pub fn entry_of(value: &[u8]) -> Option<&[u8]> {
-        value.split_first().filter(|(tag, _)| **tag == LeafKind::Entry as u8).map(|(_, entry)| entry)
+        value
+            .split_first()
+            .filter(|(tag, _)| **tag == LeafKind::Entry as u8)
+            .map(|(_, entry)| entry)
     }
 
     /// The parts of an entry's leaf at this key: the owner in wire form, the version and the
@@ -323,7 +328,10 @@ fn read_leaf_unchecked(value: &[u8]) -> Result<LeafContent, LeafRefusal> {
     match value.split_first() {
         Some((&tag, entry)) if tag == LeafKind::Entry as u8 => {
             let is_deleted = Entry::is_deleted(entry).ok_or(LeafRefusal::Foreign)?;
-            Ok(LeafContent::Entry { is_deleted, is_origin: Entry::is_unchanged_since_genesis(entry) })
+            Ok(LeafContent::Entry {
+                is_deleted,
+                is_origin: Entry::is_unchanged_since_genesis(entry),
+            })
         }
         Some((&tag, _)) if tag == LeafKind::Parameters as u8 => {
             let raw = read_leaf(LeafKind::Parameters, value).map_err(foreign)?;
@@ -341,7 +349,9 @@ mod tests {
     use super::*;
     use crate::{
         key::SecretKey,
-        page::{Name, Owner, RawGenesis, RecordSets, Seat, encode_leaf, record::RecordType, roster_rows},
+        page::{
+            Name, Owner, RawGenesis, RecordSets, Seat, encode_leaf, record::RecordType, roster_rows,
+        },
     };
 
     fn page() -> Page {
@@ -404,14 +414,16 @@ mod tests {
         let cut = |state: &mut Trie| state.insert(place, cut.clone());
         check("cut", &cut, &is(|found| matches!(found, LeafRefusal::Entry(_))));
         let empty = Entry { owner: owner.clone(), version: Id::ZERO, sets: RecordSets::NONE };
-        let empty = |state: &mut Trie| state.insert(place, encode_leaf(LeafKind::Entry, &empty.encode()));
+        let empty =
+            |state: &mut Trie| state.insert(place, encode_leaf(LeafKind::Entry, &empty.encode()));
         check("empty", &empty, &is(|found| *found == LeafRefusal::EmptyEntry));
         let gone = |state: &mut Trie| assert!(state.remove(&parameters_key()));
         check("no parameters", &gone, &|r| *r == StateRefusal::NoParameters);
         let key = *page.roster().iter().next().unwrap().0;
         let strong = Seat { power: 7, joined_by: None, presence: None };
-        let strong =
-            |state: &mut Trie| state.insert(participant_key(&key), encode_participant_leaf(&key, &strong));
+        let strong = |state: &mut Trie| {
+            state.insert(participant_key(&key), encode_participant_leaf(&key, &strong))
+        };
         check("sums", &strong, &|r| *r == StateRefusal::Total { named: 3, found: 9 });
         let genesis = page.shared_genesis();
         let other = Page::at_seal(genesis, page.head(), &Id::ZERO, page.state().clone());

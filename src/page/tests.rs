@@ -129,7 +129,8 @@ fn a_leaf_in_the_place_of_another_kind_shows_nothing() {
     let key = *page.roster().iter().next().unwrap().0;
     let parameters = encode_parameters_leaf(page.parameters(), 2, Id::ZERO);
     let seat = |joined_by| Seat { power: 1, joined_by, presence: None };
-    let [founder, joined] = [None, Some(Id::ZERO)].map(|by| encode_participant_leaf(&key, &seat(by)));
+    let [founder, joined] =
+        [None, Some(Id::ZERO)].map(|by| encode_participant_leaf(&key, &seat(by)));
     let as_kind = |kind: LeafKind, bytes: &[u8]| encode_leaf(kind, &bytes[1..]);
     let read = |parameters: &[u8], participant: &[u8]| {
         let at = [parameters_key(), participant_key(&key)];
@@ -166,7 +167,11 @@ fn a_seat_has_at_most_one_presence() {
     let check = |presences: usize| {
         let presence = vec![Rdata([7].into()); presences];
         let seat = codec::encode(&RawFounder { key: key.raw(), power: 1, presence });
-        Page::check_leaf(page.genesis(), &participant_key(&key), &encode_leaf(LeafKind::Founder, &seat))
+        Page::check_leaf(
+            page.genesis(),
+            &participant_key(&key),
+            &encode_leaf(LeafKind::Founder, &seat),
+        )
     };
     assert_eq!(check(1), Ok(()));
     assert_eq!(check(2), Err(LeafRefusal::Foreign));

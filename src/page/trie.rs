@@ -34,9 +34,9 @@ pub use part::{Part, Visited};
 pub use piece::{Nodes, Path, Piece, Read};
 pub use proof::{Proof, ProofRefusal};
 
-use edit::{insert_subtree, insert, remove};
+use edit::{insert, insert_subtree, remove};
 use hash::{empty_hash, leaf_hash, node_hash};
-use node::{TrieNode, LeafKeyValue};
+use node::{LeafKeyValue, TrieNode};
 use shape::build_subtree;
 use subtree::{LeafIter, Subtree};
 
@@ -158,7 +158,9 @@ impl Trie {
 
     /// All pairs after this key, in the order of their keys; all pairs for `None`.
     pub fn after(&self, key: Option<&Id>) -> impl Iterator<Item = (&Id, &[u8])> {
-        LeafIter::new(self.root.as_ref().map_or_else(Vec::new, |root| subtrees_after_key(root, key)))
+        LeafIter::new(
+            self.root.as_ref().map_or_else(Vec::new, |root| subtrees_after_key(root, key)),
+        )
     }
 
     /// Reports every key on which two tries differ, descending only where hashes differ.
@@ -180,7 +182,8 @@ impl Trie {
             steps.push(proof::ProofStep { others, siblings });
             next = tree.child(nibble, depth);
         }
-        let end = next.and_then(Subtree::single_leaf).map(|(key, value)| (*key, Id::hash(&[value])));
+        let end =
+            next.and_then(Subtree::single_leaf).map(|(key, value)| (*key, Id::hash(&[value])));
         Proof::new(steps, end)
     }
 }
@@ -199,7 +202,8 @@ fn subtrees_after_key<'n>(root: &'n Arc<TrieNode>, key: Option<&Id>) -> Vec<Subt
                 next = branch.child(nibble);
             }
             Some(TrieNode::Bucket(bucket)) => {
-                let from = bucket.binary_search_key(key).map_or_else(|place| place, |place| place + 1);
+                let from =
+                    bucket.binary_search_key(key).map_or_else(|place| place, |place| place + 1);
                 later.push(Subtree::Part(bucket, from, bucket.len()));
                 break;
             }

@@ -73,7 +73,11 @@ pub fn write_piece(trie: &Trie, path: &Path, bytes_max: usize) -> Option<Vec<u8>
 
 /// [`write_piece`] of a page's state. Its keys were checked when the page was built, so they are not hashed again.
 pub(crate) fn write_state_piece(page: &Page, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
-    TrieEncoder { has_checked_keys: true, ..TrieEncoder::default() }.encode_piece(page.state(), path, bytes_max)
+    TrieEncoder { has_checked_keys: true, ..TrieEncoder::default() }.encode_piece(
+        page.state(),
+        path,
+        bytes_max,
+    )
 }
 
 #[derive(Default)]
@@ -106,7 +110,13 @@ impl TrieEncoder {
     }
 }
 
-fn write_leaf(key: &Id, value: &[u8], is_key_checked: bool, last: &mut PreviousLeaf, out: &mut Vec<u8>) {
+fn write_leaf(
+    key: &Id,
+    value: &[u8],
+    is_key_checked: bool,
+    last: &mut PreviousLeaf,
+    out: &mut Vec<u8>,
+) {
     let parts =
         if is_key_checked { Page::split_entry(value) } else { Page::entry_parts(key, value) };
     let Some((owner, version, sets)) = parts else {
@@ -244,7 +254,9 @@ impl<'b> PartReader<'b> {
         self.returned += 1;
         Ok(Some(match node {
             DecodedNode::Inner(node) => *node,
-            DecodedNode::Leaf(key, value) => Visited::Leaf(key, &self.values[value.start..value.end]),
+            DecodedNode::Leaf(key, value) => {
+                Visited::Leaf(key, &self.values[value.start..value.end])
+            }
             DecodedNode::Entry(value) => {
                 self.returned_keys += 1;
                 let key = &self.keys[self.returned_keys - 1];
@@ -278,7 +290,11 @@ impl<'b> PartReader<'b> {
     }
 
     /// Reads a node of this kind. The key of an entry is added to `keys`.
-    fn decode_node(&mut self, kind: u8, keys: &mut BatchHasher) -> Result<DecodedNode, PartsRefusal> {
+    fn decode_node(
+        &mut self,
+        kind: u8,
+        keys: &mut BatchHasher,
+    ) -> Result<DecodedNode, PartsRefusal> {
         let PartReader { rest, last, values, .. } = self;
         let start = values.len();
         let node = match kind {

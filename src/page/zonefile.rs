@@ -352,7 +352,8 @@ mod tests {
         read(text.as_bytes(), &Name::root(), &mut |bytes| reported.push(bytes)).unwrap();
         assert_eq!(reported.len(), 3, "{reported:?}");
         assert!(
-            reported[0] >= PROGRESS_INTERVAL_BYTES && reported[1] - reported[0] >= PROGRESS_INTERVAL_BYTES,
+            reported[0] >= PROGRESS_INTERVAL_BYTES
+                && reported[1] - reported[0] >= PROGRESS_INTERVAL_BYTES,
             "{reported:?}"
         );
     }

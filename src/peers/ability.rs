@@ -118,8 +118,15 @@ impl PeersContext {
         answer_bytes_max: usize,
         patience: Duration,
     ) -> Option<Vec<u8>> {
-        self.request_if_supported_with_progress(peer, family, request, answer_bytes_max, patience, &|_| {})
-            .await
+        self.request_if_supported_with_progress(
+            peer,
+            family,
+            request,
+            answer_bytes_max,
+            patience,
+            &|_| {},
+        )
+        .await
     }
 
     /// [`PeersContext::request_if_supported`] that reports each part of the answer.
@@ -167,10 +174,19 @@ mod tests {
         let abilities = PeerCapabilities::default();
         let peer = peer();
         let refused = ready(Err(AskError::NotUnderstood));
-        assert_eq!(abilities.request_if_supported(&peer, RequestFamily::Meeting, refused).await, None);
+        assert_eq!(
+            abilities.request_if_supported(&peer, RequestFamily::Meeting, refused).await,
+            None
+        );
         assert!(!abilities.may_support(&peer, RequestFamily::Meeting));
-        assert_eq!(abilities.request_if_supported(&peer, RequestFamily::Meeting, pending()).await, None);
-        assert!(abilities.may_support(&peer, RequestFamily::Content), "another family is a question of its own");
+        assert_eq!(
+            abilities.request_if_supported(&peer, RequestFamily::Meeting, pending()).await,
+            None
+        );
+        assert!(
+            abilities.may_support(&peer, RequestFamily::Content),
+            "another family is a question of its own"
+        );
         abilities.forget_peer(&peer);
         assert!(
             abilities.may_support(&peer, RequestFamily::Meeting),
@@ -182,13 +198,22 @@ mod tests {
     async fn requests_wait_for_the_first_answer() {
         let abilities = PeerCapabilities::default();
         let peer = peer();
-        let mut first = Box::pin(abilities.request_if_supported(&peer, RequestFamily::Content, pending()));
+        let mut first =
+            Box::pin(abilities.request_if_supported(&peer, RequestFamily::Content, pending()));
         assert!(is_pending(first.as_mut()));
-        let mut second = Box::pin(abilities.request_if_supported(&peer, RequestFamily::Content, ready(Ok(vec![7]))));
+        let mut second = Box::pin(abilities.request_if_supported(
+            &peer,
+            RequestFamily::Content,
+            ready(Ok(vec![7])),
+        ));
         assert!(is_pending(second.as_mut()));
         drop(first);
         assert_eq!(second.await, Some(vec![7]));
-        let _pending = Box::pin(abilities.request_if_supported(&peer, RequestFamily::Content, pending()));
-        assert_eq!(abilities.request_if_supported(&peer, RequestFamily::Content, ready(Ok(vec![8]))).await, Some(vec![8]));
+        let _pending =
+            Box::pin(abilities.request_if_supported(&peer, RequestFamily::Content, pending()));
+        assert_eq!(
+            abilities.request_if_supported(&peer, RequestFamily::Content, ready(Ok(vec![8]))).await,
+            Some(vec![8])
+        );
     }
 }

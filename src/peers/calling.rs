@@ -22,7 +22,8 @@ use crate::{
 };
 
 /// An address that only the default route leads to (RFC 5737). Nothing is sent there.
-const DEFAULT_ROUTE_PROBE_ADDRESS: SocketAddr = SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::new(192, 0, 2, 1), 9));
+const DEFAULT_ROUTE_PROBE_ADDRESS: SocketAddr =
+    SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::new(192, 0, 2, 1), 9));
 
 impl PeersContext {
     /// Connects to a node at any of its addresses. While doorbells work, a public IPv4 address is called only if it answers
@@ -37,11 +38,13 @@ impl PeersContext {
         let mut calls = JoinSet::new();
         if self.dht.is_usable() {
             for address in addresses.extract_if(.., |address| as_public_ipv4(*address).is_some()) {
-                let call = |address| self.clone().dial_or_await_callback(network.clone(), address, key);
+                let call =
+                    |address| self.clone().dial_or_await_callback(network.clone(), address, key);
                 as_public_ipv4(address).map(|address| calls.spawn(call(address)));
             }
         }
-        for address in addresses.extract_if(.., |address| !self.try_start_dial(&network, *address)) {
+        for address in addresses.extract_if(.., |address| !self.try_start_dial(&network, *address))
+        {
             network.keep_firewall_open(address);
             calls.spawn(self.clone().wait_for_inbound_connection(address, key));
         }
@@ -76,10 +79,13 @@ impl PeersContext {
     ) -> Result<Peer, ConnectError> {
         let address = SocketAddr::V4(to);
         let is_meant = |peer: &PeerLook| key.map_or(peer.address == address, |key| key == peer.key);
-        let is_direct = |peer: &PeerLook| is_meant(peer) && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp;
+        let is_direct = |peer: &PeerLook| {
+            is_meant(peer) && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp
+        };
         let is_open = key.is_some() && network.peers().iter().any(is_direct)
             || self.try_start_dial(&network, address)
-                && (!self.is_behind_router(to) || network.probe_reachability(address, random::bytes()).await);
+                && (!self.is_behind_router(to)
+                    || network.probe_reachability(address, random::bytes()).await);
         if is_open {
             return network.connect(&[address], key).await;
         }

@@ -36,7 +36,12 @@ impl ConnectionObserver {
         self.due_at = self.due_at.min(self.observed_at + OBSERVATION_PAUSE_MIN);
     }
 
-    pub(crate) fn report_connections_to_engine(&mut self, shared: &PeersContext, engine: &mut SyncEngine, now: Tick) {
+    pub(crate) fn report_connections_to_engine(
+        &mut self,
+        shared: &PeersContext,
+        engine: &mut SyncEngine,
+        now: Tick,
+    ) {
         let Some(network) = shared.network() else { return };
         let peers = network.peers();
         self.observed_at = now;
@@ -72,12 +77,22 @@ pub(super) fn execute_call(shared: &Arc<PeersContext>, call: DialAction) {
     let runtime = &shared.runtime;
     let shared = shared.clone();
     match call {
-        DialAction::Ring(node) => shared.start_rendezvous(DialTarget { addresses: node.addresses, key: node.key }, false),
-        DialAction::Stream(address, source, ip) => {
-            drop(runtime.spawn(async move { web::dial_web_address(&shared, address, source, ip).await }));
+        DialAction::Ring(node) => {
+            shared.start_rendezvous(DialTarget { addresses: node.addresses, key: node.key }, false)
         }
-        DialAction::Upgrade(key, addresses) => drop(runtime.spawn(shared.try_upgrade_to_udp(key, addresses))),
-        DialAction::Resolve(name, port) => drop(runtime.spawn(resolve_peer_name(shared, name, port))),
+        DialAction::Stream(address, source, ip) => {
+            drop(
+                runtime.spawn(
+                    async move { web::dial_web_address(&shared, address, source, ip).await },
+                ),
+            );
+        }
+        DialAction::Upgrade(key, addresses) => {
+            drop(runtime.spawn(shared.try_upgrade_to_udp(key, addresses)))
+        }
+        DialAction::Resolve(name, port) => {
+            drop(runtime.spawn(resolve_peer_name(shared, name, port)))
+        }
         DialAction::Report(peer, report) => drop(runtime.spawn(send_report(shared, peer, report))),
     }
 }
@@ -99,7 +114,13 @@ async fn send_report(shared: Arc<PeersContext>, peer: PublicKey, report: Vec<u8>
     let accepted = codec::encode(&true);
     for _ in 0..REPORT_ATTEMPTS {
         let response = shared
-            .request_if_supported(&peer, RequestFamily::Reports, report.clone(), accepted.len(), ASK_PATIENCE)
+            .request_if_supported(
+                &peer,
+                RequestFamily::Reports,
+                report.clone(),
+                accepted.len(),
+                ASK_PATIENCE,
+            )
             .await;
         if response.as_ref() == Some(&accepted)
             || !shared.peers_supporting(RequestFamily::Reports).contains(&peer)
@@ -111,7 +132,11 @@ async fn send_report(shared: Arc<PeersContext>, peer: PublicKey, report: Vec<u8>
 }
 
 /// Responds with whether the report was queued. `None` if it is malformed.
-pub(super) fn receive_report(shared: &PeersContext, peer: PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+pub(super) fn receive_report(
+    shared: &PeersContext,
+    peer: PublicKey,
+    request: &[u8],
+) -> Option<Vec<u8>> {
     let is_queued = shared.queue.push_report(peer, SourceReport::decode(request)?, request.len());
     Some(codec::encode(&is_queued))
 }

@@ -54,7 +54,8 @@ impl ConnectionHandler for PeerConnectionHandler {
         // Only the first peer counts for the time of discovery.
         let discovery = &self.0.transfers.counts.discovery;
         let _ = discovery.compare_exchange(0, elapsed, Ordering::Relaxed, Ordering::Relaxed);
-        let warning = lock(&self.0.duplicates).on_peer_connected(&peer, address, clock::monotonic_now());
+        let warning =
+            lock(&self.0.duplicates).on_peer_connected(&peer, address, clock::monotonic_now());
         if let Some(warning) = warning {
             tracing::warn!("{warning}");
         }
@@ -116,9 +117,12 @@ impl ConnectionHandler for PeerConnectionHandler {
             RequestKind::Agents => Features::answer_peer_request(&shared.node, peer, &request),
             RequestKind::Probe => shared.answer_probe_request(&peer.key, &request),
             RequestKind::SmallPage => sync::small_page_response(&peer.key, &request, &*shared.node),
-            RequestKind::WebAddresses => super::web::exchange::answer_address_request(shared, &peer.key, &request),
+            RequestKind::WebAddresses => {
+                super::web::exchange::answer_address_request(shared, &peer.key, &request)
+            }
             RequestKind::Proofs => {
-                let founding = |page: &_, position| read_genesis_entries(&shared.node, page, position);
+                let founding =
+                    |page: &_, position| read_genesis_entries(&shared.node, page, position);
                 sync::proofs::respond(&peer.key, &request, &*shared.node, &founding)
             }
             RequestKind::Ladder => sync::respond_to_ladder(&request, &*shared.node),

@@ -4,14 +4,18 @@ use std::{net::SocketAddr, sync::Arc};
 
 use tokio::{net::lookup_host, time::sleep};
 
-use super::{PeersService, PeersContext, doorbell::DialTarget, lock, page_beacons, sightings::DiscoveredNode};
+use super::{
+    PeersContext, PeersService, doorbell::DialTarget, lock, page_beacons, sightings::DiscoveredNode,
+};
 use crate::{
     api::{error::peer::PeerError, report::peers::Connected, request::Failure},
     beacon::{Beacon, Code, Short},
     clock,
     config::peers::Contact,
     key::PublicKey,
-    limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_CALLBACK_TIMEOUT, NETWORK_HANDSHAKE_TIME},
+    limits::{
+        CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_CALLBACK_TIMEOUT, NETWORK_HANDSHAKE_TIME,
+    },
     network::{ConnectError, Peer},
     page::name::Name,
     sync::{How, Input, introduction::IntroductionTarget},
@@ -108,8 +112,12 @@ impl PeersContext {
             let contacts = lock(&self.contacts).clone();
             for contact in contacts {
                 match contact {
-                    Contact::Address(address) => self.ring_contact_doorbell(DialTarget::from_address(address)),
-                    Contact::Code(Code::Long(beacon)) => self.ring_contact_doorbell(DialTarget::from_beacon(&beacon)),
+                    Contact::Address(address) => {
+                        self.ring_contact_doorbell(DialTarget::from_address(address))
+                    }
+                    Contact::Code(Code::Long(beacon)) => {
+                        self.ring_contact_doorbell(DialTarget::from_beacon(&beacon))
+                    }
                     Contact::Code(Code::Short(_)) => {}
                     Contact::Host(name, port) => self.resolve_contact_by_name(name, port),
                 }
@@ -163,7 +171,9 @@ impl PeersContext {
     /// Finds the addresses of the peer that a person named.
     fn resolve_dial_targets(&self, to: &Contact) -> Result<Vec<DialTarget>, Failure> {
         match to {
-            Contact::Address(address) => Ok(vec![DialTarget { addresses: vec![*address], key: None }]),
+            Contact::Address(address) => {
+                Ok(vec![DialTarget { addresses: vec![*address], key: None }])
+            }
             Contact::Code(Code::Long(beacon)) => {
                 self.dial_target_for_beacon(beacon).map(|target| vec![target])
             }
@@ -190,7 +200,8 @@ impl PeersContext {
         let far = match is_seen {
             true => Err(None),
             false => self.runtime.block_on(async {
-                let introduced = self.connect_by_introduction(&IntroductionTarget::Id(short.id())).await;
+                let introduced =
+                    self.connect_by_introduction(&IntroductionTarget::Id(short.id())).await;
                 match introduced.filter(|peer| short.matches(&peer.key)) {
                     Some(peer) => Ok(peer),
                     None => self.connect_by_dht(short).await,

@@ -22,12 +22,12 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{PeersService, PeersContext, ability::RequestFamily, hooks::PeerHooks, lock};
+use super::{PeersContext, PeersService, ability::RequestFamily, hooks::PeerHooks, lock};
 use crate::{
     api::error::peer::PeerError,
     clock,
     content::{
-        claims::{self, FileClaim, ClaimsResponse},
+        claims::{self, ClaimsResponse, FileClaim},
         fetch::{Ask, Fetch, Outcome},
         message::{Holding, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
         pieces::Pieces,
@@ -215,7 +215,10 @@ impl PeersService {
 
 impl PeersContext {
     /// Fetches a content.
-    async fn run_content_fetch(self: &Arc<Self>, transfer: &Arc<ContentTransfer>) -> Result<(), String> {
+    async fn run_content_fetch(
+        self: &Arc<Self>,
+        transfer: &Arc<ContentTransfer>,
+    ) -> Result<(), String> {
         let begun = clock::monotonic_now();
         let tree = self.obtain_hash_tree(transfer).await?;
         transfer.record_source_seen();
@@ -306,7 +309,10 @@ impl PeersContext {
     }
 
     /// The tree of a content: from an interrupted fetch, or else from a peer.
-    async fn obtain_hash_tree(self: &Arc<Self>, transfer: &ContentTransfer) -> Result<Tree, String> {
+    async fn obtain_hash_tree(
+        self: &Arc<Self>,
+        transfer: &ContentTransfer,
+    ) -> Result<Tree, String> {
         let Track { root, size, content, .. } = &transfer.track;
         let known = self.node.content().ok().and_then(|store| store.unfinished(content));
         if let Some(tree) = known.filter(|tree| tree.root() == *root && tree.size() == *size) {
@@ -319,7 +325,8 @@ impl PeersContext {
             let ask = |peer: PublicKey| {
                 let shared = self.clone();
                 let request = Request::Holding(HoldingOf { root: *root, hashes: true });
-                self.runtime.spawn(async move { shared.send_content_request(&peer, &request).await })
+                self.runtime
+                    .spawn(async move { shared.send_content_request(&peer, &request).await })
             };
             let mut answers =
                 stream::iter(peers.clone()).map(ask).buffer_unordered(CONTENT_TREE_PEERS_MAX);
@@ -337,12 +344,17 @@ impl PeersContext {
             lock(&transfer.activity).is_absent = true;
             // A new peer may have it.
             sleep(CONTENT_FAST).await;
-            let _ = timeout(CONTENT_ASKED_EVERY, self.introductions.wait_for_next_connection()).await;
+            let _ =
+                timeout(CONTENT_ASKED_EVERY, self.introductions.wait_for_next_connection()).await;
         }
     }
 
     /// Asks all peers what they have of a content.
-    fn request_piece_availability(self: &Arc<Self>, transfer: &Arc<ContentTransfer>, tasks: &mut JoinSet<()>) {
+    fn request_piece_availability(
+        self: &Arc<Self>,
+        transfer: &Arc<ContentTransfer>,
+        tasks: &mut JoinSet<()>,
+    ) {
         let peers = self.peers_supporting(RequestFamily::Content);
         if let Some(plan) = &mut *lock(&transfer.plan) {
             let left: Vec<PublicKey> =
@@ -370,7 +382,9 @@ impl PeersContext {
     }
 
     async fn fetch_piece(self: Arc<Self>, transfer: &Arc<ContentTransfer>, ask: Ask, begun: Tick) {
-        let wait = self.transfers.download_throttle_delay(CONTENT_PIECE_BYTES as u64, clock::monotonic_now());
+        let wait = self
+            .transfers
+            .download_throttle_delay(CONTENT_PIECE_BYTES as u64, clock::monotonic_now());
         // Even a sleep without length lasts until the timer's next millisecond.
         if !wait.is_zero() {
             sleep(wait).await;
@@ -439,7 +453,10 @@ impl PeersContext {
                 lock(&transfer.activity).advanced_at = now;
             }
             if held == Some(stored) {
-                self.transfers.counts.retrieval.store(to_millis(now.since(begun)), Ordering::Relaxed);
+                self.transfers
+                    .counts
+                    .retrieval
+                    .store(to_millis(now.since(begun)), Ordering::Relaxed);
             }
             transfer.set_status(ContentFetchStatus::Fetching(held.unwrap_or_default()));
         }
@@ -451,22 +468,30 @@ impl PeersContext {
         tracing::warn!(%peer, %content, piece, "a peer sent an invalid piece of content");
     }
 
-    pub(crate) async fn send_content_request(&self, peer: &PublicKey, request: &Request) -> Option<Vec<u8>> {
+    pub(crate) async fn send_content_request(
+        &self,
+        peer: &PublicKey,
+        request: &Request,
+    ) -> Option<Vec<u8>> {
         let bytes = request.encode();
         let most = request.answer_bytes_max();
         self.request_if_supported(peer, RequestFamily::Content, bytes, most, CONTENT_PATIENCE).await
     }
 
     /// Answers a request for content. `None` if it is malformed.
-    pub(super) fn answer_content_request(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn answer_content_request(
+        &self,
+        peer: &PublicKey,
+        request: &[u8],
+    ) -> Option<Vec<u8>> {
         if let Some(files) = claims::decode_request(request) {
             return Some(codec::encode(&self.build_claims_response(&files)));
         }
 
         Some(match Request::decode(request)? {
-            Request::Holding(HoldingOf { root, hashes }) => {
-                codec::encode(&self.local_piece_availability(&root, hashes).unwrap_or_else(Holding::none))
-            }
+            Request::Holding(HoldingOf { root, hashes }) => codec::encode(
+                &self.local_piece_availability(&root, hashes).unwrap_or_else(Holding::none),
+            ),
             Request::Piece(wanted) => self.answer_piece_request(peer, wanted).encode(),
             Request::Inventory(files) => codec::encode(&self.build_inventory_response(&files)),
         })
@@ -521,7 +546,10 @@ impl PeersContext {
         if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, clock::ticks()) {
             return PieceAnswer::Later(wait);
         }
-        let whole = match self.node.content().map(|store| store.read_verified_pieces(&root, piece, count))
+        let whole = match self
+            .node
+            .content()
+            .map(|store| store.read_verified_pieces(&root, piece, count))
         {
             Ok(Ok(bytes)) => bytes,
             Ok(Err(DamagedContent)) => {
@@ -544,6 +572,9 @@ impl PeersContext {
 
     /// The content with this root, if it is being fetched.
     fn find_transfer_by_root(&self, root: &Id) -> Option<Arc<ContentTransfer>> {
-        lock(&self.transfers.running).values().find(|transfer| transfer.track.root == *root).cloned()
+        lock(&self.transfers.running)
+            .values()
+            .find(|transfer| transfer.track.root == *root)
+            .cloned()
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::select_ok;
 
-use super::{PeersService, PeersContext, reachability::is_global};
+use super::{PeersContext, PeersService, reachability::is_global};
 use crate::{
     api::{peers::DhtState, problem::PeerProblem},
     discovery,
@@ -20,8 +20,11 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(3);
 fn diagnose_isolation(shared: &PeersContext) -> Option<PeerProblem> {
     let has_resolver = matches!(shared.dht.join_failure_reason()?, DhtState::Silent);
     let is_cut_off = shared.has_no_peers() && !shared.has_only_ipv6();
-    let web_failure =
-        || shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.describe_web_dial_failure(None)).flatten();
+    let web_failure = || {
+        shared
+            .query_engine(PEERS_LOOK_PATIENCE, |engine| engine.describe_web_dial_failure(None))
+            .flatten()
+    };
     is_cut_off.then(|| PeerProblem::CutOff { has_resolver, web_failure: web_failure() })
 }
 
@@ -43,8 +46,8 @@ fn machine_isolation_problem(shared: &PeersContext) -> Option<PeerProblem> {
 /// Whether this machine is cut off, and for which pages.
 pub(super) fn isolation_problems(shared: &PeersContext) -> Vec<PeerProblem> {
     let mut problems = Vec::from_iter(machine_isolation_problem(shared));
-    let lacks_udp =
-        !shared.settings.has_udp() || shared.dht.join_failure_reason().is_some() && !shared.has_only_ipv6();
+    let lacks_udp = !shared.settings.has_udp()
+        || shared.dht.join_failure_reason().is_some() && !shared.has_only_ipv6();
     if !lacks_udp {
         return problems;
     }
@@ -66,7 +69,8 @@ pub(super) fn isolation_problems(shared: &PeersContext) -> Vec<PeerProblem> {
 impl PeersService {
     /// The verdict for an invitation. A machine without a way to the internet is used on its LAN.
     pub(crate) fn isolation_problem(&self) -> Option<PeerProblem> {
-        diagnose_isolation(&self.shared).filter(|_| discovery::default_routes().iter().any(Option::is_some))
+        diagnose_isolation(&self.shared)
+            .filter(|_| discovery::default_routes().iter().any(Option::is_some))
     }
 
     /// Whether a peer with this page responds now. Must not be called on a thread of a runtime.

@@ -24,7 +24,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{PeersContext, lock, current_moment};
+use super::{PeersContext, current_moment, lock};
 use crate::{
     api::peers::{self, DhtState},
     beacon::Short,
@@ -187,7 +187,9 @@ impl DhtService {
     pub(super) fn has_recent_invitation(&self, page: &Id) -> bool {
         let last = lock(&self.state).last_invited;
         let now = clock::monotonic_now();
-        last.is_some_and(|(id, at)| id == *page && now < at + MEETING_PUNCH_DURATION + PORT_SEARCH_TIMEOUT)
+        last.is_some_and(|(id, at)| {
+            id == *page && now < at + MEETING_PUNCH_DURATION + PORT_SEARCH_TIMEOUT
+        })
     }
 
     fn state(&self) -> DhtServiceState {
@@ -257,8 +259,16 @@ impl DhtService {
     /// The state of the DHT. `None` if it is off.
     pub(crate) fn report(&self) -> Option<peers::DhtStatus> {
         self.settings.as_ref()?;
-        let DhtServiceState { dht, nodes, serves_at, entering_since, trouble, announced, sought, .. } =
-            self.state();
+        let DhtServiceState {
+            dht,
+            nodes,
+            serves_at,
+            entering_since,
+            trouble,
+            announced,
+            sought,
+            ..
+        } = self.state();
         let state = match (dht, trouble) {
             (Some(_), _) => DhtState::Joined { nodes: nodes.len(), announced, sought },
             (None, Some(trouble)) => trouble,
@@ -277,8 +287,10 @@ impl PeersContext {
             lock(&self.dht.state).entering_since = Some(clock::monotonic_now());
             self.load_stored_public_address();
             let invitations = self.node.dht_memory().invitations;
-            lock(&self.dht.state).inviters =
-                invitations.iter().map(|invitation| (invitation.page, invitation.inviter)).collect();
+            lock(&self.dht.state).inviters = invitations
+                .iter()
+                .map(|invitation| (invitation.page, invitation.inviter))
+                .collect();
         }
         let shared = self.clone();
         self.runtime.spawn(async move {
@@ -325,7 +337,12 @@ impl PeersContext {
     /// Binds the DHT's socket. If the default port is taken, it gets another port.
     async fn bind_dht(&self, settings: &DhtSettings, role: DhtRole) -> Option<Dht> {
         let bind = |address: SocketAddrV4| {
-            Dht::bind(address.into(), role, Id::from_bytes(random::bytes()), MonotonicClock(clock::ticks))
+            Dht::bind(
+                address.into(),
+                role,
+                Id::from_bytes(random::bytes()),
+                MonotonicClock(clock::ticks),
+            )
         };
         let bound = match bind(settings.address) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse && !settings.is_chosen => {
@@ -375,7 +392,9 @@ impl PeersContext {
         let mut introducers_before = Vec::new();
         loop {
             let shared = self.clone();
-            let Ok(facts) = spawn_blocking(move || shared.collect_agenda_inputs()).await else { return };
+            let Ok(facts) = spawn_blocking(move || shared.collect_agenda_inputs()).await else {
+                return;
+            };
             let Some((facts, counts)) = facts else {
                 sleep(DHT_LOOK_LEAST).await;
                 continue;
@@ -406,7 +425,9 @@ impl PeersContext {
                 introducers_before = introducers;
             }
             agenda.set_reachable(self.reachability().is_likely_reachable());
-            for task in agenda.next(current_moment(), &facts, DHT_TASKS_MAX.saturating_sub(tasks.len())) {
+            for task in
+                agenda.next(current_moment(), &facts, DHT_TASKS_MAX.saturating_sub(tasks.len()))
+            {
                 tasks.spawn(self.clone().execute_dht_task(dht.clone(), task));
             }
             sleep(DHT_LOOK_LEAST).await;

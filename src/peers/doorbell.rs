@@ -18,7 +18,7 @@ use tokio::{
 
 use super::{
     PeersContext, lock,
-    reachability::{Reachability, RouterKind, is_global, as_public_ipv4},
+    reachability::{Reachability, RouterKind, as_public_ipv4, is_global},
 };
 use crate::{
     api::problem::PeerProblem,
@@ -30,7 +30,7 @@ use crate::{
     limits::*,
     network::{Peer, PeerLook},
     runtime::spawn_blocking,
-    sync::introduction::{IntroductionLimiter, ConnectionPath, IntroductionTarget},
+    sync::introduction::{ConnectionPath, IntroductionLimiter, IntroductionTarget},
     time::Tick,
 };
 
@@ -109,15 +109,18 @@ impl DoorbellState {
         }
         let mut meetings = lock(&self.meetings);
         // Anyone who knows a page can announce addresses for it. They take no capacity from nodes with a known key.
-        let running = meetings.values().filter(|meeting| meeting.is_running && meeting.has_key == has_key);
+        let running =
+            meetings.values().filter(|meeting| meeting.is_running && meeting.has_key == has_key);
         let before = meetings.get(&address).copied();
-        let is_covered = |before: RendezvousAttempt| before.is_running && (before.is_urgent || !is_urgent);
+        let is_covered =
+            |before: RendezvousAttempt| before.is_running && (before.is_urgent || !is_urgent);
         if running.count() >= MEETINGS_MAX || before.is_some_and(is_covered) {
             return None;
         }
         if meetings.len() >= MEETINGS_REMEMBERED_MAX {
             let ended = meetings.iter().filter(|(_, meeting)| !meeting.is_running);
-            let oldest = ended.min_by_key(|(_, meeting)| meeting.last_at).map(|(address, _)| *address);
+            let oldest =
+                ended.min_by_key(|(_, meeting)| meeting.last_at).map(|(address, _)| *address);
             oldest.and_then(|oldest| meetings.remove(&oldest));
         }
         let is_recent = |before: &RendezvousAttempt| now < before.last_at + 2 * DHT_SLOT;
@@ -132,8 +135,11 @@ impl DoorbellState {
     /// Whether the next meeting can wait, because that node rings when it returns.
     fn has_failed_lately(&self, address: SocketAddrV4, now: Tick) -> bool {
         lock(&self.meetings).get(&address).is_some_and(|meeting| {
-            let pause =
-                if meeting.first_at == meeting.last_at { MEETING_CALL_AFTER_UNREACHABLE } else { DHT_SLOT };
+            let pause = if meeting.first_at == meeting.last_at {
+                MEETING_CALL_AFTER_UNREACHABLE
+            } else {
+                DHT_SLOT
+            };
             !meeting.is_running && now < meeting.last_at + pause
         })
     }
@@ -160,7 +166,10 @@ impl DoorbellState {
     /// Addresses that keep ringing without answering are called less often, and leave half of the limit to new callers.
     fn try_start_callback(&self, caller: SocketAddrV4, own: &PublicKey, now: Tick) -> Option<bool> {
         // A ring stays in the DHT for minutes. If its caller leaves meanwhile, this node rings, and the caller calls back.
-        if lock(&self.served).iter().any(|(to, at)| *to == caller && now < *at + MEETING_PUNCH_DURATION) {
+        if lock(&self.served)
+            .iter()
+            .any(|(to, at)| *to == caller && now < *at + MEETING_PUNCH_DURATION)
+        {
             return None;
         }
 
@@ -168,8 +177,11 @@ impl DoorbellState {
         calls.retain(|(_, at)| now < *at + MEETING_BACKOFF_AFTER);
         let earlier: Vec<Tick> =
             calls.iter().filter(|(to, _)| *to == caller).map(|(_, at)| *at).collect();
-        let pause =
-            if earlier.len() < CALLBACKS_BEFORE_BACKOFF { NETWORK_HANDSHAKE_TIME } else { DHT_SLOT };
+        let pause = if earlier.len() < CALLBACKS_BEFORE_BACKOFF {
+            NETWORK_HANDSHAKE_TIME
+        } else {
+            DHT_SLOT
+        };
         let kept = if earlier.is_empty() { 0 } else { INTRODUCTIONS_KEPT };
         let is_due = earlier.last().is_none_or(|at| now >= *at + pause);
         (is_due && lock(&self.calls_back).try_acquire(own, kept, now)).then(|| {
@@ -192,9 +204,11 @@ impl DoorbellState {
     /// The address of the latest meeting that has failed recently.
     fn last_failed_address(&self, now: Tick) -> Option<SocketAddrV4> {
         let since = now - 2 * DHT_SLOT;
-        let has_failed = |meeting: &RendezvousAttempt| !meeting.is_running || meeting.first_at < meeting.last_at;
+        let has_failed =
+            |meeting: &RendezvousAttempt| !meeting.is_running || meeting.first_at < meeting.last_at;
         let meetings = lock(&self.meetings);
-        let failed = meetings.iter().filter(|(_, meeting)| has_failed(meeting) && meeting.last_at >= since);
+        let failed =
+            meetings.iter().filter(|(_, meeting)| has_failed(meeting) && meeting.last_at >= since);
         failed.max_by_key(|(_, meeting)| meeting.last_at).map(|(address, _)| *address)
     }
 
@@ -213,9 +227,10 @@ impl PeersContext {
         let Some((shared, address)) = self.me.upgrade().zip(callee.public_address()) else {
             return;
         };
-        let is_own = callee.key.map_or(self.observed_public_address() == Some(address.into()), |key| {
-            key == self.node.key() || lock(&self.liars).contains(&key)
-        });
+        let is_own =
+            callee.key.map_or(self.observed_public_address() == Some(address.into()), |key| {
+                key == self.node.key() || lock(&self.liars).contains(&key)
+            });
         if is_own || address.port() < INTRODUCTION_PORT_MIN || self.is_target_connected(&callee) {
             return;
         }
@@ -223,7 +238,8 @@ impl PeersContext {
         if !is_urgent && self.dht.is_findable() && self.doorbell.has_failed_lately(address, now) {
             return;
         }
-        let first_at = self.doorbell.begin_rendezvous(address, callee.key.is_some(), is_urgent, now);
+        let first_at =
+            self.doorbell.begin_rendezvous(address, callee.key.is_some(), is_urgent, now);
         // The meeting that rings may have begun earlier, with an announced address and without the key.
         if let Some(key) = callee.key.filter(|_| self.doorbell.is_ringing(address)) {
             let offer = shared.clone().offer_port_search(key);
@@ -308,9 +324,11 @@ impl PeersContext {
             loop {
                 sleep(PROBE_TIMEOUT).await;
                 let Some(dht) = self.dht.joined_dht() else { continue };
-                let signer = callee.key.unwrap_or_else(|| derive_introducer_item_key(address).public());
+                let signer =
+                    callee.key.unwrap_or_else(|| derive_introducer_item_key(address).public());
                 let item = dht.get_item(&signer, INTRODUCERS_SALT).await.unwrap_or_default();
-                self.connect_via_introducers(&ConnectionHints::decode(&item).introducers, callee).await;
+                self.connect_via_introducers(&ConnectionHints::decode(&item).introducers, callee)
+                    .await;
                 sleep(lookup_pause).await;
             }
         };
@@ -322,7 +340,8 @@ impl PeersContext {
                 self.runtime.spawn(async move { network.connect(&[address.into()], key).await });
             }
         };
-        let _: Result<((), (), ()), _> = timeout(MEETING_PUNCH_DURATION, join3(ring, ask_around, call)).await;
+        let _: Result<((), (), ()), _> =
+            timeout(MEETING_PUNCH_DURATION, join3(ring, ask_around, call)).await;
     }
 
     /// Connects to a reader through the peers that it has published. Two readers may have no peer in common (N19).
@@ -346,7 +365,11 @@ impl PeersContext {
     }
 
     /// Connects to the reachable peers of a node, and asks them for an introduction.
-    pub(super) async fn connect_via_introducers(&self, introducers: &[SocketAddr], callee: &DialTarget) {
+    pub(super) async fn connect_via_introducers(
+        &self,
+        introducers: &[SocketAddr],
+        callee: &DialTarget,
+    ) {
         let connect = |address: SocketAddr| async move {
             let is_callable = is_global(&address) && address.port() >= INTRODUCTION_PORT_MIN;
             let is_connected =
@@ -358,8 +381,11 @@ impl PeersContext {
                 let _ = self.dial(&[address], None, INTRODUCTIONS_PER_PEER).await;
             }
             if is_connected().await.is_some() && !self.is_target_connected(callee) {
-                let who =
-                    callee.key.map(IntroductionTarget::Key).or(callee.addresses.first().copied().map(IntroductionTarget::At));
+                let who = callee.key.map(IntroductionTarget::Key).or(callee
+                    .addresses
+                    .first()
+                    .copied()
+                    .map(IntroductionTarget::At));
                 if let Some(who) = who {
                     self.connect_by_introduction(&who).await;
                 }
@@ -378,9 +404,11 @@ impl PeersContext {
         let introducers = spawn_blocking(move || shared.introducer_addresses()).await;
         let introducers = introducers.map_err(|error| error.to_string())?;
         let value = ConnectionHints { introducers, ..ConnectionHints::default() }.encode();
-        let by_address = reachability.address.and_then(as_public_ipv4).map(derive_introducer_item_key);
+        let by_address =
+            reachability.address.and_then(as_public_ipv4).map(derive_introducer_item_key);
         for signer in [&self.node.key].into_iter().chain(&by_address) {
-            dht.put_item(signer, INTRODUCERS_SALT, &value, clock::now(), JobPriority::Routine).await?;
+            dht.put_item(signer, INTRODUCERS_SALT, &value, clock::now(), JobPriority::Routine)
+                .await?;
         }
         Ok(())
     }
@@ -392,9 +420,11 @@ impl PeersContext {
         let mut looked_up: Option<(DhtKey, Tick)> = None;
         for turn in 0.. {
             let is_eager = clock::monotonic_now() < *lock(&self.doorbell.eager_until);
-            let pause = if is_eager { DOORBELL_EAGER_POLL_INTERVAL } else { DOORBELL_POLL_INTERVAL };
+            let pause =
+                if is_eager { DOORBELL_EAGER_POLL_INTERVAL } else { DOORBELL_POLL_INTERVAL };
             let _ = timeout(pause, self.doorbell.wake.notified()).await;
-            if self.dht.is_passive() && clock::monotonic_now() >= *lock(&self.doorbell.eager_until) {
+            if self.dht.is_passive() && clock::monotonic_now() >= *lock(&self.doorbell.eager_until)
+            {
                 continue;
             }
 
@@ -413,7 +443,11 @@ impl PeersContext {
             let call_back = |caller| self.call_back(caller, own);
             if !is_known || !dht.poll_recent_nodes(key, turn, call_back).await {
                 looked_up = Some((key, now + DHT_SLOT));
-                let _ = timeout(DHT_TASK_TIME, dht.find_peers_under_key(key, JobPriority::Urgent, call_back)).await;
+                let _ = timeout(
+                    DHT_TASK_TIME,
+                    dht.find_peers_under_key(key, JobPriority::Urgent, call_back),
+                )
+                .await;
             }
         }
     }
@@ -427,7 +461,8 @@ impl PeersContext {
         if self.has_peer_at(&address) {
             return self.doorbell.record_caller_served(caller, clock::monotonic_now());
         }
-        let taken = self.doorbell.try_start_callback(caller, &self.node.key(), clock::monotonic_now());
+        let taken =
+            self.doorbell.try_start_callback(caller, &self.node.key(), clock::monotonic_now());
         let Some(is_first) = taken else { return };
         tracing::debug!(%caller, "calling back");
         if is_first {
@@ -455,7 +490,10 @@ impl PeersContext {
 
     /// A node that was found and not reached, while a page has no peer.
     pub(super) fn unreachable_node_problem(&self) -> Option<PeerProblem> {
-        let failed = self.doorbell.last_failed_address(clock::monotonic_now()).filter(|_| self.dht.has_page_without_peers());
+        let failed = self
+            .doorbell
+            .last_failed_address(clock::monotonic_now())
+            .filter(|_| self.dht.has_page_without_peers());
         failed.map(|address| diagnose_unreachable_node(address, &self.reachability()))
     }
 }
@@ -486,7 +524,8 @@ mod tests {
     fn announced_addresses_leave_capacity_for_friends() {
         let doorbell = DoorbellState::default();
         let at = |n: u32| SocketAddrV4::new((0xc000_0200 + n).into(), 31415);
-        let begun = (0..1000).filter(|n| doorbell.begin_rendezvous(at(*n), false, false, Tick(0)).is_some());
+        let begun = (0..1000)
+            .filter(|n| doorbell.begin_rendezvous(at(*n), false, false, Tick(0)).is_some());
         assert_eq!(begun.count(), MEETINGS_MAX);
         assert_eq!(doorbell.begin_rendezvous(at(5000), true, false, Tick(7)), Some(Tick(7)));
         assert_eq!(doorbell.begin_rendezvous(at(5000), true, false, Tick(8)), None);
@@ -514,8 +553,11 @@ mod tests {
         assert_eq!(doorbell.last_failed_address(Tick(5)), None);
 
         let said = |is_reachable, router_kind| {
-            diagnose_unreachable_node(at, &Reachability { address: None, is_reachable, router_kind, port: 4242 })
-                .to_string()
+            diagnose_unreachable_node(
+                at,
+                &Reachability { address: None, is_reachable, router_kind, port: 4242 },
+            )
+            .to_string()
         };
         for (router_kind, cause) in
             [(RouterKind::Router, "its router"), (RouterKind::SymmetricRouter, "this router")]
@@ -540,13 +582,20 @@ mod tests {
         for now in (0..6 * 3_600_000).step_by(15_000) {
             calls += usize::from(doorbell.try_start_callback(at(0), &own, Tick(now)).is_some());
             meetings += usize::from(
-                doorbell.begin_rendezvous(at(0), true, false, Tick(now)).is_some() && now > 3_600_000,
+                doorbell.begin_rendezvous(at(0), true, false, Tick(now)).is_some()
+                    && now > 3_600_000,
             );
             doorbell.end_rendezvous(at(0), false);
         }
-        assert!(calls <= 6 * (CALLBACKS_BEFORE_BACKOFF + 4) && meetings <= 20, "{calls} {meetings}");
+        assert!(
+            calls <= 6 * (CALLBACKS_BEFORE_BACKOFF + 4) && meetings <= 20,
+            "{calls} {meetings}"
+        );
         let now = 6 * 3_600_000;
-        assert!(doorbell.begin_rendezvous(at(0), true, true, Tick(now)).is_some(), "a person does not wait");
+        assert!(
+            doorbell.begin_rendezvous(at(0), true, true, Tick(now)).is_some(),
+            "a person does not wait"
+        );
         let flood =
             (1..1000).filter(|n| doorbell.try_start_callback(at(*n), &own, Tick(now)).is_some());
         assert!((1..=INTRODUCTIONS_PER_PEER).contains(&(flood.count() as u64)));

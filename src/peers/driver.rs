@@ -15,9 +15,10 @@ use std::{
 use super::{
     PeersContext,
     calls::{self, ConnectionObserver},
+    current_moment,
     engine_request::EngineRequest,
     known_peers::load_address_book,
-    current_moment, page_beacons,
+    page_beacons,
     queue::EngineJob,
     search_log::SearchLog,
     wanted::FetchReason,
@@ -31,7 +32,7 @@ use crate::{
         INTRODUCTIONS_KEPT, MACHINE_REST,
     },
     runtime::panic_message,
-    sync::{Book, Event, Input, Output, Pace, SyncEngine, LookupTerms, Wish},
+    sync::{Book, Event, Input, LookupTerms, Output, Pace, SyncEngine, Wish},
     time::Tick,
 };
 
@@ -188,7 +189,10 @@ impl SyncDriver {
 
     /// Makes the engine's lookups follow the table of wanted pages.
     fn update_lookups(&mut self, now: Tick) {
-        let changes = self.shared.lock_wanted_pages().take_lookup_changes(&|page| self.engine.fetched_bytes(page), now);
+        let changes = self
+            .shared
+            .lock_wanted_pages()
+            .take_lookup_changes(&|page| self.engine.fetched_bytes(page), now);
         for (page, terms) in changes {
             match terms {
                 Some(terms) => self.start_page_lookup(page, terms),
@@ -235,7 +239,9 @@ impl SyncDriver {
 
         // The user's choice of the whole page lifts the size limit of pages for queries.
         if terms.is_queried && self.shared.node.light_choice(&page) == Some(false) {
-            terms.merge(&FetchReason::Chosen.demand_for_page(Lacking { page, name: name.clone() }).terms);
+            terms.merge(
+                &FetchReason::Chosen.demand_for_page(Lacking { page, name: name.clone() }).terms,
+            );
         }
         // The limit of a tree's page changes with each page that arrives.
         let is_new = !self.engine.is_page_arriving(&page);
@@ -302,7 +308,10 @@ impl SyncDriver {
 
     fn restart_engine(&mut self) {
         let arriving = std::mem::take(&mut self.arriving);
-        *self = SyncDriver { arriving, ..SyncDriver::new(&self.shared, load_address_book(&self.shared.node)) };
+        *self = SyncDriver {
+            arriving,
+            ..SyncDriver::new(&self.shared, load_address_book(&self.shared.node))
+        };
         self.apply_all_policies();
         self.shared.queue.push_unlimited(EngineJob::FindParents);
 

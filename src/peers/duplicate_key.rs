@@ -123,7 +123,8 @@ impl DuplicateKeyDetector {
 
     /// All current warnings.
     pub(crate) fn warnings(&self, ticks: Tick) -> Vec<PeerProblem> {
-        let others = self.others.iter().filter_map(|(key, origins)| origins.duplicate_warning(key, ticks));
+        let others =
+            self.others.iter().filter_map(|(key, origins)| origins.duplicate_warning(key, ticks));
         self.own_warning(ticks).into_iter().chain(others.take(DOUBLES_TOLD)).collect()
     }
 
@@ -204,7 +205,8 @@ mod tests {
         let check = |n, expires, expect: bool| {
             let mut keys = DuplicateKeyDetector::default();
             keys.on_own_beacon_signed(&beacon(1, NOW + 1000));
-            let warning = keys.on_own_key_beacon_received(&beacon(n, expires), Timestamp(NOW), Tick(0));
+            let warning =
+                keys.on_own_key_beacon_received(&beacon(n, expires), Timestamp(NOW), Tick(0));
             assert_eq!(warning.is_some(), expect, "{n} {expires}");
             assert_eq!(keys.warnings(Tick(0)).len(), usize::from(expect));
         };
@@ -221,16 +223,24 @@ mod tests {
     fn a_duplicate_is_logged_once_and_shown_until_gone() {
         let mut keys = DuplicateKeyDetector::default();
         keys.on_own_beacon_signed(&beacon(1, NOW));
-        let warning = keys.on_own_key_beacon_received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(0)).unwrap();
+        let warning =
+            keys.on_own_key_beacon_received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(0)).unwrap();
         assert_eq!(warning, PeerProblem::OwnKeyUsedTwice { at: Some(at(2)) });
         // The duplicate is still noticed after this node has signed a newer beacon.
         keys.on_own_beacon_signed(&beacon(1, NOW + 2));
         let almost = later() - 1;
-        assert_eq!(keys.on_own_key_beacon_received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(almost)), None);
+        assert_eq!(
+            keys.on_own_key_beacon_received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(almost)),
+            None
+        );
         assert_eq!(keys.warnings(Tick(almost + almost)).len(), 1);
         assert!(keys.warnings(Tick(almost + later())).is_empty(), "it was stopped");
         assert_eq!(
-            keys.on_own_key_beacon_received(&beacon(2, NOW + 1), Timestamp(NOW), Tick(almost + later())),
+            keys.on_own_key_beacon_received(
+                &beacon(2, NOW + 1),
+                Timestamp(NOW),
+                Tick(almost + later())
+            ),
             None
         );
     }
@@ -238,7 +248,9 @@ mod tests {
     #[test]
     fn repeatedly_replaced_connections_are_a_duplicate() {
         let mut keys = DuplicateKeyDetector::default();
-        let warnings = (0..4).filter_map(|n| keys.on_connection_replaced(Tick(n * 30_000))).collect::<Vec<_>>();
+        let warnings = (0..4)
+            .filter_map(|n| keys.on_connection_replaced(Tick(n * 30_000)))
+            .collect::<Vec<_>>();
         assert_eq!(warnings.len(), 1, "{warnings:?}");
         let mut rarely = DuplicateKeyDetector::default();
         assert!((0..4).all(|n| rarely.on_connection_replaced(Tick(n * later())).is_none()));

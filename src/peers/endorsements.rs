@@ -9,7 +9,7 @@ use std::{
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
-use super::{PeersService, PeersContext, ability::RequestFamily, lock};
+use super::{PeersContext, PeersService, ability::RequestFamily, lock};
 use crate::{
     clock,
     dns::{Fetch as _, Lacking},
@@ -17,7 +17,7 @@ use crate::{
     key::PublicKey,
     limits::{ASK_PATIENCE, JOIN_LOOKED_EVERY, PEERS_LOOK_PATIENCE},
     runtime::spawn_blocking,
-    sync::endorsements::{RESPONSE_BYTES_MAX, EndorsementsRequest},
+    sync::endorsements::{EndorsementsRequest, RESPONSE_BYTES_MAX},
     time::Tick,
 };
 
@@ -62,14 +62,21 @@ impl PeersService {
     pub(crate) fn refresh_endorsements(&self) {
         for page in self.shared.node.anchored_light_copies() {
             let request = self.shared.node.endorsements_request(page);
-            let pause = if request.is_unconditional { STATUS_ROUND_INTERVAL } else { COMMAND_ROUND_INTERVAL };
+            let pause = if request.is_unconditional {
+                STATUS_ROUND_INTERVAL
+            } else {
+                COMMAND_ROUND_INTERVAL
+            };
             self.start_request_round(request, pause);
         }
     }
 
     /// Asks for all endorsements on a light copy, and waits a moment for the responses.
     pub(crate) fn fetch_endorsements(&self, page: Id) {
-        let ended = self.start_request_round(EndorsementsRequest { page, is_unconditional: true }, COMMAND_ROUND_INTERVAL);
+        let ended = self.start_request_round(
+            EndorsementsRequest { page, is_unconditional: true },
+            COMMAND_ROUND_INTERVAL,
+        );
         let _ = ended.recv_timeout(USER_WAIT_TIMEOUT);
     }
 
@@ -82,7 +89,11 @@ impl PeersService {
     }
 
     /// The channel closes when the last request ends.
-    fn start_request_round(&self, request: EndorsementsRequest, pause: Duration) -> mpsc::Receiver<()> {
+    fn start_request_round(
+        &self,
+        request: EndorsementsRequest,
+        pause: Duration,
+    ) -> mpsc::Receiver<()> {
         let (running, ended) = mpsc::channel();
         for peer in self.peers_for_round((request.page, request.is_unconditional), pause) {
             let shared = self.shared.clone();
@@ -103,10 +114,12 @@ impl PeersService {
 
         let (page, _) = round;
         let copy = self.shared.node.light_copy(&page);
-        let signers: Vec<PublicKey> = copy.iter().flat_map(|copy| copy.seal.signing_nodes()).collect();
+        let signers: Vec<PublicKey> =
+            copy.iter().flat_map(|copy| copy.seal.signing_nodes()).collect();
         let progress = self.progress(&page).into_iter();
 
-        let mut peers: Vec<PublicKey> = progress.flat_map(|progress| progress.peers).map(|peer| peer.key).collect();
+        let mut peers: Vec<PublicKey> =
+            progress.flat_map(|progress| progress.peers).map(|peer| peer.key).collect();
         peers.sort_by_key(|peer| !signers.contains(peer));
         peers.truncate(PEERS_PER_ROUND_MAX);
         peers
@@ -148,7 +161,9 @@ impl PeersContext {
 
         let pages = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             pages.retain(|page| {
-                engine.progress(page).is_some_and(|progress| progress.peers.iter().any(|page_peer| page_peer.key == peer))
+                engine.progress(page).is_some_and(|progress| {
+                    progress.peers.iter().any(|page_peer| page_peer.key == peer)
+                })
             });
             pages
         });
@@ -192,10 +207,14 @@ impl PeersContext {
     /// The peers of a light copy, first its signers.
     fn peers_to_search(&self, page: Id) -> Vec<PublicKey> {
         let copy = self.node.light_copy(&page);
-        let signers: Vec<PublicKey> = copy.iter().flat_map(|copy| copy.seal.signing_nodes()).collect();
+        let signers: Vec<PublicKey> =
+            copy.iter().flat_map(|copy| copy.seal.signing_nodes()).collect();
         let peers = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             let progress = engine.progress(&page).into_iter();
-            progress.flat_map(|progress| progress.peers).map(|peer| peer.key).collect::<Vec<PublicKey>>()
+            progress
+                .flat_map(|progress| progress.peers)
+                .map(|peer| peer.key)
+                .collect::<Vec<PublicKey>>()
         });
 
         let mut peers = peers.unwrap_or_default();
@@ -206,12 +225,18 @@ impl PeersContext {
 
     async fn request_endorsements(&self, peer: PublicKey, request: EndorsementsRequest) {
         let family = RequestFamily::Endorsements;
-        let asked =
-            self.request_if_supported(&peer, family, request.encode(), RESPONSE_BYTES_MAX, ASK_PATIENCE);
+        let asked = self.request_if_supported(
+            &peer,
+            family,
+            request.encode(),
+            RESPONSE_BYTES_MAX,
+            ASK_PATIENCE,
+        );
         let Some(response) = asked.await else { return };
 
         let node = self.node.clone();
         // Fails only while the daemon stops.
-        let _ = spawn_blocking(move || node.on_endorsements_response(&request.page, &response)).await;
+        let _ =
+            spawn_blocking(move || node.on_endorsements_response(&request.page, &response)).await;
     }
 }

@@ -76,7 +76,9 @@ impl EngineRequest {
         {
             Ok(response)
         } else {
-            network.request_with_progress(&peer, bytes, answer_bytes_max, patience, on_progress).await
+            network
+                .request_with_progress(&peer, bytes, answer_bytes_max, patience, on_progress)
+                .await
         };
         if let Ok(response) = &answer {
             // benches/light.py counts round trips by this line.

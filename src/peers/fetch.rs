@@ -5,7 +5,7 @@ use std::{pin::pin, time::Duration};
 use tokio::time::timeout;
 
 use super::{
-    PeersService, PeersContext, lock,
+    PeersContext, PeersService, lock,
     wanted::{FetchReason, selection},
 };
 use crate::{
@@ -120,9 +120,11 @@ impl PeersService {
     /// Fetches a successor for a person who waits. Returns whether it is stored after some seconds.
     pub(crate) fn fetch_successor(&self, old: &Page, successor: Id) -> bool {
         let shared = &self.shared;
-        let demand =
-            selection::successor_demand(old, successor).with_size_limit(successor_size_limit(old).max(ASKED_PAGE_BYTES_MAX));
-        shared.update_wanted_pages(|wanted| wanted.request_urgently(FetchReason::Comparison, demand, clock::monotonic_now()));
+        let demand = selection::successor_demand(old, successor)
+            .with_size_limit(successor_size_limit(old).max(ASKED_PAGE_BYTES_MAX));
+        shared.update_wanted_pages(|wanted| {
+            wanted.request_urgently(FetchReason::Comparison, demand, clock::monotonic_now())
+        });
 
         let deadline = clock::monotonic_now() + JOIN_PATIENCE;
         let is_stored = || shared.node.page(&successor).is_some();
@@ -165,13 +167,16 @@ impl PeersService {
                 return Ok(JoinProgress::Delayed { trusted_as: Some(lacking.name.clone()), cause });
             }
             let fetched = self.progress(&lacking.page).filter(|progress| progress.is_snapshot);
-            let (done, total) = fetched.map_or((0, 0), |fetched| (fetched.fetched_thousandths, 1000));
+            let (done, total) =
+                fetched.map_or((0, 0), |fetched| (fetched.fetched_thousandths, 1000));
             progress("fetching", done.into(), total);
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
         Ok(match self.running_fetch_progress(&lacking.page) {
             running @ FetchProgress::Running { .. } => JoinProgress::Running(running),
-            progress => JoinProgress::Wanted { progress, unreached: shared.connectivity_problems().pop() },
+            progress => {
+                JoinProgress::Wanted { progress, unreached: shared.connectivity_problems().pop() }
+            }
         })
     }
 
@@ -191,7 +196,10 @@ impl PeersService {
 
     /// Ends the user's reasons to fetch a page. Unless another page needs it, no fetch is running when this returns.
     pub fn cancel_fetch(&self, page: &Id) {
-        self.shared.lock_wanted_pages().remove_reasons(page, &[FetchReason::Chosen, FetchReason::Comparison, FetchReason::Query]);
+        self.shared.lock_wanted_pages().remove_reasons(
+            page,
+            &[FetchReason::Chosen, FetchReason::Comparison, FetchReason::Query],
+        );
         self.shared.queue.push_input(Input::Wake);
         self.shared.clear_fetch_failure(page);
 
@@ -204,7 +212,9 @@ impl PeersService {
     pub fn fetch_progress(&self, page: &Id) -> FetchProgress {
         let given_up = self.shared.engine_status().given_up.get(page).cloned();
         let given_up = given_up.map(|cause| FetchProgress::Failed { cause, is_retried: false });
-        given_up.or_else(|| self.fetch_delay(page)).unwrap_or_else(|| self.running_fetch_progress(page))
+        given_up
+            .or_else(|| self.fetch_delay(page))
+            .unwrap_or_else(|| self.running_fetch_progress(page))
     }
 
     /// Why a wanted page is not stored yet, although peers have it.
@@ -225,7 +235,9 @@ impl PeersService {
             _ if let Some(problem) = unproved => {
                 FetchProgress::Failed { cause: problem.to_string(), is_retried: false }
             }
-            _ if self.shared.refused_send_problem(|_| true).is_some() => FetchProgress::SendsRefused,
+            _ if self.shared.refused_send_problem(|_| true).is_some() => {
+                FetchProgress::SendsRefused
+            }
             _ if self.is_ipv6_only_without_peers() => FetchProgress::NoIpv4,
             _ => FetchProgress::NoSource {
                 connected: self.stats().connected,
@@ -245,7 +257,9 @@ impl PeersService {
             return pages;
         }
         let found = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
-            pages.retain(|page| engine.progress(page).is_none_or(|progress| progress.peers.is_empty()));
+            pages.retain(|page| {
+                engine.progress(page).is_none_or(|progress| progress.peers.is_empty())
+            });
             pages
         });
         found.unwrap_or_default()

@@ -10,7 +10,7 @@ use std::{
 
 use tokio::{task::JoinSet, time::timeout};
 
-use super::{PeersService, PeersContext, lock};
+use super::{PeersContext, PeersService, lock};
 use crate::{
     beacon::{Beacon, beacons_of_link},
     clock,
@@ -93,8 +93,9 @@ impl PeersService {
     /// Looks up the names of the first linked pages, and waits a moment for the results.
     pub(crate) fn look_up_page_names(&self, links: Vec<PageLink>, purpose: LookupPurpose) {
         let now = clock::monotonic_now();
-        let is_due =
-            |link: &PageLink| lock(&self.shared.genesis_lookups).try_start_lookup(link.page, purpose, now);
+        let is_due = |link: &PageLink| {
+            lock(&self.shared.genesis_lookups).try_start_lookup(link.page, purpose, now)
+        };
         // The channel closes when the last lookup ends.
         let (running, ended) = mpsc::channel::<()>();
 
@@ -115,7 +116,12 @@ impl PeersService {
 }
 
 impl PeersContext {
-    async fn look_up_page_name(self: Arc<Self>, page: Id, hosts: Vec<Beacon>, purpose: LookupPurpose) {
+    async fn look_up_page_name(
+        self: Arc<Self>,
+        page: Id,
+        hosts: Vec<Beacon>,
+        purpose: LookupPurpose,
+    ) {
         let mut requests = JoinSet::new();
 
         let connected = self.connected_peers().into_iter();
@@ -151,7 +157,8 @@ impl PeersContext {
 
     async fn request_page_name(self: Arc<Self>, peer: PublicKey, page: Id) -> Option<Name> {
         let request = Request::Genesis(page);
-        let answer = self.network()?.ask(&peer, request.encode(), GENESIS_BYTES_MAX, LOOKUP_TIMEOUT).await;
+        let answer =
+            self.network()?.ask(&peer, request.encode(), GENESIS_BYTES_MAX, LOOKUP_TIMEOUT).await;
 
         let item = request.read_items(&answer.ok()?).ok()?.pop()?;
         let genesis = Genesis::decode(&item.0).ok()?;

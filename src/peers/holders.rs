@@ -46,7 +46,8 @@ impl PeersContext {
             } else if !self.dial_more_holders(content, &mut called).await {
                 // All have been called. The next round begins later.
                 called.clear();
-                pause = Backoff::new(CONTENT_ASKED_EVERY, HOLDER_SEARCH_PAUSE_MAX).next_delay(pause);
+                pause =
+                    Backoff::new(CONTENT_ASKED_EVERY, HOLDER_SEARCH_PAUSE_MAX).next_delay(pause);
                 sleep(pause).await;
             }
             sleep(CONTENT_ASKED_EVERY).await;
@@ -54,7 +55,11 @@ impl PeersContext {
     }
 
     /// Calls some nodes that were not `called` yet. False: there are none.
-    async fn dial_more_holders(self: &Arc<Self>, content: Id, called: &mut BTreeSet<PublicKey>) -> bool {
+    async fn dial_more_holders(
+        self: &Arc<Self>,
+        content: Id,
+        called: &mut BTreeSet<PublicKey>,
+    ) -> bool {
         let shared = self.clone();
         let (mut holders, sources) =
             spawn_blocking(move || shared.hosts_for_content(&content)).await.unwrap_or_default();
@@ -82,7 +87,8 @@ impl PeersContext {
         for held in pages.iter().take(HOLDER_SEARCH_SOURCES) {
             let id = held.page().id();
             let beacons = Replica::beacons(&*self.node, &id).into_iter();
-            let mut beacons: BTreeMap<_, _> = beacons.map(|beacon| (beacon.key(), beacon)).collect_tree();
+            let mut beacons: BTreeMap<_, _> =
+                beacons.map(|beacon| (beacon.key(), beacon)).collect_tree();
             holders.extend(hosts(held).into_iter().map(|key| (key, beacons.remove(&key))));
             let following = reports.iter().flatten().filter(|report| report.pages.contains(&id));
             sources.extend(following.take(HOLDER_SEARCH_SOURCES).map(|report| (report.key, id)));

@@ -23,7 +23,10 @@ use crate::{
     network::{ConnectError, Peer, PeerLook},
     sync::{
         How,
-        introduction::{ANSWER_BYTES_MAX, IntroducedNode, IntroductionLimiter, IntroductionRequest, DialStep, ConnectionPath, IntroductionTarget},
+        introduction::{
+            ANSWER_BYTES_MAX, ConnectionPath, DialStep, IntroducedNode, IntroductionLimiter,
+            IntroductionRequest, IntroductionTarget,
+        },
     },
 };
 
@@ -76,7 +79,9 @@ impl PeersContext {
         direct_timeout: Duration,
     ) -> Result<Peer, ConnectError> {
         let shared = self.me.upgrade().ok_or(ConnectError::Closed)?;
-        if let Some(peer) = key.and_then(|key| self.find_direct_or_relayed_peer(&IntroductionTarget::Key(key))) {
+        if let Some(peer) =
+            key.and_then(|key| self.find_direct_or_relayed_peer(&IntroductionTarget::Key(key)))
+        {
             return Ok(peer);
         }
         if kept < INTRODUCTIONS_KEPT {
@@ -90,7 +95,9 @@ impl PeersContext {
             Some(Ok(Err(ConnectError::Oneself(_)))) => key.is_none(),
             _ => false,
         };
-        let who = key.map(IntroductionTarget::Key).or_else(|| addresses.first().copied().map(IntroductionTarget::At));
+        let who = key
+            .map(IntroductionTarget::Key)
+            .or_else(|| addresses.first().copied().map(IntroductionTarget::At));
         if let Some(who) = who.filter(|_| !is_settled)
             && let Some(peer) = self.introduce_with_reserve(&who, kept).await
         {
@@ -125,13 +132,18 @@ impl PeersContext {
     }
 
     /// Tries to replace a relay or a stream by UDP: at these addresses, and for a relay also by an introduction (N11).
-    pub(super) async fn try_upgrade_to_udp(self: Arc<Self>, key: PublicKey, addresses: Vec<SocketAddr>) {
+    pub(super) async fn try_upgrade_to_udp(
+        self: Arc<Self>,
+        key: PublicKey,
+        addresses: Vec<SocketAddr>,
+    ) {
         if !self.settings.has_udp() {
             return;
         }
 
         let who = IntroductionTarget::Key(key);
-        let is_relayed = || self.find_direct_or_relayed_peer(&who).is_some_and(|peer| peer.is_relayed());
+        let is_relayed =
+            || self.find_direct_or_relayed_peer(&who).is_some_and(|peer| peer.is_relayed());
         while is_relayed() && !self.take_introduction_permit(INTRODUCTIONS_KEPT) {
             sleep(INTRODUCTIONS_PER_PEER_EVERY).await;
         }
@@ -159,7 +171,11 @@ impl PeersContext {
     }
 
     /// Asks the neighbours for a node, and calls it. `may_relay`: a relay is tried after the first failure.
-    async fn connect_via_neighbours(&self, who: &IntroductionTarget, mut may_relay: bool) -> Option<Peer> {
+    async fn connect_via_neighbours(
+        &self,
+        who: &IntroductionTarget,
+        mut may_relay: bool,
+    ) -> Option<Peer> {
         let mut neighbours = self.directly_connected_peers().into_iter();
         let request = IntroductionRequest::Meet(*who).encode();
         let mut asking = JoinSet::new();
@@ -182,7 +198,8 @@ impl PeersContext {
             if !is_meant || !self.may_connect(&key) {
                 continue;
             }
-            if !called.contains(&found.address) && self.may_dial_introduced_node(&neighbour, &found) {
+            if !called.contains(&found.address) && self.may_dial_introduced_node(&neighbour, &found)
+            {
                 tracing::debug!(node = %found.key, by = %neighbour.key, "introduced");
                 called.push(found.address);
                 if let Some(peer) = self.dial_introduced_node(&neighbour.key, found).await {
@@ -205,17 +222,25 @@ impl PeersContext {
     ) -> Option<(PeerLook, IntroducedNode)> {
         let family = RequestFamily::Meeting;
         let patience = INTRODUCTION_PATIENCE;
-        let answer = self.request_if_supported(neighbour, family, request, ANSWER_BYTES_MAX, patience).await?;
+        let answer = self
+            .request_if_supported(neighbour, family, request, ANSWER_BYTES_MAX, patience)
+            .await?;
         let found = IntroducedNode::decode_response(&answer)?;
         Some((self.find_direct_peer_matching(|look| look.key == *neighbour)?, found))
     }
 
     /// Calls an introduced node until it is connected, by a call of this side or of the other.
-    async fn dial_introduced_node(&self, neighbour: &PublicKey, node: IntroducedNode) -> Option<Peer> {
+    async fn dial_introduced_node(
+        &self,
+        neighbour: &PublicKey,
+        node: IntroducedNode,
+    ) -> Option<Peer> {
         let IntroducedNode { key, beacon, address } = node;
         if let Some(beacon) = beacon {
             let introducer = Some(*neighbour);
-            self.queue.try_push_closure(move |engine| engine.add_beacon_to_book(&beacon, How::Exchange, introducer));
+            self.queue.try_push_closure(move |engine| {
+                engine.add_beacon_to_book(&beacon, How::Exchange, introducer)
+            });
         }
         // Both sides open their routers before an ordinary packet of the other side arrives (D8).
         if let Some(public) = as_public_ipv4(address)
@@ -225,7 +250,8 @@ impl PeersContext {
         }
         let mut joined = self.introductions.joined.subscribe();
         let mut has_called = false;
-        let mut calls = lock(&self.introductions.wanted).start_dialling(&key, clock::monotonic_now());
+        let mut calls =
+            lock(&self.introductions.wanted).start_dialling(&key, clock::monotonic_now());
         loop {
             joined.borrow_and_update();
             if let Some(peer) = self.find_direct_peer(&IntroductionTarget::Key(key)) {
@@ -233,7 +259,11 @@ impl PeersContext {
             }
             match calls.next_step(clock::monotonic_now()) {
                 // A relayed peer is in no hurry, and QUIC repeats the first call's packets.
-                DialStep::Call if has_called && self.find_direct_or_relayed_peer(&IntroductionTarget::Key(key)).is_some() => {}
+                DialStep::Call
+                    if has_called
+                        && self
+                            .find_direct_or_relayed_peer(&IntroductionTarget::Key(key))
+                            .is_some() => {}
                 DialStep::Call => {
                     has_called = true;
                     let network = self.network()?.clone();
@@ -263,7 +293,11 @@ impl PeersContext {
     }
 
     /// Answers a request for an introduction. `None` if it is malformed.
-    pub(super) fn answer_introduction_request(&self, peer: &PublicKey, request: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn answer_introduction_request(
+        &self,
+        peer: &PublicKey,
+        request: &[u8],
+    ) -> Option<Vec<u8>> {
         let introduced = match IntroductionRequest::decode(request)? {
             IntroductionRequest::Meet(who) => self.make_introduction(peer, &who),
             IntroductionRequest::Call(node) => {
@@ -275,12 +309,18 @@ impl PeersContext {
     }
 
     /// Introduces two connected peers to each other.
-    fn make_introduction(&self, asking: &PublicKey, who: &IntroductionTarget) -> Option<IntroducedNode> {
+    fn make_introduction(
+        &self,
+        asking: &PublicKey,
+        who: &IntroductionTarget,
+    ) -> Option<IntroducedNode> {
         if !lock(&self.introductions.made).try_acquire(asking, 0, clock::monotonic_now()) {
             return None;
         }
         let able = self.peers_supporting(RequestFamily::Meeting);
-        let exact = self.find_direct_peer_matching(|look| who.matches(&look.key, look.address) && look.key != *asking);
+        let exact = self.find_direct_peer_matching(|look| {
+            who.matches(&look.key, look.address) && look.key != *asking
+        });
         let wanted = exact.or_else(|| self.only_peer_at_public_ip(who));
         let wanted = wanted.filter(|look| look.key != *asking && able.contains(&look.key))?;
         let asking = self.find_direct_peer_matching(|look| look.key == *asking)?;
@@ -309,13 +349,22 @@ impl PeersContext {
 
     /// Calls a node that a neighbour has introduced, at the same time as that node calls this one.
     fn receive_introduction(&self, neighbour: &PublicKey, node: IntroducedNode) {
-        let Some(neighbour) = self.find_direct_peer_matching(|look| look.key == *neighbour) else { return };
-        let may_take = || lock(&self.introductions.received).try_acquire(&neighbour.key, 0, clock::monotonic_now());
+        let Some(neighbour) = self.find_direct_peer_matching(|look| look.key == *neighbour) else {
+            return;
+        };
+        let may_take = || {
+            lock(&self.introductions.received).try_acquire(
+                &neighbour.key,
+                0,
+                clock::monotonic_now(),
+            )
+        };
         if let Some(shared) = self.me.upgrade()
             && self.may_dial_introduced_node(&neighbour, &node)
             && may_take()
         {
-            self.runtime.spawn(async move { shared.dial_introduced_node(&neighbour.key, node).await });
+            self.runtime
+                .spawn(async move { shared.dial_introduced_node(&neighbour.key, node).await });
         }
     }
 
@@ -357,8 +406,11 @@ impl PeersContext {
     }
 
     pub(super) fn find_direct_or_relayed_peer(&self, who: &IntroductionTarget) -> Option<Peer> {
-        let look =
-            self.network()?.peers().into_iter().find(|look| who.matches(&look.key, look.address))?;
+        let look = self
+            .network()?
+            .peers()
+            .into_iter()
+            .find(|look| who.matches(&look.key, look.address))?;
         Some(Peer { key: look.key, address: look.address, outbound: look.outbound })
     }
 

@@ -5,7 +5,9 @@ use crate::{
     beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::InvitationTicket},
     clock,
     id::Id,
-    limits::{INVITATION_INTRODUCER_TIMEOUT, INVITATION_ADDRESS_TIMEOUT, JOIN_LOOKED_EVERY, MEETINGS_MAX},
+    limits::{
+        INVITATION_ADDRESS_TIMEOUT, INVITATION_INTRODUCER_TIMEOUT, JOIN_LOOKED_EVERY, MEETINGS_MAX,
+    },
     node::dht_memory::AcceptedInvitation,
     sync::{How, Input},
     time::Timestamp,
@@ -17,9 +19,15 @@ impl PeersService {
         let shared = &self.shared;
         let is_reachable = || shared.reachability().is_reachable == Some(true);
         // Introducers are found a moment after the DHT is joined, if there are any.
-        let patience =
-            || if shared.dht.is_joined() { INVITATION_INTRODUCER_TIMEOUT } else { INVITATION_ADDRESS_TIMEOUT };
-        let is_waiting = || shared.dht.is_bootstrapping(patience()) || shared.is_bootstrapping_ipv6();
+        let patience = || {
+            if shared.dht.is_joined() {
+                INVITATION_INTRODUCER_TIMEOUT
+            } else {
+                INVITATION_ADDRESS_TIMEOUT
+            }
+        };
+        let is_waiting =
+            || shared.dht.is_bootstrapping(patience()) || shared.is_bootstrapping_ipv6();
         while is_waiting() && !is_reachable() && shared.introducers().is_empty() {
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }
@@ -37,7 +45,11 @@ impl PeersService {
     }
 
     /// Begins to meet the node that invited, in the background. False: the DHT cannot help with that.
-    pub(crate) fn accept_invitation(&self, invitation: &Invitation, hints: ConnectionHints) -> bool {
+    pub(crate) fn accept_invitation(
+        &self,
+        invitation: &Invitation,
+        hints: ConnectionHints,
+    ) -> bool {
         let shared = self.shared.clone();
         let beacon = invitation.beacon.clone().filter(|beacon| beacon.key() != shared.node.key());
         let inviter = beacon.as_ref().map(Beacon::key);

@@ -32,12 +32,14 @@ impl PeersContext {
         engine.enable_dial_actions();
         engine.set_inbound_capacity(self.settings.inbound_limit());
 
-        *engine.web_addresses_mut() = WebAddressBook::decode(&self.node.store.load(files::WEB_ADDRESSES));
+        *engine.web_addresses_mut() =
+            WebAddressBook::decode(&self.node.store.load(files::WEB_ADDRESSES));
         for address in self.web.configured_addresses() {
             engine.web_addresses_mut().add(address, WebAddressSource::User);
         }
 
-        *engine.handed().link_hosts() = LinkedPageHosts::decode(&self.node.store.load(files::LINK_HOSTS));
+        *engine.handed().link_hosts() =
+            LinkedPageHosts::decode(&self.node.store.load(files::LINK_HOSTS));
         engine
     }
 

@@ -9,7 +9,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     runtime::spawn_blocking,
-    sync::last_heard::{RESPONSE_BYTES_MAX, LastSeenRequest},
+    sync::last_heard::{LastSeenRequest, RESPONSE_BYTES_MAX},
 };
 
 /// Asks the connected peers at long intervals. New peers are asked when they connect.
@@ -38,12 +38,18 @@ impl PeersContext {
         for request in requests.unwrap_or_default() {
             let family = RequestFamily::LastHeard;
             let bytes = request.encode();
-            let asked =
-                self.request_if_supported(&peer, family, bytes, RESPONSE_BYTES_MAX, INTRODUCTION_PATIENCE);
+            let asked = self.request_if_supported(
+                &peer,
+                family,
+                bytes,
+                RESPONSE_BYTES_MAX,
+                INTRODUCTION_PATIENCE,
+            );
             let Some(response) = asked.await else { return };
             let node = self.node.clone();
             // Fails only while the daemon stops.
-            let _ = spawn_blocking(move || node.on_last_seen_response(&request.page, &response)).await;
+            let _ =
+                spawn_blocking(move || node.on_last_seen_response(&request.page, &response)).await;
         }
     }
 

@@ -9,13 +9,14 @@ use std::{
 
 use tokio::{sync::Semaphore, time::timeout};
 
-use super::{PeersService, PeersContext, lock};
+use super::{PeersContext, PeersService, lock};
 use crate::{
     clock,
     dns::{Lacking, PageView, View},
     id::Id,
     limits::{
-        JOIN_PATIENCE, LIGHT_PENDING_NAMES_MAX, MISS_HOPE, MISS_PATIENCE, MISS_SOUGHT, MISS_WAITING_MAX,
+        JOIN_PATIENCE, LIGHT_PENDING_NAMES_MAX, MISS_HOPE, MISS_PATIENCE, MISS_SOUGHT,
+        MISS_WAITING_MAX,
     },
     page::entry_key,
     sync::Pace,
@@ -83,7 +84,8 @@ impl PeersContext {
 
     /// Whether a peer can send buckets of a page. A node that has just started is still finding its peers.
     fn can_fetch_buckets(&self, page: &Id) -> bool {
-        lock(&self.buckets.served).contains(page) || clock::monotonic_now() < self.node.opened_at + MISS_HOPE
+        lock(&self.buckets.served).contains(page)
+            || clock::monotonic_now() < self.node.opened_at + MISS_HOPE
     }
 
     async fn wait_for_bucket_of_key(&self, page: &Id, key: &Id) {
@@ -113,7 +115,8 @@ impl PeersContext {
         }
         let is_within = |since: Tick, span: Duration| now < since + span;
         let mut requested = lock(&self.buckets.requested);
-        if !requested.get(&(page, key)).is_some_and(|request| is_within(request.first, MISS_SOUGHT)) {
+        if !requested.get(&(page, key)).is_some_and(|request| is_within(request.first, MISS_SOUGHT))
+        {
             requested.retain(|(page, key), request| {
                 is_within(request.first, MISS_SOUGHT) && is_bucket_missing(&view, page, key)
             });
@@ -121,8 +124,9 @@ impl PeersContext {
                 return false;
             }
         }
-        let request =
-            requested.entry((page, key)).or_insert(BucketRequestTimes { first: now, again_at: Tick::START });
+        let request = requested
+            .entry((page, key))
+            .or_insert(BucketRequestTimes { first: now, again_at: Tick::START });
         // The engine forgets the request if the copy is deleted and fetched again.
         if request.again_at <= now {
             request.again_at = now + MISS_PATIENCE;

@@ -17,8 +17,8 @@ use crate::{
     runtime::spawn_blocking,
     store::files,
     sync::{
-        HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, HostlessPage, PARTS_BYTES, SealSigners,
-        decode_proofs,
+        HeadsOutcome, HeadsRequest, HostlessPage, LadderFetch, LadderRequest, PARTS_BYTES,
+        SealSigners, decode_proofs,
         message::{CertificatesRequest, Request},
     },
 };
@@ -61,7 +61,9 @@ impl PeersContext {
     async fn check_hosting_claims(self: Arc<Self>, peer: PublicKey) {
         let handed = self.handed.load_full();
         loop {
-            let Some(page) = handed.link_hosts().next_check(&peer, clock::monotonic_now()) else { return };
+            let Some(page) = handed.link_hosts().next_check(&peer, clock::monotonic_now()) else {
+                return;
+            };
             let seal = self.check_hosting_claim(peer, page).await;
             tracing::debug!(%peer, page = %page.short(), has_served = seal.is_some(), "checked a claim to hold a linked page");
 
@@ -87,7 +89,13 @@ impl PeersContext {
     /// The ladder of a page. It is empty if it is too large for a check, and the peer then counts as a host without a seat.
     async fn request_ladder(&self, peer: &PublicKey, page: Id) -> Option<Vec<ChainProof>> {
         let ask = |request| {
-            self.request_if_supported(peer, RequestFamily::Ladders, request, CLAIM_CHECK_BYTES_MAX, ASK_PATIENCE)
+            self.request_if_supported(
+                peer,
+                RequestFamily::Ladders,
+                request,
+                CLAIM_CHECK_BYTES_MAX,
+                ASK_PATIENCE,
+            )
         };
 
         let heads = HeadsRequest { page, above: 0, through: Vec::new(), has_seats: false };
@@ -106,8 +114,10 @@ impl PeersContext {
         for _ in 0..CLAIM_CHECK_BYTES_MAX / PARTS_BYTES {
             let Some(request) = fetch.next_request() else { break };
             let response = ask(request).await?;
-            fetch =
-                spawn_blocking(move || fetch.on_response(&response).map(|()| fetch)).await.ok()?.ok()?;
+            fetch = spawn_blocking(move || fetch.on_response(&response).map(|()| fetch))
+                .await
+                .ok()?
+                .ok()?;
         }
         if !fetch.is_complete() {
             return Some(Vec::new());

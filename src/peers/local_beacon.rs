@@ -11,13 +11,13 @@ use std::{
 
 use tokio::time::sleep;
 
-use super::{PeersService, PeersContext, lock, port_mapping, sightings::DiscoveredNode};
+use super::{PeersContext, PeersService, lock, port_mapping, sightings::DiscoveredNode};
 use crate::{
     api::problem::PeerProblem,
     beacon::Beacon,
     clock,
     config::peers::Lan,
-    discovery::{self, Discovery, NetworkChanges, DefaultRoute, Sighting, dht::is_public},
+    discovery::{self, DefaultRoute, Discovery, NetworkChanges, Sighting, dht::is_public},
     hooks::Features,
     limits::*,
     node::hooks::NodeHooks,
@@ -99,7 +99,11 @@ impl PeersContext {
     /// beacon, once, so that the other node notices the duplicate too.
     fn check_for_duplicate_key(&self, beacon: &Beacon) {
         let now = clock::now();
-        let warning = lock(&self.duplicates).on_own_key_beacon_received(beacon, Timestamp(now), clock::monotonic_now());
+        let warning = lock(&self.duplicates).on_own_key_beacon_received(
+            beacon,
+            Timestamp(now),
+            clock::monotonic_now(),
+        );
         let Some(warning) = warning else { return };
         tracing::warn!("{warning}");
         let expires = (now + BEACON_LIFE.as_secs()).max(beacon.expires() + 1);
@@ -120,7 +124,11 @@ impl PeersContext {
     }
 
     /// Renews the beacon at intervals, and when the network, the port mapping or `public-address` changes.
-    pub(super) async fn maintain_beacon(self: Arc<Self>, mut network: NetworkChangeWatcher, lan: Lan) {
+    pub(super) async fn maintain_beacon(
+        self: Arc<Self>,
+        mut network: NetworkChangeWatcher,
+        lan: Lan,
+    ) {
         let mut router = self.subscribe_to_mapping();
         // Discovery needs a beacon, and a machine without any address has none.
         let mut is_discovering = lock(&self.discovery).is_some();
@@ -170,7 +178,9 @@ impl PeersContext {
             self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers()).unwrap_or_default();
         let reported = peers.iter().filter_map(|peer| peer.seen_as);
         let before = self.own_beacon();
-        self.renew_beacon_with_addresses(&self.addresses_for_beacon(&corroborated_addresses(reported)));
+        self.renew_beacon_with_addresses(
+            &self.addresses_for_beacon(&corroborated_addresses(reported)),
+        );
         // A pass of the follower wakes three threads, so it is skipped if it can change nothing.
         if !peers.is_empty() || self.own_beacon() != before || !self.node.follower.is_idle() {
             self.node.follower.due.notify_one();

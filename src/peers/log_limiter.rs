@@ -36,14 +36,16 @@ mod tests {
     #[test]
     fn few_of_a_million_messages_are_logged() {
         let limiter = LogLimiter::default();
-        let logged = (0..1_000_000).filter_map(|_| limiter.count_and_check("garbage")).collect::<Vec<_>>();
+        let logged =
+            (0..1_000_000).filter_map(|_| limiter.count_and_check("garbage")).collect::<Vec<_>>();
         assert_eq!(logged[..3], [1, 2, 3]);
         assert!(
             logged.len() as u64 > COMPLAINTS_SAID && logged.len() as u64 <= COMPLAINTS_SAID + 20
         );
         assert_eq!(logged.last(), Some(&524_288));
         assert_eq!(limiter.count_and_check("silence"), Some(1));
-        let kinds = (0..1_000_000).filter(|n| limiter.count_and_check(&n.to_string()).is_some()).count();
+        let kinds =
+            (0..1_000_000).filter(|n| limiter.count_and_check(&n.to_string()).is_some()).count();
         assert!(kinds < COMPLAINTS_KINDS_MAX + 2 * COMPLAINTS_SAID as usize, "{kinds}");
         assert!(limiter.0.lock().unwrap().len() <= COMPLAINTS_KINDS_MAX + 1);
     }

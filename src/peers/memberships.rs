@@ -6,7 +6,7 @@ use std::{cmp::Reverse, collections::BTreeMap, sync::Mutex};
 
 use tokio::{task::JoinSet, time::timeout};
 
-use super::{PeersService, PeersContext, ability::RequestFamily, lock};
+use super::{PeersContext, PeersService, ability::RequestFamily, lock};
 use crate::{
     api::report::peers::OfferedPage,
     clock,
@@ -79,9 +79,9 @@ impl PeersContext {
                 let question = question.clone();
                 let keys = keys.to_vec();
                 // A task of its own: a late answer still shows whether the peer understands the question.
-                let asked = self
-                    .runtime
-                    .spawn(async move { shared.query_peer_for_memberships(&peer, &question, &keys).await });
+                let asked = self.runtime.spawn(async move {
+                    shared.query_peer_for_memberships(&peer, &question, &keys).await
+                });
                 asking.spawn(asked);
             }
         }
@@ -105,9 +105,12 @@ impl PeersContext {
         let family = RequestFamily::Membership;
         let patience = MEMBERSHIP_ANSWER_PATIENCE;
         let bytes = question.encode();
-        let answer = self.request_if_supported(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, patience);
+        let answer =
+            self.request_if_supported(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, patience);
         let found = answer.await.and_then(|answer| question.decode_response(&answer));
-        let named = |membership: Membership| Some((*keys.get(usize::from(membership.key))?, membership.page, membership.name));
+        let named = |membership: Membership| {
+            Some((*keys.get(usize::from(membership.key))?, membership.page, membership.name))
+        };
         let mut found: Vec<ReportedMembership> =
             found.into_iter().flatten().filter_map(named).collect();
         // A peer counts once for each.
@@ -117,7 +120,11 @@ impl PeersContext {
     }
 
     /// Answers a question. `None` if it is malformed.
-    pub(super) fn answer_membership_query(&self, peer: &PublicKey, question: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn answer_membership_query(
+        &self,
+        peer: &PublicKey,
+        question: &[u8],
+    ) -> Option<Vec<u8>> {
         let question = MembershipQuery::decode(question)?;
         if !lock(&self.memberships.0).try_acquire(peer, 0, clock::monotonic_now()) {
             return Some(membership::encode_response(&[]));

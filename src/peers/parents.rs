@@ -83,8 +83,9 @@ impl PeersContext {
 
     fn report_parent(self: &Arc<Self>, report: ParentReport, peers: &[PublicKey]) {
         let seating = self.node.lock_state().page(&report.page).map(|page| page.seating().clone());
-        let hosts =
-            peers.iter().filter(|peer| seating.as_ref().is_some_and(|seating| seating.includes_node(peer)));
+        let hosts = peers
+            .iter()
+            .filter(|peer| seating.as_ref().is_some_and(|seating| seating.includes_node(peer)));
 
         let mut sent = lock(&self.parent_reports.sent);
         for peer in hosts {
@@ -93,7 +94,8 @@ impl PeersContext {
                 continue;
             }
 
-            let task = self.runtime.spawn(self.clone().send_parent_report(*peer, report)).abort_handle();
+            let task =
+                self.runtime.spawn(self.clone().send_parent_report(*peer, report)).abort_handle();
             if let Some((_, earlier)) = sent.insert(key, (report.parent, task)) {
                 earlier.abort();
             }

@@ -168,7 +168,8 @@ impl PeersContext {
     fn time_until_next_delivery(&self) -> Duration {
         let now = self.node.now();
         let due = outbox::next(&self.node, now).map(|due| due.saturating_sub(now));
-        let due = due.map_or(clock::time_until_next_multiple(PETITIONS_LOOKED_EVERY), Duration::from_secs);
+        let due = due
+            .map_or(clock::time_until_next_multiple(PETITIONS_LOOKED_EVERY), Duration::from_secs);
         due.clamp(PETITIONS_REST, PETITIONS_LOOKED_EVERY)
     }
 

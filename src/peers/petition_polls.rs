@@ -25,7 +25,9 @@ use crate::{
     sync::{
         message::{self, PetitionAnswer, PetitionStateRequest},
         outbox::Errand,
-        petition_stages::{IDS_MAX, RESPONSE_BYTES_MAX, StagesRequest, StagesResponse, PetitionStage},
+        petition_stages::{
+            IDS_MAX, PetitionStage, RESPONSE_BYTES_MAX, StagesRequest, StagesResponse,
+        },
     },
 };
 
@@ -68,8 +70,8 @@ impl PeersContext {
             let peers = self.connected_peers();
             let is_connected = |host: &PublicKey| peers.iter().any(|peer| peer.key == *host);
             for poll in &due {
-                let connects =
-                    round.is_multiple_of(ROUNDS_PER_CONNECT_ATTEMPT) && !poll.holders.iter().any(is_connected);
+                let connects = round.is_multiple_of(ROUNDS_PER_CONNECT_ATTEMPT)
+                    && !poll.holders.iter().any(is_connected);
                 for host in &poll.hosts {
                     if is_connected(host) || connects && poll.holders.contains(host) {
                         by_host.entry(*host).or_default().push(poll.clone());
@@ -113,7 +115,8 @@ impl PeersContext {
             if self.poll_page(host, &poll, &marks).await.is_none() {
                 let sent = poll.sent.iter().take(OLD_HOST_SENT_PETITIONS_MAX);
                 let newest = sent.chain(poll.received.iter().take(OLD_HOST_RECEIVED_PETITIONS_MAX));
-                self.request_petition_outcomes(host, poll.page.id(), newest.copied().collect()).await;
+                self.request_petition_outcomes(host, poll.page.id(), newest.copied().collect())
+                    .await;
             }
         }
     }
@@ -152,10 +155,12 @@ impl PeersContext {
         marks: &LastPollDigests,
     ) -> Option<()> {
         let page = poll.page.id();
-        let StagesResponse { mark, stages } = self.request_petition_stages(host, page, &poll.sent).await?;
+        let StagesResponse { mark, stages } =
+            self.request_petition_stages(host, page, &poll.sent).await?;
         let node = self.node.clone();
         let stages: Vec<(Id, PetitionStage)> = poll.sent.iter().copied().zip(stages).collect();
-        let changed = spawn_blocking(move || outbox::record_host_stages(&node, &page, &host, &stages)).await;
+        let changed =
+            spawn_blocking(move || outbox::record_host_stages(&node, &page, &host, &stages)).await;
         self.request_petition_outcomes(host, page, changed.unwrap_or_default()).await;
 
         let ids = poll.received.iter().chain([&mark]);
@@ -166,7 +171,8 @@ impl PeersContext {
         }
         let stages = self.request_petition_stages(host, page, &poll.received).await?.stages;
         let decided = poll.received.iter().zip(stages);
-        let decided = decided.filter(|(_, stage)| *stage == PetitionStage::Refused || stage.is_proposed());
+        let decided =
+            decided.filter(|(_, stage)| *stage == PetitionStage::Refused || stage.is_proposed());
         let decided: Vec<Id> = decided.map(|(id, _)| *id).collect();
         if self.request_petition_outcomes(host, page, decided).await {
             lock(marks).insert((host, page), digest);
@@ -175,14 +181,25 @@ impl PeersContext {
     }
 
     /// Sends one request even without petitions, for the host's mark.
-    async fn request_petition_stages(&self, host: PublicKey, page: Id, petitions: &[Id]) -> Option<StagesResponse> {
+    async fn request_petition_stages(
+        &self,
+        host: PublicKey,
+        page: Id,
+        petitions: &[Id],
+    ) -> Option<StagesResponse> {
         let mut all = StagesResponse { mark: Id::ZERO, stages: Vec::new() };
         for first in (0..petitions.len().max(1)).step_by(IDS_MAX) {
             let some = petitions.iter().skip(first).take(IDS_MAX).copied().collect();
             let request = StagesRequest { page, petitions: some };
             let bytes = request.encode();
             let patience = PETITION_ANSWER_PATIENCE;
-            let asked = self.request_if_supported(&host, RequestFamily::Stages, bytes, RESPONSE_BYTES_MAX, patience);
+            let asked = self.request_if_supported(
+                &host,
+                RequestFamily::Stages,
+                bytes,
+                RESPONSE_BYTES_MAX,
+                patience,
+            );
             let response = request.decode_response(&asked.await?)?;
             all.mark = response.mark;
             all.stages.extend(response.stages);
@@ -191,7 +208,12 @@ impl PeersContext {
     }
 
     /// Sends request 12 for each petition. Returns whether the host could be reached throughout.
-    async fn request_petition_outcomes(self: &Arc<Self>, host: PublicKey, page: Id, petitions: Vec<Id>) -> bool {
+    async fn request_petition_outcomes(
+        self: &Arc<Self>,
+        host: PublicKey,
+        page: Id,
+        petitions: Vec<Id>,
+    ) -> bool {
         let errand = |petition| {
             let request = message::Request::Fate(PetitionStateRequest { page, petition });
             Errand { page, petition, host, request }

@@ -15,7 +15,9 @@ use crate::{
     clock,
     discovery::{self, DefaultRoute, dht::is_public},
     id::Id,
-    network::upnp::{Mapping, Routers, SERVER_PORT, MappingSettings, State, MappingTarget, MappingTargets},
+    network::upnp::{
+        Mapping, MappingSettings, MappingTarget, MappingTargets, Routers, SERVER_PORT, State,
+    },
     store::files,
 };
 
@@ -38,7 +40,8 @@ impl PeersContext {
         }
         let secret = *Id::hash(&[b"djdns/1/pcp/", &self.node.key.seed()]).as_bytes();
         let port = socket.and_then(|socket| self.stored_external_port(socket.port()));
-        let settings = MappingSettings { routers: routers.clone(), port, secret, ticks: clock::ticks };
+        let settings =
+            MappingSettings { routers: routers.clone(), port, secret, ticks: clock::ticks };
         let _inside = self.runtime.enter();
         let mapping = Mapping::start(settings, mapping_targets(&listening, &routers));
         *lock(&self.mapping) = Some(PortMapping { mapping, listening, routers });

@@ -20,13 +20,13 @@ use crate::{
     discovery::{
         dht::{JobPriority, doorbell},
         port_search::{
-            OwnSearchContext, PortSearches, PortSearchStep, PeerRelation,
+            OwnSearchContext, PeerRelation, PortSearchStep, PortSearches,
             note::{self, SearchNote, VerifiedNote},
         },
     },
     id::Id,
     key::PublicKey,
-    limits::{DHT_LOOK_LEAST, DHT_TASK_TIME, PROBE_TIMEOUT, PORT_SEARCH_READ_INTERVAL},
+    limits::{DHT_LOOK_LEAST, DHT_TASK_TIME, PORT_SEARCH_READ_INTERVAL, PROBE_TIMEOUT},
     network::Network,
     random,
     runtime::spawn_blocking,
@@ -41,7 +41,10 @@ impl PeersContext {
         while !self.dht.is_joined() || self.confirmed_nat_endpoint().is_none() {
             sleep(PROBE_TIMEOUT).await;
         }
-        self.maybe_start_port_search(to, |searches, ties, own| searches.offer_search(to, ties, own)).await;
+        self.maybe_start_port_search(to, |searches, ties, own| {
+            searches.offer_search(to, ties, own)
+        })
+        .await;
     }
 
     /// Reads the note of a node that has rung from an address, if there is a note.
@@ -49,10 +52,13 @@ impl PeersContext {
         let (Some(dht), own) = (self.dht.joined_dht(), self.node.key()) else { return };
         let signer = note::derive_item_key(*from.ip(), &own).public();
         let item = timeout(DHT_TASK_TIME, dht.get_item(&signer, note::SALT)).await.ok().flatten();
-        if let Some(signed) = item.and_then(|item| VerifiedNote::parse_and_verify(&item, *from.ip(), &own)) {
-            let hear = |searches: &mut PortSearches, ties: &PeerRelation, own: OwnSearchContext<'_>| {
-                searches.on_note(signed, ties, own)
-            };
+        if let Some(signed) =
+            item.and_then(|item| VerifiedNote::parse_and_verify(&item, *from.ip(), &own))
+        {
+            let hear =
+                |searches: &mut PortSearches, ties: &PeerRelation, own: OwnSearchContext<'_>| {
+                    searches.on_note(signed, ties, own)
+                };
             self.maybe_start_port_search(signed.sender(), hear).await;
         }
     }
@@ -63,15 +69,20 @@ impl PeersContext {
         with: PublicKey,
         decide: impl FnOnce(&mut PortSearches, &PeerRelation, OwnSearchContext<'_>) -> bool,
     ) {
-        let Some((shared, place)) = self.me.upgrade().zip(self.confirmed_nat_endpoint()) else { return };
+        let Some((shared, place)) = self.me.upgrade().zip(self.confirmed_nat_endpoint()) else {
+            return;
+        };
         if self.is_connected_with(&with) || lock(&self.liars).contains(&with) {
             return;
         }
         let reader = shared.clone();
-        let Ok(ties) = spawn_blocking(move || reader.relation_with_node(&with)).await else { return };
+        let Ok(ties) = spawn_blocking(move || reader.relation_with_node(&with)).await else {
+            return;
+        };
         let date = Timestamp(clock::now());
         let now = clock::monotonic_now();
-        let own = OwnSearchContext { key: &self.node.key, place, nonce: random::bytes(), date, now };
+        let own =
+            OwnSearchContext { key: &self.node.key, place, nonce: random::bytes(), date, now };
         if decide(&mut lock(&self.searches), &ties, own) {
             shared.spawn_port_search(with);
         }
@@ -85,9 +96,11 @@ impl PeersContext {
         let mut held = pages.iter().filter_map(|page| self.node.page(page));
         let has_seat = held.any(|held| held.seating().includes_node(other));
         let mut invitations = self.node.dht_memory().invitations.into_iter();
-        let is_wanted =
-            |page: &Id| self.dht.has_recent_invitation(page) || self.node.who_chose_page(page).is_chosen();
-        let accepted = invitations.find(|invitation| invitation.inviter == *other && is_wanted(&invitation.page));
+        let is_wanted = |page: &Id| {
+            self.dht.has_recent_invitation(page) || self.node.who_chose_page(page).is_chosen()
+        };
+        let accepted = invitations
+            .find(|invitation| invitation.inviter == *other && is_wanted(&invitation.page));
         let ticket = accepted.map(|invitation| invitation.ticket);
         PeerRelation { pages, has_seat, ticket }
     }
@@ -106,7 +119,8 @@ impl PeersContext {
             };
             let other = lock(&self.searches).end_search(&with);
             if let Some((socket, to)) = found.zip(other) {
-                let result = network.connect_from_socket(socket, &self.node.key, (to.into(), with)).await;
+                let result =
+                    network.connect_from_socket(socket, &self.node.key, (to.into(), with)).await;
                 tracing::debug!(%to, ?result, "a port search has found a way");
             }
             if let Some(other) = other.filter(|_| self.is_connected_with(&with)) {
@@ -127,7 +141,11 @@ impl PeersContext {
         let mut ttl = None;
         let mut doorbell = None;
         while !self.is_connected_with(&with) {
-            let step = lock(&self.searches).next_step(&with, Timestamp(clock::now()), clock::monotonic_now());
+            let step = lock(&self.searches).next_step(
+                &with,
+                Timestamp(clock::now()),
+                clock::monotonic_now(),
+            );
             match step {
                 PortSearchStep::Publish { note, ring } => {
                     tracing::debug!(node = %with, note.is_open, ?ring, "a port search leaves a note");
@@ -149,7 +167,9 @@ impl PeersContext {
                     }
                 }
                 // A note or a connection may arrive meanwhile.
-                PortSearchStep::Wait(until) => sleep(until.since(clock::monotonic_now()).min(DHT_LOOK_LEAST)).await,
+                PortSearchStep::Wait(until) => {
+                    sleep(until.since(clock::monotonic_now()).min(DHT_LOOK_LEAST)).await
+                }
                 PortSearchStep::End => break,
             }
             let mut ended = std::iter::from_fn(|| probes.try_join_next());
@@ -177,7 +197,8 @@ impl PeersContext {
             let keys = ring.map(|at| doorbell::keys_to_announce(*at.ip(), clock::now()));
             let port = note.place.address.port();
             let rings = keys.into_iter().flatten();
-            let rings = join_all(rings.map(|key| dht.announce_under_key(key, port, JobPriority::Urgent)));
+            let rings =
+                join_all(rings.map(|key| dht.announce_under_key(key, port, JobPriority::Urgent)));
             let (stored, rung) = tokio::join!(put, rings);
             has_rung |= rung.iter().any(Result::is_ok);
             if stored.is_err() {

@@ -8,11 +8,11 @@ use std::{
 
 use tokio::{sync::Notify, time::timeout};
 
-use super::{PeersService, PeersContext, lock};
+use super::{PeersContext, PeersService, lock};
 use crate::{
     api::problem::PeerProblem,
     beacon::Beacon,
-    config::public_address::{PublicAddressHost, PublicAddress, is_usable_by_others},
+    config::public_address::{PublicAddress, PublicAddressHost, is_usable_by_others},
     governance::host_addresses::HOST_ENTRY_PREFIX,
     limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY_DELAY_MAX},
     page::name::Name,
@@ -121,7 +121,8 @@ impl PeersContext {
                 if state.setting == setting && !state.record_lookup_result(name, &found) {
                     // The resolver may be this daemon, which starts to answer a moment later.
                     pause = retry;
-                    retry = Backoff::new(Duration::from_secs(1), PUBLIC_ADDRESS_RETRY_DELAY_MAX).next_delay(retry);
+                    retry = Backoff::new(Duration::from_secs(1), PUBLIC_ADDRESS_RETRY_DELAY_MAX)
+                        .next_delay(retry);
                 }
                 self.beacon_due.notify_one();
             }
@@ -135,8 +136,12 @@ impl PeersContext {
 impl PublicAddressState {
     /// Records the result of a lookup. Returns whether it has a usable address.
     fn record_lookup_result(&mut self, name: &Name, found: &[SocketAddr]) -> bool {
-        let usable =
-            || found.iter().map(|found| found.ip().to_canonical()).filter(|ip| is_usable_by_others(*ip));
+        let usable = || {
+            found
+                .iter()
+                .map(|found| found.ip().to_canonical())
+                .filter(|ip| is_usable_by_others(*ip))
+        };
         // The lowest address, since resolvers rotate the records.
         let lowest =
             [usable().filter(IpAddr::is_ipv4).min(), usable().filter(IpAddr::is_ipv6).min()];

@@ -16,7 +16,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX},
-    sync::{AskId, Input, SourceReport, ResponseProgress, SyncEngine},
+    sync::{AskId, Input, ResponseProgress, SourceReport, SyncEngine},
     util::mutex::lock,
 };
 
@@ -146,7 +146,10 @@ impl EngineQueue {
     }
 
     /// Runs a closure on the engine. Returns false if too many are waiting.
-    pub(crate) fn try_push_closure(&self, run: impl FnOnce(&mut SyncEngine) + Send + 'static) -> bool {
+    pub(crate) fn try_push_closure(
+        &self,
+        run: impl FnOnce(&mut SyncEngine) + Send + 'static,
+    ) -> bool {
         let mut state = self.lock_state();
         if state.closures >= JOBS_LOOKS_MAX {
             return false;
@@ -217,8 +220,10 @@ mod tests {
             queue.push_input(Input::Left { peer });
         }
         let waiting: Vec<EngineJob> = std::iter::from_fn(|| queue.pop_with_timeout(NOW)).collect();
-        let notices = waiting.iter().filter(|job| matches!(job, EngineJob::Input(Input::Told { .. })));
-        let unheard = waiting.iter().filter(|job| matches!(job, EngineJob::Input(Input::Unheard { .. })));
+        let notices =
+            waiting.iter().filter(|job| matches!(job, EngineJob::Input(Input::Told { .. })));
+        let unheard =
+            waiting.iter().filter(|job| matches!(job, EngineJob::Input(Input::Unheard { .. })));
         // The peer whose notices were dropped is asked once.
         assert_eq!((notices.count(), unheard.count(), waiting.len()), (4, 1, 13));
         queue.push_input(notice());

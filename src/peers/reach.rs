@@ -66,11 +66,13 @@ impl PeersContext {
         match timeout(INTRODUCER_LOOKUP_DELAY, &mut dialled).await {
             Ok(Some(peer)) => Some(peer),
             Ok(None) => self.connect_via_published_introducers(key).await,
-            Err(_) => match select(dialled, Box::pin(self.connect_via_published_introducers(key))).await {
-                Either::Left((Some(peer), _)) | Either::Right((Some(peer), _)) => Some(peer),
-                Either::Left((None, introduced)) => introduced.await,
-                Either::Right((None, dialled)) => dialled.await,
-            },
+            Err(_) => {
+                match select(dialled, Box::pin(self.connect_via_published_introducers(key))).await {
+                    Either::Left((Some(peer), _)) | Either::Right((Some(peer), _)) => Some(peer),
+                    Either::Left((None, introduced)) => introduced.await,
+                    Either::Right((None, dialled)) => dialled.await,
+                }
+            }
         }
     }
 

@@ -33,7 +33,7 @@ use crate::{
     runtime::spawn_blocking,
     sync::{
         NetworkGroup,
-        introduction::{IntroductionLimiter, ConnectionPath},
+        introduction::{ConnectionPath, IntroductionLimiter},
     },
     time::Tick,
 };
@@ -217,7 +217,9 @@ impl PeersContext {
         if std::mem::replace(&mut lock(&self.outside.state).confirmed, confirmed) != confirmed {
             self.node.follower.due.notify_one();
         }
-        let Some(seen) = find_consensus_address(&reported, nodes.len()) else { return !reported.is_empty() };
+        let Some(seen) = find_consensus_address(&reported, nodes.len()) else {
+            return !reported.is_empty();
+        };
         // The last measurement may date from a time without a way to the internet.
         lock(&self.outside.state).hops = Arc::default();
         let before = lock(&self.outside.state).seen.replace(seen);
@@ -238,7 +240,9 @@ impl PeersContext {
         let ping = KrpcQuery::Ping.encode(&transaction, random::bytes(), true);
         let response = self.network()?.query_dht_node(node?, &ping, ADDRESS_CHECK_TIMEOUT).await?;
         discovery::dht::as_ipv4(
-            KrpcMessage::decode(&response).filter(|message| message.t == transaction)?.observed_address()?,
+            KrpcMessage::decode(&response)
+                .filter(|message| message.t == transaction)?
+                .observed_address()?,
         )
     }
 
@@ -247,7 +251,9 @@ impl PeersContext {
         let reachability = self.reachability();
         let is_reachable = reachability.is_reachable.filter(|_| reachability.address == address);
         let address = address.and_then(as_public_ipv4);
-        self.update_stored_dht_state(|memory| (memory.address, memory.is_reachable) = (address, is_reachable));
+        self.update_stored_dht_state(|memory| {
+            (memory.address, memory.is_reachable) = (address, is_reachable)
+        });
     }
 
     /// Whether packets to an address leave this machine with a private source address.
@@ -314,9 +320,11 @@ impl PeersContext {
             if self.introducers().len() >= INTRODUCERS_WANTED {
                 return;
             }
-            let probes = some.iter().map(|peer| network.probe_reachability(peer.address, random::bytes()));
+            let probes =
+                some.iter().map(|peer| network.probe_reachability(peer.address, random::bytes()));
             for (peer, has_answered) in some.iter().zip(join_all(probes).await) {
-                let groups: Vec<NetworkGroup> = self.introducers().iter().map(NetworkGroup::from_address).collect();
+                let groups: Vec<NetworkGroup> =
+                    self.introducers().iter().map(NetworkGroup::from_address).collect();
                 let is_wanted = groups.len() < INTRODUCERS_WANTED
                     && !groups.contains(&NetworkGroup::from_address(&peer.address));
                 // A reachable peer that is not needed now is probed again later.
@@ -337,7 +345,9 @@ impl PeersContext {
             return;
         }
         // Peers probe the IP address of the connection, which says nothing about another address.
-        if address.is_ipv4() && self.observed_public_address().is_some_and(|seen| seen.ip() != address.ip()) {
+        if address.is_ipv4()
+            && self.observed_public_address().is_some_and(|seen| seen.ip() != address.ip())
+        {
             return;
         }
         let able = self.peers_supporting(RequestFamily::Probes);
@@ -345,8 +355,9 @@ impl PeersContext {
         let peers = peers.filter(|peer| peer.address.is_ipv4() == address.is_ipv4());
         let ask = |peer: Peer| async move {
             let request = codec::encode(&Request::Probe(address.port()));
-            let answer =
-                self.request_if_supported(&peer.key, RequestFamily::Probes, request, 8, ASK_PATIENCE).await?;
+            let answer = self
+                .request_if_supported(&peer.key, RequestFamily::Probes, request, 8, ASK_PATIENCE)
+                .await?;
             codec::decode::<Vec<u8>>(&answer, 8).ok()?.first().map(|flag| *flag == 1)
         };
         let asked = peers.filter(|peer| able.contains(&peer.key)).take(INTRODUCERS_WANTED).map(ask);
@@ -363,8 +374,10 @@ impl PeersContext {
     /// The peers that are connected directly, across the internet.
     fn public_peers(&self) -> Vec<Peer> {
         let looks = self.connected_peers().into_iter();
-        let public =
-            looks.filter(|look| is_global(&look.address) && ConnectionPath::from_address(look.address) == ConnectionPath::Udp);
+        let public = looks.filter(|look| {
+            is_global(&look.address)
+                && ConnectionPath::from_address(look.address) == ConnectionPath::Udp
+        });
         public
             .map(|look| Peer { key: look.key, address: look.address, outbound: look.outbound })
             .collect()
@@ -390,7 +403,8 @@ fn find_consensus_address(reported: &[SocketAddrV4], asked: usize) -> Option<Obs
     let ip = majority(&reported.iter().map(|address| *address.ip()).collect::<Vec<_>>())?;
     let at_ip = reported.iter().filter(|address| *address.ip() == ip);
     let ports: Vec<u16> = at_ip.map(SocketAddrV4::port).collect();
-    (is_public(ip) && ports.len() >= asked.min(2)).then(|| ObservedAddress { ip, port: majority(&ports) })
+    (is_public(ip) && ports.len() >= asked.min(2))
+        .then(|| ObservedAddress { ip, port: majority(&ports) })
 }
 
 fn majority<T: Copy + PartialEq>(values: &[T]) -> Option<T> {
@@ -422,7 +436,8 @@ mod tests {
         let check = |reported: &[&str], asked, expect: Option<Option<u16>>| {
             let reported: Vec<SocketAddrV4> =
                 reported.iter().map(|at| at.parse().unwrap()).collect();
-            let expect = expect.map(|port| ObservedAddress { ip: Ipv4Addr::new(192, 0, 2, 1), port });
+            let expect =
+                expect.map(|port| ObservedAddress { ip: Ipv4Addr::new(192, 0, 2, 1), port });
             assert_eq!(find_consensus_address(&reported, asked), expect, "{reported:?}");
         };
         check(&["192.0.2.1:7", "192.0.2.9:7", "192.0.2.1:7"], 5, Some(Some(7)));

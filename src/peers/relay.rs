@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use tokio::time::{sleep, timeout};
 
-use super::{PeersService, PeersContext};
+use super::{PeersContext, PeersService};
 use crate::{
     limits::*,
     network::{
@@ -47,6 +47,7 @@ impl PeersContext {
     }
 
     fn refresh_own_nodes(&self) {
-        self.network().inspect(|network| network.set_own_node_predicate(self.node.own_node_predicate()));
+        self.network()
+            .inspect(|network| network.set_own_node_predicate(self.node.own_node_predicate()));
     }
 }

@@ -108,8 +108,10 @@ impl PeersService {
             ));
         };
         let connected = self.shared.connected_peers();
-        let peers: Vec<Peer> =
-            connected.iter().map(|look| self.build_peer_entry(look, find_peer_report(&reports, &look.key))).collect();
+        let peers: Vec<Peer> = connected
+            .iter()
+            .map(|look| self.build_peer_entry(look, find_peer_report(&reports, &look.key)))
+            .collect();
         let known = known.saturating_sub(reports.len());
         let mut problems = self.connection_problems(&reports);
         problems.extend(self.is_ipv6_only_without_peers().then(|| PeerProblem::NoIpv4.into()));
@@ -160,14 +162,17 @@ impl PeersService {
             Some(Problem::new(ProblemKind::PageNotInSync { page: name(page)?, cause: why.clone() }))
         }));
         let beside = self.alongside();
-        let postponed = beside.iter().filter_map(|(page, comparison)| Some((page, comparison.postponed?)));
+        let postponed =
+            beside.iter().filter_map(|(page, comparison)| Some((page, comparison.postponed?)));
         let node = &self.shared.node;
-        let is_renewed =
-            |id: &Id| node.page(id).and_then(|old| node.page_role(old.page()).successor()).is_some();
+        let is_renewed = |id: &Id| {
+            node.page(id).and_then(|old| node.page_role(old.page()).successor()).is_some()
+        };
         let postponed = postponed.filter(|(page, _)| !is_renewed(page));
         let now = node.now();
         problems.extend(
-            postponed.filter_map(|(page, seal)| Some(postponed_seal_problem(name(page)?, &seal, now))),
+            postponed
+                .filter_map(|(page, seal)| Some(postponed_seal_problem(name(page)?, &seal, now))),
         );
         let followed = beside.values().filter(|comparison| comparison.peers > 0);
         let pages = followed.clone().count();
@@ -203,12 +208,16 @@ impl PeersService {
         });
         let looked = looked.into_iter().flatten();
         let unheard = self.silent_peers();
-        looked.map(|(page, progress)| (page, compare_page_with_peers(&progress, &unheard))).collect_tree()
+        looked
+            .map(|(page, progress)| (page, compare_page_with_peers(&progress, &unheard)))
+            .collect_tree()
     }
 
     /// The pages that do not catch up with a node that has a seat.
     pub(crate) fn stalled_pages(&self) -> Vec<(Id, Stall)> {
-        self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.stalled_pages()).unwrap_or_default()
+        self.shared
+            .query_engine(PEERS_LOOK_PATIENCE, |engine| engine.stalled_pages())
+            .unwrap_or_default()
     }
 
     /// Whether the clocks of the connected peers are more than a day ahead of this machine's clock. `None` without peers.
@@ -384,7 +393,8 @@ mod tests {
     fn a_seal_dated_ahead_is_explained() {
         let said_of = |here, ahead| {
             let seal = PostponedSeal { height: 13, time: 1_795_742_520, here };
-            postponed_seal_problem(Name::parse("club").unwrap(), &seal, seal.time - ahead).to_string()
+            postponed_seal_problem(Name::parse("club").unwrap(), &seal, seal.time - ahead)
+                .to_string()
         };
         let said = |here| said_of(here, OPERATION_LIFE.as_secs() - 1);
         assert_eq!(

@@ -15,7 +15,9 @@ impl PeersContext {
     pub(crate) async fn enforce_page_cache_limits(self: Arc<Self>, bounds: RetentionLimits) {
         loop {
             let added = self.page_added.notified();
-            let _ = tokio::time::timeout(clock::time_until_next_multiple(EVICTION_LOOKED_EVERY), added).await;
+            let _ =
+                tokio::time::timeout(clock::time_until_next_multiple(EVICTION_LOOKED_EVERY), added)
+                    .await;
             let again = self.clone();
             // Removing pages waits for the disk.
             let _ = spawn_blocking(move || again.evict_cached_pages(bounds)).await;
@@ -29,7 +31,8 @@ impl PeersContext {
         searching.extend(self.node.wanted_successors().into_iter().map(|(_, successor)| successor));
 
         // The command that asked for a comparison may have been interrupted.
-        let uncompared = self.update_wanted_pages(|wanted| wanted.expire_comparisons(clock::monotonic_now()));
+        let uncompared =
+            self.update_wanted_pages(|wanted| wanted.expire_comparisons(clock::monotonic_now()));
         searching.extend(self.lock_wanted_pages().pages_being_searched());
         for page in uncompared.iter().filter(|page| !searching.contains(page)) {
             self.clear_fetch_failure(page);

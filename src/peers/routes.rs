@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::PeersService;
 use crate::{
-    api::report::connections::PeerRoute, key::PublicKey, network::Network, sync::introduction::ConnectionPath,
-    util::collect::CollectTree as _,
+    api::report::connections::PeerRoute, key::PublicKey, network::Network,
+    sync::introduction::ConnectionPath, util::collect::CollectTree as _,
 };
 
 /// Participants that are reported for one node (choice: a node may host a page for thousands).
@@ -19,9 +19,10 @@ impl PeersService {
         let keys: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
         let participants = self.participants_by_node(&keys);
         let stream = |key: &PublicKey| {
-            let peer = peers
-                .iter()
-                .find(|peer| peer.key == *key && ConnectionPath::from_address(peer.address) == ConnectionPath::Stream)?;
+            let peer = peers.iter().find(|peer| {
+                peer.key == *key
+                    && ConnectionPath::from_address(peer.address) == ConnectionPath::Stream
+            })?;
             let address = self.shared.web.dialled_address(key).filter(|_| peer.outbound);
             Some(address.map_or_else(|| "https".to_owned(), String::from))
         };
@@ -43,7 +44,10 @@ impl PeersService {
     }
 
     /// For each node, the participants of stored pages who named it (S2) or list it (G6).
-    fn participants_by_node(&self, nodes: &[PublicKey]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
+    fn participants_by_node(
+        &self,
+        nodes: &[PublicKey],
+    ) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
         let mut found: BTreeMap<PublicKey, BTreeSet<PublicKey>> =
             nodes.iter().map(|node| (*node, BTreeSet::new())).collect_tree();
         for page in self.shared.node.pages_without_unchosen_successors() {
@@ -57,7 +61,9 @@ impl PeersService {
                 continue;
             }
             let further = nodes.iter().flat_map(|node| {
-                page.seating().participants_listing(node).map(move |participant| (participant, *node))
+                page.seating()
+                    .participants_listing(node)
+                    .map(move |participant| (participant, *node))
             });
             for (participant, node) in page.unlent_seats().chain(further) {
                 if let Some(keys) =

@@ -17,7 +17,8 @@ impl PeersContext {
         let listening = self.listen_addresses();
         let seen = peers.iter().filter_map(|peer| peer.seen_as);
         let for_ipv4 = |address: &&SocketAddr| address.is_ipv4() || address.ip().is_unspecified();
-        let (ip, ports) = find_address_with_extra_ports(seen, listening.iter().filter(for_ipv4).count())?;
+        let (ip, ports) =
+            find_address_with_extra_ports(seen, listening.iter().filter(for_ipv4).count())?;
         let port = listening.first().map_or(PEERS_PORT, SocketAddr::port);
         let seen_ports = ports.into_iter().take(PORTS_SHOWN).collect();
         self.mapped_address().is_none().then_some(PeerProblem::SymmetricRouter {
@@ -53,7 +54,11 @@ mod tests {
     fn a_router_that_changes_ports_is_noticed() {
         let check = |seen: &[&str], sockets, expect: bool| {
             let addresses = seen.iter().map(|text| text.parse().unwrap());
-            assert_eq!(find_address_with_extra_ports(addresses, sockets).is_some(), expect, "{seen:?}");
+            assert_eq!(
+                find_address_with_extra_ports(addresses, sockets).is_some(),
+                expect,
+                "{seen:?}"
+            );
         };
         check(&[], 1, false);
         check(&["192.0.2.1:7", "192.0.2.1:7", "192.168.1.1:9"], 1, false);

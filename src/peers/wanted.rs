@@ -12,8 +12,11 @@ mod tests;
 
 use std::collections::HashMap;
 
-pub(super) use self::reason::{PageDemand, FetchReason};
-use crate::{id::Id, limits::*, page::name::Name, sync::LookupTerms, time::Tick, util::sort::CompactSort as _};
+pub(super) use self::reason::{FetchReason, PageDemand};
+use crate::{
+    id::Id, limits::*, page::name::Name, sync::LookupTerms, time::Tick,
+    util::sort::CompactSort as _,
+};
 
 #[derive(Default)]
 pub(super) struct WantedPages {
@@ -60,11 +63,13 @@ enum FetchRequestState {
 
 impl FetchRequest {
     fn is_searching(&self) -> bool {
-        self.state == FetchRequestState::Running || self.state == FetchRequestState::Due && self.reason != FetchReason::Tree
+        self.state == FetchRequestState::Running
+            || self.state == FetchRequestState::Due && self.reason != FetchReason::Tree
     }
 
     fn record_failure(&mut self, now: Tick) {
-        self.state = FetchRequestState::Resting(now + self.reason.backoff().nth_delay(self.failures));
+        self.state =
+            FetchRequestState::Resting(now + self.reason.backoff().nth_delay(self.failures));
         self.failures = self.failures.saturating_add(1);
     }
 
@@ -86,7 +91,9 @@ impl FetchRequest {
     fn advance(&mut self, now: Tick) -> bool {
         if self.deadline().is_some_and(|at| at <= now) {
             match self.state {
-                FetchRequestState::Resting(_) if self.reason.retries_automatically() => self.state = FetchRequestState::Due,
+                FetchRequestState::Resting(_) if self.reason.retries_automatically() => {
+                    self.state = FetchRequestState::Due
+                }
                 FetchRequestState::Resting(_) => return false,
                 _ => self.record_failure(now),
             }
@@ -113,8 +120,9 @@ impl WantedPages {
 
     /// Wants a page for a DNS query. Returns whether a new search begins.
     pub(crate) fn request_for_query(&mut self, demand: PageDemand, now: Tick) -> bool {
-        let is_same =
-            |row: &&FetchRequest| row.reason == FetchReason::Query && row.terms.name == demand.terms.name;
+        let is_same = |row: &&FetchRequest| {
+            row.reason == FetchReason::Query && row.terms.name == demand.terms.name
+        };
         let is_due = match self.requests_for_page(&demand.page).iter().find(is_same) {
             Some(row) => matches!(row.state, FetchRequestState::Resting(until) if until <= now),
             None => true,
@@ -128,7 +136,12 @@ impl WantedPages {
     }
 
     /// Replaces the pages of a reason. The most important pages come first.
-    pub(crate) fn replace_pages_for_reason(&mut self, reason: FetchReason, demands: Vec<PageDemand>, now: Tick) {
+    pub(crate) fn replace_pages_for_reason(
+        &mut self,
+        reason: FetchReason,
+        demands: Vec<PageDemand>,
+        now: Tick,
+    ) {
         for row in self.pages.values_mut().flat_map(|entry| &mut entry.rows) {
             if row.reason == reason {
                 row.rank = usize::MAX;
@@ -140,8 +153,9 @@ impl WantedPages {
         }
 
         // A reason that is not retried keeps its pause, so that the next selection can leave the page out.
-        let is_remembered =
-            |row: &FetchRequest| matches!(row.state, FetchRequestState::Resting(_)) && !reason.retries_automatically();
+        let is_remembered = |row: &FetchRequest| {
+            matches!(row.state, FetchRequestState::Resting(_)) && !reason.retries_automatically()
+        };
         for entry in self.pages.values_mut() {
             entry
                 .rows
@@ -225,7 +239,8 @@ impl WantedPages {
         }
         self.pages.retain(|_, entry| !entry.rows.is_empty());
 
-        let deadlines = self.pages.values().flat_map(|entry| &entry.rows).filter_map(FetchRequest::deadline);
+        let deadlines =
+            self.pages.values().flat_map(|entry| &entry.rows).filter_map(FetchRequest::deadline);
         self.step_at = deadlines.chain(has_queue.then_some(now + TREE_SOURCE_TIMEOUT)).min();
         changes
     }
@@ -306,7 +321,9 @@ impl WantedPages {
     /// Whether a query may wait for a page: its search is young, and few queries wait.
     pub(crate) fn may_query_wait(&self, page: &Id, now: Tick) -> bool {
         let is_young = |row: &FetchRequest| {
-            row.reason == FetchReason::Query && row.is_searching() && now < row.requested_at + MISS_HOPE
+            row.reason == FetchReason::Query
+                && row.is_searching()
+                && now < row.requested_at + MISS_HOPE
         };
         self.requests_for_page(page).iter().any(is_young) && self.has_waiter_capacity(page)
     }
@@ -340,7 +357,9 @@ impl WantedPages {
 
     /// The pages that have failed lately for a reason.
     pub(crate) fn pages_in_backoff(&self, reason: FetchReason) -> Vec<Id> {
-        self.pages_with_request(&|row| row.reason == reason && matches!(row.state, FetchRequestState::Resting(_)))
+        self.pages_with_request(&|row| {
+            row.reason == reason && matches!(row.state, FetchRequestState::Resting(_))
+        })
     }
 
     pub(crate) fn pages_under_comparison(&self) -> Vec<Id> {
@@ -377,7 +396,12 @@ impl WantedPages {
     }
 
     /// Adds a row, or updates its terms.
-    fn upsert_request(&mut self, reason: FetchReason, PageDemand { page, terms }: PageDemand, now: Tick) -> &mut FetchRequest {
+    fn upsert_request(
+        &mut self,
+        reason: FetchReason,
+        PageDemand { page, terms }: PageDemand,
+        now: Tick,
+    ) -> &mut FetchRequest {
         self.step_at = Some(Tick::START);
         let rows = &mut self.pages.entry(page).or_default().rows;
         let Some(position) =

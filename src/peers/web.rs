@@ -11,10 +11,10 @@ use std::{
 
 use tokio::task::AbortHandle;
 
-use super::{PeersService, PeersContext, hooks::PeerHooks as _};
+use super::{PeersContext, PeersService, hooks::PeerHooks as _};
 use crate::{
     api::{problem::PeerProblem, report::peers::Connected, request::Failure},
-    beacon::{web_address::WebAddress, find_web_addresses},
+    beacon::{find_web_addresses, web_address::WebAddress},
     config::streams::{StreamEndpointSetting, StreamSettings},
     governance::Governance,
     hooks::Features,
@@ -37,7 +37,12 @@ pub(super) struct WebStreamState {
 }
 
 impl WebStreamState {
-    pub(crate) fn on_peer_connected(&self, shared: &Arc<PeersContext>, peer: PublicKey, at: SocketAddr) {
+    pub(crate) fn on_peer_connected(
+        &self,
+        shared: &Arc<PeersContext>,
+        peer: PublicKey,
+        at: SocketAddr,
+    ) {
         let task = shared.runtime.spawn(exchange::poll_web_addresses(shared.clone(), peer, at));
         lock(&self.asking).insert(peer, task.abort_handle());
     }
@@ -114,7 +119,12 @@ impl PeersService {
     pub(crate) fn connect_to_web_address(&self, address: WebAddress) -> Result<Connected, Failure> {
         let shared = &self.shared;
         let before = self.connected_keys();
-        let dialled = shared.runtime.block_on(dial_web_address(shared, address.clone(), WebAddressSource::User, None));
+        let dialled = shared.runtime.block_on(dial_web_address(
+            shared,
+            address.clone(),
+            WebAddressSource::User,
+            None,
+        ));
         let peer = dialled
             .map_err(|why| Failure::unreachable(format!("cannot connect to {address}: {why}")))?;
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, net::Ipv4Addr, sync::Arc};
 
 use super::{
-    ScheduledEvent, ScenarioWorld,
+    ScenarioWorld, ScheduledEvent,
     byzantine::WithholdingTargets,
     member::SimulatedNode,
     network::Connectivity,
@@ -51,7 +51,13 @@ impl ScenarioWorld<'_> {
                 };
                 let proposed = |page: &Governance, key: &SecretKey, sequence| {
                     let at = people::parse_owner(page, owner)?;
-                    build_proposal(page, (&node, key), sequence, &at, people::address_record_sets(*address))
+                    build_proposal(
+                        page,
+                        (&node, key),
+                        sequence,
+                        &at,
+                        people::address_record_sets(*address),
+                    )
                 };
                 self.sign_and_submit(by, page, proposed, &deed)
             }
@@ -62,7 +68,9 @@ impl ScenarioWorld<'_> {
                     if people::has_address(&page.ratified(&at).0, *address) && !*reject {
                         return Ok(Some(Vec::new()));
                     }
-                    let Some(target) = find_open_proposal(page, &at, *address) else { return Ok(None) };
+                    let Some(target) = find_open_proposal(page, &at, *address) else {
+                        return Ok(None);
+                    };
                     let ballot = people::build_ballot(key, sequence, vec![(target, choice)]);
                     sign(page, ballot, key).map(|said| Some(vec![said]))
                 };
@@ -133,13 +141,19 @@ impl ScenarioWorld<'_> {
                 Ok(())
             }
             Deed::Clock { node, seconds } => {
-                self.nodes_of_plan(node).into_iter().for_each(|n| self.members[n].shift_clock(*seconds));
+                self.nodes_of_plan(node)
+                    .into_iter()
+                    .for_each(|n| self.members[n].shift_clock(*seconds));
                 Ok(())
             }
             Deed::Withhold { node, from } => {
                 let these = from.iter().flat_map(|plan| self.nodes_of_plan(plan));
                 let these: BTreeSet<_> = these.map(|n| self.members[n].key).collect_tree();
-                let kept = if from.is_empty() { WithholdingTargets::All } else { WithholdingTargets::These(these) };
+                let kept = if from.is_empty() {
+                    WithholdingTargets::All
+                } else {
+                    WithholdingTargets::These(these)
+                };
                 self.set_ballot_withholding(node, Some(&kept));
                 Ok(())
             }
@@ -165,14 +179,18 @@ impl ScenarioWorld<'_> {
             }
             Deed::Ask { page, owner } => self.query_all_honest_nodes(page, owner),
             Deed::Throttle { nodes, bytes_per_second } => {
-                let nodes: Vec<usize> = nodes.iter().flat_map(|plan| self.nodes_of_plan(plan)).collect();
+                let nodes: Vec<usize> =
+                    nodes.iter().flat_map(|plan| self.nodes_of_plan(plan)).collect();
                 self.lines.rates.extend(nodes.into_iter().map(|n| (n, *bytes_per_second)));
                 Ok(())
             }
             Deed::Import { by, page, owner, address, texts, text_bytes } => {
                 let mut names = vec![(owner.clone(), people::address_record_sets(*address))];
                 for number in 0..*texts {
-                    names.push((format!("{owner}-{number}"), self.random_txt_record_set(*text_bytes)));
+                    names.push((
+                        format!("{owner}-{number}"),
+                        self.random_txt_record_set(*text_bytes),
+                    ));
                 }
                 self.propose_name_batch(by, page, names, &deed)
             }
@@ -261,7 +279,14 @@ impl ScenarioWorld<'_> {
 
     /// Schedules consecutive changes. They take turns among enough owners that the previous change of an
     /// owner is sealed.
-    fn schedule_consecutive_changes(&mut self, by: &[String], page: &str, owner: &str, count: u32, seconds: u64) {
+    fn schedule_consecutive_changes(
+        &mut self,
+        by: &[String],
+        page: &str,
+        owner: &str,
+        count: u32,
+        seconds: u64,
+    ) {
         for n in 0..count {
             let wait = u64::from(n) * seconds * 1000;
             let owner = format!("{owner}{}", n % ROUND_OWNERS);
@@ -317,7 +342,8 @@ impl ScenarioWorld<'_> {
             let mut said = Vec::new();
             for ((name, sets), slot) in names.into_iter().zip(slots) {
                 let owner = people::parse_owner(page, &name)?;
-                let operation = people::build_operation((page, node.now()), key, slot, &owner, sets);
+                let operation =
+                    people::build_operation((page, node.now()), key, slot, &owner, sets);
                 said.push(sign(page, operation, key)?);
             }
 
@@ -329,7 +355,11 @@ impl ScenarioWorld<'_> {
             said.push(batch);
 
             for voter in by.iter().map(|person| people::participant_secret_key(person)) {
-                said.push(sign(page, people::build_ballot(&voter, sequence, rows.clone()), &voter)?);
+                said.push(sign(
+                    page,
+                    people::build_ballot(&voter, sequence, rows.clone()),
+                    &voter,
+                )?);
             }
             Ok(Some(said))
         };
@@ -391,7 +421,13 @@ impl ScenarioWorld<'_> {
         let linked = |page: &Governance, key: &SecretKey, sequence| {
             let label = name.split('.').next().unwrap_or(name);
             let at = people::parse_owner(page, label)?;
-            build_proposal(page, (&node, key), sequence, &at, people::link_record_sets(&id, beacon.clone()))
+            build_proposal(
+                page,
+                (&node, key),
+                sequence,
+                &at,
+                people::link_record_sets(&id, beacon.clone()),
+            )
         };
         self.sign_and_submit(by, page, linked, deed)
     }
@@ -416,11 +452,18 @@ impl ScenarioWorld<'_> {
             let operations = [address, other].map(|address| {
                 people::sign_unchecked(
                     &id,
-                    &people::build_operation((&held, now), &key, 0, &at, people::address_record_sets(address)),
+                    &people::build_operation(
+                        (&held, now),
+                        &key,
+                        0,
+                        &at,
+                        people::address_record_sets(address),
+                    ),
                     &key,
                 )
             });
-            let honest: Vec<Id> = held.proposals().map(|proposal| proposal.statement().id()).collect();
+            let honest: Vec<Id> =
+                held.proposals().map(|proposal| proposal.statement().id()).collect();
             let [first, second] = [operations[0].0, operations[1].0];
             let rows = |mine: Choice, theirs: Choice| {
                 let theirs = honest.iter().map(move |id| (*id, theirs));
@@ -451,7 +494,8 @@ impl ScenarioWorld<'_> {
         for step in 0..seals {
             let moved = self.now() + AGEING_STEP_SECONDS * 1000;
             self.ticks.store(moved, std::sync::atomic::Ordering::Relaxed);
-            let (Some(node), Some(held)) = (self.members[n].node.clone(), self.page_on_node(n, page))
+            let (Some(node), Some(held)) =
+                (self.members[n].node.clone(), self.page_on_node(n, page))
             else {
                 return Ok(());
             };
@@ -494,7 +538,8 @@ pub(super) fn build_proposal(
     let base = page.base(&key.public(), node.now());
     let [slots, _] = page.free_slots_at(&node.key(), &key.public(), &base, [1, 0]);
     let Some(slot) = slots.first().copied() else { return Ok(None) };
-    let operation = sign(page, people::build_operation((page, node.now()), key, slot, owner, sets), key)?;
+    let operation =
+        sign(page, people::build_operation((page, node.now()), key, slot, owner, sets), key)?;
     let rows = vec![(operation.id(), Choice::Approve)];
     let ballot = sign(page, people::build_ballot(key, sequence, rows), key)?;
     Ok(Some(vec![operation, ballot]))
@@ -505,7 +550,8 @@ fn find_open_proposal(page: &Governance, owner: &Owner, address: Ipv4Addr) -> Op
     let register = Register::Entry(owner.clone());
     let names = |operation: &Operation| operation.change.register() == register;
     let found = page.proposals().find(|proposal| {
-        names(proposal.operation()) && proposal.sets().is_some_and(|sets| people::has_address(sets, address))
+        names(proposal.operation())
+            && proposal.sets().is_some_and(|sets| people::has_address(sets, address))
     });
     found.map(|proposal| proposal.statement().id())
 }

@@ -2,7 +2,7 @@
 
 use super::{
     ScenarioWorld,
-    invariants::{invariant_answer_was_signed, check_page_invariants, build_address_query},
+    invariants::{build_address_query, check_page_invariants, invariant_answer_was_signed},
     people,
 };
 use crate::{

@@ -73,7 +73,12 @@ impl ByzantineBehaviour {
     }
 
     /// Adds statements to an open set, and removes ballots if they are withheld.
-    fn falsify_open_set(&self, page: &Id, open: &Arc<Trie>, kept: Option<&dyn Replica>) -> Arc<Trie> {
+    fn falsify_open_set(
+        &self,
+        page: &Id,
+        open: &Arc<Trie>,
+        kept: Option<&dyn Replica>,
+    ) -> Arc<Trie> {
         let more = self.more.get(page);
         let root = open.root();
         let count = more.map_or(0, BTreeMap::len);
@@ -119,7 +124,12 @@ impl ByzantineBehaviour {
     }
 
     /// Changes an answer in transit. Returns whether every receiver can prove that it is false.
-    pub(crate) fn tamper_with_response(&self, request: &[u8], answer: &mut Vec<u8>, chance: &mut SeededRng) -> bool {
+    pub(crate) fn tamper_with_response(
+        &self,
+        request: &[u8],
+        answer: &mut Vec<u8>,
+        chance: &mut SeededRng,
+    ) -> bool {
         let is_false = self.tamper_with_items(request, answer, chance).unwrap_or(false);
         if self.tells_lie(Lie::Garbled) && !answer.is_empty() {
             garble(answer, chance);
@@ -145,11 +155,14 @@ impl ByzantineBehaviour {
             None => asked.read_items(answer).ok()?,
         };
         let is_piece = matches!(asked, Request::Subtrees(_));
-        let is_spoiled = [Lie::Corrupt, Lie::Forged, Lie::OtherPage].iter().any(|l| self.tells_lie(*l));
+        let is_spoiled =
+            [Lie::Corrupt, Lie::Forged, Lie::OtherPage].iter().any(|l| self.tells_lie(*l));
         if self.tells_lie(Lie::Withholds) {
             match asked {
                 Request::Subtrees(_) => {
-                    let kept = items.iter_mut().filter(|_| chance.happens_with_basis_points(WITHHELD_PIECES_PER_10000));
+                    let kept = items
+                        .iter_mut()
+                        .filter(|_| chance.happens_with_basis_points(WITHHELD_PIECES_PER_10000));
                     kept.for_each(|item| *item = Rdata(Box::default()));
                 }
                 Request::Statements(_) | Request::Window(_) | Request::Chain(_) => {
@@ -185,7 +198,8 @@ impl ByzantineBehaviour {
 
     /// Sends half of the nodes the contrary of its votes.
     fn equivocate_votes(&self, messages: &mut RoundMessages, to: &PublicKey) {
-        let key = self.key.as_ref().filter(|_| self.tells_lie(Lie::TwoFaced) && to.raw().0[0] & 1 == 1);
+        let key =
+            self.key.as_ref().filter(|_| self.tells_lie(Lie::TwoFaced) && to.raw().0[0] & 1 == 1);
         let Some(key) = key else { return };
         let place = messages.place;
         let me = key.public().raw();
@@ -236,7 +250,8 @@ impl Replica for LyingReplica<'_> {
         }
         let is_kept = self.deception.withholds_ballots(self.to);
         if is_kept || self.deception.more.contains_key(page) {
-            held.open = self.deception.falsify_open_set(page, &held.open, is_kept.then_some(self.node));
+            held.open =
+                self.deception.falsify_open_set(page, &held.open, is_kept.then_some(self.node));
         }
         Some(held)
     }
@@ -336,9 +351,9 @@ impl Replica for LyingReplica<'_> {
     ) -> Result<Option<RoundMessages>, String> {
         let mut messages = messages.clone();
         // Its own node must not notice that it contradicts itself.
-        messages
-            .votes
-            .retain(|vote| !self.deception.tells_lie(Lie::TwoFaced) || vote.node != self.me().raw());
+        messages.votes.retain(|vote| {
+            !self.deception.tells_lie(Lie::TwoFaced) || vote.node != self.me().raw()
+        });
         let mut answer = self.node.take_round_messages(page, peer, &messages, is_answer)?;
         answer.iter_mut().for_each(|answer| self.deception.equivocate_votes(answer, peer));
         Ok(answer)

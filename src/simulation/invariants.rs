@@ -26,7 +26,11 @@ pub(crate) type SealsByHeight = BTreeMap<(Id, u64), (Id, String)>;
 ///
 /// # Errors
 /// The violated invariant.
-pub(crate) fn check_page_invariants(member: &mut SimulatedNode, id: &Id, seals: &mut SealsByHeight) -> Result<(), String> {
+pub(crate) fn check_page_invariants(
+    member: &mut SimulatedNode,
+    id: &Id,
+    seals: &mut SealsByHeight,
+) -> Result<(), String> {
     let Some(node) = member.node.clone() else { return Ok(()) };
     let Some(page) = node.page(id) else { return Ok(()) };
     invariant_steps_keep_the_rules(member)?;
@@ -38,7 +42,10 @@ pub(crate) fn check_page_invariants(member: &mut SimulatedNode, id: &Id, seals: 
 }
 
 /// T3: a node never returns to a lower height.
-fn invariant_height_never_goes_back(member: &mut SimulatedNode, page: &Governance) -> Result<(), String> {
+fn invariant_height_never_goes_back(
+    member: &mut SimulatedNode,
+    page: &Governance,
+) -> Result<(), String> {
     let height = page.page().height();
     let highest = member.highest.entry(page.page().id()).or_insert(height);
     if height < *highest {
@@ -221,7 +228,10 @@ pub(crate) fn invariant_honest_nodes_converge(members: &[&SimulatedNode]) -> Res
                 return Err(format!("{other} and {name} end with different answers"));
             }
             let open = |page: &Governance| -> BTreeSet<Id> {
-                let open = page.open_set().into_iter().filter(|statement| statement.as_operation().is_some());
+                let open = page
+                    .open_set()
+                    .into_iter()
+                    .filter(|statement| statement.as_operation().is_some());
                 open.map(Statement::id).filter(|id| page.proposal(id).is_some()).collect_tree()
             };
             if let Some(operation) = open(held).symmetric_difference(&open(&page)).next() {

@@ -21,7 +21,7 @@ use crate::{
 
 mod machine;
 
-use machine::{SimulatedLaptop, ConsensusMessage};
+use machine::{ConsensusMessage, SimulatedLaptop};
 
 /// The numbers of participants that can be simulated.
 pub(crate) const PARTICIPANTS_MIN: u32 = 2;
@@ -82,7 +82,8 @@ pub(crate) fn configs_to_compare(participants: u32) -> Vec<LaptopSimConfig> {
     for mailbox in [false, true] {
         for &(liars, lost) in troubles {
             let setting = |rule| LaptopSimConfig { participants, mailbox, liars, lost, rule };
-            settings.extend([SealingRuleVersion::Current, SealingRuleVersion::Released].map(setting));
+            settings
+                .extend([SealingRuleVersion::Current, SealingRuleVersion::Released].map(setting));
         }
     }
     settings
@@ -90,13 +91,19 @@ pub(crate) fn configs_to_compare(participants: u32) -> Vec<LaptopSimConfig> {
 
 /// Runs consecutive seeds on all cores.
 pub(crate) fn run_seeds(setting: LaptopSimConfig, first: u64, seeds: u64) -> LaptopSimReport {
-    let seeds = if setting.rule == SealingRuleVersion::Released { seeds.min(RELEASED_SEEDS_MAX) } else { seeds };
+    let seeds = if setting.rule == SealingRuleVersion::Released {
+        seeds.min(RELEASED_SEEDS_MAX)
+    } else {
+        seeds
+    };
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let mut runs: Vec<(Option<u64>, bool, u64)> = thread::scope(|scope| {
         let share = |core: usize| {
             scope.spawn(move || {
                 let seeds = (0..seeds).skip(core).step_by(cores).map(|n| first.wrapping_add(n));
-                seeds.map(|seed| LaptopWorld::new(setting, seed).run_until_sealed()).collect::<Vec<_>>()
+                seeds
+                    .map(|seed| LaptopWorld::new(setting, seed).run_until_sealed())
+                    .collect::<Vec<_>>()
             })
         };
         let threads: Vec<_> = (0..cores).map(share).collect();
@@ -146,9 +153,19 @@ impl LaptopWorld {
             quorum: quorum(7000, total),
             turns: (1..).zip((0..count).map(|n| Some(machine_key(n)))).collect(),
         };
-        let machines = (0..=count).map(|n| SimulatedLaptop::new(machine_key(n), setting.rule, n < 2)).collect();
+        let machines = (0..=count)
+            .map(|n| SimulatedLaptop::new(machine_key(n), setting.rule, n < 2))
+            .collect();
         let on = setting.mailbox.then_some(count).into_iter().collect_tree();
-        LaptopWorld { setting, seed, electorate, machines, on, seals: BTreeSet::new(), sealed_at: None }
+        LaptopWorld {
+            setting,
+            seed,
+            electorate,
+            machines,
+            on,
+            seals: BTreeSet::new(),
+            sealed_at: None,
+        }
     }
 
     fn honest_count(&self) -> usize {
@@ -192,7 +209,8 @@ impl LaptopWorld {
         if self.on.len() < 2 {
             return;
         }
-        let is_liar = |n: &usize| (self.honest_count()..self.setting.participants as usize).contains(n);
+        let is_liar =
+            |n: &usize| (self.honest_count()..self.setting.participants as usize).contains(n);
         let (liars, honest): (Vec<usize>, Vec<usize>) = self.on.iter().copied().partition(is_liar);
         let has_seal = honest.iter().any(|n| self.machines[*n].has_seal);
         let has_change = honest.iter().any(|n| self.machines[*n].has_change);
@@ -202,8 +220,10 @@ impl LaptopWorld {
         if has_seal {
             return;
         }
-        let mut online =
-            OnlineNodes { nodes: self.on.iter().copied().map(machine_key).collect_tree(), ..OnlineNodes::default() };
+        let mut online = OnlineNodes {
+            nodes: self.on.iter().copied().map(machine_key).collect_tree(),
+            ..OnlineNodes::default()
+        };
         self.exchange_messages(&honest, &liars, &online, now);
         online.is_settled = true;
         while now < end && !honest.iter().any(|n| self.machines[*n].has_seal) {
@@ -214,7 +234,13 @@ impl LaptopWorld {
     }
 
     /// Exchanges messages until no machine has news.
-    fn exchange_messages(&mut self, honest: &[usize], liars: &[usize], online: &OnlineNodes, now: u64) {
+    fn exchange_messages(
+        &mut self,
+        honest: &[usize],
+        liars: &[usize],
+        online: &OnlineNodes,
+        now: u64,
+    ) {
         let mut has_news = true;
         while std::mem::take(&mut has_news) {
             let all: BTreeSet<ConsensusMessage> =
@@ -222,8 +248,12 @@ impl LaptopWorld {
             for &n in honest {
                 let lies = self.build_liar_messages(liars, n);
                 let machine = &mut self.machines[n];
-                let (is_changed, decided) =
-                    machine.process_messages(all.iter().chain(&lies), online, now, &self.electorate);
+                let (is_changed, decided) = machine.process_messages(
+                    all.iter().chain(&lies),
+                    online,
+                    now,
+                    &self.electorate,
+                );
                 has_news |= is_changed;
                 if let Some(seal) = decided {
                     self.seals.insert(seal);
@@ -242,12 +272,17 @@ impl LaptopWorld {
         let mut lies = Vec::new();
         for liar in liars.iter().copied().map(machine_key).filter(|_| tactic < 2) {
             if self.electorate.proposer(round) == Some(liar) {
-                lies.push(ConsensusMessage::Proposal { node: liar, round, valid_round: None, seal: own });
+                lies.push(ConsensusMessage::Proposal {
+                    node: liar,
+                    round,
+                    valid_round: None,
+                    seal: own,
+                });
             }
             match tactic {
-                0 => lies.extend(
-                    proposed.into_iter().flat_map(|seal| ConsensusMessage::prevote_and_precommit(liar, round, Some(seal))),
-                ),
+                0 => lies.extend(proposed.into_iter().flat_map(|seal| {
+                    ConsensusMessage::prevote_and_precommit(liar, round, Some(seal))
+                })),
                 _ => lies.extend(ConsensusMessage::prevote_and_precommit(liar, round, None)),
             }
         }
@@ -266,7 +301,9 @@ mod tests {
     fn laptops_decide_every_height_once() {
         let is_full = std::env::var_os("DJDNS_FULL").is_some();
         for (participants, seeds) in [(5, 40), (20, 3)] {
-            for setting in configs_to_compare(participants).into_iter().filter(|setting| setting.rule == SealingRuleVersion::Current)
+            for setting in configs_to_compare(participants)
+                .into_iter()
+                .filter(|setting| setting.rule == SealingRuleVersion::Current)
             {
                 let report = run_seeds(setting, 1, if is_full { 10_000 } else { seeds });
                 assert!(report.forks.is_empty() && report.undecided == 0, "{report:?}");
@@ -277,8 +314,13 @@ mod tests {
     #[test]
     #[ignore = "takes minutes: tests/run slow"]
     fn too_many_liars_cause_a_fork() {
-        let setting =
-            LaptopSimConfig { participants: 5, mailbox: false, liars: 3, lost: 0, rule: SealingRuleVersion::Current };
+        let setting = LaptopSimConfig {
+            participants: 5,
+            mailbox: false,
+            liars: 3,
+            lost: 0,
+            rule: SealingRuleVersion::Current,
+        };
         assert!(!run_seeds(setting, 1, 500).forks.is_empty());
     }
 
@@ -286,7 +328,8 @@ mod tests {
     #[ignore = "takes minutes: tests/run slow"]
     fn the_released_rule_takes_much_longer() {
         let median = |rule| {
-            let setting = LaptopSimConfig { participants: 5, mailbox: false, liars: 0, lost: 0, rule };
+            let setting =
+                LaptopSimConfig { participants: 5, mailbox: false, liars: 0, lost: 0, rule };
             run_seeds(setting, 1, 20).median_days.unwrap_or(DAYS_MAX as f64)
         };
         assert!(median(SealingRuleVersion::Released) > 3.0 * median(SealingRuleVersion::Current));

@@ -109,8 +109,12 @@ pub(crate) fn run_seed(seed: u64) -> LifeOutcome {
         story: Vec::new(),
         reached: BTreeSet::new(),
     };
-    let result = life.run_club_life(founders).map_err(|failure| life.build_failure_report(&failure));
-    LifeOutcome { outcome: life.world.build_outcome(SCENARIO_NAME, seed, result), reached: life.count_rare_states() }
+    let result =
+        life.run_club_life(founders).map_err(|failure| life.build_failure_report(&failure));
+    LifeOutcome {
+        outcome: life.world.build_outcome(SCENARIO_NAME, seed, result),
+        reached: life.count_rare_states(),
+    }
 }
 
 /// A scenario with the club's page, and neither machines nor events.
@@ -184,7 +188,8 @@ impl ClubSimulation<'_> {
             self.run_host_command(person, false)?;
         }
         let is_sealed = |life: &ClubSimulation<'_>| {
-            let is_sealed = |page: Governance| page.speakers().all(|speaker| speaker.unsealed.is_none());
+            let is_sealed =
+                |page: Governance| page.speakers().all(|speaker| speaker.unsealed.is_none());
             (0..founders).all(|person| life.page_of(person).is_some_and(is_sealed))
         };
         if !self.run_until(FOUNDING_TIMEOUT, &is_sealed)? {
@@ -335,7 +340,8 @@ impl ClubSimulation<'_> {
     /// The newest vote of each person's machine at its open height.
     fn newest_votes(&self) -> Vec<Option<Vote>> {
         let newest_vote = |person: usize| {
-            read_open_height(&*self.node_of(person)?, &self.page, &OpenHeight::last_own_vote).flatten()
+            read_open_height(&*self.node_of(person)?, &self.page, &OpenHeight::last_own_vote)
+                .flatten()
         };
         (0..self.people.len()).map(newest_vote).collect()
     }

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use super::{ScheduledEvent, ScenarioWorld};
+use super::{ScenarioWorld, ScheduledEvent};
 use crate::{
     limits::REQUEST_PROGRESS_INTERVAL,
     sync::{AskFailed, AskId, Input, Moment, ResponseProgress, transfer_timeout::TransferTimeout},
@@ -74,7 +74,9 @@ impl SlowLinks {
         let ways: Vec<(usize, usize)> =
             messages.iter().map(|message| (message.from, message.to)).collect();
         let share = |node: usize, sharers: usize| {
-            self.rates.get(&node).map_or(u64::MAX, |rate| rate * STEP_INTERVAL_MS / 1000 / sharers as u64)
+            self.rates
+                .get(&node)
+                .map_or(u64::MAX, |rate| rate * STEP_INTERVAL_MS / 1000 / sharers as u64)
         };
 
         let mut carried = BTreeMap::new();
@@ -106,7 +108,12 @@ impl ScenarioWorld<'_> {
         let message = InFlightMessage { from: asker, to: server, bytes: request, arrived: 0 };
         let message = (!self.is_message_lost(asker, server)).then_some(message);
 
-        let transfer = SlowLinkTransfer { server, message, timeout, report_at: now + REQUEST_PROGRESS_INTERVAL };
+        let transfer = SlowLinkTransfer {
+            server,
+            message,
+            timeout,
+            report_at: now + REQUEST_PROGRESS_INTERVAL,
+        };
         self.lines.transfers.insert((asker, ask), transfer);
         self.schedule_link_step();
     }
@@ -142,7 +149,8 @@ impl ScenarioWorld<'_> {
         let now = Tick(self.now());
         let Some(transfer) = self.lines.transfers.get_mut(&(asker, ask)) else { return };
 
-        let is_complete = |message: &mut InFlightMessage| message.arrived == message.bytes.len() as u64;
+        let is_complete =
+            |message: &mut InFlightMessage| message.arrived == message.bytes.len() as u64;
         if let Some(message) = transfer.message.take_if(is_complete) {
             return self.deliver_message(asker, ask, message);
         }

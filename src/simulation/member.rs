@@ -90,7 +90,13 @@ impl SkewedClock {
 
 impl SimulatedNode {
     /// Creates a stopped node. Its address depends on `number`.
-    pub(crate) fn new(name: &str, number: u32, ticks: &Arc<AtomicU64>, skew: i64, seed: u64) -> SimulatedNode {
+    pub(crate) fn new(
+        name: &str,
+        number: u32,
+        ticks: &Arc<AtomicU64>,
+        skew: i64,
+        seed: u64,
+    ) -> SimulatedNode {
         let address = Ipv4Addr::from(0x0a01_0000 + number);
         let secret = Arc::new(SecretKey::from_seed(&derive_key_seed(name, seed)));
         let key = secret.public();
@@ -193,7 +199,8 @@ impl SimulatedNode {
         self.node = Some(node);
         let book = std::mem::replace(&mut self.book, Book::new(self.key, self.seed));
         let chance = self.seed ^ (u64::from(self.life) << 40);
-        self.machine = SyncEngine::with_book(self.key, chance ^ self.random_seed(), self.beacon(), book);
+        self.machine =
+            SyncEngine::with_book(self.key, chance ^ self.random_seed(), self.beacon(), book);
         self.life += 1;
         self.waking = None;
         Ok(())
@@ -233,7 +240,12 @@ impl SimulatedNode {
         let key = SecretKey::from_seed(&derive_key_seed(&self.name, self.seed));
         let elapsed = self.clock.ticks.load(Ordering::Relaxed) / 1000;
         let renewed = elapsed - elapsed % (BEACON_LIFETIME.as_secs() / 2);
-        Beacon::sign(&key, &[self.address], SIMULATION_START_TIME + renewed + BEACON_LIFETIME.as_secs()).ok()
+        Beacon::sign(
+            &key,
+            &[self.address],
+            SIMULATION_START_TIME + renewed + BEACON_LIFETIME.as_secs(),
+        )
+        .ok()
     }
 
     /// Returns the pages that have changed since the last call.
@@ -276,7 +288,8 @@ pub(crate) fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), St
         _ => true,
     };
     let repaired = node.damage_problems().into_iter().filter(|problem| is_damage(&problem.kind));
-    let repairs = node.repair_problems().into_iter().chain(repaired).map(|problem| problem.to_string());
+    let repairs =
+        node.repair_problems().into_iter().chain(repaired).map(|problem| problem.to_string());
     let mut faults = damaged.chain(repairs).chain(gaps);
     faults.next().map_or(Ok(()), |fault| Err(format!("{name} starts with damage: {fault}")))
 }
@@ -285,7 +298,10 @@ pub(crate) fn invariant_logs_are_whole(name: &str, node: &Node) -> Result<(), St
 ///
 /// # Errors
 /// The change that was lost.
-pub(crate) fn invariant_nothing_acknowledged_is_lost(member: &SimulatedNode, node: &Node) -> Result<(), String> {
+pub(crate) fn invariant_nothing_acknowledged_is_lost(
+    member: &SimulatedNode,
+    node: &Node,
+) -> Result<(), String> {
     for (page, statements) in &member.acknowledged {
         for id in statements {
             if node.stored(page, id).is_none() {

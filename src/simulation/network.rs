@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{CONNECT_TIMEOUT_MS, ScheduledEvent, ScenarioWorld, member::SimulatedNode};
+use super::{CONNECT_TIMEOUT_MS, ScenarioWorld, ScheduledEvent, member::SimulatedNode};
 use crate::{
     key::PublicKey,
     sync::{AskId, Event, Input, Output},
@@ -118,7 +118,11 @@ impl ScenarioWorld<'_> {
         };
         let mut is_false = false;
         if !self.members[to].is_honest {
-            is_false = self.members[to].deception.tamper_with_response(request, &mut answer, &mut self.chance);
+            is_false = self.members[to].deception.tamper_with_response(
+                request,
+                &mut answer,
+                &mut self.chance,
+            );
         }
 
         let is_slow = self.lines.carries_request(from, ask);
@@ -195,7 +199,9 @@ impl ScenarioWorld<'_> {
             for peer in peers {
                 let Some(&b) = self.keys.get(&peer) else { continue };
                 let is_mutual = self.members[b].connected.contains(&self.members[a].key);
-                if !self.connectivity.is_bidirectional(a, b) || !is_mutual || self.members[b].node.is_none()
+                if !self.connectivity.is_bidirectional(a, b)
+                    || !is_mutual
+                    || self.members[b].node.is_none()
                 {
                     self.disconnect(a, b);
                 }
@@ -229,6 +235,7 @@ impl ScenarioWorld<'_> {
     }
 
     pub(super) fn is_message_lost(&mut self, a: usize, b: usize) -> bool {
-        !self.connectivity.can_reach(a, b) || self.chance.happens_with_basis_points(self.scenario.network.lost)
+        !self.connectivity.can_reach(a, b)
+            || self.chance.happens_with_basis_points(self.scenario.network.lost)
     }
 }

@@ -48,7 +48,8 @@ pub(crate) fn additional_secret_key(person: &str, n: u32) -> SecretKey {
 /// Why it failed, as a sentence.
 pub(crate) fn found_page(plan: &PagePlan, begin: u64) -> Result<(Page, PageLog), String> {
     let name = Name::parse(&plan.name).map_err(|refusal| refusal.to_string())?;
-    let people = plan.power.iter().map(|(person, power)| (participant_secret_key(person).public(), *power));
+    let people =
+        plan.power.iter().map(|(person, power)| (participant_secret_key(person).public(), *power));
     let numbered = |(person, count): (&String, &u32)| {
         let person = person.clone();
         (0..*count).map(move |n| (additional_secret_key(&person, n).public(), 1))
@@ -159,7 +160,13 @@ pub struct Crowd(BTreeMap<(Id, String, Id), Vec<EncodedStatementWithId>>);
 
 impl Crowd {
     /// Ballots with which `count` keys of a participant approve an operation.
-    pub fn approvals(&mut self, page: &Id, person: &str, count: u32, target: &Id) -> &[EncodedStatementWithId] {
+    pub fn approvals(
+        &mut self,
+        page: &Id,
+        person: &str,
+        count: u32,
+        target: &Id,
+    ) -> &[EncodedStatementWithId] {
         self.0.entry((*page, person.to_owned(), *target)).or_insert_with(|| {
             let signed = |n| {
                 let key = additional_secret_key(person, n);

@@ -28,13 +28,22 @@ impl ScenarioWorld<'_> {
                 candidates.extend(member.people.iter().map(|person| (n, person.clone(), *page)));
             }
         }
-        if candidates.is_empty() || !self.chance.happens_with_basis_points(REPLACE_CHANCE_PER_10000) {
+        if candidates.is_empty() || !self.chance.happens_with_basis_points(REPLACE_CHANCE_PER_10000)
+        {
             return;
         }
         let Some((n, person, page)) = self.chance.choose(&candidates) else { return };
         let Some(node) = self.members[*n].node.clone() else { return };
         let Some(page) = node.page(page) else { return };
-        self.submit_statements(*n, &node, &build_replacement_statements(&page, &people::participant_secret_key(person), node.milliseconds()));
+        self.submit_statements(
+            *n,
+            &node,
+            &build_replacement_statements(
+                &page,
+                &people::participant_secret_key(person),
+                node.milliseconds(),
+            ),
+        );
         self.report_changes_and_check(*n);
     }
 }
@@ -44,7 +53,11 @@ fn is_deciding_seal(node: &Node, page: &Id) -> bool {
 }
 
 /// The unsealed presence of a participant and its ballots on open operations, signed again with a newer sequence.
-fn build_replacement_statements(page: &Governance, key: &SecretKey, milliseconds: u64) -> Vec<Statement> {
+fn build_replacement_statements(
+    page: &Governance,
+    key: &SecretKey,
+    milliseconds: u64,
+) -> Vec<Statement> {
     let voter = key.public();
     let is_unsealed = page.presence(&voter) != page.sealed_presence(&voter);
     let presence = is_unsealed.then(|| people::build_presence(page, key, |_| {}, milliseconds));

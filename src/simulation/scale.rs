@@ -18,8 +18,8 @@ mod votes;
 
 pub use attacks::{Eclipse, Sybil, eclipse, sybil};
 pub use figures::{Flood, Spread};
-use network::{ScaleNetwork, START_WINDOW_MS};
-use page::{HOST_COUNT, ChangeStage};
+use network::{START_WINDOW_MS, ScaleNetwork};
+use page::{ChangeStage, HOST_COUNT};
 
 use crate::text::simulation::scale_replay_command;
 
@@ -160,7 +160,8 @@ fn measure_costs_and_loads(nodes: usize, seed: u64) -> Result<(Costs, LoadByNode
         idle_bytes_per_day: median(&group, |n| 24 * idle_bytes[n]),
         change_bytes: median(&group, |n| 2 * ballot_bytes[n] + seal_bytes[n]),
     };
-    let (reachable, behind_routers) = (HOST_COUNT..nodes).partition(|n| network.nodes[*n].is_reachable);
+    let (reachable, behind_routers) =
+        (HOST_COUNT..nodes).partition(|n| network.nodes[*n].is_reachable);
     Ok((
         costs,
         LoadByNodeKind {
@@ -196,7 +197,11 @@ fn median(nodes: &[usize], value: impl Fn(usize) -> u64) -> u64 {
 }
 
 /// Lets a change spread from a node to all others.
-fn measure_change_spread(network: &mut ScaleNetwork, from: usize, stage: ChangeStage) -> Result<Spread, String> {
+fn measure_change_spread(
+    network: &mut ScaleNetwork,
+    from: usize,
+    stage: ChangeStage,
+) -> Result<Spread, String> {
     let begin = network.now;
     network.inject_change(from, stage);
     while network.now < begin + SPREAD_TIMEOUT_MS && !figures::has_change_reached_all(network) {

@@ -22,7 +22,11 @@ pub(crate) const NEW_SUFFIX: &str = ".new";
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn read(disk: &dyn Disk, path: &Path, magic: &Magic) -> Result<Option<Vec<u8>>, StoreError> {
+pub(crate) fn read(
+    disk: &dyn Disk,
+    path: &Path,
+    magic: &Magic,
+) -> Result<Option<Vec<u8>>, StoreError> {
     let io = io_error_context("read", path);
     let file = disk.open(path, Access::Read).map_err(&io)?;
     let length = file.length().map_err(&io)?;

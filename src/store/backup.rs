@@ -21,7 +21,7 @@ use std::{
 use super::{
     INDEX_DIR, LOCK_FILE, LOG_FILE, PAGES_DIR, Progress, Store,
     disk::{RealDisk, sync_dir},
-    files::{self, FileSpec, FileHooks, BackupPolicy},
+    files::{self, BackupPolicy, FileHooks, FileSpec},
     hooks::StoreHooks,
     lock::{DataDirLock, LockError},
     page_files::LAST_SEEN_FILE,
@@ -88,8 +88,12 @@ impl SavedFile {
         let mut path = PathBuf::from(name);
         let part = match name.split('/').collect::<Vec<_>>()[..] {
             [NODE_KEY_FILE] => Part::Node,
-            [name] if backed_up_file_names(BackupPolicy::Always).any(|known| known == name) => Part::Settings,
-            [name] if backed_up_file_names(BackupPolicy::WithKeys).any(|known| known == name) => Part::Secret,
+            [name] if backed_up_file_names(BackupPolicy::Always).any(|known| known == name) => {
+                Part::Settings
+            }
+            [name] if backed_up_file_names(BackupPolicy::WithKeys).any(|known| known == name) => {
+                Part::Secret
+            }
             [SITES_DIR, SITE_VERSIONS_FILE] => Part::Settings,
             [SITES_DIR, folder, part] if is_page(part) && part.get(..2) == Some(folder) => {
                 Part::Settings
@@ -123,8 +127,12 @@ pub fn files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
 
 /// [`files()`], with those that do not exist.
 fn list_expected_files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
-    let mut found: Vec<String> = backed_up_file_names(BackupPolicy::Always).map(str::to_owned).collect();
-    for page in list_sorted_names(&dir.join(PAGES_DIR))?.into_iter().filter(|name| parse_page_id(name).is_some()) {
+    let mut found: Vec<String> =
+        backed_up_file_names(BackupPolicy::Always).map(str::to_owned).collect();
+    for page in list_sorted_names(&dir.join(PAGES_DIR))?
+        .into_iter()
+        .filter(|name| parse_page_id(name).is_some())
+    {
         found.push(format!("{PAGES_DIR}/{page}/{LOG_FILE}"));
         // A restored folder without a log would be a damaged page.
         if dir.join(PAGES_DIR).join(&page).join(LOG_FILE).exists() {
@@ -132,7 +140,8 @@ fn list_expected_files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error
         }
         for tray in ["inbox", "outbox"] {
             let letters = list_sorted_names(&dir.join(PAGES_DIR).join(&page).join(tray))?;
-            found.extend(letters.iter().map(|letter| format!("{PAGES_DIR}/{page}/{tray}/{letter}")));
+            found
+                .extend(letters.iter().map(|letter| format!("{PAGES_DIR}/{page}/{tray}/{letter}")));
         }
     }
     found.extend(Features::backup_paths(dir));
@@ -215,7 +224,9 @@ impl Restoring {
                 remove(&dir.join(name))?;
             }
         }
-        [whole, dir.join(PARTIAL_RESTORE_DIR), dir.join(REPLACED_DATA_DIR)].iter().try_for_each(|left| remove(left))?;
+        [whole, dir.join(PARTIAL_RESTORE_DIR), dir.join(REPLACED_DATA_DIR)]
+            .iter()
+            .try_for_each(|left| remove(left))?;
         let found = top_level_names().find(|name| dir.join(name).exists());
         let mut replaces = false;
         if let Some(found) = found {
@@ -334,19 +345,32 @@ impl Restored {
 
 /// The names that a data directory with data may have at its top. A restore moves `pages` last: they make it count as used.
 fn top_level_names() -> impl Iterator<Item = &'static str> {
-    let saved = [BackupPolicy::Always, BackupPolicy::WithKeys, BackupPolicy::SameNode].into_iter().flat_map(backed_up_file_names);
-    saved.chain([VOTES_DIR, files::RECALL.name, files::BEHIND.name, CONTENT_DIR, SITES_DIR, INDEX_DIR, PAGES_DIR])
+    let saved = [BackupPolicy::Always, BackupPolicy::WithKeys, BackupPolicy::SameNode]
+        .into_iter()
+        .flat_map(backed_up_file_names);
+    saved.chain([
+        VOTES_DIR,
+        files::RECALL.name,
+        files::BEHIND.name,
+        CONTENT_DIR,
+        SITES_DIR,
+        INDEX_DIR,
+        PAGES_DIR,
+    ])
 }
 
 /// Whether a data directory has pages, and nothing else but what each new one has.
 fn has_only_pages(dir: &Path) -> Result<bool, StoreError> {
     let found = files(dir).map_err(|(path, error)| io_error_context("read", &path)(error))?;
-    let is_initial =
-        |file: &SavedFile| matches!(file.part, Part::Log(_)) || FIRST_START_FILES.contains(&file.name.as_str());
+    let is_initial = |file: &SavedFile| {
+        matches!(file.part, Part::Log(_)) || FIRST_START_FILES.contains(&file.name.as_str())
+    };
     // A list of sites that were only visited is no data of the user.
     let is_initial =
         |file: &SavedFile| is_initial(file) || file.name == Features::SITE_VERSIONS_FILE.name;
-    Ok(dir.join(PAGES_DIR).exists() && !dir.join(CONTENT_DIR).exists() && found.iter().all(is_initial))
+    Ok(dir.join(PAGES_DIR).exists()
+        && !dir.join(CONTENT_DIR).exists()
+        && found.iter().all(is_initial))
 }
 
 fn make_dir(dir: &Path) -> Result<(), StoreError> {
@@ -355,7 +379,9 @@ fn make_dir(dir: &Path) -> Result<(), StoreError> {
 
 fn remove(path: &Path) -> Result<(), StoreError> {
     match file_system::remove(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(io_error_context("remove", path)(error)),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            Err(io_error_context("remove", path)(error))
+        }
         _ => Ok(()),
     }
 }
@@ -370,7 +396,8 @@ pub fn hand_over(dir: &Path) -> Result<(), StoreError> {
     while let Some(path) = open.pop() {
         let found = fs::symlink_metadata(&path).map_err(io_error_context("read", &path))?;
         if permissions::owner(&found) != owner {
-            permissions::set_owner(&path, owner).map_err(io_error_context("change the owner of", &path))?;
+            permissions::set_owner(&path, owner)
+                .map_err(io_error_context("change the owner of", &path))?;
         }
         if found.is_dir() {
             let entries = fs::read_dir(&path).and_then(|entries| {
@@ -517,6 +544,8 @@ mod tests {
         restored(&data, &["anchors"]).finish(&mut |_| {}).unwrap();
         let found = files(&data).unwrap();
         assert_eq!(found.iter().map(|file| &*file.name).collect::<Vec<_>>(), ["anchors"]);
-        assert!(!data.join(PARTIAL_RESTORE_DIR).exists() && !data.join(COMPLETE_RESTORE_DIR).exists());
+        assert!(
+            !data.join(PARTIAL_RESTORE_DIR).exists() && !data.join(COMPLETE_RESTORE_DIR).exists()
+        );
     }
 }

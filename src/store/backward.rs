@@ -20,7 +20,8 @@ impl Store {
     /// # Errors
     /// As for [`Store::read`].
     pub(crate) fn log_id(&self, page: &Id) -> Result<u64, StoreError> {
-        let [a, b, c, d, e, f, g, h, ..] = self.open_scan(page, POINT_READ_BYTES)?.position().digest;
+        let [a, b, c, d, e, f, g, h, ..] =
+            self.open_scan(page, POINT_READ_BYTES)?.position().digest;
         Ok(u64::from_be_bytes([a, b, c, d, e, f, g, h]))
     }
 
@@ -77,7 +78,8 @@ mod tests {
             let mut ranges = Vec::new();
             while end != Cursor::START {
                 let mut range = Vec::new();
-                end = store.read_before(&page, end, bytes, &mut |record| range.push(record)).unwrap();
+                end =
+                    store.read_before(&page, end, bytes, &mut |record| range.push(record)).unwrap();
                 assert!(bytes > 1 || range.len() == 1, "{} changes", range.len());
                 ranges.insert(0, range);
             }

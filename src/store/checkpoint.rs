@@ -92,6 +92,11 @@ impl Store {
 
         // A scan learns the sequence number only from a frame.
         let end = scan.position();
-        Ok(Mark(after.map(|mark| mark.0).filter(|position| position.offset == end.offset).unwrap_or(end)))
+        Ok(Mark(
+            after
+                .map(|mark| mark.0)
+                .filter(|position| position.offset == end.offset)
+                .unwrap_or(end),
+        ))
     }
 }

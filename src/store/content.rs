@@ -343,7 +343,8 @@ impl ContentStore {
     pub fn sync(&self, content: &Id) -> Result<(), ContentError> {
         let path = self.path(content);
         let dir = path.parent().unwrap_or(&self.dir);
-        let synced = file_system::open_to_sync(&path).and_then(|file| file_system::sync_data(&file));
+        let synced =
+            file_system::open_to_sync(&path).and_then(|file| file_system::sync_data(&file));
         synced.and_then(|()| sync_dir(dir)).map_err(io_error_at(&path))?;
         file_system::remove_file(&path.with_extension("have")).map_err(io_error_at(&path))
     }
@@ -555,7 +556,9 @@ impl Partial {
         // One piece at a time: the system writes no two parts of a file at once either, and in order the hash of the whole
         // costs little.
         let mut whole = lock(&self.whole);
-        let Some(after) = whole.advance_if_piece_valid(&self.tree, piece, bytes) else { return Ok(false) };
+        let Some(after) = whole.advance_if_piece_valid(&self.tree, piece, bytes) else {
+            return Ok(false);
+        };
         let at = u64::from(piece) * CONTENT_PIECE_BYTES as u64;
         file_system::write_all_at(&self.file, bytes, at).map_err(io_error_at(&self.part))?;
         lock(&self.pieces).insert(piece);
@@ -620,11 +623,17 @@ struct ContentPrefixHash {
 
 impl ContentPrefixHash {
     /// The next state if these are the bytes of a piece. `None` if they are not.
-    fn advance_if_piece_valid(&self, tree: &Tree, piece: u32, bytes: &[u8]) -> Option<ContentPrefixHash> {
+    fn advance_if_piece_valid(
+        &self,
+        tree: &Tree,
+        piece: u32,
+        bytes: &[u8],
+    ) -> Option<ContentPrefixHash> {
         let mut after = self.clone();
         let is_next = self.pieces == piece;
         after.pieces += u32::from(is_next);
-        tree.verify_piece_and_digest(piece, bytes, is_next.then_some(&mut after.hash)).then_some(after)
+        tree.verify_piece_and_digest(piece, bytes, is_next.then_some(&mut after.hash))
+            .then_some(after)
     }
 
     /// Takes the next piece, which is proved.
@@ -664,7 +673,9 @@ fn hash_file(path: &Path, on_progress: &mut dyn FnMut(u64)) -> Result<Id, Conten
 const TEMP_FILE_PREFIX: &str = "new-";
 
 fn is_temp_file(path: &Path) -> bool {
-    path.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with(TEMP_FILE_PREFIX))
+    path.file_name()
+        .and_then(|name| name.to_str())
+        .is_some_and(|name| name.starts_with(TEMP_FILE_PREFIX))
 }
 
 fn read_piece(file: &File, size: u64, piece: u32) -> Option<Vec<u8>> {

@@ -37,7 +37,11 @@ impl RecordExtent {
             let start = end;
             let len = record_bytes(&record);
             end += len;
-            RecordExtent { start: start as u32, len: len as u32, hash: Id::hash(&[&frame[start..end]]) }
+            RecordExtent {
+                start: start as u32,
+                len: len as u32,
+                hash: Id::hash(&[&frame[start..end]]),
+            }
         };
         FrameRecords::from_frame(frame).map_while(Result::ok).map(extent).collect()
     }

@@ -124,7 +124,13 @@ impl FakeDisk {
         let state = self.state();
         let nodes = state.nodes.iter().map(|node| node.after_crash(survival)).collect();
         let windows = state.windows.as_ref().map(|_| windows::OpenHandles::default());
-        FakeDisk { state: Arc::new(Mutex::new(FakeDiskState { nodes, windows, ..FakeDiskState::default() })) }
+        FakeDisk {
+            state: Arc::new(Mutex::new(FakeDiskState {
+                nodes,
+                windows,
+                ..FakeDiskState::default()
+            })),
+        }
     }
 
     /// The content of a file as processes see it.
@@ -272,7 +278,9 @@ impl FakeDiskState {
             if let Component::Normal(name) = part {
                 let names = &self.dir(at)?.live;
                 let name = name.to_string_lossy();
-                let found = names.get(&*name).or_else(|| names.get(&self.find_name_ignoring_case(names, &name)?));
+                let found = names
+                    .get(&*name)
+                    .or_else(|| names.get(&self.find_name_ignoring_case(names, &name)?));
                 at = *found.ok_or_else(not_found)?;
             }
         }

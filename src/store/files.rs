@@ -114,7 +114,9 @@ impl FileSpec {
     pub(crate) fn has_valid_format(&self, bytes: &[u8]) -> bool {
         let text = || text_file::read(bytes).ok().map(zeroize::Zeroizing::new);
         match self.format {
-            FileFormat::Framed(magic) => atomic_file::verify_and_strip_header(bytes, &magic).is_some(),
+            FileFormat::Framed(magic) => {
+                atomic_file::verify_and_strip_header(bytes, &magic).is_some()
+            }
             FileFormat::NodeKey => text().is_some_and(|text| {
                 text.trim().len() == 64 && HEXLOWER.decode(text.trim().as_bytes()).is_ok()
             }),

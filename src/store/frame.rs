@@ -143,7 +143,8 @@ impl FrameHead {
     pub(crate) fn find_later(nonce: &[u8; 8], sequence: u64, bytes: &[u8]) -> Option<usize> {
         let later = |at: &usize| {
             bytes[*at..].starts_with(&FRAME_MAGIC)
-                && FrameHead::decode(nonce, &bytes[*at..]).is_some_and(|head| head.sequence > sequence)
+                && FrameHead::decode(nonce, &bytes[*at..])
+                    .is_some_and(|head| head.sequence > sequence)
         };
         (0..bytes.len()).find(later)
     }
@@ -324,8 +325,8 @@ mod tests {
         for bit in 0..bytes.len() * 8 {
             let mut bad = bytes.clone();
             bad[bit / 8] ^= 1 << (bit % 8);
-            let sound =
-                FrameHead::decode(&NONCE, &bad).is_some() && verify_and_advance(&head().first_frame_position(), &bad).is_some();
+            let sound = FrameHead::decode(&NONCE, &bad).is_some()
+                && verify_and_advance(&head().first_frame_position(), &bad).is_some();
             assert!(!sound, "bit {bit}");
         }
     }
@@ -357,7 +358,10 @@ mod tests {
     fn invalid_records_are_refused() {
         let check = |payload: &[u8]| {
             let bytes = [&[0; FRAME_HEAD_BYTES], payload, &[0; DIGEST_BYTES]].concat();
-            assert!(FrameRecords::from_frame(&bytes).any(|record| record == Err(BadRecord)), "{payload:?}");
+            assert!(
+                FrameRecords::from_frame(&bytes).any(|record| record == Err(BadRecord)),
+                "{payload:?}"
+            );
         };
         check(&[1]);
         check(&[1, 2, 0, 0, 0, 0]);

@@ -69,7 +69,13 @@ impl Store {
         if self.image_mark(page) == Some(*mark) {
             return Ok(());
         }
-        replace(&*self.disk, &self.page_dir(page), IMAGE_FILE, encode_header(&MAGIC, page, &mark.0), &mut content)
+        replace(
+            &*self.disk,
+            &self.page_dir(page),
+            IMAGE_FILE,
+            encode_header(&MAGIC, page, &mark.0),
+            &mut content,
+        )
     }
 
     /// Removes the image of a page, if there is one.
@@ -167,7 +173,11 @@ pub(super) fn encode_header(magic: &Magic, page: &Id, place: &LogPosition) -> Ve
 }
 
 /// Reads the end of the log that the image belongs to.
-pub(super) fn read_log_position(file: &dyn DiskFile, magic: &Magic, page: &Id) -> Option<LogPosition> {
+pub(super) fn read_log_position(
+    file: &dyn DiskFile,
+    magic: &Magic,
+    page: &Id,
+) -> Option<LogPosition> {
     let mut bytes = [0; HEAD_BYTES];
     let count = file.read_at(0, &mut bytes).ok()?;
     let mut rest = bytes.get(..count)?.strip_prefix(magic)?.strip_prefix(page.as_bytes())?;

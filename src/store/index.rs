@@ -64,7 +64,8 @@ impl RecordIndex {
     pub(crate) fn open(dir: Option<&Path>) -> Result<(RecordIndex, IndexAge), IndexFault> {
         let opened = dir.map(SledIndex::open).transpose()?;
         let (disk, age) = opened.map_or((None, IndexAge::New), |(disk, age)| (Some(disk), age));
-        let short = disk.as_ref().map(SledIndex::shortened_log_pages).transpose()?.unwrap_or_default();
+        let short =
+            disk.as_ref().map(SledIndex::shortened_log_pages).transpose()?.unwrap_or_default();
         Ok((RecordIndex { disk, memory: MemoryIndex::default(), short: Mutex::new(short) }, age))
     }
 
@@ -96,7 +97,9 @@ impl RecordIndex {
     /// # Errors
     /// [`IndexFault`], after which the index is unusable. The same holds for the other calls.
     pub(crate) fn indexed_positions(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
-        self.disk.as_ref().map_or_else(|| Ok(self.memory.indexed_positions()), SledIndex::indexed_positions)
+        self.disk
+            .as_ref()
+            .map_or_else(|| Ok(self.memory.indexed_positions()), SledIndex::indexed_positions)
     }
 
     /// Adds records of `page`, whose log is then indexed up to `end`.
@@ -110,7 +113,8 @@ impl RecordIndex {
             Some(disk) if !self.is_memory_only(page) => disk.add(page, spots, end),
             disk => {
                 self.memory.add(page, spots, end);
-                disk.as_ref().map_or(Ok(()), |disk| disk.set_shortened_log_position(page, Some(end)))
+                disk.as_ref()
+                    .map_or(Ok(()), |disk| disk.set_shortened_log_position(page, Some(end)))
             }
         }
     }

@@ -67,7 +67,13 @@ impl Store {
     ) -> Result<(), StoreError> {
         let _one_at_a_time = lock(&self.require_writer()?.structure);
         let dir = self.ensure_dir(VOTES_DIR)?;
-        atomic_file::write(&*self.disk, &dir, &open_height_file_name(page, key), &MAGIC_OPEN_HEIGHT, content)
+        atomic_file::write(
+            &*self.disk,
+            &dir,
+            &open_height_file_name(page, key),
+            &MAGIC_OPEN_HEIGHT,
+            content,
+        )
     }
 
     /// Records the last seal that this key has signed, durably. Beyond [`JOURNAL_KEYS_MAX`] keys, those that

@@ -56,7 +56,9 @@ impl DataDirLock {
         let mut file = opened.map_err(LockError::Io)?;
         match file_system::try_lock(&file) {
             Ok(()) => {}
-            Err(TryLockError::WouldBlock) => return Err(LockError::Held(read_holder_text(&mut file))),
+            Err(TryLockError::WouldBlock) => {
+                return Err(LockError::Held(read_holder_text(&mut file)));
+            }
             Err(TryLockError::Error(error)) => return Err(LockError::Io(error)),
         }
         let line = format!("{holder}{PROCESS_ID_PREFIX}{})\n", std::process::id());
@@ -90,9 +92,9 @@ impl DataDirLock {
         file.take(TEXT_BYTES_MAX).read_to_end(&mut bytes)?;
         let text = String::from_utf8_lossy(&bytes);
         let mut lines = text.lines();
-        let process = lines
-            .next()
-            .and_then(|line| line.rsplit_once(PROCESS_ID_PREFIX)?.1.strip_suffix(')')?.parse().ok());
+        let process = lines.next().and_then(|line| {
+            line.rsplit_once(PROCESS_ID_PREFIX)?.1.strip_suffix(')')?.parse().ok()
+        });
 
         Ok(Some(LockHolder { process, state: lines.next().map(str::to_owned) }))
     }

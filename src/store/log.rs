@@ -9,9 +9,9 @@ use super::{
     LOG_FILE, Progress, Record,
     atomic_file::{NEW_SUFFIX, remove_if_exists},
     disk::{Access, Disk, DiskFile},
-    frame::{self, FileHead, FrameBuilder, LogPosition, FrameRecords},
+    frame::{self, FileHead, FrameBuilder, FrameRecords, LogPosition},
     report::{FaultKind, LogFault, StoreError, io_error_context},
-    scan::{SEQUENTIAL_READ_BYTES, LogScanner, ScanStep},
+    scan::{LogScanner, SEQUENTIAL_READ_BYTES, ScanStep},
     verified::VerifiedPrefix,
 };
 use crate::{
@@ -96,7 +96,13 @@ impl WriteAheadLog {
             }
         }
         let end = scan.position();
-        let log = WriteAheadLog { path: path.to_owned(), head: scan.head(), end, poisoned: false, verified };
+        let log = WriteAheadLog {
+            path: path.to_owned(),
+            head: scan.head(),
+            end,
+            poisoned: false,
+            verified,
+        };
         let torn_bytes = total - end.offset;
         let hashed_bytes = end.offset - skipped;
         Ok((log, LogOpenReport { torn_bytes, passes, verified, hashed_bytes }))
@@ -166,7 +172,8 @@ impl WriteAheadLog {
         let mut frame = FrameBuilder::with_capacity(bytes);
         records.iter().for_each(|record| frame.push(record));
         let (bytes, end) = frame.finish(&self.head.nonce, &self.end);
-        let file = disk.open(&self.path, Access::Write).map_err(io_error_context("open", &self.path))?;
+        let file =
+            disk.open(&self.path, Access::Write).map_err(io_error_context("open", &self.path))?;
         let written = file
             .write_at(self.end.offset, &bytes)
             .map_err(io_error_context("write to", &self.path))
@@ -183,7 +190,8 @@ impl WriteAheadLog {
     /// # Errors
     /// [`StoreError`] if the disk fails.
     pub(crate) fn truncate_to_end(&self, disk: &dyn Disk) -> Result<(), StoreError> {
-        let file = disk.open(&self.path, Access::Write).map_err(io_error_context("open", &self.path))?;
+        let file =
+            disk.open(&self.path, Access::Write).map_err(io_error_context("open", &self.path))?;
         file.truncate(self.end.offset).map_err(io_error_context("truncate", &self.path))?;
         file.sync().map_err(io_error_context("sync", &self.path))
     }
@@ -233,7 +241,10 @@ pub(crate) fn remove_temp_file(disk: &dyn Disk, dir: &Path) -> Result<(), StoreE
 }
 
 /// The named records of the frame at `offset`.
-pub(crate) fn locate_named_records(offset: u64, frame: &[u8]) -> impl Iterator<Item = (Id, RecordLocation)> {
+pub(crate) fn locate_named_records(
+    offset: u64,
+    frame: &[u8],
+) -> impl Iterator<Item = (Id, RecordLocation)> {
     let ids = FrameRecords::from_frame(frame).map_while(Result::ok).map(|record| record.id);
     (0u32..)
         .zip(ids)

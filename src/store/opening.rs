@@ -9,19 +9,20 @@ use std::{
 use bytes::Bytes;
 
 use super::{
-    INDEX_DIR, LOCK_FILE, LOG_FILE, NEW_PREFIX, OLD_PREFIX, WriterState, PAGES_DIR, PageLogState, Progress, Store,
-    atomic_file::{is_busy, ignore_busy_error},
+    INDEX_DIR, LOCK_FILE, LOG_FILE, NEW_PREFIX, OLD_PREFIX, PAGES_DIR, PageLogState, Progress,
+    Store, WriterState,
+    atomic_file::{ignore_busy_error, is_busy},
     disk::Disk,
     frame::LogPosition,
     image,
-    index::{IndexAge, RecordIndex, IndexFault},
+    index::{IndexAge, IndexFault, RecordIndex},
     lock::{DataDirLock, LockError},
-    log::{self, WriteAheadLog, RecordLocation},
+    log::{self, RecordLocation, WriteAheadLog},
     parse_page_id,
     pinned_dir::{PinnedDir, PinnedDisk},
     read_only::{self, ReadOnlyDisk, ignore_read_only_error},
     report::{FaultKind, LogFault, Notice, StoreError, io_error_context},
-    scan::{SEQUENTIAL_READ_BYTES, LogScanner, ScanStep},
+    scan::{LogScanner, SEQUENTIAL_READ_BYTES, ScanStep},
     state_files,
     verified::VerifiedPrefix,
 };
@@ -254,7 +255,8 @@ pub(super) fn check_deferred_log(
     progress: &mut dyn FnMut(Progress),
 ) -> Result<Vec<Notice>, StoreError> {
     let dir = dir.join(PAGES_DIR).join(page.to_string());
-    let known = owner.with_index(|index| Ok(index.indexed_positions()?.get(page).copied())).flatten();
+    let known =
+        owner.with_index(|index| Ok(index.indexed_positions()?.get(page).copied())).flatten();
     let mut notices = Vec::new();
     let places = (known, Some(end));
     let (found, passes) = check_log(disk, &dir, page, places, &mut notices, progress)?;
@@ -293,11 +295,17 @@ fn check_log(
         let _ = image::remove(disk, dir);
         Ok((PageLogState::Damaged(fault), true))
     };
-    let (log, opened) =
-        match WriteAheadLog::open(disk, &path, page, known, VerifiedPrefix::read(disk, dir), progress) {
-            Ok(found) => found,
-            Err(fault) => return damaged(fault),
-        };
+    let (log, opened) = match WriteAheadLog::open(
+        disk,
+        &path,
+        page,
+        known,
+        VerifiedPrefix::read(disk, dir),
+        progress,
+    ) {
+        Ok(found) => found,
+        Err(fault) => return damaged(fault),
+    };
     let LogPosition { offset, sequence, .. } = log.end();
     if opened.torn_bytes > 0 {
         // Index and images contain acknowledged changes only, so losing one means damage.

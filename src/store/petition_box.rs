@@ -13,7 +13,7 @@ use std::{
 };
 
 use super::{
-    WriterState, PageLogState, Store,
+    PageLogState, Store, WriterState,
     atomic_file::{self, Magic},
     log::WriteAheadLog,
     report::{StoreError, io_error_context},
@@ -76,7 +76,8 @@ impl Store {
                     None => letters.damaged.push(path),
                 },
                 None if name.ends_with(atomic_file::NEW_SUFFIX) => {
-                    let removal = self.disk.remove(&path).map_err(io_error_context("remove", &path));
+                    let removal =
+                        self.disk.remove(&path).map_err(io_error_context("remove", &path));
                     atomic_file::ignore_busy_error(removal)?;
                 }
                 None => letters.damaged.push(path),

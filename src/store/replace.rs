@@ -3,7 +3,7 @@
 use std::sync::PoisonError;
 
 use super::{
-    FileHead, WriteAheadLog, Record, Store, image, log,
+    FileHead, Record, Store, WriteAheadLog, image, log,
     report::{StoreError, io_error_context},
 };
 use crate::{id::Id, util::mutex::lock};
@@ -31,7 +31,12 @@ impl Store {
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
     ) -> Result<(), StoreError> {
-        self.record_disk_full_status(self.try_replace_log(page, nonce, records, LogReplaceReason::Rewritten))
+        self.record_disk_full_status(self.try_replace_log(
+            page,
+            nonce,
+            records,
+            LogReplaceReason::Rewritten,
+        ))
     }
 
     /// [`Store::replace`] for a log that is shortened again and again. It also removes the checkpoint. A full disk does not
@@ -67,7 +72,8 @@ impl Store {
         let dir = self.page_dir(page);
         let path = self.log_path(page);
         let new = log::temp_path(&dir);
-        let written = WriteAheadLog::create(&*self.disk, &new, FileHead { page: *page, nonce }, records);
+        let written =
+            WriteAheadLog::create(&*self.disk, &new, FileHead { page: *page, nonce }, records);
         let _no_reader = owner.swapping.write().unwrap_or_else(PoisonError::into_inner);
         let (log, named) = written
             .and_then(|written| {

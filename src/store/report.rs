@@ -128,12 +128,18 @@ pub enum Notice {
 }
 
 /// Writes a path also if it is not UTF-8.
-pub(crate) fn serialize_path_lossy<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn serialize_path_lossy<S: Serializer>(
+    path: &Path,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
     serializer.collect_str(&path.display())
 }
 
 /// Adds operation and file to an I/O error. A full disk and missing permissions have errors of their own.
-pub(crate) fn io_error_context(what: &'static str, path: &Path) -> impl Fn(io::Error) -> StoreError + use<> {
+pub(crate) fn io_error_context(
+    what: &'static str,
+    path: &Path,
+) -> impl Fn(io::Error) -> StoreError + use<> {
     let path = path.to_owned();
     move |source| {
         let path = path.clone();

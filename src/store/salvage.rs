@@ -11,7 +11,7 @@ use std::{
 use super::{
     Record, Store, atomic_file,
     disk::Access,
-    frame::{self, DIGEST_BYTES, FileHead, FrameHead, LogPosition, FrameRecords},
+    frame::{self, DIGEST_BYTES, FileHead, FrameHead, FrameRecords, LogPosition},
     report::{StoreError, io_error_context},
     scan::SEQUENTIAL_READ_BYTES,
 };
@@ -47,7 +47,9 @@ impl Store {
         let length =
             Some(file.length().map_err(&io)?).filter(|length| *length < REPAIRABLE_LOG_BYTES_MAX);
         let Some(length) = length.and_then(|length| usize::try_from(length).ok()) else {
-            let why = format!("the repair of this log is {TOO_LARGE_MESSAGE}. Use a 64-bit system for it");
+            let why = format!(
+                "the repair of this log is {TOO_LARGE_MESSAGE}. Use a 64-bit system for it"
+            );
             return Err(io(std::io::Error::new(ErrorKind::OutOfMemory, why)));
         };
         let mut bytes = vec![0; length];
@@ -74,7 +76,8 @@ impl Store {
         let path = |number: u64| dir.join(format!("{DAMAGED_PREFIX}{number}"));
         let copy = path(earlier.last().map_or(1, |last| last.saturating_add(1)));
         let copied = self.copy_file(&self.log_path(page), &copy);
-        let copied = copied.and_then(|()| self.disk.sync_dir(&dir).map_err(io_error_context("sync", &dir)));
+        let copied =
+            copied.and_then(|()| self.disk.sync_dir(&dir).map_err(io_error_context("sync", &dir)));
         if copied.is_err() {
             // Frees the space on a full disk.
             let _ = self.disk.remove(&copy);
@@ -108,7 +111,8 @@ impl Store {
         let mut buffer = vec![0; SEQUENTIAL_READ_BYTES];
         let mut offset = 0;
         loop {
-            let count = source.read_at(offset, &mut buffer).map_err(io_error_context("read", from))?;
+            let count =
+                source.read_at(offset, &mut buffer).map_err(io_error_context("read", from))?;
             if count == 0 {
                 return copy.sync().map_err(io_error_context("sync", to));
             }
@@ -125,7 +129,8 @@ fn salvage_records(page: &Id, log: &[u8]) -> SalvagedRecords {
     while let Some(rest) = log.get(place.offset as usize..).filter(|rest| !rest.is_empty()) {
         let frame = FrameHead::decode(&nonce, rest).and_then(|head| rest.get(..head.frame_bytes()));
         let next = frame.and_then(|frame| frame::verify_and_advance(&place, frame));
-        let records = frame.and_then(|frame| FrameRecords::from_frame(frame).collect::<Result<_, _>>().ok());
+        let records =
+            frame.and_then(|frame| FrameRecords::from_frame(frame).collect::<Result<_, _>>().ok());
         if let (Some(next), Some::<Vec<Record>>(records)) = (next, records) {
             match salvaged.has_fault {
                 false => salvaged.whole.extend(records),
@@ -186,7 +191,8 @@ mod tests {
             let found = whole.iter().chain(later.iter().map(|(record, _)| record));
             assert!(found.filter(|record| all.contains(record)).count() >= 4, "{at}");
         }
-        (0..log.len()).for_each(|end| assert!(all.starts_with(&salvage_records(&PAGE, &log[..end]).whole)));
+        (0..log.len())
+            .for_each(|end| assert!(all.starts_with(&salvage_records(&PAGE, &log[..end]).whole)));
     }
 
     #[test]

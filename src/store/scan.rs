@@ -8,7 +8,9 @@ use std::path::{Path, PathBuf};
 
 use super::Record;
 use super::disk::{Access, Disk, DiskFile};
-use super::frame::{self, FILE_HEAD_BYTES, FileHead, FRAME_HEAD_BYTES, FrameHead, LogPosition, FrameRecords};
+use super::frame::{
+    self, FILE_HEAD_BYTES, FRAME_HEAD_BYTES, FileHead, FrameHead, FrameRecords, LogPosition,
+};
 use super::report::{FaultKind, LogFault};
 use super::verified::VerifiedPrefix;
 use crate::id::Id;
@@ -47,7 +49,12 @@ impl LogScanner {
     ///
     /// # Errors
     /// A fault at byte 0 if the file is not a readable log of `page`.
-    pub(crate) fn open(disk: &dyn Disk, path: &Path, page: &Id, chunk: usize) -> Result<LogScanner, LogFault> {
+    pub(crate) fn open(
+        disk: &dyn Disk,
+        path: &Path,
+        page: &Id,
+        chunk: usize,
+    ) -> Result<LogScanner, LogFault> {
         let fault = |what| LogFault { path: path.to_owned(), offset: 0, sequence: 0, what };
         let unreadable = |error: io::Error| fault(FaultKind::Unreadable(error.to_string()));
         let file = disk.open(path, Access::Read).map_err(unreadable)?;
@@ -107,7 +114,11 @@ impl LogScanner {
 
     /// Whether the first bytes of the log have the recorded CRC. Reports to `progress` how many bytes it has read. False after a read
     /// error, which [`LogScanner::next_frame`] then locates.
-    pub(crate) fn matches_verified_prefix(&mut self, verified: &VerifiedPrefix, progress: &mut dyn FnMut(u64)) -> bool {
+    pub(crate) fn matches_verified_prefix(
+        &mut self,
+        verified: &VerifiedPrefix,
+        progress: &mut dyn FnMut(u64),
+    ) -> bool {
         if verified.bytes > self.window.length {
             return false;
         }
@@ -127,7 +138,10 @@ impl LogScanner {
     ///
     /// # Errors
     /// A fault if the log cannot be read.
-    pub(crate) fn skip_verified_prefix(&mut self, verified: &VerifiedPrefix) -> Result<(), LogFault> {
+    pub(crate) fn skip_verified_prefix(
+        &mut self,
+        verified: &VerifiedPrefix,
+    ) -> Result<(), LogFault> {
         self.seek(verified.bytes)?;
         self.place.sequence = verified.frames;
         Ok(())
@@ -188,7 +202,10 @@ impl LogScanner {
             return self.classify_invalid_frame((length as u64) < rest, FaultKind::Content);
         };
         self.place = next;
-        Ok(ScanStep::Frame { offset, frame: self.window.read_at(offset, length).unwrap_or_default() })
+        Ok(ScanStep::Frame {
+            offset,
+            frame: self.window.read_at(offset, length).unwrap_or_default(),
+        })
     }
 
     /// Reads the first record without checking its frame. A damaged length field reads at most to the end of
@@ -222,8 +239,16 @@ impl LogScanner {
 
     /// Treats an invalid frame as an unfinished write, unless something follows it or everything is known to
     /// be acknowledged.
-    fn classify_invalid_frame(&self, followed: bool, what: FaultKind) -> Result<ScanStep<'static>, LogFault> {
-        if followed || self.complete { Err(self.fault_at_position(what)) } else { Ok(ScanStep::Torn) }
+    fn classify_invalid_frame(
+        &self,
+        followed: bool,
+        what: FaultKind,
+    ) -> Result<ScanStep<'static>, LogFault> {
+        if followed || self.complete {
+            Err(self.fault_at_position(what))
+        } else {
+            Ok(ScanStep::Torn)
+        }
     }
 
     /// Whether a valid header of a later frame exists at or after `offset`.

@@ -8,7 +8,7 @@ use super::{
     Store,
     atomic_file::{self, NEW_SUFFIX},
     disk::Disk,
-    files::{self, FileSpec, FileHooks, FileLossKind, ledger::FileOnDisk},
+    files::{self, FileHooks, FileLossKind, FileSpec, ledger::FileOnDisk},
     report::{StoreError, io_error_context},
 };
 use crate::hooks::Features;
@@ -111,7 +111,8 @@ impl Store {
 /// # Errors
 /// A disk error.
 pub(crate) fn remove_temp_files(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    let is_ours = |name: &String| name.strip_suffix(NEW_SUFFIX).and_then(FileSpec::for_path).is_some();
+    let is_ours =
+        |name: &String| name.strip_suffix(NEW_SUFFIX).and_then(FileSpec::for_path).is_some();
     for name in disk.list(dir).map_err(io_error_context("list", dir))?.into_iter().filter(is_ours) {
         let new = dir.join(name);
         disk.remove(&new).map_err(io_error_context("remove", &new))?;

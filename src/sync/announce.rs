@@ -73,7 +73,11 @@ pub(crate) fn announce_new_standing(
 }
 
 /// Sends the announcements whose time has come.
-pub(crate) fn send_due_announcements(local: &LocalPage, page: &mut PageContext, manager: &mut PeerManager) {
+pub(crate) fn send_due_announcements(
+    local: &LocalPage,
+    page: &mut PageContext,
+    manager: &mut PeerManager,
+) {
     let Some(standing) = page.local_standing() else { return };
     let now = manager.now.tick();
 

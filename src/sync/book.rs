@@ -157,7 +157,17 @@ impl Book {
         let places = Default::default();
         let liars = Default::default();
         let given_up = Default::default();
-        Book { me, seed, met, heard, places, liars, given_up, turns: 0, web: WebAddressBook::default() }
+        Book {
+            me,
+            seed,
+            met,
+            heard,
+            places,
+            liars,
+            given_up,
+            turns: 0,
+            web: WebAddressBook::default(),
+        }
     }
 
     /// The number of known nodes.
@@ -235,7 +245,8 @@ impl Book {
             worst.and_then(|worst| self.places.remove(&worst));
         }
         if self.places.len() < BOOK_PLACES_MAX {
-            self.places.insert(address, UnkeyedAddress { how, key: None, tries: DialAttempts::default() });
+            self.places
+                .insert(address, UnkeyedAddress { how, key: None, tries: DialAttempts::default() });
         }
     }
 
@@ -299,7 +310,12 @@ impl Book {
         self.met.get_mut(key).into_iter().for_each(|known| known.tries.is_needed = true);
     }
 
-    pub(crate) fn record_peer_status(&mut self, key: &PublicKey, is_reachable: bool, is_crowded: bool) {
+    pub(crate) fn record_peer_status(
+        &mut self,
+        key: &PublicKey,
+        is_reachable: bool,
+        is_crowded: bool,
+    ) {
         if let Some(known) = self.met.get_mut(key).or_else(|| self.heard.get_mut(key)) {
             known.tries.is_unreachable = !is_reachable;
             known.tries.is_crowded = is_crowded;
@@ -475,7 +491,8 @@ impl Book {
                 && known.tries.next <= now.tick()
                 && known.any_address().is_some_and(|at| is_wanted(Some(key), at))
             {
-                let expired = known.beacon.as_ref().is_none_or(|beacon| beacon.is_expired(now.unix));
+                let expired =
+                    known.beacon.as_ref().is_none_or(|beacon| beacon.is_expired(now.unix));
                 let addresses = known.addresses_to_try();
                 rows.push(DialCandidate {
                     key: Some(*key),
@@ -546,8 +563,9 @@ impl Book {
         }
         let sizes = count_by_network(self.met.values().map(Known::network_group));
         let others = self.met.iter().filter(|(key, _)| *key != newest);
-        let worst = others
-            .max_by_key(|(_, known)| (sizes.get(&known.network_group()), std::cmp::Reverse(known.met)));
+        let worst = others.max_by_key(|(_, known)| {
+            (sizes.get(&known.network_group()), std::cmp::Reverse(known.met))
+        });
         let worst = worst.map(|(key, _)| *key);
         worst.and_then(|worst| self.met.remove(&worst));
     }
@@ -703,7 +721,12 @@ struct ConnectionDiversity {
 }
 
 impl ConnectionDiversity {
-    fn add_connection(&mut self, how: How, group: Option<NetworkGroup>, introducer: Option<PublicKey>) {
+    fn add_connection(
+        &mut self,
+        how: How,
+        group: Option<NetworkGroup>,
+        introducer: Option<PublicKey>,
+    ) {
         *self.hows.entry(how).or_default() += 1;
         *self.groups.entry(group).or_default() += 1;
         if introducer.is_some() {
@@ -720,7 +743,9 @@ impl ConnectionDiversity {
     }
 }
 
-fn count_by_network(groups: impl Iterator<Item = Option<NetworkGroup>>) -> BTreeMap<Option<NetworkGroup>, usize> {
+fn count_by_network(
+    groups: impl Iterator<Item = Option<NetworkGroup>>,
+) -> BTreeMap<Option<NetworkGroup>, usize> {
     let mut sizes = BTreeMap::new();
     groups.for_each(|group| *sizes.entry(group).or_default() += 1);
     sizes

@@ -19,7 +19,7 @@ use super::{
     peer_manager::PeerManager,
     peer_state::{PeerState, is_seal_due},
     seal_delta,
-    seals::{check_next_seal, statement_kind, listed_statement_ids, read_seals},
+    seals::{check_next_seal, listed_statement_ids, read_seals, statement_kind},
     want_list::WantList,
 };
 use crate::{
@@ -118,7 +118,11 @@ impl SealBatch {
     ///
     /// # Errors
     /// The sender of the seal itself sent such an operation.
-    fn check_unsigned_operations(&mut self, record: &SealRecord, replica: &dyn Replica) -> Result<(), String> {
+    fn check_unsigned_operations(
+        &mut self,
+        record: &SealRecord,
+        replica: &dyn Replica,
+    ) -> Result<(), String> {
         let has_covered = || self.received.values().any(|(statement, _)| statement.is_covered());
         if !self.lacking.is_empty() || !has_covered() {
             return Ok(());
@@ -129,11 +133,12 @@ impl SealBatch {
             None => Statement::reopen(&replica.stored(&record.seal.page, id)?).ok(),
         };
         let support = record.contents.batches.iter().chain(&record.contents.ballots);
-        let cover = BatchCoverage::new(&record.contents, &support.filter_map(find).collect::<Vec<_>>());
+        let cover =
+            BatchCoverage::new(&record.contents, &support.filter_map(find).collect::<Vec<_>>());
 
-        let unproved = self
-            .received
-            .extract_if(.., |_, (statement, _)| statement.is_covered() && !cover.covers_operation(statement));
+        let unproved = self.received.extract_if(.., |_, (statement, _)| {
+            statement.is_covered() && !cover.covers_operation(statement)
+        });
         for (id, (_, from)) in unproved {
             if from == self.peer {
                 return Err(format!("the statement {}: {}", id.short(), Refusal::NotCovered));
@@ -268,13 +273,15 @@ impl CatchUp {
     ) -> Option<Vec<Rdata>> {
         // The first response counts. Every response with a very large seal is late, so waiting for the newest request never ends.
         if items.as_ref().is_some_and(|items| !items.is_empty())
-            && let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits_response(&batch.peer, above))
+            && let Some(batch) =
+                self.batch.as_mut().filter(|batch| batch.awaits_response(&batch.peer, above))
             && self.overtaken.remove(peer).is_some()
         {
             self.overtaken.insert(std::mem::replace(&mut batch.peer, *peer), batch.above);
         }
 
-        let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits_response(peer, above)) else {
+        let Some(batch) = self.batch.as_mut().filter(|batch| batch.awaits_response(peer, above))
+        else {
             let is_overtaken = self.overtaken.remove(peer).is_some();
             let is_evidence = page.local_standing().is_some_and(|ours| above.height < ours.height);
             if items.is_none() && (is_overtaken || is_evidence) {
@@ -285,7 +292,8 @@ impl CatchUp {
         let Some(items) = items else {
             // The response of an overtaken peer may still be arriving.
             let owing = self.overtaken.extract_if(.., |_, height| *height == above.height).next();
-            self.batch = owing.map(|(owing, height)| SealBatch::new(owing, height, manager.now.tick()));
+            self.batch =
+                owing.map(|(owing, height)| SealBatch::new(owing, height, manager.now.tick()));
             page.on_peer_timeout(peer, manager);
             return None;
         };
@@ -367,7 +375,8 @@ impl CatchUp {
         if batch.checked != Some(seal) {
             if let Err(why) = check_next_seal(&record, &held.governance) {
                 self.batch = None;
-                manager.ban_for_false_data(&peer, format!("the seal at height {}: {why}", height + 1));
+                manager
+                    .ban_for_false_data(&peer, format!("the seal at height {}: {why}", height + 1));
                 return CatchUpStep::Wait;
             }
             if !is_seal_due(record.seal.time, manager.now.unix) {

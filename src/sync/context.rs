@@ -12,7 +12,7 @@ use super::{
     message::{CertificatesRequest, Request, Standing},
     page_lookup::PageLookup,
     page_rate::PageRateLimiter,
-    peer_manager::{OpenRequest, RequestEncoding, PeerManager},
+    peer_manager::{OpenRequest, PeerManager, RequestEncoding},
     peer_state::{FutureSeal, LocalPageState, PeerState, is_seal_due},
 };
 use crate::{
@@ -117,8 +117,15 @@ impl PageContext {
     }
 
     /// Sends a request, if the peer and the page's rate have capacity for it. Returns whether it was sent.
-    pub(crate) fn send_request(&mut self, peer: &PublicKey, request: Request, manager: &mut PeerManager) -> bool {
-        let Request::Chain(above) = request else { return self.send_rate_limited(peer, request, None, manager) };
+    pub(crate) fn send_request(
+        &mut self,
+        peer: &PublicKey,
+        request: Request,
+        manager: &mut PeerManager,
+    ) -> bool {
+        let Request::Chain(above) = request else {
+            return self.send_rate_limited(peer, request, None, manager);
+        };
 
         if self.ladder.is_busy {
             return false;
@@ -137,7 +144,12 @@ impl PageContext {
             through: through.into_iter().collect(),
             has_seats: self.ladder.has_seats,
         });
-        self.send_rate_limited(peer, request, Some((RequestEncoding::Heads, heads.encode())), manager)
+        self.send_rate_limited(
+            peer,
+            request,
+            Some((RequestEncoding::Heads, heads.encode())),
+            manager,
+        )
     }
 
     /// [`PageContext::send_request`] for the next parts of a ladder.
@@ -191,7 +203,8 @@ impl PageContext {
 
     /// [`PageContext::rows_max`] for parts of the state that show this many bytes each.
     pub(crate) fn parts_max(&self, bytes: u32) -> usize {
-        let bytes = self.rate_limiter.map_or(1, |limiter| limiter.estimate_compressed_bytes(bytes.into()));
+        let bytes =
+            self.rate_limiter.map_or(1, |limiter| limiter.estimate_compressed_bytes(bytes.into()));
         self.rows_max(bytes, PARTS_ASKED_MAX)
     }
 
@@ -204,7 +217,8 @@ impl PageContext {
     /// Bytes that one part of the state may have. With a limited rate they are limited to one step, so that
     /// answers leave bandwidth for other traffic on the line.
     pub(crate) fn part_bytes_max(&self) -> u32 {
-        let bytes = self.rate_limiter.map(|limiter| u32::try_from(limiter.uncompressed_bytes_per_step()));
+        let bytes =
+            self.rate_limiter.map(|limiter| u32::try_from(limiter.uncompressed_bytes_per_step()));
         let bytes = bytes.map(|bytes| bytes.unwrap_or(u32::MAX));
         bytes.map_or(PIECE_BYTES_MAX, |bytes| bytes.clamp(PART_BYTES_SLOW_MIN, PIECE_BYTES_MAX))
     }
@@ -224,7 +238,12 @@ impl PageContext {
     }
 
     /// Leaves a peer alone for this long.
-    pub(crate) fn pause_peer(&mut self, peer: &PublicKey, pause: Duration, manager: &mut PeerManager) {
+    pub(crate) fn pause_peer(
+        &mut self,
+        peer: &PublicKey,
+        pause: Duration,
+        manager: &mut PeerManager,
+    ) {
         let until = manager.jittered_deadline(pause);
         self.peers.get_mut(peer).into_iter().for_each(|state| state.not_before = until);
         self.schedule_wakeup(until);
@@ -253,7 +272,11 @@ impl PageContext {
     }
 
     /// Peers that fit and can be asked now. Peers that fit and are left alone wake the page when that ends.
-    pub(crate) fn available_peers(&mut self, now: Tick, fits: impl Fn(&PeerState) -> bool) -> Vec<PublicKey> {
+    pub(crate) fn available_peers(
+        &mut self,
+        now: Tick,
+        fits: impl Fn(&PeerState) -> bool,
+    ) -> Vec<PublicKey> {
         let mut available = Vec::new();
         let mut next = Tick::NEVER;
         for (peer, state) in self.peers.iter().filter(|(_, state)| fits(state)) {
@@ -296,7 +319,12 @@ impl PageContext {
     }
 
     /// Handles the refusal of something that a peer gave.
-    pub(crate) fn on_peer_data_refused(&mut self, peer: &PublicKey, refused: Refused, manager: &mut PeerManager) {
+    pub(crate) fn on_peer_data_refused(
+        &mut self,
+        peer: &PublicKey,
+        refused: Refused,
+        manager: &mut PeerManager,
+    ) {
         match refused {
             Refused::Fault(what) => manager.ban_for_false_data(peer, what),
             Refused::NotNow(_) => {
@@ -332,7 +360,12 @@ impl PageContext {
 
     /// Ends a download that this node cannot store. A page that a person wants is fetched again later, with
     /// longer pauses each time, unless it is too large for this machine.
-    pub(crate) fn on_store_failure(&mut self, why: String, manager: &mut PeerManager, replica: &dyn Replica) {
+    pub(crate) fn on_store_failure(
+        &mut self,
+        why: String,
+        manager: &mut PeerManager,
+        replica: &dyn Replica,
+    ) {
         let may_fit = !replica.exceeds_memory(&self.id);
         let lookup = self.lookup.as_mut().filter(|lookup| may_fit && lookup.terms.is_lasting);
         let Some(lookup) = lookup else { return self.abort_download(why, manager) };
@@ -355,7 +388,8 @@ impl PageContext {
             return state.has_future_seal(now.unix);
         }
         let is_held = !is_seal_due(local.time, now.unix);
-        state.is_at_ancestor_seal(local, &self.id) && (is_held || now.tick() >= state.counts_as_behind_at())
+        state.is_at_ancestor_seal(local, &self.id)
+            && (is_held || now.tick() >= state.counts_as_behind_at())
     }
 
     /// When statements begin to pass with the next peer that is behind, if it stays there.
@@ -386,7 +420,8 @@ impl PageContext {
         let theirs = &state.standing;
         let ours = &local.standing;
         // A peer that is behind comes here by itself, but not before the seal is due (T7).
-        (theirs.height < ours.height && is_seal_due(local.time, unix)) || state.has_nothing_beyond(ours)
+        (theirs.height < ours.height && is_seal_due(local.time, unix))
+            || state.has_nothing_beyond(ours)
     }
 
     /// Whether a peer's seal is no higher than the newest here, and known to be of another history.

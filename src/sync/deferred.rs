@@ -42,7 +42,11 @@ impl DeferredStatements {
             self.ids.insert(id);
         }
         if self.at.is_none() {
-            self.at = Some(manager.jittered_deadline(exponential_backoff(LATER_FIRST, self.pauses, LATER_RETRY_MAX)));
+            self.at = Some(manager.jittered_deadline(exponential_backoff(
+                LATER_FIRST,
+                self.pauses,
+                LATER_RETRY_MAX,
+            )));
             self.pauses += 1;
         }
     }
@@ -54,7 +58,11 @@ impl DeferredStatements {
 
     /// Returns when to request the statements again, and forgets them if that is now. None: there are none.
     /// `is_settled`: all announced statements have arrived.
-    pub(crate) fn poll_retry_time(&mut self, is_settled: bool, manager: &mut PeerManager) -> Option<Tick> {
+    pub(crate) fn poll_retry_time(
+        &mut self,
+        is_settled: bool,
+        manager: &mut PeerManager,
+    ) -> Option<Tick> {
         let now = manager.now.tick();
         let at = self.at?;
         let soon_at = self.soon_at.max(now);
@@ -62,7 +70,11 @@ impl DeferredStatements {
             if soon_at == now {
                 // The timeout stays as it is.
                 self.clear();
-                self.soon_at = manager.jittered_deadline(exponential_backoff(SETTLE_TIME, self.soons, LATER_FIRST));
+                self.soon_at = manager.jittered_deadline(exponential_backoff(
+                    SETTLE_TIME,
+                    self.soons,
+                    LATER_FIRST,
+                ));
                 self.soons += 1;
             }
             return Some(soon_at);

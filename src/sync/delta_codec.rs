@@ -80,7 +80,12 @@ impl Common {
     }
 
     /// Adds the reader's newest seal with the versions under it, and the writer's node key.
-    pub(super) fn with_base(mut self, seal: &Id, versions: SharedEntryVersions, writer: &PublicKey) -> Common {
+    pub(super) fn with_base(
+        mut self,
+        seal: &Id,
+        versions: SharedEntryVersions,
+        writer: &PublicKey,
+    ) -> Common {
         self.history.extend(codec::encode(seal));
         self.history.extend(codec::encode(&writer.raw()));
         Common { versions, ..self }
@@ -141,7 +146,8 @@ pub fn pack<'i>(items: impl IntoIterator<Item = &'i [u8]>, common: Common) -> Ve
     let items: Vec<&[u8]> = items.into_iter().collect();
     let history = CompressionHistory::new(common);
     let bytes = history.bytes.len() + items.iter().map(|item| item.len()).sum::<usize>();
-    let mut packer = DeltaEncoder { history, places: MatchTable::for_bytes(bytes), seen: 0, out: Vec::new() };
+    let mut packer =
+        DeltaEncoder { history, places: MatchTable::for_bytes(bytes), seen: 0, out: Vec::new() };
     items.into_iter().for_each(|item| packer.encode_item(item));
     packer.out
 }
@@ -166,8 +172,11 @@ struct MatchTable {
 impl MatchTable {
     /// Creates at least two slots for each byte of data, within the limits.
     fn for_bytes(bytes: usize) -> MatchTable {
-        let slots = bytes.saturating_mul(2).checked_next_power_of_two().unwrap_or(MATCH_TABLE_SLOTS_MAX);
-        MatchTable { slots: vec![[0; 2]; slots.clamp(MATCH_TABLE_SLOTS_MIN, MATCH_TABLE_SLOTS_MAX)] }
+        let slots =
+            bytes.saturating_mul(2).checked_next_power_of_two().unwrap_or(MATCH_TABLE_SLOTS_MAX);
+        MatchTable {
+            slots: vec![[0; 2]; slots.clamp(MATCH_TABLE_SLOTS_MIN, MATCH_TABLE_SLOTS_MAX)],
+        }
     }
 
     fn slot(&self, head: [u8; COPY_BYTES_MIN]) -> usize {
@@ -251,7 +260,9 @@ impl DeltaEncoder {
             head == Some(&[0xc4, *n as u8])
         };
         let is_version = |n: &usize| {
-            self.history.version_for_last_owner(*n).is_some_and(|version| rest.starts_with(version.as_bytes()))
+            self.history
+                .version_for_last_owner(*n)
+                .is_some_and(|version| rest.starts_with(version.as_bytes()))
         };
         (1..=254).filter(is_head).find(is_version)
     }
@@ -300,7 +311,11 @@ pub fn unpack(
 }
 
 /// Reads one step of an item that ends at `end`.
-fn decode_step(packed: &mut &[u8], history: &mut CompressionHistory, end: usize) -> Result<(), PackRefusal> {
+fn decode_step(
+    packed: &mut &[u8],
+    history: &mut CompressionHistory,
+    end: usize,
+) -> Result<(), PackRefusal> {
     let head = read_length(packed)?;
     let kind = head & 3;
     let count = head >> 2;

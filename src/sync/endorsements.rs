@@ -20,7 +20,7 @@ use crate::{
         statement::Statement,
         successors::{
             EndorsedPage,
-            readers::{SeatSignatures, LastPageSignatures, borrowers_successor},
+            readers::{LastPageSignatures, SeatSignatures, borrowers_successor},
         },
     },
     id::Id,
@@ -103,7 +103,8 @@ pub(crate) fn build_response(
     let mut keys: Vec<&PublicKey> = seats.into_iter().take(SEATS_MAX).map(|(key, _)| key).collect();
 
     let successors = successors.iter().map(|genesis| Rdata(genesis.encode().into()));
-    let successors: Vec<Rdata> = successors.filter(|genesis| genesis.0.len() <= GENESIS_BYTES_MAX).collect();
+    let successors: Vec<Rdata> =
+        successors.filter(|genesis| genesis.0.len() <= GENESIS_BYTES_MAX).collect();
 
     loop {
         let mut presences = Vec::new();
@@ -113,7 +114,12 @@ pub(crate) fn build_response(
             let newer = page.presence(key).filter(|newest| Some(*newest) != sealed);
 
             presences.extend(newer.map(|newer| Rdata(newer.bytes().into())));
-            nodes.extend(sealed.into_iter().chain(newer).filter_map(|statement| statement.as_presence()?.node()));
+            nodes.extend(
+                sealed
+                    .into_iter()
+                    .chain(newer)
+                    .filter_map(|statement| statement.as_presence()?.node()),
+            );
         }
         let attested = nodes.iter().filter_map(|node| attestations.get(node));
 
@@ -151,7 +157,8 @@ impl ReportedMember {
 
     /// Keeps a presence if it counts (G6).
     fn admit_presence(&mut self, presence: &Presence) {
-        let is_newer = self.newest_presence().is_none_or(|known| known.sequence < presence.sequence);
+        let is_newer =
+            self.newest_presence().is_none_or(|known| known.sequence < presence.sequence);
         if is_newer && presence.joined_by.first().copied() == self.joined_by {
             self.newer = Some(presence.clone());
         }
@@ -178,8 +185,13 @@ pub(crate) struct EndorsementReport {
 
 impl EndorsementReport {
     /// Verifies a response. `None` if it is empty, malformed, or for another seal.
-    pub(crate) fn from_response(bytes: &[u8], seal: &LightSealState, now: Timestamp) -> Option<EndorsementReport> {
-        let mut responses: Vec<EndorsementsResponse> = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
+    pub(crate) fn from_response(
+        bytes: &[u8],
+        seal: &LightSealState,
+        now: Timestamp,
+    ) -> Option<EndorsementReport> {
+        let mut responses: Vec<EndorsementsResponse> =
+            codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
         let response = responses.pop()?;
         let state_root = seal.newest.state_root;
         let mut roll = Roll::read(&response.roll, &state_root).ok()?;
@@ -188,13 +200,22 @@ impl EndorsementReport {
         let members = seats.map(|(key, seat)| {
             let statement = seat.presence.and_then(|bytes| Statement::reopen(&bytes).ok());
             let sealed = statement.as_ref().and_then(Statement::as_presence).cloned();
-            (key, ReportedMember { power: seat.power, joined_by: seat.joined_by, sealed, newer: None })
+            (
+                key,
+                ReportedMember {
+                    power: seat.power,
+                    joined_by: seat.joined_by,
+                    sealed,
+                    newer: None,
+                },
+            )
         });
         let mut members: BTreeMap<PublicKey, ReportedMember> = members.collect_tree();
 
         for bytes in response.presences.iter().take(SEATS_MAX) {
-            let statement =
-                Statement::admit(&bytes.0).ok().filter(|statement| statement.page() == seal.page())?;
+            let statement = Statement::admit(&bytes.0)
+                .ok()
+                .filter(|statement| statement.page() == seal.page())?;
             members.get_mut(&statement.author())?.admit_presence(statement.as_presence()?);
         }
 
@@ -206,7 +227,8 @@ impl EndorsementReport {
             }
         }
 
-        let successors = response.successors.iter().filter(|genesis| genesis.0.len() <= GENESIS_BYTES_MAX);
+        let successors =
+            response.successors.iter().filter(|genesis| genesis.0.len() <= GENESIS_BYTES_MAX);
         let successors = successors.filter_map(|bytes| Genesis::decode(&bytes.0).ok());
         let successors = successors.filter(|genesis| !genesis.raw().demonstration);
         let successors = successors.map(|genesis| (genesis.id(), genesis)).collect_tree();
@@ -223,12 +245,19 @@ impl EndorsementReport {
     }
 
     /// Adds what an earlier report has, and drops what concerns no seat or none of the strongest successors.
-    pub(crate) fn merge(&mut self, earlier: Option<&EndorsementReport>, page: &Id, successors_max: usize) {
+    pub(crate) fn merge(
+        &mut self,
+        earlier: Option<&EndorsementReport>,
+        page: &Id,
+        successors_max: usize,
+    ) {
         if let Some(earlier) = earlier {
             for (key, known) in &earlier.members {
                 let has_room = self.members.len() < 2 * SEATS_MAX;
                 match self.members.get_mut(key) {
-                    Some(member) => known.newer.iter().for_each(|newer| member.admit_presence(newer)),
+                    Some(member) => {
+                        known.newer.iter().for_each(|newer| member.admit_presence(newer))
+                    }
                     None if has_room && earlier.state_root == self.state_root => {
                         self.members.insert(*key, known.clone());
                     }
@@ -355,8 +384,12 @@ mod tests {
     /// Reads a response with the seats of `shown`, on a light copy of `held`.
     fn read(held: &Page, shown: &Page, presences: Vec<Rdata>) -> Option<EndorsementReport> {
         let roll = shown.roll(shown.roster().iter().map(|(key, _)| key));
-        let response =
-            EndorsementsResponse { roll, presences, attestations: Vec::new(), successors: Vec::new() };
+        let response = EndorsementsResponse {
+            roll,
+            presences,
+            attestations: Vec::new(),
+            successors: Vec::new(),
+        };
 
         let seal = LightSealState::genesis(held.genesis());
         EndorsementReport::from_response(&codec::encode(&vec![response]), &seal, Timestamp(9))

@@ -20,8 +20,8 @@ use super::{
     long_responses,
     message::{Follow, Hello, News, Notice, Request, Standing},
     page::PageSync,
-    page_lookup::{PageLookup, LookupTerms},
-    peer_manager::{Penalty, PeerManager},
+    page_lookup::{LookupTerms, PageLookup},
+    peer_manager::{PeerManager, Penalty},
     serve::Handed,
     timers::PageTimers,
 };
@@ -257,7 +257,9 @@ impl SyncEngine {
         if let Some(peer) = self.manager.peers.get(key) {
             let lasted = now.tick().since(peer.since.tick());
             match peer.outbound {
-                true if self.counts_as_failed_attempt(key, lasted) => self.manager.book.parted(key, 0, now),
+                true if self.counts_as_failed_attempt(key, lasted) => {
+                    self.manager.book.parted(key, 0, now)
+                }
                 true => self.manager.book.parted(key, to_millis(lasted), now),
                 false => self.manager.book.on_inbound_closed(key),
             }
@@ -625,10 +627,16 @@ impl SyncEngine {
         let owing = self.manager.late_peers_without_progress();
         let owes = |key| owing.get(key).map(|at| to_millis(self.manager.now.tick().since(*at)));
         let peers = self.manager.peers.iter();
-        peers.map(|(key, peer)| PeerReport { owes: owes(key), ..self.build_peer_report(key, peer) }).collect()
+        peers
+            .map(|(key, peer)| PeerReport { owes: owes(key), ..self.build_peer_report(key, peer) })
+            .collect()
     }
 
-    fn build_peer_report(&self, key: &PublicKey, peer: &super::peer_manager::ConnectedPeer) -> PeerReport {
+    fn build_peer_report(
+        &self,
+        key: &PublicKey,
+        peer: &super::peer_manager::ConnectedPeer,
+    ) -> PeerReport {
         PeerReport {
             key: *key,
             address: peer.address,

@@ -100,7 +100,12 @@ pub(crate) fn request_evidence(
 
 /// Stops asking a peer for the way to its seal for a while, because it leads to another history. The pause grows
 /// each time; for all else the peer stays of use.
-pub(crate) fn back_off_forked_peer(peer: &PublicKey, why: &str, page: &mut PageContext, manager: &mut PeerManager) {
+pub(crate) fn back_off_forked_peer(
+    peer: &PublicKey,
+    why: &str,
+    page: &mut PageContext,
+    manager: &mut PeerManager,
+) {
     let height = page.local_standing().map_or(0, |ours| ours.height);
     let Some(state) = page.peers.get_mut(peer) else { return };
     let until = state.back_off_for_fork(manager);
@@ -180,7 +185,11 @@ pub(crate) fn on_evidence(
         Some(Verdict::New) => return true,
         Some(Verdict::NotNow(why)) => report_unproved_history(&why, page, manager),
         _ => decided.into_iter().for_each(|height| {
-            report_unproved_history(&SyncError::DecidedAgainst { height }.to_string(), page, manager);
+            report_unproved_history(
+                &SyncError::DecidedAgainst { height }.to_string(),
+                page,
+                manager,
+            );
         }),
     }
     page.back_off_peer(peer, manager);

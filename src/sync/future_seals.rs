@@ -60,7 +60,12 @@ fn want_listed_statements(
         return;
     }
     for record in records {
-        if !want_list.add_referenced_ids(peer, listed_statement_ids(&record.contents), page, replica) {
+        if !want_list.add_referenced_ids(
+            peer,
+            listed_statement_ids(&record.contents),
+            page,
+            replica,
+        ) {
             break;
         }
         if let Some(future_seal) = future_seal(peer, page) {

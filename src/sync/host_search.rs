@@ -7,8 +7,8 @@ mod searches;
 
 use std::collections::BTreeSet;
 
-pub(super) use self::searches::HostSearches;
 use self::searches::HostSearchState;
+pub(super) use self::searches::HostSearches;
 use super::{
     How, Pace, Replica, Want, book::Known, engine::SyncEngine, message::Request,
     named_nodes::NamedBy,
@@ -96,7 +96,13 @@ impl SyncEngine {
         }
     }
 
-    fn begin_round(&mut self, id: &Id, parent: Id, search: &mut HostSearchState, replica: &dyn Replica) {
+    fn begin_round(
+        &mut self,
+        id: &Id,
+        parent: Id,
+        search: &mut HostSearchState,
+        replica: &dyn Replica,
+    ) {
         let pause = Backoff::new(HOST_SEARCH_PAUSE, HOST_SEARCH_PAUSE_MAX).nth_delay(search.rounds);
         search.next_round = self.manager.jittered_deadline(pause);
         search.rounds += 1;
@@ -139,7 +145,12 @@ impl SyncEngine {
     }
 
     /// Only the parent's hosts know the way to its subpages, and even a full host admits a visit.
-    fn dial_parent_hosts(&mut self, parent: &Id, search: &mut HostSearchState, replica: &dyn Replica) {
+    fn dial_parent_hosts(
+        &mut self,
+        parent: &Id,
+        search: &mut HostSearchState,
+        replica: &dyn Replica,
+    ) {
         let mut hosts = self.known_hosts(parent);
         hosts.retain(|host| !self.manager.peers.contains_key(&host.key()));
         let first = self.manager.random_index(hosts.len());

@@ -45,8 +45,9 @@ impl InFlightRequests {
     /// Whether no more parts may be requested. A response may trickle for long, so it takes no place once others have brought
     /// its parts.
     pub(crate) fn is_full(&self, fetch: &Fetch) -> bool {
-        let is_needed =
-            |row: &PendingPartsRequest| row.parts.parts.iter().any(|part| fetch.lacks(&part.path, &part.hash));
+        let is_needed = |row: &PendingPartsRequest| {
+            row.parts.parts.iter().any(|part| fetch.lacks(&part.path, &part.hash))
+        };
         self.rows.iter().filter(|row| !row.is_hedge && is_needed(row)).count() >= FAR_ASKS_MAX
     }
 
@@ -66,11 +67,24 @@ impl InFlightRequests {
     }
 
     /// Adds a request. An answer of the peer is late at `peer_late_at` at the earliest.
-    pub(crate) fn record_request(&mut self, peer: &PublicKey, parts: Parts, peer_late_at: Tick, now: Tick) {
+    pub(crate) fn record_request(
+        &mut self,
+        peer: &PublicKey,
+        parts: Parts,
+        peer_late_at: Tick,
+        now: Tick,
+    ) {
         let is_hedge = false;
         let is_hedged = false;
         let peer = *peer;
-        self.rows.push(PendingPartsRequest { peer, parts, peer_late_at, since: now, is_hedge, is_hedged });
+        self.rows.push(PendingPartsRequest {
+            peer,
+            parts,
+            peer_late_at,
+            since: now,
+            is_hedge,
+            is_hedged,
+        });
     }
 
     /// Adds a request to a second peer for late parts of `owing`.
@@ -92,7 +106,11 @@ impl InFlightRequests {
     }
 
     /// The next late request whose parts are still lacking, with its peer. None while there are enough hedges.
-    pub(crate) fn find_late_request(&self, now: Tick, fetch: &Fetch) -> Option<(PublicKey, Vec<Part>)> {
+    pub(crate) fn find_late_request(
+        &self,
+        now: Tick,
+        fetch: &Fetch,
+    ) -> Option<(PublicKey, Vec<Part>)> {
         if self.hedges_overdue_at(now).count() >= FAR_HEDGES_MAX {
             return None;
         }
@@ -116,7 +134,13 @@ impl InFlightRequests {
     }
 
     /// Removes a request that has ended, with an answer or without.
-    pub(crate) fn on_request_ended(&mut self, peer: &PublicKey, asked: &Parts, is_answer: bool, now: Tick) {
+    pub(crate) fn on_request_ended(
+        &mut self,
+        peer: &PublicKey,
+        asked: &Parts,
+        is_answer: bool,
+        now: Tick,
+    ) {
         let is_it = |row: &PendingPartsRequest| row.peer == *peer && row.parts == *asked;
         let Some(at) = self.rows.iter().position(is_it) else { return };
         let row = self.rows.swap_remove(at);

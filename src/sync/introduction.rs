@@ -15,7 +15,7 @@ use super::{message::Address, peer_rates::PeerRateLimiter};
 use crate::{
     beacon::{
         Beacon, Short,
-        scope::{is_global, is_carrier_grade_nat},
+        scope::{is_carrier_grade_nat, is_global},
     },
     key::{PublicKey, RawKey},
     limits::*,
@@ -112,7 +112,9 @@ impl IntroductionTarget {
             return PublicKey::admit(RawKey(key)).ok().map(IntroductionTarget::Key);
         }
         let (ip, port) = octets.split_last_chunk()?;
-        Address { ip: Rdata(ip.into()), port: u16::from_be_bytes(*port) }.read().map(IntroductionTarget::At)
+        Address { ip: Rdata(ip.into()), port: u16::from_be_bytes(*port) }
+            .read()
+            .map(IntroductionTarget::At)
     }
 }
 
@@ -148,7 +150,8 @@ impl IntroducedNode {
     /// addresses of a private network or of this machine, and none can name a port of another service.
     pub(crate) fn may_be_dialled(&self, neighbour: SocketAddr) -> bool {
         self.address.port() >= INTRODUCTION_PORT_MIN
-            && address_scope(self.address.ip()).is_some_and(|own| Some(own) >= address_scope(neighbour.ip()))
+            && address_scope(self.address.ip())
+                .is_some_and(|own| Some(own) >= address_scope(neighbour.ip()))
     }
 }
 
@@ -156,7 +159,9 @@ impl IntroductionRequest {
     /// Encodes the message.
     pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(&match self {
-            IntroductionRequest::Meet(who) => RawRequest::Meet(RawMeetRequest { who: who.encode() }),
+            IntroductionRequest::Meet(who) => {
+                RawRequest::Meet(RawMeetRequest { who: who.encode() })
+            }
             IntroductionRequest::Call(introduced) => RawRequest::Call(introduced.to_raw()),
         })
     }
@@ -164,8 +169,12 @@ impl IntroductionRequest {
     /// Reads a request. `None` if it is malformed.
     pub(crate) fn decode(bytes: &[u8]) -> Option<IntroductionRequest> {
         Some(match codec::decode(bytes, ANSWER_BYTES_MAX).ok()? {
-            RawRequest::Meet(meet) => IntroductionRequest::Meet(IntroductionTarget::decode(&meet.who.0)?),
-            RawRequest::Call(introduced) => IntroductionRequest::Call(IntroducedNode::from_raw(&introduced)?),
+            RawRequest::Meet(meet) => {
+                IntroductionRequest::Meet(IntroductionTarget::decode(&meet.who.0)?)
+            }
+            RawRequest::Call(introduced) => {
+                IntroductionRequest::Call(IntroducedNode::from_raw(&introduced)?)
+            }
         })
     }
 }
@@ -300,7 +309,8 @@ mod tests {
     /// N9 accepts: another port of a public address, and of no other address.
     #[test]
     fn a_public_address_may_have_another_port() {
-        let check = |meant, seen| IntroductionTarget::At(address(meant)).shares_router(address(seen));
+        let check =
+            |meant, seen| IntroductionTarget::At(address(meant)).shares_router(address(seen));
         assert!(check("192.0.2.1:7", "192.0.2.1:8"));
         assert!(!check("192.0.2.1:7", "192.0.2.2:7"));
         assert!(!check("127.0.0.1:7", "127.0.0.1:8") && !check("10.0.0.1:7", "10.0.0.1:8"));
@@ -312,8 +322,12 @@ mod tests {
         let key = secret(1).public();
         let at = address("192.0.2.1:7000");
         let id = Short::of(&key, 31415).id();
-        for who in [IntroductionTarget::Key(key), IntroductionTarget::Id(id), IntroductionTarget::At(at), IntroductionTarget::At(address("[2001:db8::1]:7000"))]
-        {
+        for who in [
+            IntroductionTarget::Key(key),
+            IntroductionTarget::Id(id),
+            IntroductionTarget::At(at),
+            IntroductionTarget::At(address("[2001:db8::1]:7000")),
+        ] {
             let request = IntroductionRequest::Meet(who);
             let bytes = request.encode();
             assert!(RequestKind::Introduction.matches(&bytes));
@@ -321,7 +335,11 @@ mod tests {
             assert!(crate::sync::message::Request::decode(&bytes).is_err());
             assert!(!who.matches(&secret(2).public(), address("192.0.2.1:7001")));
         }
-        assert!([IntroductionTarget::Key(key), IntroductionTarget::Id(id), IntroductionTarget::At(at)].iter().all(|who| who.matches(&key, at)));
+        assert!(
+            [IntroductionTarget::Key(key), IntroductionTarget::Id(id), IntroductionTarget::At(at)]
+                .iter()
+                .all(|who| who.matches(&key, at))
+        );
         let call = IntroductionRequest::Call(introduced("192.0.2.1:7000"));
         assert_eq!(IntroductionRequest::decode(&call.encode()), Some(call));
         let answer = IntroducedNode::encode_response(Some(&introduced("192.0.2.1:7000")));
@@ -335,7 +353,10 @@ mod tests {
     fn a_malformed_introduction_is_refused() {
         let mut other = introduced("192.0.2.1:7000");
         other.key = secret(2).public();
-        assert_eq!(IntroducedNode::decode_response(&IntroducedNode::encode_response(Some(&other))), None);
+        assert_eq!(
+            IntroducedNode::decode_response(&IntroducedNode::encode_response(Some(&other))),
+            None
+        );
         assert_eq!(IntroductionRequest::decode(&IntroductionRequest::Call(other).encode()), None);
         for length in [0, 2, 5, 7, 31, 33] {
             let who = Rdata(vec![1; length].into());
@@ -401,7 +422,10 @@ mod tests {
         assert_eq!(made, INTRODUCTION_CALLS.map(|after| after.as_millis() as u64));
         assert_eq!(now, 1000 + INTRODUCTION_TIME.as_millis() as u64);
         assert!(
-            matches!(limits.start_dialling(&node, Tick(1001)).next_step(Tick(1001)), DialStep::Wait(_)),
+            matches!(
+                limits.start_dialling(&node, Tick(1001)).next_step(Tick(1001)),
+                DialStep::Wait(_)
+            ),
             "it is called already"
         );
         assert_eq!(limits.start_dialling(&node, Tick(now)).next_step(Tick(now)), DialStep::Call);

@@ -17,18 +17,20 @@ pub(crate) use self::{
 };
 pub(super) use self::{
     message::HEIGHTS_MAX,
-    serve::{expanded_bytes, build_ladder_via_heights, full_ladder_response},
+    serve::{build_ladder_via_heights, expanded_bytes, full_ladder_response},
 };
 use super::{
     Event,
     context::PageContext,
     message::CertificatesRequest,
-    peer_manager::{RequestEncoding, PeerManager},
+    peer_manager::{PeerManager, RequestEncoding},
 };
 use crate::{
     governance::chain::ChainProof,
     key::PublicKey,
-    limits::{ANSWER_BYTES_MAX, ASK_PATIENCE, LADDER_MEMORY_MAX, LIGHT_BUSY_RETRY_DELAY, PAUSE_MAX},
+    limits::{
+        ANSWER_BYTES_MAX, ASK_PATIENCE, LADDER_MEMORY_MAX, LIGHT_BUSY_RETRY_DELAY, PAUSE_MAX,
+    },
     page::trie::Excerpt,
     time::Tick,
 };
@@ -111,12 +113,16 @@ impl LadderSync {
     pub(crate) fn request_next_parts(&mut self, page: &mut PageContext, manager: &mut PeerManager) {
         self.abort_slow_transfer(page, manager);
 
-        let Some(transfer) = self.transfer.as_mut().filter(|transfer| !transfer.is_asked) else { return };
-        let request = transfer.fetch.next_request().filter(|_| page.peers.contains_key(&transfer.peer));
+        let Some(transfer) = self.transfer.as_mut().filter(|transfer| !transfer.is_asked) else {
+            return;
+        };
+        let request =
+            transfer.fetch.next_request().filter(|_| page.peers.contains_key(&transfer.peer));
         let Some(request) = request else { return self.end_transfer(None, page) };
 
         let form = RequestEncoding::Parts(transfer.number);
-        transfer.is_asked = page.request_ladder_parts(&transfer.peer, transfer.above, form, request, manager);
+        transfer.is_asked =
+            page.request_ladder_parts(&transfer.peer, transfer.above, form, request, manager);
         if !transfer.is_asked {
             page.schedule_wakeup(manager.now.tick() + LIGHT_BUSY_RETRY_DELAY);
         }
@@ -140,7 +146,8 @@ impl LadderSync {
 
         // The response would be dropped, and fill the line until then.
         let form = RequestEncoding::Parts(transfer.number);
-        let request = manager.open_requests_for_page(&page.id).find(|(_, asked)| asked.form == form);
+        let request =
+            manager.open_requests_for_page(&page.id).find(|(_, asked)| asked.form == form);
         if let Some(ask) = request.map(|(ask, _)| ask) {
             manager.cancel_request(ask);
         }
@@ -190,16 +197,19 @@ impl LadderSync {
         page: &mut PageContext,
         manager: &mut PeerManager,
     ) {
-        let Some(transfer) = self.transfer.as_mut().filter(|transfer| transfer.number == number) else {
+        let Some(transfer) = self.transfer.as_mut().filter(|transfer| transfer.number == number)
+        else {
             return;
         };
         transfer.is_asked = false;
 
         let memory = transfer.fetch.memory_bytes();
-        let mut taken = response.map_or(Err(LadderFailure::Gone), |bytes| transfer.fetch.on_response(bytes));
+        let mut taken =
+            response.map_or(Err(LadderFailure::Gone), |bytes| transfer.fetch.on_response(bytes));
 
         // Bytes that were not used earn nothing.
-        let bytes = response.map_or(0, <[u8]>::len).min(transfer.fetch.memory_bytes() - memory) as u64;
+        let bytes =
+            response.map_or(0, <[u8]>::len).min(transfer.fetch.memory_bytes() - memory) as u64;
         let rate = page.policy.bytes_per_second_max.unwrap_or(u64::MAX);
         transfer.slow_at +=
             Duration::from_millis(bytes * 1000 / rate.clamp(1, BYTES_PER_SECOND_MIN));

@@ -68,7 +68,10 @@ impl LastSeenTable {
     pub(crate) fn decode(bytes: &[u8]) -> Option<LastSeenTable> {
         let (since, stored): (Timestamp, Vec<Rdata>) = codec::decode(bytes, bytes.len()).ok()?;
         let nodes = stored.iter().filter_map(|bytes| Attestation::admit(&bytes.0).ok());
-        Some(LastSeenTable { since, nodes: nodes.map(|attestation| (attestation.node().raw(), attestation)).collect_tree() })
+        Some(LastSeenTable {
+            since,
+            nodes: nodes.map(|attestation| (attestation.node().raw(), attestation)).collect_tree(),
+        })
     }
 
     /// Since when this node has listened for the nodes of the page.
@@ -87,7 +90,12 @@ impl LastSeenTable {
     }
 
     /// Keeps an attestation of a node of the page, if it is due and clearly newer. Returns whether it was kept.
-    pub(crate) fn record_attestation(&mut self, page: &Governance, attestation: &Attestation, now: Timestamp) -> bool {
+    pub(crate) fn record_attestation(
+        &mut self,
+        page: &Governance,
+        attestation: &Attestation,
+        now: Timestamp,
+    ) -> bool {
         let node = attestation.node();
         let time = Timestamp(attestation.time());
         // A time ahead was kept while this machine's clock was wrong.
@@ -107,7 +115,12 @@ impl LastSeenTable {
     }
 
     /// A request about the silent nodes among `nodes`, the longest silence first.
-    pub(crate) fn build_request(&self, page: Id, nodes: &[PublicKey], now: Timestamp) -> Option<LastSeenRequest> {
+    pub(crate) fn build_request(
+        &self,
+        page: Id,
+        nodes: &[PublicKey],
+        now: Timestamp,
+    ) -> Option<LastSeenRequest> {
         let known = nodes.iter().map(|node| (node.raw(), self.last_seen(node).unwrap_or_default()));
         let mut nodes: Vec<_> =
             known.filter(|(_, time)| *time + 2 * LAST_SEEN_RENEW_AFTER <= now).collect();
@@ -129,7 +142,11 @@ impl LastSeenTable {
 /// The attestations with valid signatures in a response.
 pub(crate) fn read_response(response: &[u8]) -> Vec<Attestation> {
     let items: Vec<Rdata> = codec::decode(response, RESPONSE_BYTES_MAX).unwrap_or_default();
-    items.iter().take(LAST_SEEN_REQUEST_ITEMS_MAX).filter_map(|item| Attestation::admit(&item.0).ok()).collect()
+    items
+        .iter()
+        .take(LAST_SEEN_REQUEST_ITEMS_MAX)
+        .filter_map(|item| Attestation::admit(&item.0).ok())
+        .collect()
 }
 
 fn encode_attestations<'a>(attestations: impl Iterator<Item = &'a Attestation>) -> Vec<Rdata> {

@@ -18,10 +18,10 @@ use super::{
     Event, Pace, Replica,
     context::PageContext,
     error::SyncError,
-    light_copy::{CopyPolicy, LightCopy, LightStore, APEX_WILDCARD},
+    light_copy::{APEX_WILDCARD, CopyPolicy, LightCopy, LightStore},
     message::{CertificatesRequest, OpenAnswer, Part, Parts, Request, StatementsRequest},
     page_lookup::PageLookup,
-    peer_manager::{Penalty, PeerManager},
+    peer_manager::{PeerManager, Penalty},
     peer_state::is_seal_due,
 };
 use crate::{
@@ -39,7 +39,7 @@ use crate::{
         owner_key,
         trie::{
             Path, Want,
-            partial::{BucketUpdate, PartialTrie, KeyPrefix},
+            partial::{BucketUpdate, KeyPrefix, PartialTrie},
         },
         trie_codec,
     },
@@ -172,7 +172,11 @@ impl LightSync {
         let is_light = match store.copy_policy(&page.id) {
             _ if offer.genesis.raw().name.is_root() => false,
             CopyPolicy::Light => true,
-            CopyPolicy::BySize if is_on_demand && offer.fetched_bytes > LIGHT_COPY_THRESHOLD_BYTES => true,
+            CopyPolicy::BySize
+                if is_on_demand && offer.fetched_bytes > LIGHT_COPY_THRESHOLD_BYTES =>
+            {
+                true
+            }
             CopyPolicy::BySize if is_on_demand && self.approved != Some(seal) => {
                 match self.has_many_names(offer, page, manager) {
                     Ok(has_many) => has_many,
@@ -210,7 +214,9 @@ impl LightSync {
         manager: &mut PeerManager,
     ) -> Result<bool, SnapshotNextStep> {
         if let Some(proof) = offer.proofs.last() {
-            return Ok(deciding_excerpt(proof).sample_paths().leaves() >= LIGHT_COPY_THRESHOLD_NAMES);
+            return Ok(
+                deciding_excerpt(proof).sample_paths().leaves() >= LIGHT_COPY_THRESHOLD_NAMES
+            );
         }
         // Such a peer has probably sealed the page by now.
         if let Some(peer) = self.missed.pop_first() {
@@ -282,12 +288,19 @@ impl LightSync {
         store.update_light_freshness();
         let fresh_seconds = copy.stale_at().0.since(now.timestamp()).as_secs();
         if fresh_seconds > 0 {
-            page.schedule_wakeup(now.tick() + Duration::from_secs(fresh_seconds).min(ATTESTATION_LIFE));
+            page.schedule_wakeup(
+                now.tick() + Duration::from_secs(fresh_seconds).min(ATTESTATION_LIFE),
+            );
         }
     }
 
     /// Asks some peers for their standing, on a page that is followed live.
-    fn poll_standings(&mut self, copy: &LightCopy, page: &mut PageContext, manager: &mut PeerManager) {
+    fn poll_standings(
+        &mut self,
+        copy: &LightCopy,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) {
         let now = manager.now.tick();
         let is_live = page.policy.pace == Pace::Live;
         if self.poll_at <= now {
@@ -331,7 +344,8 @@ impl LightSync {
             match trie.sample() {
                 Ok(sample) => (copy.sampled, is_changed) = (Some(sample.leaves()), true),
                 Err(want) => {
-                    let keys = wanted.keys().filter(|_| trie.is_dense()).take(LIGHT_FETCH_BUCKETS_MAX);
+                    let keys =
+                        wanted.keys().filter(|_| trie.is_dense()).take(LIGHT_FETCH_BUCKETS_MAX);
                     let upper = keys.filter_map(|key| trie.upper_levels(key));
                     return (upper.chain([want]).collect(), false);
                 }
@@ -365,7 +379,8 @@ impl LightSync {
                 }
                 is_finished = true;
             }
-            let outdated = copy.buckets.outdated().filter(|_| pulls).take(LIGHT_COMPARE_BUCKETS_MAX);
+            let outdated =
+                copy.buckets.outdated().filter(|_| pulls).take(LIGHT_COMPARE_BUCKETS_MAX);
             for prefix in outdated.collect::<Vec<_>>() {
                 let buckets = Arc::make_mut(&mut copy.buckets);
                 match buckets.update(prefix, trie, unix) {
@@ -410,12 +425,17 @@ impl LightSync {
                 self.from_genesis.insert(*peer);
             }
         }
-        if self.requests_not_yet_late(now, page).any(|pending| matches!(pending.request, Request::Chain(_))) {
+        if self
+            .requests_not_yet_late(now, page)
+            .any(|pending| matches!(pending.request, Request::Chain(_)))
+        {
             return;
         }
         let is_asked = |peer: &PublicKey| {
             let mut pending = self.pending.iter();
-            pending.any(|pending| pending.peer == *peer && matches!(pending.request, Request::Chain(_)))
+            pending.any(|pending| {
+                pending.peer == *peer && matches!(pending.request, Request::Chain(_))
+            })
         };
         let mut available = page.available_peers(now, |_| true);
         available.retain(|peer| !is_asked(peer));
@@ -467,7 +487,11 @@ impl LightSync {
         if is_sent {
             self.pending.push(PendingLightRequest { peer, request, late_at });
         }
-        page.schedule_wakeup(if is_sent { late_at } else { manager.now.tick() + LIGHT_BUSY_RETRY_DELAY });
+        page.schedule_wakeup(if is_sent {
+            late_at
+        } else {
+            manager.now.tick() + LIGHT_BUSY_RETRY_DELAY
+        });
         is_sent
     }
 
@@ -491,7 +515,10 @@ impl LightSync {
                 // The seal is probably outdated. Other peers would only learn the prefixes.
                 Request::Chain(_) if self.missed.contains(&one.peer) => return,
                 Request::Subtrees(asked) => parts.retain(|_, part| {
-                    !asked.parts.iter().any(|requested| requested.hash == part.hash && requested.path == part.path)
+                    !asked
+                        .parts
+                        .iter()
+                        .any(|requested| requested.hash == part.hash && requested.path == part.path)
                 }),
                 _ => {}
             }
@@ -500,10 +527,11 @@ impl LightSync {
             return;
         }
         let is_late = |peer: &PublicKey| {
-            let is_subtrees = |pending: &PendingLightRequest| matches!(pending.request, Request::Subtrees(_));
-            self.pending
-                .iter()
-                .any(|pending| pending.peer == *peer && pending.late_at <= now && is_subtrees(pending))
+            let is_subtrees =
+                |pending: &PendingLightRequest| matches!(pending.request, Request::Subtrees(_));
+            self.pending.iter().any(|pending| {
+                pending.peer == *peer && pending.late_at <= now && is_subtrees(pending)
+            })
         };
         let mut peers = page.available_peers(now, |_| true);
         peers.retain(|peer| !self.missed.contains(peer) && !is_late(peer));
@@ -539,19 +567,27 @@ impl LightSync {
         if !is_due || self.attest_at > now.tick() {
             return;
         }
-        let peers = page.available_peers(now.tick(), |state| state.standing.seal == copy.seal.newest.id);
+        let peers =
+            page.available_peers(now.tick(), |state| state.standing.seal == copy.seal.newest.id);
         let Some(peer) = manager.choose_best_peer(peers) else { return };
         let Some(hash) = page.peers.get(&peer).map(|state| state.standing.open) else { return };
         let root = Part { path: Path::ROOT, hash, bytes_max: OPEN_PIECE_BYTES as u32 };
-        if self.send_request(peer, Request::Open(Parts { page: page.id, parts: vec![root] }), page, manager)
-        {
+        if self.send_request(
+            peer,
+            Request::Open(Parts { page: page.id, parts: vec![root] }),
+            page,
+            manager,
+        ) {
             self.attest_at = manager.jittered_deadline(LIGHT_POLL_INTERVAL);
         }
     }
 
     /// Whether a response is for the light copy. Its request has then ended.
     pub(crate) fn take_pending_request(&mut self, peer: &PublicKey, request: &Request) -> bool {
-        let at = self.pending.iter().position(|pending| pending.peer == *peer && pending.request == *request);
+        let at = self
+            .pending
+            .iter()
+            .position(|pending| pending.peer == *peer && pending.request == *request);
         at.map(|at| self.pending.swap_remove(at)).is_some()
     }
 
@@ -574,11 +610,14 @@ impl LightSync {
             return;
         }
         let piece = trie_codec::read(bytes, PIECE_SHOWN_BYTES_MAX).map_err(|why| why.to_string());
-        let read =
-            piece.and_then(|piece| piece.read(&part.path, &part.hash).map_err(|why| why.to_string()));
+        let read = piece
+            .and_then(|piece| piece.read(&part.path, &part.hash).map_err(|why| why.to_string()));
         let ids: Vec<Id> = match read {
             Ok(read) => read.leaves.iter().map(|(id, _)| *id).take(STATEMENTS_IDS_MAX).collect(),
-            Err(why) => return manager.ban_for_false_data(peer, format!("invalid part of the open set: {why}")),
+            Err(why) => {
+                return manager
+                    .ban_for_false_data(peer, format!("invalid part of the open set: {why}"));
+            }
         };
         if ids.is_empty()
             || self.send_request(
@@ -640,12 +679,15 @@ impl LightSync {
                 self.missed.insert(*peer);
                 continue;
             };
-            let piece = trie_codec::read(bytes, PIECE_SHOWN_BYTES_MAX).map_err(|error| error.to_string());
-            let taken =
-                piece.and_then(|piece| trie.take(&part.path, &piece).map_err(|error| error.to_string()));
+            let piece =
+                trie_codec::read(bytes, PIECE_SHOWN_BYTES_MAX).map_err(|error| error.to_string());
+            let taken = piece
+                .and_then(|piece| trie.take(&part.path, &piece).map_err(|error| error.to_string()));
             if let Err(why) = taken {
-                return manager
-                    .ban_for_false_data(peer, format!("a part of the page's snapshot is invalid: {why}"));
+                return manager.ban_for_false_data(
+                    peer,
+                    format!("a part of the page's snapshot is invalid: {why}"),
+                );
             }
             has_come = true;
         }
@@ -688,7 +730,9 @@ impl LightSync {
                 self.from_genesis.insert(*peer);
                 return;
             }
-            Err(why @ LightProofError::Chain(_)) => return manager.ban_for_false_data(peer, why.to_string()),
+            Err(why @ LightProofError::Chain(_)) => {
+                return manager.ban_for_false_data(peer, why.to_string());
+            }
             Err(why) => Some(SyncError::LightCopyStuck(why).to_string()),
             Ok(Some(seal)) if !is_seal_due(seal.newest.time, now.unix) => {
                 Some(SyncError::SealAhead.to_string())

@@ -18,7 +18,7 @@ use crate::{
         entry_key,
         genesis::Genesis,
         name::{Name, Owner},
-        trie::partial::{StoredBuckets, KeyPrefix},
+        trie::partial::{KeyPrefix, StoredBuckets},
     },
     time::Timestamp,
 };
@@ -210,7 +210,9 @@ impl LightCopy {
             attested_until: self.attested_until,
             outdated_since: self.outdated_since,
             forked: self.forked.into_iter().collect(),
-            buckets: buckets.map(|(at, bucket)| (*at, bucket.digest, bucket.used, bucket.is_current)).collect(),
+            buckets: buckets
+                .map(|(at, bucket)| (*at, bucket.digest, bucket.used, bucket.is_current))
+                .collect(),
         })
     }
 

@@ -220,7 +220,8 @@ impl LinkedPageHosts {
             pages.into_iter().filter(|page| !self.links.contains_key(page)).collect();
         for page in added {
             self.links.insert(page, LinkedPage::default());
-            let claimants: Vec<PublicKey> = self.claiming_peer_beacons(&page).map(Beacon::key).collect();
+            let claimants: Vec<PublicKey> =
+                self.claiming_peer_beacons(&page).map(Beacon::key).collect();
             for peer in &claimants {
                 self.evaluate_claim(peer, page, now);
             }
@@ -269,7 +270,8 @@ impl LinkedPageHosts {
             link.searches = 0;
         }
 
-        let may_enter = !is_known && link.known.choose_slot_for(key.raw(), now.timestamp()).is_some();
+        let may_enter =
+            !is_known && link.known.choose_slot_for(key.raw(), now.timestamp()).is_some();
         let has_news = may_enter || claim.height > link.known.seal.height;
         if has_news && claim.check_at <= now.tick() {
             peer.pending.insert(page);
@@ -323,7 +325,10 @@ impl LinkedPageHosts {
     }
 
     fn claiming_peer_beacons<'a>(&'a self, page: &'a Id) -> impl Iterator<Item = &'a Beacon> {
-        self.peers.values().filter(|peer| peer.claims_page(page)).filter_map(|peer| peer.beacon.as_ref())
+        self.peers
+            .values()
+            .filter(|peer| peer.claims_page(page))
+            .filter_map(|peer| peer.beacon.as_ref())
     }
 
     /// The signed beacons of the nodes that may have a linked page: signers, then other remembered nodes, then claims.
@@ -331,7 +336,8 @@ impl LinkedPageHosts {
     pub(crate) fn host_beacons(&self, page: &Id) -> Vec<(RawKey, Vec<u8>)> {
         let Some(LinkedPage { known, .. }) = self.links.get(page) else { return Vec::new() };
 
-        let connected = self.claiming_peer_beacons(page).map(|beacon| (beacon.key().raw(), beacon.bytes()));
+        let connected =
+            self.claiming_peer_beacons(page).map(|beacon| (beacon.key().raw(), beacon.bytes()));
         let connected: BTreeMap<RawKey, &[u8]> = connected.collect_tree();
         let absent = known.hosts.iter().filter(|host| !connected.contains_key(&host.key));
         let absent = absent.map(|host| (host.key, &host.beacon.0[..]));
@@ -365,7 +371,8 @@ impl LinkedPageHosts {
         }
 
         self.links.entry(*page).and_modify(|link| {
-            let pause = Backoff::new(LOST_PAGE_SEARCH_PAUSE, LOST_PAGE_SEARCH_PAUSE_MAX).nth_delay(link.searches);
+            let pause = Backoff::new(LOST_PAGE_SEARCH_PAUSE, LOST_PAGE_SEARCH_PAUSE_MAX)
+                .nth_delay(link.searches);
             link.search_at = now + pause;
             link.searches += 1;
         });

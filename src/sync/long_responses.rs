@@ -32,7 +32,11 @@ const CROWDED_LOSS_BYTES_MAX: u64 = 32_000;
 const AWAITED_TIME_MIN: Duration = Duration::from_secs(300);
 
 /// Judges a response of which more has arrived. Returns false if it is to be cancelled.
-pub(super) fn should_continue_response(ask: AskId, page: &mut PageContext, manager: &PeerManager) -> bool {
+pub(super) fn should_continue_response(
+    ask: AskId,
+    page: &mut PageContext,
+    manager: &PeerManager,
+) -> bool {
     let now = manager.now.tick();
     let Some(asked) = manager.open_request(ask) else { return true };
 
@@ -55,8 +59,8 @@ pub(super) fn should_continue_response(ask: AskId, page: &mut PageContext, manag
 
     let rate = asked.meter.rate(now);
     // The first peer may have announced far more than there is to send.
-    let awaited_time =
-        AWAITED_TIME_MIN.max(asked.meter.remaining_time(now).saturating_mul(SPEEDUP_FACTOR_MIN as u32));
+    let awaited_time = AWAITED_TIME_MIN
+        .max(asked.meter.remaining_time(now).saturating_mul(SPEEDUP_FACTOR_MIN as u32));
     let crowds = |first: &OpenRequest| {
         first.peer != asked.peer
             && first.meter.rate(now) < CROWDED_BYTES_PER_SECOND
@@ -69,7 +73,8 @@ pub(super) fn should_continue_response(ask: AskId, page: &mut PageContext, manag
             && first.meter.remaining_time(now) <= awaited_time
             && (may_duplicate_response(&asked.request, &first.request) || crowds(first))
     };
-    let mut earlier = manager.open_requests_for_page(&page.id).take_while(|(first, _)| *first < ask);
+    let mut earlier =
+        manager.open_requests_for_page(&page.id).take_while(|(first, _)| *first < ask);
     let Some((first, _)) = earlier.find(|(_, first)| is_as_good(first)) else { return true };
 
     // A series of waits begins after a pause as long as the series itself.
@@ -87,7 +92,8 @@ pub(super) fn end_expired_waits(page: &mut PageContext, manager: &PeerManager) -
     let now = manager.now.tick();
     let is_over = |wait: &mut ResponseWait| {
         let Some(awaited) = manager.open_request(wait.ask) else { return true };
-        wait.until <= now || wait.cancelled_rate > Some(awaited.meter.rate(now) * SPEEDUP_FACTOR_MIN * 2)
+        wait.until <= now
+            || wait.cancelled_rate > Some(awaited.meter.rate(now) * SPEEDUP_FACTOR_MIN * 2)
     };
 
     let mut has_ended = false;

@@ -80,11 +80,18 @@ impl MembershipQuery {
     }
 
     /// The memberships on these pages, as far as [`MEMBERSHIP_COMPARED_MAX`] participants reach. Small pages come first.
-    pub(crate) fn find_memberships<'p>(&self, pages: impl IntoIterator<Item = &'p Page>) -> Vec<Membership> {
+    pub(crate) fn find_memberships<'p>(
+        &self,
+        pages: impl IntoIterator<Item = &'p Page>,
+    ) -> Vec<Membership> {
         self.find_within_budget(MEMBERSHIP_COMPARED_MAX, pages.into_iter().collect())
     }
 
-    fn find_within_budget<'p>(&self, mut budget: usize, mut pages: Vec<&'p Page>) -> Vec<Membership> {
+    fn find_within_budget<'p>(
+        &self,
+        mut budget: usize,
+        mut pages: Vec<&'p Page>,
+    ) -> Vec<Membership> {
         pages.order_by_key(|page| (page.roster().len(), page.id()));
         let compared = pages.into_iter().map_while(|page| {
             budget = budget.checked_sub(page.roster().len())?;
@@ -92,7 +99,8 @@ impl MembershipQuery {
         });
         let of_page = |page: &'p Page| {
             let marks = page.roster().iter().map(|(key, _)| salted_key_hash(&self.salt, key));
-            let places = marks.filter_map(|mark| self.marks.iter().position(|asked| *asked == mark));
+            let places =
+                marks.filter_map(|mark| self.marks.iter().position(|asked| *asked == mark));
             let places: BTreeSet<usize> = places.collect_tree();
             places.into_iter().zip(iter::repeat(page))
         };

@@ -50,13 +50,21 @@ impl PageNodes {
 
 impl NamedNodes {
     /// Who names the node at this address. `None`: it is a stranger.
-    pub(crate) fn named_by(&self, key: Option<&PublicKey>, address: &SocketAddr) -> Option<NamedBy> {
+    pub(crate) fn named_by(
+        &self,
+        key: Option<&PublicKey>,
+        address: &SocketAddr,
+    ) -> Option<NamedBy> {
         if self.is_named_by_user(key, address) {
             return Some(NamedBy::User);
         }
         let key = key?;
         let names = self.read();
-        names.pages.iter().find(|(_, page)| page.includes_node(key)).map(|(id, _)| NamedBy::Page(*id))
+        names
+            .pages
+            .iter()
+            .find(|(_, page)| page.includes_node(key))
+            .map(|(id, _)| NamedBy::Page(*id))
     }
 
     /// Whether the user named this key or this address.

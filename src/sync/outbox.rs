@@ -409,8 +409,9 @@ impl Sent {
 
     /// Whether its state is final.
     pub(crate) fn is_final(&self, now: Timestamp) -> bool {
-        self.has_answer(|answer| matches!(answer, PetitionAnswer::TakenUp(_) | PetitionAnswer::Refused(_)))
-            || self.withdrawal.is_some()
+        self.has_answer(|answer| {
+            matches!(answer, PetitionAnswer::TakenUp(_) | PetitionAnswer::Refused(_))
+        }) || self.withdrawal.is_some()
             || self.fate(now.0) == SentFate::Expired
     }
 
@@ -439,7 +440,8 @@ impl Sent {
 
     /// The withdrawal, if a host has yet to get it.
     fn withdrawal_for(&self, host: &PublicKey) -> Option<&Refusal> {
-        let withdrawal = self.withdrawal.as_ref().filter(|withdrawal| !withdrawal.informed.contains(host))?;
+        let withdrawal =
+            self.withdrawal.as_ref().filter(|withdrawal| !withdrawal.informed.contains(host))?;
 
         match self.words.get(host).map(|word| &word.answer) {
             Some(PetitionAnswer::Refused(_) | PetitionAnswer::Expired(_)) => None,
@@ -506,11 +508,16 @@ impl Sent {
             at: withdrawal.at,
             answer: PetitionAnswer::Refused(Rdata(withdrawal.signed.bytes().into())),
         });
-        let mut words: Vec<RawHostResponse> = withdrawal.chain(words).take(PETITION_HOSTS_MAX).collect();
+        let mut words: Vec<RawHostResponse> =
+            withdrawal.chain(words).take(PETITION_HOSTS_MAX).collect();
         words.sort_by_key(|word| word.host);
 
         let kept = self.kept;
-        codec::encode(&RawSentPetition { kept, petition: Rdata(self.petition.bytes().into()), words })
+        codec::encode(&RawSentPetition {
+            kept,
+            petition: Rdata(self.petition.bytes().into()),
+            words,
+        })
     }
 
     /// Decodes a stored row. The checksum of its file has been verified.
@@ -531,7 +538,8 @@ impl Sent {
 
         let withdrawal = words.get(&petition.author()).and_then(|word| {
             let PetitionAnswer::Refused(bytes) = &word.answer else { return None };
-            let signed = Refusal::reopen(&bytes.0).ok().filter(|refusal| refusal.withdraws(&petition))?;
+            let signed =
+                Refusal::reopen(&bytes.0).ok().filter(|refusal| refusal.withdraws(&petition))?;
             Some(Withdrawal { signed, at: word.at, informed: BTreeSet::new() })
         });
         if withdrawal.is_some() {

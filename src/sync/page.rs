@@ -284,7 +284,9 @@ impl PageSync {
         if !self.snapshot.is_active() && !page.peers.is_empty() {
             self.snapshot.begin(0, replica.stashed(&page.id));
         }
-        if let Some((offer, store)) = self.snapshot.target_offer().zip(light_store(manager, replica)) {
+        if let Some((offer, store)) =
+            self.snapshot.target_offer().zip(light_store(manager, replica))
+        {
             match self.light.choose_light_or_full(&offer, page, manager, store) {
                 SnapshotNextStep::Continue => {}
                 SnapshotNextStep::Wait => return,
@@ -337,7 +339,11 @@ impl PageSync {
     ) {
         let installed = self.snapshot.run(held, &mut self.context, manager, replica);
         if let Some(source) = installed {
-            self.refresh_local_standing(replica.held(&self.context.id).as_ref(), manager, Some(&source));
+            self.refresh_local_standing(
+                replica.held(&self.context.id).as_ref(),
+                manager,
+                Some(&source),
+            );
             self.context.schedule_wakeup(manager.now.tick());
         }
     }
@@ -461,7 +467,10 @@ impl PageSync {
         self.on_new_standing(peer, news.standing, manager);
         let page = &self.context;
         // Statements may not count at another seal: that seal is fetched first, if it is due (N3).
-        let passes = page.peers.get(peer).is_some_and(|state| page.exchanges_statements_with(state, manager.now));
+        let passes = page
+            .peers
+            .get(peer)
+            .is_some_and(|state| page.exchanges_statements_with(state, manager.now));
         if passes && page.policy.pace == Pace::Live {
             self.want_list.on_news(peer, &news.ids, page, replica);
         }
@@ -563,7 +572,10 @@ impl PageSync {
             && self.want_list.is_empty();
         let is_in_step = is_idle
             && !page.peers.is_empty()
-            && page.peers.values().all(|state| page.has_nothing_to_fetch_from(state, manager.now.unix));
+            && page
+                .peers
+                .values()
+                .all(|state| page.has_nothing_to_fetch_from(state, manager.now.unix));
 
         if is_in_step && !self.is_in_step {
             replica.note_in_step(&page.id);
@@ -588,7 +600,8 @@ impl PageSync {
         let beside = |(key, state): (&PublicKey, &PeerState)| Beside {
             key: *key,
             height: state.standing.height,
-            is_matched: page.has_nothing_to_fetch_from(state, manager.now.unix) && !page.is_on_other_history(state),
+            is_matched: page.has_nothing_to_fetch_from(state, manager.now.unix)
+                && !page.is_on_other_history(state),
             is_elsewhere: page.is_on_other_history(state),
             is_silent: silent.contains(key),
         };
@@ -729,7 +742,11 @@ impl PageSync {
         let evidence = self.catch_up.on_seals(peer, above, items, page, manager);
         let Some(evidence) = evidence else { return };
         if fork_search::on_evidence(peer, above, evidence, page, manager, replica) {
-            self.refresh_local_standing(replica.held(&self.context.id).as_ref(), manager, Some(peer));
+            self.refresh_local_standing(
+                replica.held(&self.context.id).as_ref(),
+                manager,
+                Some(peer),
+            );
             self.context.back_off_peer(peer, manager);
         }
     }

@@ -175,8 +175,11 @@ mod tests {
     fn pages_wanted_by_queries_have_a_size_limit() {
         let check = |why, chosen, expect: Option<u64>| {
             let mut page = PageContext::new(Id::ZERO);
-            page.lookup =
-                Some(PageLookup::new(LookupTerms::from_want(Name::root(), why), Vec::new(), Tick::START));
+            page.lookup = Some(PageLookup::new(
+                LookupTerms::from_want(Name::root(), why),
+                Vec::new(),
+                Tick::START,
+            ));
             page.policy = Wish { pace: Pace::Live, bytes_max: chosen, bytes_per_second_max: None };
             assert_eq!(page.bytes_max(), expect);
         };

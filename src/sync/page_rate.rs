@@ -53,8 +53,10 @@ impl PageRateLimiter {
         self.bytes.refund(counted);
         self.bytes.spend(wire_bytes_with_overhead(request, came));
         if matches!(request, Request::Subtrees(_)) {
-            let now = came.saturating_mul(UNCOMPRESSED_RATIO) / estimate_response_bytes(request).max(1);
-            self.compression = ((self.compression * 3 + now) / 4).clamp(UNCOMPRESSED_RATIO / 16, UNCOMPRESSED_RATIO);
+            let now =
+                came.saturating_mul(UNCOMPRESSED_RATIO) / estimate_response_bytes(request).max(1);
+            self.compression = ((self.compression * 3 + now) / 4)
+                .clamp(UNCOMPRESSED_RATIO / 16, UNCOMPRESSED_RATIO);
         }
     }
 
@@ -72,7 +74,10 @@ impl PageRateLimiter {
     pub(crate) fn estimate_wire_bytes(&self, request: &Request) -> u64 {
         let shown = estimate_response_bytes(request);
         let is_state = matches!(request, Request::Subtrees(_));
-        wire_bytes_with_overhead(request, if is_state { self.estimate_compressed_bytes(shown) } else { shown })
+        wire_bytes_with_overhead(
+            request,
+            if is_state { self.estimate_compressed_bytes(shown) } else { shown },
+        )
     }
 }
 
@@ -135,7 +140,10 @@ mod tests {
         assert_eq!((pace.rate(), pace.next_allowed_at(Tick(u64::MAX))), (1, Some(Tick::NEVER)));
         let mut pace = PageRateLimiter::new(u64::MAX, Tick(0));
         pace.reserve_bytes(u64::MAX);
-        assert_eq!((pace.next_allowed_at(Tick(1)), pace.next_allowed_at(Tick(1000))), (Some(Tick(1000)), None));
+        assert_eq!(
+            (pace.next_allowed_at(Tick(1)), pace.next_allowed_at(Tick(1000))),
+            (Some(Tick(1000)), None)
+        );
     }
 
     #[test]
@@ -147,13 +155,20 @@ mod tests {
             bytes_max: 8000,
         };
         let parts = Request::Subtrees(Parts { page: Id::ZERO, parts: vec![part] });
-        assert_eq!((pace.estimate_compressed_bytes(8000), pace.uncompressed_bytes_per_step()), (8000, 10_000));
+        assert_eq!(
+            (pace.estimate_compressed_bytes(8000), pace.uncompressed_bytes_per_step()),
+            (8000, 10_000)
+        );
         assert_eq!(pace.rows_per_request(1000 - ROW_NAMED_BYTES), 10);
         for _ in 0..20 {
             let counted = pace.estimate_wire_bytes(&parts);
             pace.record_actual_bytes(&parts, counted, 1000);
         }
-        assert!((1000..1100).contains(&pace.estimate_compressed_bytes(8000)), "{}", pace.estimate_compressed_bytes(8000));
+        assert!(
+            (1000..1100).contains(&pace.estimate_compressed_bytes(8000)),
+            "{}",
+            pace.estimate_compressed_bytes(8000)
+        );
         assert!((70_000..81_000).contains(&pace.uncompressed_bytes_per_step()));
     }
 }

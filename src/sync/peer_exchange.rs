@@ -26,10 +26,14 @@ impl SyncEngine {
         let now = self.manager.now;
         let beacon = match hello.beacon.first().map(|bytes| Beacon::admit(&bytes.0)).transpose() {
             Ok(beacon) => beacon,
-            Err(why) => return self.manager.ban_for_false_data(key, format!("invalid beacon: {why}")),
+            Err(why) => {
+                return self.manager.ban_for_false_data(key, format!("invalid beacon: {why}"));
+            }
         };
         if beacon.as_ref().is_some_and(|beacon| beacon.key() != *key) {
-            return self.manager.ban_for_false_data(key, "its greeting contains the beacon of another node");
+            return self
+                .manager
+                .ban_for_false_data(key, "its greeting contains the beacon of another node");
         }
         let Some(peer) = self.manager.peers.get_mut(key) else { return };
         // Computed once for each connection, so that repeated greetings cost nothing.
@@ -41,7 +45,10 @@ impl SyncEngine {
         peer.greeted = true;
         peer.program = hello.program.clone();
         peer.is_without_ladder_parts |= predates_ladder_parts(&hello.program);
-        peer.seen_as = hello.seen_as.read().filter(|_| ConnectionPath::from_address(peer.address) == ConnectionPath::Udp);
+        peer.seen_as = hello
+            .seen_as
+            .read()
+            .filter(|_| ConnectionPath::from_address(peer.address) == ConnectionPath::Udp);
         let ticks = (now.ticks / 1000) as i64;
         peer.clock = Some(i64::try_from(hello.time).unwrap_or(i64::MAX) - ticks);
         if let Some(beacon) = beacon {
@@ -172,7 +179,10 @@ impl SyncEngine {
             Some(lookup) => lookup.beacons.clone(),
             None => replica.beacons(id),
         };
-        if page.context.local.is_some() || page.context.lookup.is_some() || page.light.has_light_copy() {
+        if page.context.local.is_some()
+            || page.context.lookup.is_some()
+            || page.light.has_light_copy()
+        {
             self.manager.named.set_beacons(*id, &beacons);
         }
         let mut tried = 0;
@@ -193,7 +203,9 @@ impl SyncEngine {
         let Some(answer) = answer else { return };
         let items = match request.read_items(answer) {
             Ok(items) => items,
-            Err(why) => return self.manager.ban_for_false_data(peer, format!("invalid response: {why}")),
+            Err(why) => {
+                return self.manager.ban_for_false_data(peer, format!("invalid response: {why}"));
+            }
         };
         let mut beacons = Vec::new();
         for item in items {
@@ -204,9 +216,10 @@ impl SyncEngine {
                     beacons.push(beacon);
                 }
                 Err(why) => {
-                    return self
-                        .manager
-                        .ban_for_false_data(peer, format!("it forwarded an invalid beacon: {why}"));
+                    return self.manager.ban_for_false_data(
+                        peer,
+                        format!("it forwarded an invalid beacon: {why}"),
+                    );
                 }
             }
         }

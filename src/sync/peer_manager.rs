@@ -403,7 +403,10 @@ impl PeerManager {
     }
 
     /// The requests for a page that are under way, oldest first.
-    pub(crate) fn open_requests_for_page(&self, page: &Id) -> impl Iterator<Item = (AskId, &OpenRequest)> {
+    pub(crate) fn open_requests_for_page(
+        &self,
+        page: &Id,
+    ) -> impl Iterator<Item = (AskId, &OpenRequest)> {
         let page = Some(*page);
         let asks = self.asks.iter().map(|(ask, asked)| (*ask, asked));
         asks.filter(move |(_, asked)| asked.request.page() == page)
@@ -427,7 +430,8 @@ impl PeerManager {
 
     /// When the answer to a request sent now would be late.
     pub(crate) fn late_at(&self, peer: &PublicKey) -> Tick {
-        let after = self.peers.get(peer).map_or(Duration::ZERO, ConnectedPeer::late_response_threshold);
+        let after =
+            self.peers.get(peer).map_or(Duration::ZERO, ConnectedPeer::late_response_threshold);
         self.now.tick() + after
     }
 
@@ -455,7 +459,11 @@ impl PeerManager {
     pub(crate) fn late_peers_without_progress(&self) -> BTreeMap<PublicKey, Tick> {
         let mut owing = self.late_peers();
         for asked in self.asks.values() {
-            if asked.meter.last_progress_at().is_some_and(|at| self.now.tick() < at + NETWORK_SILENT) {
+            if asked
+                .meter
+                .last_progress_at()
+                .is_some_and(|at| self.now.tick() < at + NETWORK_SILENT)
+            {
                 owing.remove(&asked.peer);
             }
         }
@@ -468,7 +476,8 @@ impl PeerManager {
             .late_peers_without_progress()
             .into_iter()
             .filter(|(_, since)| self.now.tick().since(*since) >= NETWORK_SILENT);
-        let failed = self.peers.iter().filter(|(_, peer)| peer.recent_timeout_count(self.now.tick()) > 0);
+        let failed =
+            self.peers.iter().filter(|(_, peer)| peer.recent_timeout_count(self.now.tick()) > 0);
         owing.map(|(key, _)| key).chain(failed.map(|(key, _)| *key)).collect_tree()
     }
 
@@ -484,7 +493,13 @@ impl PeerManager {
     }
 
     /// Adds a connected peer.
-    pub(crate) fn add_peer(&mut self, key: PublicKey, address: SocketAddr, outbound: bool, ties: PeerLinkState) {
+    pub(crate) fn add_peer(
+        &mut self,
+        key: PublicKey,
+        address: SocketAddr,
+        outbound: bool,
+        ties: PeerLinkState,
+    ) {
         let named_by = self.named.named_by(Some(&key), &address);
 
         let now = self.now;
@@ -534,7 +549,8 @@ impl PeerManager {
         if let Some(lie) = self.book.lie(key) {
             return Some(format!("it sent false data before: {}", lie.what));
         }
-        (self.initial_credit(key) == 0).then(|| "it made too many protocol errors recently".to_owned())
+        (self.initial_credit(key) == 0)
+            .then(|| "it made too many protocol errors recently".to_owned())
     }
 
     /// The initial credit of a peer.
@@ -550,7 +566,8 @@ impl PeerManager {
         }
         let asks: Vec<AskId> =
             self.asks.iter().filter(|(_, asked)| asked.peer == *key).map(|(ask, _)| *ask).collect();
-        let orphaned: Vec<OpenRequest> = asks.into_iter().filter_map(|ask| self.remove_request(ask)).collect();
+        let orphaned: Vec<OpenRequest> =
+            asks.into_iter().filter_map(|ask| self.remove_request(ask)).collect();
         self.orphaned.extend(orphaned);
         self.gone.push(*key);
     }
@@ -573,7 +590,8 @@ impl PeerManager {
 
     /// Takes credit from a peer. One without any is disconnected for a while.
     pub(crate) fn penalize(&mut self, key: &PublicKey, charge: Penalty) {
-        let before = self.peers.get(key).map_or_else(|| self.initial_credit(key), |peer| peer.credit);
+        let before =
+            self.peers.get(key).map_or_else(|| self.initial_credit(key), |peer| peer.credit);
         let credit = before.saturating_sub(charge.cost());
         if credit == 0 || charge.is_protocol_violation() {
             self.remember_credit(key, credit);
@@ -620,7 +638,8 @@ impl PeerManager {
 
     /// Whether a peer is asked for ladders in parts (N20).
     pub(crate) fn serves_ladder_parts(&self, key: &PublicKey) -> bool {
-        self.has_ladder_parts && self.peers.get(key).is_some_and(|peer| !peer.is_without_ladder_parts)
+        self.has_ladder_parts
+            && self.peers.get(key).is_some_and(|peer| !peer.is_without_ladder_parts)
     }
 
     /// Records a failed request. Requests that were under way together and timed out count once, because a short outage
@@ -641,7 +660,9 @@ impl PeerManager {
                 let Some(peer) = self.peers.get_mut(&asked.peer) else { return };
                 match asked.form {
                     RequestEncoding::Plain => peer.is_without_rounds = true,
-                    RequestEncoding::Heads | RequestEncoding::Parts(_) => peer.is_without_ladder_parts = true,
+                    RequestEncoding::Heads | RequestEncoding::Parts(_) => {
+                        peer.is_without_ladder_parts = true
+                    }
                 }
             }
         }
@@ -656,7 +677,10 @@ impl PeerManager {
         if is_alone || !self.peers.get(key).is_some_and(is_silent) {
             return;
         }
-        self.push_output(Output::Close { peer: *key, why: Penalty::Silent.description().to_owned() });
+        self.push_output(Output::Close {
+            peer: *key,
+            why: Penalty::Silent.description().to_owned(),
+        });
         self.remove_peer(key);
         let now = self.now;
         self.book.failed(Some(key), &[], now);
@@ -675,7 +699,10 @@ impl PeerManager {
     }
 
     /// The best peer to ask, by [`PeerRank`]. Equal ones are chosen at random.
-    pub(crate) fn choose_best_peer(&mut self, of: impl IntoIterator<Item = PublicKey>) -> Option<PublicKey> {
+    pub(crate) fn choose_best_peer(
+        &mut self,
+        of: impl IntoIterator<Item = PublicKey>,
+    ) -> Option<PublicKey> {
         let late = self.late_peers();
         let mut rows: Vec<(PublicKey, PeerRank)> = Vec::new();
         for key in of {
@@ -765,7 +792,8 @@ mod tests {
             assert!(joined(&mut manager, 1) && joined(&mut manager, 2));
             let mut times = 0;
             while times < 3 * SILENCES_MAX && manager.peers.contains_key(&key(1)) {
-                let asks = [1, 2].map(|n| manager.send_request(&key(n), Request::Genesis(Id::ZERO), 10));
+                let asks =
+                    [1, 2].map(|n| manager.send_request(&key(n), Request::Genesis(Id::ZERO), 10));
                 manager.now.ticks += ASK_PATIENCE.as_millis() as u64;
                 if has_other && let Some(ask) = asks[1] {
                     manager.remove_request(ask);

@@ -21,7 +21,11 @@ pub(crate) struct PeerRateLimiter {
 
 impl PeerRateLimiter {
     pub(crate) fn new(per_peer: Rate, all: Rate) -> PeerRateLimiter {
-        PeerRateLimiter { per_peer, all: RateLimiter::new(all, Tick::START), peers: BTreeMap::new() }
+        PeerRateLimiter {
+            per_peer,
+            all: RateLimiter::new(all, Tick::START),
+            peers: BTreeMap::new(),
+        }
     }
 
     /// Counts a request for this peer. Returns false if a limit is reached, or if the peer would have fewer than
@@ -50,8 +54,9 @@ mod tests {
         let rate = |burst, seconds| Rate::one_per(burst, Duration::from_secs(seconds));
         let mut rates = PeerRateLimiter::new(rate(2, 5), rate(3, 1));
         let [ann, ben] = [1, 2].map(|n| SecretKey::from_seed(&[n; 32]).public());
-        let taken =
-            |rates: &mut PeerRateLimiter, peer, now| (0..9).filter(|_| rates.try_acquire(peer, 0, now)).count();
+        let taken = |rates: &mut PeerRateLimiter, peer, now| {
+            (0..9).filter(|_| rates.try_acquire(peer, 0, now)).count()
+        };
         assert_eq!(taken(&mut rates, &ann, Tick(0)), 2);
         assert_eq!(taken(&mut rates, &ben, Tick(0)), 1, "all peers together have a limit");
         assert_eq!(rates.peers.len(), 2);

@@ -135,7 +135,11 @@ impl PeerState {
     }
 
     /// Records a new standing. Returns whether the peer has moved to a higher seal.
-    pub(crate) fn update_standing(&mut self, standing: Standing, manager: &mut PeerManager) -> bool {
+    pub(crate) fn update_standing(
+        &mut self,
+        standing: Standing,
+        manager: &mut PeerManager,
+    ) -> bool {
         let before = std::mem::replace(&mut self.standing, standing);
         if before == standing {
             return false;

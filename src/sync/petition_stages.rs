@@ -79,8 +79,11 @@ impl StagesRequest {
     /// Reads the response to this request. `None` if it is malformed. A stage of a later version is unknown.
     pub(crate) fn decode_response(&self, bytes: &[u8]) -> Option<StagesResponse> {
         let (mark, octets): (Id, Rdata) = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
-        let stage =
-            |octet: &u8| PetitionStage::ALL.get(usize::from(*octet)).map_or(PetitionStage::Unknown, |stage| *stage);
+        let stage = |octet: &u8| {
+            PetitionStage::ALL
+                .get(usize::from(*octet))
+                .map_or(PetitionStage::Unknown, |stage| *stage)
+        };
         let stages: Vec<PetitionStage> = octets.0.iter().map(stage).collect();
         (stages.len() == self.petitions.len()).then_some(StagesResponse { mark, stages })
     }

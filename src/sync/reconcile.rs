@@ -13,7 +13,7 @@ use imbl::ordmap::DiffItem;
 use super::{
     context::PageContext,
     message::{OpenAnswer, Part, Parts, Request},
-    peer_manager::{Penalty, PeerManager},
+    peer_manager::{PeerManager, Penalty},
     peer_state::PeerState,
     want_list::WantList,
 };
@@ -108,7 +108,12 @@ impl Reconciliation {
     }
 
     /// Begins a comparison with the best of the peers whose open set differs.
-    fn begin_comparison(&mut self, page: &mut PageContext, want_list: &WantList, manager: &mut PeerManager) {
+    fn begin_comparison(
+        &mut self,
+        page: &mut PageContext,
+        want_list: &WantList,
+        manager: &mut PeerManager,
+    ) {
         let Some(ours) = page.local_standing() else { return };
         let now = manager.now.tick();
         if let Some(at) = page.next_exchange_at(manager.now) {
@@ -143,7 +148,8 @@ impl Reconciliation {
 
         let root = state.standing.open;
         let fetch = Fetch::new(root, (*local.open).clone());
-        self.comparisons.insert(peer, OpenSetComparison { root, fetch, late_at: None, all_ids_fit: true });
+        self.comparisons
+            .insert(peer, OpenSetComparison { root, fetch, late_at: None, all_ids_fit: true });
         self.request_parts(&peer, page, manager);
     }
 

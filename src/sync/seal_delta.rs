@@ -65,14 +65,19 @@ pub(crate) fn decode_response(
         let base = page.as_ref().map_or(0, |page| id_flag_bit(next, &page.seal()) & bits);
         let (mut common, here) = build_compression_context(next, replica, bits & !base);
         if let Some(page) = page.filter(|_| base != 0) {
-            common = common.with_base(&page.seal(), SharedEntryVersions::Sealed(Box::new(page)), peer);
+            common =
+                common.with_base(&page.seal(), SharedEntryVersions::Sealed(Box::new(page)), peer);
         }
         (here | base == bits).then_some(common)
     })
 }
 
 /// Writes the next seals, each after its statements that the requester is missing. None: they are not all stored.
-pub(crate) fn encode_response(held: &LocalPage, next: &SealsRequest, replica: &dyn Replica) -> Option<Vec<u8>> {
+pub(crate) fn encode_response(
+    held: &LocalPage,
+    next: &SealsRequest,
+    replica: &dyn Replica,
+) -> Option<Vec<u8>> {
     let records = load_next_seal_records(held, next, replica)?;
     let base_seal = records.first()?.seal.previous;
     let base = id_flag_bit(next, &base_seal);
@@ -90,7 +95,8 @@ pub(crate) fn encode_response(held: &LocalPage, next: &SealsRequest, replica: &d
             break;
         }
         free_bytes = left.unwrap_or(0);
-        let statements = sender.statements_peer_lacks(&record.contents, &mut free_bytes).unwrap_or_default();
+        let statements =
+            sender.statements_peer_lacks(&record.contents, &mut free_bytes).unwrap_or_default();
         items.extend(sender.encode_statements(&record.contents, &statements));
         items.push(bytes);
         sent.extend(statements);
@@ -98,7 +104,8 @@ pub(crate) fn encode_response(held: &LocalPage, next: &SealsRequest, replica: &d
     }
     let (mut common, here) = build_compression_context(next, replica, !base);
     if sender.has_base {
-        common = common.with_base(&base_seal, replaced_entry_versions(&sent, &applied), &replica.me());
+        common =
+            common.with_base(&base_seal, replaced_entry_versions(&sent, &applied), &replica.me());
     }
     Some([vec![here | base], delta_codec::pack(items.iter().map(Vec::as_slice), common)].concat())
 }
@@ -150,14 +157,20 @@ struct StatementSelector<'a> {
 impl StatementSelector<'_> {
     /// The statements of a seal that the requester is known to be missing, operations first. None unless all of them
     /// are stored, readable for it, and fit.
-    fn statements_peer_lacks(&self, contents: &Contents, free_bytes: &mut usize) -> Option<Vec<Statement>> {
+    fn statements_peer_lacks(
+        &self,
+        contents: &Contents,
+        free_bytes: &mut usize,
+    ) -> Option<Vec<Statement>> {
         let Contents { presences, operations, batches, ballots } = contents;
         let only = (!self.next.whole).then(|| self.unnamed_batches(batches));
         let ids = operations.iter().chain(presences).chain(batches).chain(ballots);
         let mut found = Vec::new();
         let mut left = *free_bytes;
         for id in ids.filter(|id| only.as_ref().is_none_or(|only| only.contains(*id))) {
-            let statement = self.find_stored_statement(id).filter(|statement| self.has_base || !statement.is_covered())?;
+            let statement = self
+                .find_stored_statement(id)
+                .filter(|statement| self.has_base || !statement.is_covered())?;
             left = left.checked_sub(statement.bytes().len() + 64)?;
             found.push(statement);
         }
@@ -170,7 +183,9 @@ impl StatementSelector<'_> {
         let mut ids = BTreeSet::new();
         if self.has_base && self.next.batches.len() < SEALS_BATCHES_MAX {
             let unnamed = batches.iter().filter(|id| id_flag_bit(self.next, id) == 0);
-            for batch in unnamed.filter_map(|id| self.find_stored_statement(id)).filter(is_large_batch) {
+            for batch in
+                unnamed.filter_map(|id| self.find_stored_statement(id)).filter(is_large_batch)
+            {
                 ids.insert(batch.id());
                 ids.extend(batch.as_batch().into_iter().flat_map(|batch| &batch.operations));
             }
@@ -180,14 +195,16 @@ impl StatementSelector<'_> {
 
     /// Statements of a seal, without the signatures that large batches among them stand for.
     fn encode_statements(&self, contents: &Contents, statements: &[Statement]) -> Vec<Vec<u8>> {
-        let batches = statements.iter().filter(|statement| self.has_base && is_large_batch(statement));
+        let batches =
+            statements.iter().filter(|statement| self.has_base && is_large_batch(statement));
         let cover = BatchCoverage::new(contents, batches);
         // A sealed operation in the open set is evidence, which needs its signature (G11).
-        let encode =
-            |statement: &Statement| match cover.covers_operation(statement) && self.held.open.get(&statement.id()).is_none() {
-                true => without_signature(statement),
-                false => statement.bytes().to_vec(),
-            };
+        let encode = |statement: &Statement| match cover.covers_operation(statement)
+            && self.held.open.get(&statement.id()).is_none()
+        {
+            true => without_signature(statement),
+            false => statement.bytes().to_vec(),
+        };
         statements.iter().map(encode).collect()
     }
 
@@ -201,7 +218,10 @@ fn is_large_batch(statement: &Statement) -> bool {
 }
 
 /// The versions under the base of the entries that these statements change. `applied` are all operations since.
-fn replaced_entry_versions(statements: &[Statement], applied: &BTreeSet<&Id>) -> SharedEntryVersions {
+fn replaced_entry_versions(
+    statements: &[Statement],
+    applied: &BTreeSet<&Id>,
+) -> SharedEntryVersions {
     let mut versions = HashMap::new();
     let sealed = statements.iter().filter(|statement| applied.contains(&statement.id()));
     for change in sealed.filter_map(Statement::as_operation).map(|operation| &operation.change) {
@@ -225,7 +245,9 @@ fn build_compression_context(next: &SealsRequest, replica: &dyn Replica, bits: u
     let mut common = Common::page(&next.page);
     let mut here = 0;
     for id in next.batches.iter().filter(|id| id_flag_bit(next, id) & bits != 0) {
-        if let Some(operations) = replica.stored(&next.page, id).and_then(|bytes| batch_operations(&bytes)) {
+        if let Some(operations) =
+            replica.stored(&next.page, id).and_then(|bytes| batch_operations(&bytes))
+        {
             here |= id_flag_bit(next, id);
             common = common.with_batches([(id, &operations[..])]);
         }

@@ -14,7 +14,11 @@ use crate::{
 };
 
 /// Reads seals that follow each other above a height.
-pub(crate) fn read_seals(page: &Id, above: u64, items: &[Rdata]) -> Result<VecDeque<SealRecord>, String> {
+pub(crate) fn read_seals(
+    page: &Id,
+    above: u64,
+    items: &[Rdata],
+) -> Result<VecDeque<SealRecord>, String> {
     let mut records: VecDeque<SealRecord> = VecDeque::new();
     for item in items {
         let record = SealRecord::decode(&item.0).map_err(|why| format!("invalid seal: {why}"))?;

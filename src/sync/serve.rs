@@ -19,7 +19,7 @@ use super::{
     },
     named_nodes::NamedNodes,
     seal_delta,
-    seals::{statement_kind, batch_operations},
+    seals::{batch_operations, statement_kind},
 };
 use crate::{
     beacon::Beacon,
@@ -93,14 +93,19 @@ pub fn answer(
         Request::Standings(pages) => standings_response(pages, replica, handed),
         Request::Genesis(page) => {
             replica.note_fetched_by(page, peer);
-            single_item_response(held.map(|held| held.governance.page().genesis().encode()), GENESIS_BYTES_MAX)
+            single_item_response(
+                held.map(|held| held.governance.page().genesis().encode()),
+                GENESIS_BYTES_MAX,
+            )
         }
         Request::Chain(above) => full_ladder_response(&above.page, above.height, &[], replica),
         Request::Subtrees(parts) => subtrees_response(held, parts),
-        Request::Window(at) => single_item_response(held.and_then(|_| window_response(at, replica)), 0),
-        Request::Seals(next) => {
-            held.and_then(|held| seal_delta::encode_response(&held, next, replica)).unwrap_or_default()
+        Request::Window(at) => {
+            single_item_response(held.and_then(|_| window_response(at, replica)), 0)
         }
+        Request::Seals(next) => held
+            .and_then(|held| seal_delta::encode_response(&held, next, replica))
+            .unwrap_or_default(),
         Request::Statements(named) => statements_response(held.is_some(), named, replica),
         Request::Open(parts) => open_set_response(held, parts),
         Request::Peers(page) => peers_response(page, held.is_some(), peer, handed),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     LocalPage, Replica,
-    ladder::{expanded_bytes, build_ladder_via_heights},
+    ladder::{build_ladder_via_heights, expanded_bytes},
     message::Standing,
     trie_codec,
 };
@@ -59,7 +59,12 @@ pub(crate) fn respond(peer: &PublicKey, request: &[u8], replica: &dyn Replica) -
 }
 
 /// The response with a ladder through the known seals at these heights (T9).
-pub(super) fn encode_response(peer: &PublicKey, id: Id, heights: &[u64], replica: &dyn Replica) -> Vec<u8> {
+pub(super) fn encode_response(
+    peer: &PublicKey,
+    id: Id,
+    heights: &[u64],
+    replica: &dyn Replica,
+) -> Vec<u8> {
     replica.note_fetched_by(&id, peer);
     let Some(held) = replica.held(&id) else { return Vec::new() };
 
@@ -82,7 +87,12 @@ pub(super) fn encode_response(peer: &PublicKey, id: Id, heights: &[u64], replica
 
 impl SmallPage {
     /// `None` if the page has been sealed again meanwhile, or if its proofs are far too large.
-    fn fill_from_local_page(&mut self, held: &LocalPage, heights: &[u64], replica: &dyn Replica) -> Option<()> {
+    fn fill_from_local_page(
+        &mut self,
+        held: &LocalPage,
+        heights: &[u64],
+        replica: &dyn Replica,
+    ) -> Option<()> {
         let page = held.governance.page();
         let state =
             trie_codec::write_state_piece(page, &Path::default(), STATE_BYTES_MAX as usize)?;

@@ -14,13 +14,13 @@ use super::{
     FetchedParts, LocalPage, Refused, Replica, Stashed,
     context::PageContext,
     error::SyncError,
-    fork_search::{request_evidence, back_off_forked_peer},
+    fork_search::{back_off_forked_peer, request_evidence},
     future_seals::postpone_peer_seal,
     in_flight::InFlightRequests,
     light::SnapshotOffer,
     message::{CertificatesRequest, Part, Parts, Request, WindowRequest},
     page_lookup::{PageLookup, read_genesis},
-    peer_manager::{Penalty, PeerManager},
+    peer_manager::{PeerManager, Penalty},
     peer_state::{PeerState, is_seal_due},
 };
 use crate::{
@@ -87,7 +87,8 @@ impl SnapshotSync {
     pub(crate) fn begin(&mut self, from: u64, stashed: Stashed) {
         let genesis = stashed.genesis.and_then(|bytes| Genesis::decode(&bytes).ok());
         let stashed = stashed.leaves;
-        self.download = Some(SnapshotDownload { from, genesis, stashed, ..SnapshotDownload::default() });
+        self.download =
+            Some(SnapshotDownload { from, genesis, stashed, ..SnapshotDownload::default() });
     }
 
     pub(crate) fn is_active(&self) -> bool {
@@ -193,7 +194,9 @@ impl SnapshotSync {
             Ok(genesis) => genesis,
             Err(what) => return manager.ban_for_false_data(peer, what),
         };
-        if let Some(why) = page.lookup.as_ref().and_then(|lookup| lookup.genesis_refusal_reason(&genesis)) {
+        if let Some(why) =
+            page.lookup.as_ref().and_then(|lookup| lookup.genesis_refusal_reason(&genesis))
+        {
             self.download = None;
             return page.abandon_lookup(why, manager);
         }
@@ -302,7 +305,8 @@ impl SnapshotSync {
             }
             // The seal is held back until it is due (T7). Peers at lower seals may be useful until then.
             Ok(known)
-                if known.head.height > height && !is_seal_due(known.head.time, manager.now.unix) =>
+                if known.head.height > height
+                    && !is_seal_due(known.head.time, manager.now.unix) =>
             {
                 if held.is_some() {
                     self.download = None;
@@ -562,7 +566,9 @@ impl SnapshotDownload {
         let now = manager.now.tick();
         let peers = page.available_peers(now, |_| true);
         let has_peer = !peers.is_empty();
-        let Some(peer) = manager.choose_best_peer(self.genesis_asked.exclude_late_peers(peers, manager)) else {
+        let Some(peer) =
+            manager.choose_best_peer(self.genesis_asked.exclude_late_peers(peers, manager))
+        else {
             // Other pages may have taken all requests to the peer, and their responses wake only these pages.
             if has_peer {
                 page.schedule_wakeup(now + BUSY_PEER_RETRY);
@@ -681,7 +687,9 @@ impl SnapshotDownload {
             if let Some(at) = self.in_flight.next_late_at(now) {
                 page.schedule_wakeup(at);
             }
-            let Some((late_peer, parts)) = self.in_flight.find_late_request(now, fetch) else { return };
+            let Some((late_peer, parts)) = self.in_flight.find_late_request(now, fetch) else {
+                return;
+            };
             if let Some(at) = blocked_until {
                 return page.schedule_wakeup(at);
             }
@@ -713,7 +721,12 @@ impl SnapshotDownload {
     }
 
     /// Requests the window of seals that operations may name (N5): after the state, or first if `is_first`.
-    fn request_window(&mut self, is_first: bool, page: &mut PageContext, manager: &mut PeerManager) {
+    fn request_window(
+        &mut self,
+        is_first: bool,
+        page: &mut PageContext,
+        manager: &mut PeerManager,
+    ) {
         let Some(target) = &self.target else { return };
         let head = target.known.head;
         let source = target.source;

@@ -136,7 +136,12 @@ mod tests {
         Tick(second * 1000)
     }
 
-    fn lack(watch: &mut StallWatch, lack: MissingDataKind, arrivals: ProgressCounters, seconds: Range<u64>) -> bool {
+    fn lack(
+        watch: &mut StallWatch,
+        lack: MissingDataKind,
+        arrivals: ProgressCounters,
+        seconds: Range<u64>,
+    ) -> bool {
         let peer = SecretKey::from_seed(&[1; 32]).public();
         for second in seconds.clone() {
             watch.on_data_missing(peer, lack, arrivals, at(second));
@@ -150,7 +155,12 @@ mod tests {
         assert!(!lack(&mut watch, MissingDataKind::Seal, BEFORE, 0..119));
         assert!(lack(&mut watch, MissingDataKind::Seal, BEFORE, 119..121));
         assert!(lack(&mut watch, MissingDataKind::Statements, BEFORE, 121..122), "another peer");
-        assert!(!lack(&mut watch, MissingDataKind::Seal, ProgressCounters { parts: 1, ..BEFORE }, 122..240));
+        assert!(!lack(
+            &mut watch,
+            MissingDataKind::Seal,
+            ProgressCounters { parts: 1, ..BEFORE },
+            122..240
+        ));
     }
 
     #[test]
@@ -186,7 +196,9 @@ mod tests {
 
     #[test]
     fn statements_from_another_peer_end_their_stall() {
-        for (missing, is_stalled) in [(MissingDataKind::Statements, false), (MissingDataKind::Seal, true)] {
+        for (missing, is_stalled) in
+            [(MissingDataKind::Statements, false), (MissingDataKind::Seal, true)]
+        {
             let mut watch = StallWatch::default();
             assert!(lack(&mut watch, missing, BEFORE, 0..130));
             watch.on_nothing_missing(ProgressCounters { admitted: 1, ..BEFORE }, |_| false);

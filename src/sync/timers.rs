@@ -49,6 +49,9 @@ mod tests {
         assert_eq!(timers.next_deadline(), Some(Tick(7)));
         assert_eq!([6, 7, 9].map(|now| timers.due_pages(Tick(now)).len()), [0, 1, 2]);
         timers.set(two, None);
-        assert_eq!((timers.next_deadline(), timers.due_pages(Tick(9))), (Some(Tick(9)), BTreeSet::from([one])));
+        assert_eq!(
+            (timers.next_deadline(), timers.due_pages(Tick(9))),
+            (Some(Tick(9)), BTreeSet::from([one]))
+        );
     }
 }

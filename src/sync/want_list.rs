@@ -10,7 +10,7 @@ use super::{
     deferred::DeferredStatements,
     delta_codec::statement_id,
     message::{Request, StatementsRequest},
-    peer_manager::{Penalty, PeerManager},
+    peer_manager::{PeerManager, Penalty},
     peer_state::PeerState,
     seals::batch_operations,
 };
@@ -137,7 +137,12 @@ impl WantList {
         }
 
         let announcers = vec![*peer];
-        let row = WantedStatement { announcers, asked: Vec::new(), hedge_at: Tick::START, may_be_gone: false };
+        let row = WantedStatement {
+            announcers,
+            asked: Vec::new(),
+            hedge_at: Tick::START,
+            may_be_gone: false,
+        };
         self.rows.insert(id, row);
         self.transfer_quota(None, Some(*peer));
         true

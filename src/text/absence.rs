@@ -7,18 +7,18 @@ use super::{
     display_domain, display_page_name,
     people::DisplayNames,
     sentence::format_number,
-    shell_word::{shell_quote, quote_page_name},
+    shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
     api::{
-        absence::{LockRisk, LockRemedy, LockWarning, SilentVoter, SilentVoters},
+        absence::{LockRemedy, LockRisk, LockWarning, SilentVoter, SilentVoters},
         report::PageReport,
     },
     key::PublicKey,
     limits::LOAN_NAMES_MAX,
     page::name::Name,
     time::lasted,
-    util::plural::{singular_or_plural, format_count, join_displayed, format_percent},
+    util::plural::{format_count, format_percent, join_displayed, singular_or_plural},
 };
 
 /// The characters of a command that names members (choice: a line of a terminal).
@@ -67,8 +67,9 @@ pub(crate) fn renewal_command(page: &Name, without: &[PublicKey], people: &Displ
         return active_renewal_command(page);
     }
 
-    let options =
-        without.iter().map(|key| format!(" --without {}", shell_quote(member_command_argument(key, people))));
+    let options = without
+        .iter()
+        .map(|key| format!(" --without {}", shell_quote(member_command_argument(key, people))));
     format!("djdns page renew {}{}", quote_page_name(page), options.collect::<String>())
 }
 

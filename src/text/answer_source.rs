@@ -1,8 +1,8 @@
 //! The sentences about where the answer for a name outside the pages comes from.
 
 use crate::{
-    api::lookup::{ForwardTrace, LookupResult, AnswerOrigin},
-    dns::upstream::local_entry::{LocalEntryData, LocalEntry},
+    api::lookup::{AnswerOrigin, ForwardTrace, LookupResult},
+    dns::upstream::local_entry::{LocalEntry, LocalEntryData},
     page::name::Name,
 };
 

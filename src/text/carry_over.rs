@@ -2,10 +2,10 @@
 
 use super::{
     advice::{Advice, advice},
-    shell_word::{shell_quote, quote_page_name},
+    shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
-    api::carry_over::{PageBoundItem, CarryOverReport, PageReplacement},
+    api::carry_over::{CarryOverReport, PageBoundItem, PageReplacement},
     id::Id,
     key::PublicKey,
     page::{
@@ -22,9 +22,9 @@ const LISTED_ITEMS_MAX: usize = 20;
 pub(crate) fn describe_moved_items(carried: &CarryOverReport) -> Option<String> {
     let CarryOverReport { pages, moved, .. } = carried;
     let new_noun = |binding: &PageBoundItem| match binding {
-        PageBoundItem::Share { name } => {
-            describe_bound_item(&PageBoundItem::Share { name: pages.map_to_new_name(name).unwrap_or_else(|| name.clone()) })
-        }
+        PageBoundItem::Share { name } => describe_bound_item(&PageBoundItem::Share {
+            name: pages.map_to_new_name(name).unwrap_or_else(|| name.clone()),
+        }),
         other => describe_bound_item(other),
     };
 
@@ -34,7 +34,11 @@ pub(crate) fn describe_moved_items(carried: &CarryOverReport) -> Option<String> 
 }
 
 /// What still belongs to the old page. `command` moves what the daemon can move.
-pub(crate) fn describe_leftover_items(pages: &PageReplacement, left: &[PageBoundItem], command: Option<&str>) -> Advice {
+pub(crate) fn describe_leftover_items(
+    pages: &PageReplacement,
+    left: &[PageBoundItem],
+    command: Option<&str>,
+) -> Advice {
     let line = |binding: &PageBoundItem| match describe_manual_step(pages, binding) {
         Some(step) if command.is_none() || !binding.is_movable() => {
             format!("{}: {step}", describe_bound_item(binding))
@@ -62,7 +66,11 @@ pub(crate) fn describe_sealer_replaced(page: Id, sealer: &PublicKey) -> String {
 }
 
 /// What a renaming leaves to people.
-pub(crate) fn describe_renaming_leftovers(old: &Name, new: &Name, leftovers: &[(OldNameDependency, Owner)]) -> String {
+pub(crate) fn describe_renaming_leftovers(
+    old: &Name,
+    new: &Name,
+    leftovers: &[(OldNameDependency, Owner)],
+) -> String {
     let line = |(kind, owner): &(OldNameDependency, Owner)| {
         let at =
             |page: &Name| owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_host());
@@ -98,7 +106,9 @@ pub(crate) fn describe_bound_item(binding: &PageBoundItem) -> String {
         PageBoundItem::Sites => "the sites that were published here".to_owned(),
         PageBoundItem::MusicCopies => "the copies of music".to_owned(),
         PageBoundItem::FollowSettings => "the follow settings".to_owned(),
-        PageBoundItem::ClaimedName { name } => format!("the claimed name {}", quote_page_name(name)),
+        PageBoundItem::ClaimedName { name } => {
+            format!("the claimed name {}", quote_page_name(name))
+        }
         PageBoundItem::GatewaySetting => "the public gateway".to_owned(),
         PageBoundItem::TransferSetting => "the zone transfers".to_owned(),
         PageBoundItem::Requests { count } => format_count(*count, "undecided request"),

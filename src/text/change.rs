@@ -18,12 +18,15 @@ pub(crate) use roster::warn_of_duplicate_name;
 use super::{
     display_domain_ascii,
     hooks::TextHooks,
-    sentence::{format_number_with_noun, format_number, words},
+    sentence::{format_number, format_number_with_noun, words},
 };
 use crate::{
     api::{
-        change::{ChangeDetails, ChangeContent, OperationEffect, EffectKind, OperationsSummary, VoterWarning, ChangeTense, WithdrawalKind},
-        sentence::{Clause, ChangeDescription, DescriptionNote, RichText, SentencePart},
+        change::{
+            ChangeContent, ChangeDetails, ChangeTense, EffectKind, OperationEffect,
+            OperationsSummary, VoterWarning, WithdrawalKind,
+        },
+        sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
     },
     governance::{ballot::Choice, presence::Presence},
     hooks::Features,
@@ -38,7 +41,9 @@ use crate::{
 pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
     let mut description = match &change.content {
         ChangeContent::Operations(operations) => describe_operations(change, operations),
-        ChangeContent::Counted(operations) => ChangeDescription::of(change_count_clause(*operations)),
+        ChangeContent::Counted(operations) => {
+            ChangeDescription::of(change_count_clause(*operations))
+        }
         ChangeContent::Join { thresholds, taken_name } => {
             roster::describe_join_request(change, thresholds.as_ref(), taken_name.as_deref())
         }
@@ -47,9 +52,10 @@ pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
             describe_ballot(*votes, *choice, target.as_deref(), reason)
         }
         ChangeContent::Presence { before, after } => describe_presence(before.as_deref(), after),
-        ChangeContent::PresenceUpdate => {
-            ChangeDescription::of(Clause::act("update", "the settings for hosting and lending".into()))
-        }
+        ChangeContent::PresenceUpdate => ChangeDescription::of(Clause::act(
+            "update",
+            "the settings for hosting and lending".into(),
+        )),
     };
     if let Some(withdrawal) = change.withdrawal {
         description.notes.insert(0, describe_withdrawal(change, withdrawal));
@@ -132,7 +138,10 @@ fn change_count_clause(changes: usize) -> Clause {
     Clause::act("make", format_number_with_noun(changes, "change").into())
 }
 
-fn describe_operations(change: &ChangeDetails, operations: &OperationsSummary) -> ChangeDescription {
+fn describe_operations(
+    change: &ChangeDetails,
+    operations: &OperationsSummary,
+) -> ChangeDescription {
     let OperationsSummary { count: total, listed, unlisted, unknown, foreign, .. } = operations;
     let is_whole = unlisted.is_empty() && *unknown == 0;
     if is_whole && let Some(mut description) = members::describe(change, listed) {
@@ -143,8 +152,10 @@ fn describe_operations(change: &ChangeDetails, operations: &OperationsSummary) -
     let (mut description, others) = renames::describe(&change.page, listed);
     for effect in others {
         let part = match effect {
-            OperationEffect::Entry(effect) => requests::describe_owner_change(&change.page.name, &effect.entry)
-                .unwrap_or_else(|| records::describe(&change.page, effect)),
+            OperationEffect::Entry(effect) => {
+                requests::describe_owner_change(&change.page.name, &effect.entry)
+                    .unwrap_or_else(|| records::describe(&change.page, effect))
+            }
             OperationEffect::Link(link) => roster::describe_link_change(&change.page, link),
             OperationEffect::Roster(effect) => roster::describe(change, effect),
         };
@@ -156,7 +167,11 @@ fn describe_operations(change: &ChangeDetails, operations: &OperationsSummary) -
     description.extend(of_features);
 
     if let Some((gravest, _)) = unlisted.first() {
-        let list = RichText::list(unlisted.iter().map(|(kind, n)| format_effect_count(*kind, *n).into()), 0, "and");
+        let list = RichText::list(
+            unlisted.iter().map(|(kind, n)| format_effect_count(*kind, *n).into()),
+            0,
+            "and",
+        );
         let text = words!["Not listed here: ", list, "."];
         if *gravest < EffectKind::Addition {
             description.warn(text);
@@ -186,13 +201,20 @@ fn describe_operations(change: &ChangeDetails, operations: &OperationsSummary) -
 }
 
 /// A batch can list any operation, but a vote on it counts only for its author's operations (G5b).
-fn warn_of_foreign_changes(change: &ChangeDetails, foreign: usize, description: &mut ChangeDescription) {
+fn warn_of_foreign_changes(
+    change: &ChangeDetails,
+    foreign: usize,
+    description: &mut ChangeDescription,
+) {
     if foreign == 0 {
         return;
     }
 
     description.warn(words![
-        format!("{} in this batch came from other members, not from ", format_number_with_noun(foreign, "change")),
+        format!(
+            "{} in this batch came from other members, not from ",
+            format_number_with_noun(foreign, "change")
+        ),
         SentencePart::Person(format_key(change.author)),
         ". A vote on the batch counts only for its author's changes."
     ]);
@@ -200,12 +222,16 @@ fn warn_of_foreign_changes(change: &ChangeDetails, foreign: usize, description: 
 
 fn format_effect_count(kind: EffectKind, n: usize) -> String {
     match kind {
-        EffectKind::Governance => format_number_with_noun(n, "change") + " of members, rules or links",
+        EffectKind::Governance => {
+            format_number_with_noun(n, "change") + " of members, rules or links"
+        }
         EffectKind::Delegation => format_number_with_noun(n, "change") + " of who controls a name",
         EffectKind::Wildcard => format_number_with_noun(n, "wildcard"),
         EffectKind::Removal => format_number_with_noun(n, "removed name"),
         EffectKind::Replacement => format_number_with_noun(n, "changed name"),
-        EffectKind::Publication => format_number_with_noun(n, "new name") + " with a site, service or agent",
+        EffectKind::Publication => {
+            format_number_with_noun(n, "new name") + " with a site, service or agent"
+        }
         EffectKind::Addition => format_number_with_noun(n, "new name"),
         EffectKind::Ownership => format_number_with_noun(n, "record") + " of who owns these names",
     }
@@ -220,7 +246,11 @@ fn describe_ballot(
 ) -> ChangeDescription {
     let proposals = match target {
         Some(target) => {
-            words![SentencePart::Possessive(format_key(target.author)), " proposal ", describe(target).aim()]
+            words![
+                SentencePart::Possessive(format_key(target.author)),
+                " proposal ",
+                describe(target).aim()
+            ]
         }
         None => words![format_number_with_noun(votes, "proposal")],
     };
@@ -291,7 +321,10 @@ pub(crate) fn quote_user_text(text: &str) -> RichText {
         None => SentencePart::Quoted(text.to_owned()).into(),
         Some((at, _)) => words![
             SentencePart::Quoted(format!("{}…", &text[..at])),
-            format!(" (cut here, {} in all)", format_number_with_noun(text.chars().count(), "character")),
+            format!(
+                " (cut here, {} in all)",
+                format_number_with_noun(text.chars().count(), "character")
+            ),
         ],
     }
 }

@@ -34,7 +34,9 @@ impl ConfinementGap {
                 "agents' tasks can connect to the daemon's TCP ports, unless they have --no-network";
                 "The service or container forbids the system call pidfd_getfd"
             ),
-            ConfinementGap::System => advice!("the tasks of this node's agents fail"; "{UNSUPPORTED_REASON}"),
+            ConfinementGap::System => {
+                advice!("the tasks of this node's agents fail"; "{UNSUPPORTED_REASON}")
+            }
         }
     }
 }

@@ -9,6 +9,10 @@ use crate::{key::PublicKey, page::name::Name};
 
 pub(crate) const REMEDY: &str = "A thief may have the old key. Ask the member in person which new key is right, and reject the other key";
 
-pub(crate) fn describe_contested_key(page: &Name, member: &PublicKey, people: &DisplayNames) -> Advice {
+pub(crate) fn describe_contested_key(
+    page: &Name,
+    member: &PublicKey,
+    people: &DisplayNames,
+) -> Advice {
     advice!("two different keys are proposed in place of the key of {} in {}", people.person(member), display_domain(page); "{REMEDY}")
 }

@@ -4,7 +4,10 @@ use super::advice::{Advice, advice};
 use crate::{api::lookup::DnssecVerdict, page::name::Name, util::plural::to_strings};
 
 /// The verdict on a name, and then a line for each zone on the way.
-pub(super) fn describe_validation_chain(verdict: &DnssecVerdict, zones: &[(Name, Vec<u16>)]) -> String {
+pub(super) fn describe_validation_chain(
+    verdict: &DnssecVerdict,
+    zones: &[(Name, Vec<u16>)],
+) -> String {
     let verdict = match verdict {
         DnssecVerdict::Secure => "secure, so the answer has the AD flag".to_owned(),
         DnssecVerdict::Insecure => "insecure, so the answer has no AD flag".to_owned(),

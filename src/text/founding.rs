@@ -56,7 +56,9 @@ pub(crate) fn warn_if_https_impossible(name: &Name) -> Option<Advice> {
 
     let page = display_domain(name);
     let cause = match OutsideUse::for_name(name) {
-        Some(usage) => format!("{page} {}, so djdns makes no certificates for it", usage.describe_use()),
+        Some(usage) => {
+            format!("{page} {}, so djdns makes no certificates for it", usage.describe_use())
+        }
         None => "Browsers accept no certificate for a name with this ending".to_owned(),
     };
     Some(Advice::new(

@@ -4,11 +4,14 @@ use super::{
     advice::{Advice, advice},
     people::DisplayNames,
     sentence::{format_number, words},
-    shell_word::{shell_quote, quote_page_name},
+    shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
     api::{
-        grants::{AccessGrant, GrantProblem, GrantHolder, LEFTOVER_GRANTS_DAYS, RemovedMemberGrants, GrantedRight},
+        grants::{
+            AccessGrant, GrantHolder, GrantProblem, GrantedRight, LEFTOVER_GRANTS_DAYS,
+            RemovedMemberGrants,
+        },
         sentence::{ChangeDescription, RichText, SentencePart},
     },
     page::name::Name,
@@ -29,7 +32,12 @@ pub(crate) fn describe_member_grant(grant: &AccessGrant, member: &str) -> RichTe
 
     match (&grant.right, other) {
         (GrantedRight::Machine { .. }, Some(other)) => {
-            words![describe_granted_right(grant), ", which ", SentencePart::Person(other), " lists too"]
+            words![
+                describe_granted_right(grant),
+                ", which ",
+                SentencePart::Person(other),
+                " lists too"
+            ]
         }
         _ if grant.is_sure => describe_granted_right(grant),
         _ => words![describe_granted_right(grant), " (unsure whose it is)"],
@@ -61,7 +69,9 @@ fn describe_granted_right(grant: &AccessGrant) -> RichText {
 
     match &grant.right {
         GrantedRight::Vote { power: 1 } => words!["a vote", page],
-        GrantedRight::Vote { power } => words![format!("{} votes", format_number(*power as usize)), page],
+        GrantedRight::Vote { power } => {
+            words![format!("{} votes", format_number(*power as usize)), page]
+        }
         GrantedRight::Machine { name, is_sealing } => {
             let machine = if *is_sealing { "the sealing machine " } else { "the machine " };
             let name = match (name, grant.holder) {
@@ -94,17 +104,24 @@ fn describe_granted_right(grant: &AccessGrant) -> RichText {
             words!["the secret ", SentencePart::Name(id.clone()), " for ", host(name)]
         }
         GrantedRight::PlayerPassword => "the password for music players".into(),
-        GrantedRight::BorrowedSeats { count } => words![format_count(*count, "borrowed seat"), page],
+        GrantedRight::BorrowedSeats { count } => {
+            words![format_count(*count, "borrowed seat"), page]
+        }
     }
 }
 
 /// Tells the voters on a removal what the member would keep.
-pub(crate) fn add_surviving_grants_note(member: String, lasting: &[AccessGrant], description: &mut ChangeDescription) {
+pub(crate) fn add_surviving_grants_note(
+    member: String,
+    lasting: &[AccessGrant],
+    description: &mut ChangeDescription,
+) {
     if lasting.is_empty() {
         return;
     }
 
-    let named = lasting.iter().take(GRANTS_NAMED_MAX).map(|grant| describe_member_grant(grant, &member));
+    let named =
+        lasting.iter().take(GRANTS_NAMED_MAX).map(|grant| describe_member_grant(grant, &member));
     let list = RichText::list(named, lasting.len().saturating_sub(GRANTS_NAMED_MAX), "and");
     description.warn(words![
         "This does not end what ",
@@ -135,12 +152,18 @@ fn suggest_local_revocation(grant: &AccessGrant) -> String {
             format!("`djdns agent restrict {} --only-from KEY`", shell_quote(agent))
         }
         GrantedRight::Pass { .. } => "the use of a newer pass".to_owned(),
-        GrantedRight::PlayerPassword => "deleting `player-password` in the data directory".to_owned(),
+        GrantedRight::PlayerPassword => {
+            "deleting `player-password` in the data directory".to_owned()
+        }
         _ => "a vote".to_owned(),
     }
 }
 
-fn format_grant_list(grants: &[AccessGrant], max: usize, line: &dyn Fn(&AccessGrant) -> String) -> String {
+fn format_grant_list(
+    grants: &[AccessGrant],
+    max: usize,
+    line: &dyn Fn(&AccessGrant) -> String,
+) -> String {
     let mut lines: Vec<String> =
         grants.iter().take(max).map(|grant| format!("* {}", line(grant))).collect();
     if grants.len() > max {
@@ -154,7 +177,9 @@ impl GrantProblem {
     pub(crate) fn advice(&self, command: &str, people: &DisplayNames) -> Advice {
         match self {
             GrantProblem::Left(RemovedMemberGrants { page, member, grants }) => {
-                let line = |grant: &AccessGrant| describe_member_grant(grant, &member.to_string()).line(people.reader());
+                let line = |grant: &AccessGrant| {
+                    describe_member_grant(grant, &member.to_string()).line(people.reader())
+                };
                 advice!(
                     "{} is no longer a member of {}, but still holds:", people.brief_name(member), quote_page_name(page);
                     "{}\nTo end that: {command}\nThis notice ends {LEFTOVER_GRANTS_DAYS} days after the removal",
@@ -169,7 +194,11 @@ impl GrantProblem {
             ),
             GrantProblem::Reopened(grants) => {
                 let line = |grant: &AccessGrant| {
-                    format!("{}: ends by {}", describe(grant, people), suggest_local_revocation(grant))
+                    format!(
+                        "{}: ends by {}",
+                        describe(grant, people),
+                        suggest_local_revocation(grant)
+                    )
                 };
                 advice!(
                     "a restore opens again what you closed after the backup. These are open:";

@@ -5,7 +5,7 @@
 
 use super::{people::DisplayNames, proposal::choice_label};
 use crate::{
-    api::history::{HistoryRowContents, HistoryRow, SealEffect},
+    api::history::{HistoryRow, HistoryRowContents, SealEffect},
     governance::presence::Presence,
     time::date,
     util::plural::{format_count, format_percent},
@@ -76,7 +76,10 @@ impl HistoryRowContents {
 }
 
 /// Compares a contradicting seal with the seal that is served.
-fn describe_conflicting_seal(SealEffect { signed, contradicts, .. }: &SealEffect, people: &DisplayNames) -> Option<String> {
+fn describe_conflicting_seal(
+    SealEffect { signed, contradicts, .. }: &SealEffect,
+    people: &DisplayNames,
+) -> Option<String> {
     let (seal, others) = contradicts.as_ref()?;
     let both = signed.signers.iter().filter(|key| others.signers.contains(key)).count();
     let nodes = signed.nodes.iter().filter(|node| others.nodes.contains(node));
@@ -126,7 +129,8 @@ mod tests {
         let sealed = HistoryRowContents::SealedPresence(Box::new(presence));
         assert_eq!(sealed.summary(&people), format!("ann: sealing node {}", node.stub()));
         assert_eq!(sealed.summary(&DisplayNames::unnamed()), format!("{ann}: sealing node {node}"));
-        let ballot = HistoryRowContents::Ballot { rows: Vec::new(), reason: format!("ask {ann} first") };
+        let ballot =
+            HistoryRowContents::Ballot { rows: Vec::new(), reason: format!("ask {ann} first") };
         assert!(ballot.summary(&people).contains(&ann.to_string()));
     }
 }

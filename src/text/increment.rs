@@ -1,8 +1,13 @@
 //! Says what an incremental bundle has changed, and where the next file should go (S10).
 
-use super::{display_domain_ascii, display_page_name, people::DisplayNames, shell_word::quote_page_name};
+use super::{
+    display_domain_ascii, display_page_name, people::DisplayNames, shell_word::quote_page_name,
+};
 use crate::{
-    api::increment::{OwnSealVote, PendingSeal, IncrementAdditions, SealedChanges, NotSigningReason, IncrementReport},
+    api::increment::{
+        IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal,
+        SealedChanges,
+    },
     governance::route::{BundleTask, RouteStop},
     util::plural::{format_count, join_displayed},
 };
@@ -11,7 +16,9 @@ use crate::{
 pub(crate) fn describe_changes(report: &IncrementReport) -> Vec<String> {
     let mut lines = Vec::new();
     lines.extend(report.received.map(|received| describe_additions(report, received)));
-    lines.extend(report.sealed.as_ref().map(|sealed| describe_sealed_changes(sealed, report.height)));
+    lines.extend(
+        report.sealed.as_ref().map(|sealed| describe_sealed_changes(sealed, report.height)),
+    );
 
     lines.extend(report.signed.map(|vote| match vote {
         OwnSealVote::Seal => "this machine has signed the next seal".to_owned(),
@@ -86,7 +93,10 @@ pub(crate) fn explain_not_signing(report: &IncrementReport) -> Option<String> {
 }
 
 /// Whose machine the file should visit next, and its substitutes.
-pub(crate) fn describe_next_recipients(report: &IncrementReport, people: &DisplayNames) -> Vec<String> {
+pub(crate) fn describe_next_recipients(
+    report: &IncrementReport,
+    people: &DisplayNames,
+) -> Vec<String> {
     let Some((RouteStop { member, errand }, substitutes)) = report.route.stops.split_first() else {
         return vec!["No other machine needs a file now".to_owned()];
     };
@@ -102,7 +112,8 @@ pub(crate) fn describe_next_recipients(report: &IncrementReport, people: &Displa
     let mut lines = vec![format!("Next: the machine of {}, {purpose}", people.person(member))];
 
     if !substitutes.is_empty() {
-        let names = join_displayed(substitutes.iter().map(|stop| people.person(&stop.member)), ", ");
+        let names =
+            join_displayed(substitutes.iter().map(|stop| people.person(&stop.member)), ", ");
         lines.push(format!("If that machine is not available: {names}"));
     }
     let turn_ends = report.next_seal.as_ref().and_then(|seal| seal.turn_ends);

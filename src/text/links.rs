@@ -4,11 +4,11 @@ use super::{
     advice::Advice,
     display_domain, display_domain_ascii, display_page_name,
     sentence::words,
-    shell_word::{shell_quote, quote_page_name},
+    shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
     api::{
-        links::{CheckedLink, LinkCheck, LinkDefect, KnownSealChange},
+        links::{CheckedLink, KnownSealChange, LinkCheck, LinkDefect},
         news::{ClubNews, NameEvent},
         reader_news::OutdatedLink,
         sentence::{DescriptionNote, SentencePart},
@@ -20,9 +20,12 @@ use crate::{
 /// Says whether this machine has checked a link, and who endorses it in place of the present link.
 pub(crate) fn build_link_notes(link: &CheckedLink) -> impl Iterator<Item = DescriptionNote> {
     let replaced = link.replaces.as_deref();
-    let endorsements = replaced.map(|replaced| super::reader_news::describe_link_endorsers(replaced, link.page));
+    let endorsements =
+        replaced.map(|replaced| super::reader_news::describe_link_endorsers(replaced, link.page));
 
-    let check = link.seal.map_or_else(|| describe_link_check(link), |change| describe_seal_change(link, change));
+    let check = link
+        .seal
+        .map_or_else(|| describe_link_check(link), |change| describe_seal_change(link, change));
     [check].into_iter().chain(endorsements)
 }
 
@@ -81,7 +84,8 @@ fn describe_link_check(link: &CheckedLink) -> DescriptionNote {
 pub(super) fn describe_name_event(club: &ClubNews, name: &Name, event: NameEvent) -> String {
     let parent = format_parent_name(name);
     let page = display_page_name(&club.page);
-    let history = format!("`djdns page history {}` lists the changes.", quote_page_name(&club.page));
+    let history =
+        format!("`djdns page history {}` lists the changes.", quote_page_name(&club.page));
     let only_direct = "Your names now resolve only on machines that trust your page directly.";
     let shown = display_domain(name);
 

@@ -5,12 +5,15 @@ use std::fmt::{self, Display, Formatter};
 use super::shell_word::shell_quote;
 use crate::{
     api::{
-        lookup::{AnswerStatus, NameExplanation, LookupResult, AnswerNote, LinkProofResult, AnswerReason, ResponseCode, LookupPathPage},
+        lookup::{
+            AnswerNote, AnswerReason, AnswerStatus, LinkProofResult, LookupPathPage, LookupResult,
+            NameExplanation, ResponseCode,
+        },
         problem::InternalProblem,
         proposal::Proposal,
     },
     page::record::RecordType,
-    text::people::{DisplayWithNames, DisplayNames},
+    text::people::{DisplayNames, DisplayWithNames},
 };
 
 const FAR_WILDCARD_NOTE: &str = "the answer comes from a wildcard further up. A light copy cannot tell whether other names hide that wildcard";
@@ -58,7 +61,11 @@ impl LookupResult {
 
     /// [`AnswerStatus::protocol_label`] for a query, which upstream resolvers have answered already.
     pub fn status_word(&self) -> &'static str {
-        if self.status == AnswerStatus::OutsidePages { "forwarded" } else { self.status.protocol_label() }
+        if self.status == AnswerStatus::OutsidePages {
+            "forwarded"
+        } else {
+            self.status.protocol_label()
+        }
     }
 
     pub fn note_texts(&self) -> Vec<String> {
@@ -66,7 +73,9 @@ impl LookupResult {
             match note {
                 AnswerNote::Extended(text) => text.as_str(),
                 AnswerNote::NoPage => "no page has this name",
-                AnswerNote::MayBeAbsent => "a light copy cannot tell whether there are names below it",
+                AnswerNote::MayBeAbsent => {
+                    "a light copy cannot tell whether there are names below it"
+                }
                 AnswerNote::FarWildcard => FAR_WILDCARD_NOTE,
                 AnswerNote::Offline => "`--offline` does not query upstream resolvers",
                 AnswerNote::NoDaemon => {
@@ -87,14 +96,18 @@ impl LookupPathPage {
             LinkProofResult::InBucket { parent } => {
                 format!("linked by {parent}, in a verified bucket of its light copy")
             }
-            LinkProofResult::NotFinal { parent } => format!("linked by {parent}, ratified, not sealed yet"),
+            LinkProofResult::NotFinal { parent } => {
+                format!("linked by {parent}, ratified, not sealed yet")
+            }
             LinkProofResult::Final { parent, state_root } => {
                 format!("linked by {parent}, proved against its state root {}", state_root.short())
             }
             LinkProofResult::NoParent { parent } => {
                 format!("NOT PROVED: {parent} is not a parent of this page")
             }
-            LinkProofResult::OtherPage { parent } => format!("NOT PROVED: {parent} links to another page"),
+            LinkProofResult::OtherPage { parent } => {
+                format!("NOT PROVED: {parent} links to another page")
+            }
             LinkProofResult::Refused { cause } => format!("NOT PROVED: {cause}"),
         };
         if self.is_light { format!("light copy, {proof}") } else { proof }
@@ -153,7 +166,9 @@ pub(crate) fn describe_reason(
         ),
         AnswerReason::FarWildcard => FAR_WILDCARD_NOTE.to_owned(),
         AnswerReason::Extended(text) => text.clone(),
-        AnswerReason::Dnssec { verdict, zones } => super::dnssec::describe_validation_chain(verdict, zones),
+        AnswerReason::Dnssec { verdict, zones } => {
+            super::dnssec::describe_validation_chain(verdict, zones)
+        }
         AnswerReason::Inherited { page, owner } => {
             let what = if owner.is_wildcard() { "wildcard" } else { "delegation or DNAME at" };
             format!("the {what} `{owner}` of {page} provides the answer for this name")

@@ -38,8 +38,10 @@ pub(crate) fn describe_added_machine(list: &MemberMachines) -> String {
 /// The result of removing a machine from one club.
 pub(crate) fn describe_removed_machine(removal: &RemovedMachine, is_lost: bool) -> String {
     let name = &removal.machine.name;
-    let headline =
-        format!("you removed {name} from your machines in {}", quote_page_name(&removal.remaining.page));
+    let headline = format!(
+        "you removed {name} from your machines in {}",
+        quote_page_name(&removal.remaining.page)
+    );
     if !removal.machine.seals {
         headline
     } else if is_lost {
@@ -66,5 +68,8 @@ pub(crate) fn describe_replaced_machine(removal: &RemovedMachine) -> String {
 
 /// Settings that wait for the passphrase of a key.
 pub(crate) fn describe_unmerged_settings(page: &Name) -> String {
-    format!("your machines changed your settings in {} while they were apart", quote_page_name(page))
+    format!(
+        "your machines changed your settings in {} while they were apart",
+        quote_page_name(page)
+    )
 }

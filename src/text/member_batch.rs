@@ -3,7 +3,7 @@
 use super::{
     advice::{Advice, advice},
     people::DisplayNames,
-    sentence::{format_number_with_noun, format_number},
+    sentence::{format_number, format_number_with_noun},
     shell_word::quote_page_name,
 };
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
     key::PublicKey,
     limits::{ABSENT_REMOVED_MAX, REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
     time::lasted,
-    util::plural::{singular_or_plural, join_displayed},
+    util::plural::{join_displayed, singular_or_plural},
 };
 
 const HOUR: u64 = 3600;
@@ -75,7 +75,11 @@ pub(crate) fn removal_question(
 pub(crate) const NONE_VANISHED: &str = "no member has vanished";
 
 /// The result of the proposal to remove vanished members. `open` of these removals were proposed before.
-pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &DisplayNames) -> String {
+pub(crate) fn removals_proposed(
+    members: &[PublicKey],
+    open: usize,
+    people: &DisplayNames,
+) -> String {
     let whom = match members.len() {
         0 => {
             return "the proposed removals of vanished members have your vote".to_owned();
@@ -97,7 +101,11 @@ pub(crate) fn removals_proposed(members: &[PublicKey], open: usize, people: &Dis
 
 /// Says that a batch has no room for some people. With `more_slots`, the author's slots are the reason.
 pub(crate) fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) -> Advice {
-    let who = format!("{} more {} to wait", format_number(people), singular_or_plural(people, "has", "have"));
+    let who = format!(
+        "{} more {} to wait",
+        format_number(people),
+        singular_or_plural(people, "has", "have")
+    );
     let again = "Do this again when these changes are final";
 
     match more_slots {

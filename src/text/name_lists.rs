@@ -4,11 +4,11 @@ use std::path::Path;
 
 use super::{
     display_domain,
-    shell_word::{shell_quote, quote_page_name},
+    shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
     page::name::Name,
-    util::plural::{singular_or_plural, format_count},
+    util::plural::{format_count, singular_or_plural},
 };
 
 pub(crate) const SUPPORTED_FORMATS_HINT: &str = "djdns reads zone files, hosts files, and the local names of Pi-hole, dnsmasq and Unbound\n\
@@ -28,7 +28,12 @@ pub(crate) fn explain_zone_file_required(file: &Path, format: &str, page: &Name)
 }
 
 /// For a configuration in which the options that djdns reads give no name.
-pub(crate) fn describe_no_names_found(file: &Path, format: &str, options: &str, unread: &[&str]) -> String {
+pub(crate) fn describe_no_names_found(
+    file: &Path,
+    format: &str,
+    options: &str,
+    unread: &[&str],
+) -> String {
     let mut text = format!(
         "{} is {format} without local names\ndjdns reads {options}, and ignores blocked names",
         file.display()

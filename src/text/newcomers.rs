@@ -4,9 +4,9 @@ use std::fmt::Display;
 
 use super::{
     advice::{Advice, advice},
-    display_domain, capitalize,
+    capitalize, display_domain,
     people::DisplayNames,
-    shell_word::{shell_quote, quote_page_name},
+    shell_word::{quote_page_name, shell_quote},
 };
 use crate::{api::admissions::DelayedAdmissions, page::name::Name};
 
@@ -19,7 +19,10 @@ pub(crate) fn advise_member_without_node(page: &Name, cause: &dyn Display) -> Ad
 }
 
 /// Why the admissions wait, and what the members can do.
-pub(crate) fn describe_delayed_admissions(held: &DelayedAdmissions, people: &DisplayNames) -> Advice {
+pub(crate) fn describe_delayed_admissions(
+    held: &DelayedAdmissions,
+    people: &DisplayNames,
+) -> Advice {
     let mut names: Vec<String> = held.newcomers.iter().map(|key| people.person(key)).collect();
     if held.more > 0 {
         names.push(format!("{} more", held.more));

@@ -5,15 +5,17 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::{
-    display_domain, display_domain_ascii,
     change::own_proposal,
-    links,
+    display_domain, display_domain_ascii, links,
     sentence::{ReaderContext, format_number_with_noun, words},
     shell_word::quote_page_name,
 };
 use crate::{
     api::{
-        news::{ClubNews, MembershipEvent, NewsItem, NewsKind, OwnSealingMachine, RequestOutcome, ProposalVerdict},
+        news::{
+            ClubNews, MembershipEvent, NewsItem, NewsKind, OwnSealingMachine, ProposalVerdict,
+            RequestOutcome,
+        },
         review::VoteSummary,
         sentence::{ChangeReview, RichText, SentencePart},
     },
@@ -115,7 +117,11 @@ impl Notice {
         ];
         let sentences = phrases.into_iter().filter_map(|(topic, noun, singular, plural)| {
             let number = *counts.get(topic)?;
-            Some(format!("{} {}. ", format_number_with_noun(number, noun), singular_or_plural(number, singular, plural)))
+            Some(format!(
+                "{} {}. ",
+                format_number_with_noun(number, noun),
+                singular_or_plural(number, singular, plural)
+            ))
         });
         let first = items.first().map(|(club, _)| *club);
         let only =
@@ -143,9 +149,10 @@ impl Notice {
 
     /// The body after the club's name.
     pub(crate) fn to_line(&self) -> String {
-        self.club
-            .as_ref()
-            .map_or_else(|| self.body(), |club| format!("{}: {}", display_domain(club), self.body()))
+        self.club.as_ref().map_or_else(
+            || self.body(),
+            |club| format!("{}: {}", display_domain(club), self.body()),
+        )
     }
 
     pub(crate) fn title(&self) -> String {
@@ -199,8 +206,9 @@ fn describe_news_item(
         NewsKind::Join { name } => words![SentencePart::Quoted(name.clone()), " asks to join."],
         NewsKind::Answered { name, more, answer } => {
             let others = Some(*more).filter(|more| *more > 0);
-            let others =
-                others.map(|more| format!(" and {more} more {}", singular_or_plural(more, "name", "names")));
+            let others = others.map(|more| {
+                format!(" and {more} more {}", singular_or_plural(more, "name", "names"))
+            });
             let end: RichText = match answer {
                 RequestOutcome::Proposed => " was proposed, and needs more votes.".into(),
                 RequestOutcome::Granted => " was granted.".into(),
@@ -290,16 +298,21 @@ fn describe_news_item(
             let (verb, reason) = match result {
                 ProposalVerdict::Accepted => (" was accepted", "."),
                 ProposalVerdict::Rejected => (" was rejected", "."),
-                ProposalVerdict::Replaced => (" was dropped", ". A conflicting proposal was accepted."),
+                ProposalVerdict::Replaced => {
+                    (" was dropped", ". A conflicting proposal was accepted.")
+                }
                 ProposalVerdict::Expired => (" expired", ". It did not get enough votes in time."),
-                ProposalVerdict::Dropped => (" was dropped", ". It no longer fits the club as it is now."),
+                ProposalVerdict::Dropped => {
+                    (" was dropped", ". It no longer fits the club as it is now.")
+                }
             };
             let can_undo = *is_of_others && *result == ProposalVerdict::Accepted;
             let undo = if can_undo { undo_hint() } else { String::new() };
             words![proposal, verb, part, reason, objections(), undo]
         }
         NewsKind::MachineNeeded { own, offline } => {
-            let owners = offline.iter().map(|key| RichText::from(SentencePart::Person(key.to_string())));
+            let owners =
+                offline.iter().map(|key| RichText::from(SentencePart::Person(key.to_string())));
             let other = if offline.is_empty() {
                 RichText::from("another member's machine")
             } else {

@@ -4,11 +4,11 @@ use super::{
     advice::{Advice, advice},
     display_domain, display_page_name,
     plain_text::sanitize,
-    shell_word::{shell_quote, quote_page_name},
+    shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
     api::{
-        grants::{RevocationMethod, AccessGrant, GrantHolder, GrantedRight},
+        grants::{AccessGrant, GrantHolder, GrantedRight, RevocationMethod},
         old_key::OldKeyProblem,
     },
     key::PublicKey,
@@ -30,7 +30,10 @@ impl OldKeyProblem {
             OldKeyProblem::Undecided { selector, is_listed, names } => {
                 let word = shell_quote(selector);
                 let mut fact = if *is_listed {
-                    format!("you have not said whether your machine {} was stolen", sanitize(selector))
+                    format!(
+                        "you have not said whether your machine {} was stolen",
+                        sanitize(selector)
+                    )
                 } else {
                     format!("a stolen machine may still control {}", sanitize(selector))
                 };
@@ -80,7 +83,8 @@ pub(crate) fn describe_agent_revocation(agent: &str, new: &PublicKey) -> String 
 }
 
 fn describe_remaining_access(grant: &AccessGrant) -> String {
-    let page = grant.page.as_ref().map_or("a page".to_owned(), |page| display_page_name(&page.name));
+    let page =
+        grant.page.as_ref().map_or("a page".to_owned(), |page| display_page_name(&page.name));
     let holder = match grant.holder {
         GrantHolder::Key(_) => "your old key",
         _ => "your stolen machine",
@@ -88,16 +92,24 @@ fn describe_remaining_access(grant: &AccessGrant) -> String {
 
     let ability = match &grant.right {
         GrantedRight::Vote { .. } => format!("vote in {page}"),
-        GrantedRight::Machine { is_sealing: true, .. } => format!("make changes of {page} final for you"),
+        GrantedRight::Machine { is_sealing: true, .. } => {
+            format!("make changes of {page} final for you")
+        }
         GrantedRight::Machine { .. } => format!("open the services of {page}"),
         GrantedRight::ClaimedName { name, .. } => format!("publish at {}", display_domain(name)),
-        GrantedRight::OwnedName { name } => format!("request changes as the owner of {}", display_domain(name)),
+        GrantedRight::OwnedName { name } => {
+            format!("request changes as the owner of {}", display_domain(name))
+        }
         GrantedRight::Service { name } | GrantedRight::PublicService { name } => {
             format!("answer the visitors of {}", display_domain(name))
         }
         GrantedRight::Agent { name } => format!("answer as the agent {}", display_domain(name)),
-        GrantedRight::Gateway { service, .. } => format!("open {} as a gateway", display_domain(service)),
-        GrantedRight::AgentTasks { agent } => format!("give tasks to the agent {}", sanitize(agent)),
+        GrantedRight::Gateway { service, .. } => {
+            format!("open {} as a gateway", display_domain(service))
+        }
+        GrantedRight::AgentTasks { agent } => {
+            format!("give tasks to the agent {}", sanitize(agent))
+        }
         GrantedRight::Pass { domain } => format!("use its pass at {}", display_domain(domain)),
         GrantedRight::Secret { name, .. } => format!("update {}", display_domain(name)),
         GrantedRight::PlayerPassword => "play this machine's music".to_owned(),
@@ -120,7 +132,9 @@ fn suggest_remedy(grant: &AccessGrant, is_begun: bool) -> String {
             "Run `djdns unshare {} --no-propose`, and share the service without that gateway",
             quote_page_name(service)
         ),
-        (GrantedRight::Pass { .. }, _) => "That ends when your key is replaced in its club".to_owned(),
+        (GrantedRight::Pass { .. }, _) => {
+            "That ends when your key is replaced in its club".to_owned()
+        }
         _ if !is_begun => format!("Run `{RESUME_COMMAND}`"),
         (_, RevocationMethod::ByPresence) => {
             "That ends when the members have accepted your new key".to_owned()

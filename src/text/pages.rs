@@ -6,7 +6,7 @@ use crate::{
         peers::{Alongside, PostponedSeal},
     },
     time::date,
-    util::plural::{singular_or_plural, format_count, format_progress_percent},
+    util::plural::{format_count, format_progress_percent, singular_or_plural},
 };
 
 impl PostponedSeal {
@@ -29,13 +29,18 @@ pub fn beside(page: &PageSummary, beside: &Alongside) -> String {
     }
     let nodes = describe_peer_responses(beside);
     match (beside.fetched_thousandths, beside.best_height) {
-        (Some(thousandths), _) => format!("being fetched, {}", format_progress_percent(thousandths)),
+        (Some(thousandths), _) => {
+            format!("being fetched, {}", format_progress_percent(thousandths))
+        }
         _ if beside.peers == 0 => "no connected peer follows this page".to_owned(),
         _ if beside.peers == 1 && beside.silent == 1 => {
             "the only peer that follows this page does not respond".to_owned()
         }
         _ if beside.peers == beside.silent => {
-            format!("none of the {} that follow this page responds", format_count(beside.peers, "peer"))
+            format!(
+                "none of the {} that follow this page responds",
+                format_count(beside.peers, "peer")
+            )
         }
         _ if beside.peers == beside.silent + beside.elsewhere => nodes,
         _ if beside.in_step => format!("in sync with {nodes}"),
@@ -57,7 +62,10 @@ fn describe_peer_responses(beside: &Alongside) -> String {
     };
     match beside.silent {
         0 => nodes,
-        silent => format!("{nodes}; {silent} more {} not respond", singular_or_plural(silent, "does", "do")),
+        silent => format!(
+            "{nodes}; {silent} more {} not respond",
+            singular_or_plural(silent, "does", "do")
+        ),
     }
 }
 
@@ -65,7 +73,11 @@ fn describe_peer_responses(beside: &Alongside) -> String {
 fn describe_diverged_peers(beside: &Alongside) -> Option<String> {
     let peers = beside.elsewhere;
     (peers > 0).then(|| {
-        format!("{} {} another history", format_count(peers, "peer"), singular_or_plural(peers, "has", "have"))
+        format!(
+            "{} {} another history",
+            format_count(peers, "peer"),
+            singular_or_plural(peers, "has", "have")
+        )
     })
 }
 
@@ -146,7 +158,10 @@ mod tests {
                 ..Alongside::default()
             };
             let page = PageSummary { height: 7, alongside: Some(others.clone()), ..page() };
-            assert_eq!((beside(&page, &others).as_str(), format_page_remarks(&page).as_str()), (says, says));
+            assert_eq!(
+                (beside(&page, &others).as_str(), format_page_remarks(&page).as_str()),
+                (says, says)
+            );
         };
         let one = "1 peer has another history";
         check(1, 0, 1, false, one);

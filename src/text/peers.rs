@@ -6,7 +6,8 @@ use super::display_domain;
 use crate::{
     api::{
         peers::{
-            DhtStatus, DhtState, NetworkStatus, PeerSummary, PortMapping, Reachability, RouterPorts, RouterKind,
+            DhtState, DhtStatus, NetworkStatus, PeerSummary, PortMapping, Reachability, RouterKind,
+            RouterPorts,
         },
         report::connections::{self, ConnectionsReport, PeerRoute},
     },

@@ -89,7 +89,9 @@ impl DisplayNames {
         let mut uses: HashMap<String, usize> = HashMap::new();
         for (key, name) in &self.names {
             *uses
-                .entry(fold_lookalikes(&chosen(&abbreviate_key(key), name).unwrap_or_else(|| name.clone())))
+                .entry(fold_lookalikes(
+                    &chosen(&abbreviate_key(key), name).unwrap_or_else(|| name.clone()),
+                ))
                 .or_default() += 1;
         }
         // "ann and ben agreed" must not be the vote of one person.

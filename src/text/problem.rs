@@ -20,7 +20,7 @@ use std::{
 use self::headlines::{DISK_FULL, Headline, NO_DAEMON, NO_ROOT, READ_ONLY};
 use super::{
     absence,
-    shell_word::{shell_quote, quote_page_name},
+    shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
     api::{
@@ -40,10 +40,10 @@ use crate::{
         advice::{Advice, advice},
         display_domain,
         error::files::describe_file_loss,
-        people::{DisplayWithNames, DisplayNames, display_unnamed},
+        people::{DisplayNames, DisplayWithNames, display_unnamed},
     },
     time::{lasted, since},
-    util::plural::{singular_or_plural, format_count, size},
+    util::plural::{format_count, singular_or_plural, size},
 };
 
 /// The notice shown while the query log is on.
@@ -93,7 +93,8 @@ fn is_service_down(problem: &Problem) -> bool {
 
 /// The problems to list below the summary. News for participants has its own place in each face.
 pub(crate) fn listed_problems(problems: &[Problem]) -> impl Iterator<Item = &Problem> {
-    let in_summary = find_worst_problem(problems).filter(|worst| headline(worst).pointer.is_empty());
+    let in_summary =
+        find_worst_problem(problems).filter(|worst| headline(worst).pointer.is_empty());
     problems.iter().filter(move |problem| {
         problem.severity > Severity::Info
             && problem.kind != ProblemKind::NoDaemon
@@ -174,7 +175,11 @@ impl Problem {
     }
 }
 
-fn describe_internal_problem(problem: &InternalProblem, command: &str, people: &DisplayNames) -> Advice {
+fn describe_internal_problem(
+    problem: &InternalProblem,
+    command: &str,
+    people: &DisplayNames,
+) -> Advice {
     use InternalProblem::*;
     match problem {
         OldKey(problem) => problem.advice(),
@@ -185,7 +190,9 @@ fn describe_internal_problem(problem: &InternalProblem, command: &str, people: &
             "this machine has no recent news of some members of {}", display_domain(page);
             "It has just started or woken up, and is asking the other machines. Look again in a few minutes"
         ),
-        ContestedKey { page, member } => super::contested_key::describe_contested_key(page, member, people),
+        ContestedKey { page, member } => {
+            super::contested_key::describe_contested_key(page, member, people)
+        }
         LoanFault { page, fault } => fault.advice(page, people),
         LinkedPageMissing { page, name, progress } => {
             super::tree::explain_missing_linked_page(name, page, progress.as_ref())
@@ -239,7 +246,9 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
         Foreign { message, .. } => Advice::quoting(message),
         KeyUnusable { cause } | UpdateSecretsUnreadable { cause } => Advice::quoting(cause),
         AgentsUnconfined(gap) => gap.advice(),
-        UserFileDamaged { name, path } => super::user_files::describe_damaged_file(UserFile::from_name(name), path),
+        UserFileDamaged { name, path } => {
+            super::user_files::describe_damaged_file(UserFile::from_name(name), path)
+        }
         Storage(problem) => problem.advice(),
         Setting(problem) => problem.advice(),
         Claim(problem) => problem.advice(),
@@ -249,7 +258,9 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
         PublicGateway(problem) => problem.advice(),
         Music(problem) => problem.advice(),
         SealPending(progress) => super::quorum::describe_seal_progress(progress, people).into(),
-        SealBlocked(obstacle) => super::quorum::describe_obstacle(obstacle, people).to_string().into(),
+        SealBlocked(obstacle) => {
+            super::quorum::describe_obstacle(obstacle, people).to_string().into()
+        }
         SealHeldBack { page, reason } => pages::explain_withheld_seal(page, reason),
         FileLost { file, loss, is_repair_waiting } => {
             storage::describe_lost_file(file, loss, *is_repair_waiting)
@@ -345,7 +356,11 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
         ),
         PageStale { page, is_ahead, reason } => {
             let state = if *is_ahead { "is served as stale" } else { "may be out of date" };
-            advice!("{} {state}: {}. See {command}", display_domain(page), reason.to_string_with_names(people))
+            advice!(
+                "{} {state}: {}. See {command}",
+                display_domain(page),
+                reason.to_string_with_names(people)
+            )
         }
         PageHidden { page, name, suffix } => advice!(
             "the public DNS has the name {name} too, and answers for it";
@@ -479,12 +494,16 @@ fn describe_problem_kind(kind: &ProblemKind, command: &str, people: &DisplayName
             "{upstream} sends queries back to djdns, so it is no longer used";
             "Name another resolver in {source}"
         ),
-        SignaturesStripped { upstream, source } => super::dnssec::describe_stripped_signatures(upstream, source),
+        SignaturesStripped { upstream, source } => {
+            super::dnssec::describe_stripped_signatures(upstream, source)
+        }
         RootKeysRejected { cause, is_of_dates } => {
             super::dnssec::describe_root_failure(cause, *is_of_dates)
         }
         RuleDown { domain, outage } => advice!("names below {domain} do not resolve: {outage}"),
-        PageNotInSync { page, cause } => advice!("{} is not in sync: ", display_domain(page)).quote(cause),
+        PageNotInSync { page, cause } => {
+            advice!("{} is not in sync: ", display_domain(page)).quote(cause)
+        }
         SealPostponed { page, sealed, is_here, votes_expire } => {
             let state = if *is_here {
                 format!(
@@ -593,8 +612,12 @@ impl Display for Remedy {
         match self {
             StartAtLogin => write!(f, "djdns autostart"),
             StartDaemon => write!(f, "djdns serve"),
-            JoinPage { name, page: Some(id) } => write!(f, "djdns page join {} {id}", shell_quote(name)),
-            JoinPage { name, page: None } => write!(f, "djdns page join {} PAGE-ID", shell_quote(name)),
+            JoinPage { name, page: Some(id) } => {
+                write!(f, "djdns page join {} {id}", shell_quote(name))
+            }
+            JoinPage { name, page: None } => {
+                write!(f, "djdns page join {} PAGE-ID", shell_quote(name))
+            }
             CarryPage => write!(f, "djdns page carry FILE"),
             ConfirmPage { page } => write!(f, "djdns page confirm {}", shell_quote(page)),
             ChooseSeal { page } => write!(f, "djdns page choose {} SEAL", page.short()),
@@ -615,7 +638,12 @@ impl Display for Remedy {
             }
             ConfirmClock => write!(f, "djdns clock confirm"),
             PublishBeacon { page, owner } => {
-                write!(f, "djdns beacon publish {} --owner {}", shell_quote(page), shell_quote(owner))
+                write!(
+                    f,
+                    "djdns beacon publish {} --owner {}",
+                    shell_quote(page),
+                    shell_quote(owner)
+                )
             }
             SetAddress { page, owner, address, is_request } => {
                 let verb = if *is_request { "request" } else { "propose" };
@@ -640,9 +668,9 @@ impl Display for Remedy {
             Other(OtherRemedy(InternalRemedy::EndGrants { page, member })) => {
                 write!(f, "djdns people {} end {member}", quote_page_name(page))
             }
-            Other(OtherRemedy(InternalRemedy::RemoveMembers { page, members })) => {
-                f.write_str(&absence::absent_removal_command(page, members, &DisplayNames::unnamed()))
-            }
+            Other(OtherRemedy(InternalRemedy::RemoveMembers { page, members })) => f.write_str(
+                &absence::absent_removal_command(page, members, &DisplayNames::unnamed()),
+            ),
             Other(OtherRemedy(InternalRemedy::CarryOver { old, new })) => {
                 write!(f, "djdns page carry-over {} {}", old.short(), new.short())
             }
@@ -676,7 +704,8 @@ mod tests {
     fn check(kinds: &[ProblemKind], expect: &str, listed: &[ProblemKind]) {
         let problems: Vec<Problem> = kinds.iter().cloned().map(Problem::new).collect();
         assert_eq!(summarize_health(&problems), expect);
-        let details: Vec<_> = listed_problems(&problems).map(|problem| problem.kind.clone()).collect();
+        let details: Vec<_> =
+            listed_problems(&problems).map(|problem| problem.kind.clone()).collect();
         assert_eq!(details, listed);
     }
 

@@ -9,10 +9,13 @@ use crate::{
     api::{
         inbox::Inbox,
         petition::{Petition, PetitionList, PetitionPurpose},
-        proposal::{Batch, ProposalStateCause, FinalityDelay, Proposal, ProposalList, ProposalState, VotesNeeded},
+        proposal::{
+            Batch, FinalityDelay, Proposal, ProposalList, ProposalState, ProposalStateCause,
+            VotesNeeded,
+        },
     },
     governance::ballot::Choice,
-    text::people::{DisplayWithNames, DisplayNames, display_unnamed},
+    text::people::{DisplayNames, DisplayWithNames, display_unnamed},
     time::lasted,
     util::plural::singular_or_plural,
 };
@@ -33,7 +36,10 @@ pub(crate) fn state_label(state: ProposalState) -> &'static str {
 
 /// "1999 open, 1 ratified".
 pub(crate) fn format_state_counts(batch: &Batch) -> String {
-    let counts = batch.states.iter().map(|(proposal_state, count)| format!("{count} {}", state_label(*proposal_state)));
+    let counts = batch
+        .states
+        .iter()
+        .map(|(proposal_state, count)| format!("{count} {}", state_label(*proposal_state)));
     counts.collect::<Vec<_>>().join(", ")
 }
 
@@ -55,14 +61,20 @@ impl DisplayWithNames for ProposalStateCause {
                 }
                 match shortfall {
                     None => write!(f, "yet"),
-                    Some(shortfall) => write!(f, "until {}", quorum::describe_quorum_condition(shortfall)),
+                    Some(shortfall) => {
+                        write!(f, "until {}", quorum::describe_quorum_condition(shortfall))
+                    }
                 }
             }
             ProposalStateCause::Passed { shortfall: None } => {
                 write!(f, "accepted, takes effect when it is final")
             }
             ProposalStateCause::Passed { shortfall: Some(shortfall) } => {
-                write!(f, "accepted, does not take effect until {}", quorum::describe_quorum_condition(shortfall))
+                write!(
+                    f,
+                    "accepted, does not take effect until {}",
+                    quorum::describe_quorum_condition(shortfall)
+                )
             }
             ProposalStateCause::Outvoted { by, is_tie } => write!(
                 f,
@@ -74,7 +86,9 @@ impl DisplayWithNames for ProposalStateCause {
             ProposalStateCause::Waiting => {
                 write!(f, "this proposal builds on an earlier change that has not arrived here yet")
             }
-            ProposalStateCause::Displaced(by) => write!(f, "its author replaced it with {}", by.short()),
+            ProposalStateCause::Displaced(by) => {
+                write!(f, "its author replaced it with {}", by.short())
+            }
             ProposalStateCause::Faulty(fault) => fault.fmt_with_names(f, people),
             ProposalStateCause::Ended(outcome) => write!(f, "{outcome}"),
         }
@@ -106,8 +120,12 @@ display_unnamed!(FinalityDelay);
 impl DisplayWithNames for FinalityDelay {
     fn fmt_with_names(&self, f: &mut fmt::Formatter<'_>, people: &DisplayNames) -> fmt::Result {
         match self {
-            FinalityDelay::Unhosted => write!(f, "final once the new members have finished joining"),
-            FinalityDelay::Obstacle(obstacle) => write!(f, "{}", quorum::describe_obstacle(obstacle, people)),
+            FinalityDelay::Unhosted => {
+                write!(f, "final once the new members have finished joining")
+            }
+            FinalityDelay::Obstacle(obstacle) => {
+                write!(f, "{}", quorum::describe_obstacle(obstacle, people))
+            }
             FinalityDelay::NotDue(seconds) => write!(f, "final in {}", lasted(*seconds)),
             FinalityDelay::Recalling => write!(
                 f,
@@ -133,7 +151,9 @@ impl fmt::Display for PetitionPurpose {
 impl Proposal {
     /// How the change would make seals harder.
     pub(crate) fn warning_text(&self, people: &DisplayNames) -> Option<String> {
-        self.quorum_warning.as_ref().map(|warning| quorum::describe_quorum_warning(warning, people).to_string())
+        self.quorum_warning
+            .as_ref()
+            .map(|warning| quorum::describe_quorum_warning(warning, people).to_string())
     }
 
     /// Fills in the fields that are not sent.
@@ -150,7 +170,8 @@ impl Proposal {
 impl Petition {
     /// Fills in the fields that are not sent.
     fn fill_text_fields(&mut self) {
-        (self.summary, self.diff) = (self.summarize_request(), lines_to_strings(self.lines.clone()));
+        (self.summary, self.diff) =
+            (self.summarize_request(), lines_to_strings(self.lines.clone()));
     }
 
     /// The request in one line, as JSON has it.
@@ -162,7 +183,10 @@ impl Petition {
     pub(super) fn append_other_parts(&self, first: String) -> String {
         let purpose = match self.parts.len().saturating_sub(1) {
             0 => first,
-            more => format!("{first}, and change {more} more {}", singular_or_plural(more, "name", "names")),
+            more => format!(
+                "{first}, and change {more} more {}",
+                singular_or_plural(more, "name", "names")
+            ),
         };
         if self.is_whole { purpose } else { purpose + " (incomplete)" }
     }

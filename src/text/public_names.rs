@@ -121,7 +121,8 @@ mod tests {
     fn the_time_left_is_rounded_up() {
         for (millis, expect) in [(299_990, "5 minutes"), (45_000, "45 seconds"), (0, "1 second")] {
             let resolvers = vec!["192.0.2.1".to_owned()];
-            let fact = PortalMode { resolvers, time_left: Duration::from_millis(millis) }.describe();
+            let fact =
+                PortalMode { resolvers, time_left: Duration::from_millis(millis) }.describe();
             assert!(fact.contains(&format!("on for {expect}:")), "{fact}");
         }
     }

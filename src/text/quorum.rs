@@ -3,14 +3,17 @@
 use super::{advice::Advice, people::DisplayNames, shell_word::shell_quote};
 use crate::{
     api::quorum::{
-        AlternativeSigners, NextSigner, QuorumObstacle, ParticipantSample, QuorumWarning, SealProgress, QuorumShortfall,
+        AlternativeSigners, NextSigner, ParticipantSample, QuorumObstacle, QuorumShortfall,
+        QuorumWarning, SealProgress,
     },
     time::{Timestamp, lasted},
     util::plural::singular_or_plural,
 };
 
 /// The condition that must hold before a page can be sealed. It follows "until".
-pub(crate) fn describe_quorum_condition(&QuorumShortfall { shares, quorum, named, able }: &QuorumShortfall) -> String {
+pub(crate) fn describe_quorum_condition(
+    &QuorumShortfall { shares, quorum, named, able }: &QuorumShortfall,
+) -> String {
     let who = shares.reaching(quorum);
     if named < quorum {
         format!("{who} have named a node (so far {})", shares.number(named))
@@ -99,9 +102,14 @@ fn suggest_remedies(obstacle: &QuorumObstacle, people: &DisplayNames) -> String 
 }
 
 /// The first participants, and how many more there are.
-fn format_participants(ParticipantSample { count, first }: &ParticipantSample, people: &DisplayNames) -> String {
+fn format_participants(
+    ParticipantSample { count, first }: &ParticipantSample,
+    people: &DisplayNames,
+) -> String {
     let names = first.iter().map(|(key, unseen_for)| match unseen_for {
-        Some(seconds) => format!("{} (not seen for {})", people.name_for_raw_key(*key), lasted(*seconds)),
+        Some(seconds) => {
+            format!("{} (not seen for {})", people.name_for_raw_key(*key), lasted(*seconds))
+        }
         None => people.name_for_raw_key(*key),
     });
     let more = (*count > first.len()).then(|| format!("{} more", count - first.len()));
@@ -109,7 +117,10 @@ fn format_participants(ParticipantSample { count, first }: &ParticipantSample, p
 }
 
 /// How far the next seal is, in one line.
-pub(crate) fn describe_seal_progress(SealProgress { page, percent, next }: &SealProgress, people: &DisplayNames) -> String {
+pub(crate) fn describe_seal_progress(
+    SealProgress { page, percent, next }: &SealProgress,
+    people: &DisplayNames,
+) -> String {
     let state = match percent {
         None => "has not begun".to_owned(),
         Some(percent) => format!("has {percent} % of its signatures"),
@@ -144,7 +155,10 @@ pub(crate) fn describe_seal_progress(SealProgress { page, percent, next }: &Seal
     format!("the next seal of {page} {state}: {next}")
 }
 
-fn format_alternative_signers(AlternativeSigners { first, more }: &AlternativeSigners, people: &DisplayNames) -> String {
+fn format_alternative_signers(
+    AlternativeSigners { first, more }: &AlternativeSigners,
+    people: &DisplayNames,
+) -> String {
     let mut owners: Vec<String> = first.iter().map(|key| people.person(key)).collect();
     owners.extend((*more > 0).then(|| format!("one of {more} more")));
     match owners.split_last() {

@@ -1,9 +1,14 @@
 //! Describes the successors of a page for its readers, and for the voters of its parent (G17).
 
-use super::{advice::Advice, display_domain, capitalize, display_page_name, shell_word::quote_page_name};
+use super::{
+    advice::Advice, capitalize, display_domain, display_page_name, shell_word::quote_page_name,
+};
 use crate::{
     api::{
-        reader_news::{SuccessorCandidate, DifferenceCounts, NotOfferedReason, MemberActivity, SuccessorNews, ReplacedPage, SuccessorSupport},
+        reader_news::{
+            DifferenceCounts, MemberActivity, NotOfferedReason, ReplacedPage, SuccessorCandidate,
+            SuccessorNews, SuccessorSupport,
+        },
         sentence::DescriptionNote,
         shares::PowerShares,
     },
@@ -15,10 +20,14 @@ use crate::{
 /// What has happened, in one line.
 pub(crate) fn headline(news: &SuccessorNews) -> String {
     let page = display_page_name(&news.name);
-    let endorsers = news.shares.describe_as_members(news.successors.first().map_or(0, |strongest| strongest.power));
+    let endorsers = news
+        .shares
+        .describe_as_members(news.successors.first().map_or(0, |strongest| strongest.power));
 
     match news.successors.len() {
-        _ if news.is_successor_offered() => format!("{page} has a successor, endorsed by {endorsers}"),
+        _ if news.is_successor_offered() => {
+            format!("{page} has a successor, endorsed by {endorsers}")
+        }
         0 | 1 => format!("{page} is split: a successor is endorsed by {endorsers}"),
         count => format!("{page} is split: its members endorse {count} different successors"),
     }
@@ -32,7 +41,9 @@ pub(crate) fn describe_successors(news: &SuccessorNews) -> Vec<String> {
     if news.successors.len() == 1 {
         lines.push(format!("The successor {}", describe_differences(&news.name, strongest)));
     } else {
-        lines.extend(news.successors.iter().map(|candidate| describe_rival_successor(news, candidate)));
+        lines.extend(
+            news.successors.iter().map(|candidate| describe_rival_successor(news, candidate)),
+        );
     }
     lines
 }
@@ -47,7 +58,10 @@ pub(crate) fn advice(news: &SuccessorNews) -> Advice {
 
 /// The text of a notice.
 pub(crate) fn notice_text(news: &SuccessorNews) -> String {
-    let sentences = [headline(news)].into_iter().chain(describe_successors(news)).chain([suggest_next_step(news)]);
+    let sentences = [headline(news)]
+        .into_iter()
+        .chain(describe_successors(news))
+        .chain([suggest_next_step(news)]);
     join_displayed(sentences, ". ")
 }
 
@@ -67,7 +81,12 @@ fn suggest_next_step(news: &SuccessorNews) -> String {
 }
 
 /// Why a successor whose endorsers hold this power is offered to a reader, or is not. Each line is a sentence without its period.
-pub(crate) fn explain_support(hearing: &MemberActivity, shares: PowerShares, successor: Id, power: u64) -> Vec<String> {
+pub(crate) fn explain_support(
+    hearing: &MemberActivity,
+    shares: PowerShares,
+    successor: Id,
+    power: u64,
+) -> Vec<String> {
     let support = hearing.classify_support(successor, power);
     let heard = capitalize(&shares.describe_as_members(hearing.heard_power));
     let reason = match support {
@@ -118,7 +137,8 @@ fn describe_differences(old: &Name, candidate: &SuccessorCandidate) -> String {
     let Some((name, found)) = &candidate.compared else {
         return "is not compared with the old page yet".to_owned();
     };
-    let renamed = if name == old { String::new() } else { format!("is named {} and ", display_domain(name)) };
+    let renamed =
+        if name == old { String::new() } else { format!("is named {} and ", display_domain(name)) };
     let unknown =
         if found.records.is_none() { " (a light copy cannot compare records)" } else { "" };
 
@@ -155,7 +175,11 @@ pub(crate) fn describe_link_endorsers(replaced: &ReplacedPage, new: Id) -> Descr
         ));
     };
 
-    let rivals = news.successors.iter().filter(|candidate| candidate.page != new).map(|candidate| describe_rival_successor(news, candidate));
+    let rivals = news
+        .successors
+        .iter()
+        .filter(|candidate| candidate.page != new)
+        .map(|candidate| describe_rival_successor(news, candidate));
     let Some(candidate) = news.successors.iter().find(|candidate| candidate.page == new) else {
         let first = format!("No member of the linked page {old} is known to endorse the new page");
         return warning(join_displayed([first].into_iter().chain(rivals), ". ") + ".");

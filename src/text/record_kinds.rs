@@ -64,7 +64,10 @@ impl RecordFormKind {
 /// The kind of a record, and the values of its form's fields.
 ///
 /// Data that the form of its type cannot give back unchanged has the kind [`RecordFormKind::Other`].
-pub(crate) fn to_form_fields(rtype: RecordType, data: &[u8]) -> (RecordFormKind, Vec<(&'static str, String)>) {
+pub(crate) fn to_form_fields(
+    rtype: RecordType,
+    data: &[u8],
+) -> (RecordFormKind, Vec<(&'static str, String)>) {
     let text = format_rdata(rtype, data);
     let words: Vec<&str> = text.split(' ').collect();
     let host = |name: &str| match name.strip_suffix('.') {
@@ -77,17 +80,23 @@ pub(crate) fn to_form_fields(rtype: RecordType, data: &[u8]) -> (RecordFormKind,
             (RecordFormKind::Address, vec![("address", (*address).to_owned())])
         }
         (RecordType::CNAME, [target]) => (RecordFormKind::Alias, vec![("target", host(target))]),
-        (RecordType::MX, [priority, target]) => {
-            (RecordFormKind::Mail, vec![("target", host(target)), ("priority", (*priority).to_owned())])
-        }
+        (RecordType::MX, [priority, target]) => (
+            RecordFormKind::Mail,
+            vec![("target", host(target)), ("priority", (*priority).to_owned())],
+        ),
         (RecordType::SRV, [priority, weight, port, target]) => {
             let numbers = [("port", port), ("priority", priority), ("weight", weight)];
             let numbers = numbers.map(|(field, value)| (field, (*value).to_owned()));
-            (RecordFormKind::Server, [("target", host(target))].into_iter().chain(numbers).collect())
+            (
+                RecordFormKind::Server,
+                [("target", host(target))].into_iter().chain(numbers).collect(),
+            )
         }
         _ => match decode_txt_rdata(data).filter(|_| rtype == RecordType::TXT) {
             Some(text) => (RecordFormKind::Text, vec![("text", text)]),
-            None => (RecordFormKind::Other, vec![("type", rtype.to_string()), ("data", text.clone())]),
+            None => {
+                (RecordFormKind::Other, vec![("type", rtype.to_string()), ("data", text.clone())])
+            }
         },
     }
 }
@@ -135,7 +144,9 @@ impl RecordDescription {
 }
 
 /// The records of one name as a list shows them. The order of types would part IPv6 from IPv4 addresses, so addresses come first.
-pub(crate) fn sort_for_listing<'d>(records: impl Iterator<Item = &'d RecordDescription>) -> Vec<&'d RecordDescription> {
+pub(crate) fn sort_for_listing<'d>(
+    records: impl Iterator<Item = &'d RecordDescription>,
+) -> Vec<&'d RecordDescription> {
     let (mut addresses, rest): (Vec<_>, Vec<_>) =
         records.partition(|record| matches!(record.rtype, RecordType::A | RecordType::AAAA));
     addresses.extend(rest);
@@ -160,8 +171,9 @@ pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<RecordDescripti
         (RecordFormKind::Server, _) => ("Server", format!("{target}, port {}", field("port"))),
         (_, RecordType::TXT) => ("Text", field("data").to_owned()),
         (_, RecordType::SITE) => {
-            let files =
-                |site: SiteRecord| format!("{}, {}", format_count(site.files, "file"), size(site.bytes));
+            let files = |site: SiteRecord| {
+                format!("{}, {}", format_count(site.files, "file"), size(site.bytes))
+            };
             ("Site", SiteRecord::from_rdata(data).map_or("Unreadable".to_owned(), files))
         }
         (_, RecordType::ALBUM) => {
@@ -184,7 +196,9 @@ pub(crate) fn describe(rtype: RecordType, data: &[u8]) -> Option<RecordDescripti
         }
     };
     let detail = match kind {
-        RecordFormKind::Server => format!("priority {}, weight {}", field("priority"), field("weight")),
+        RecordFormKind::Server => {
+            format!("priority {}, weight {}", field("priority"), field("weight"))
+        }
         _ => String::new(),
     };
     Some(RecordDescription { rtype, label: label.to_owned(), value, detail })
@@ -257,6 +271,9 @@ mod tests {
     #[test]
     fn a_long_text_comes_back_whole() {
         let text = "ü".repeat(300);
-        assert_eq!(to_form_fields(RecordType::TXT, &encode_txt_rdata(&text)), (RecordFormKind::Text, vec![("text", text)]));
+        assert_eq!(
+            to_form_fields(RecordType::TXT, &encode_txt_rdata(&text)),
+            (RecordFormKind::Text, vec![("text", text)])
+        );
     }
 }

@@ -11,8 +11,8 @@ use crate::{
         inbox::{self, PageInbox},
         light::LightCopyReport,
         page::{
-            ForkChoiceResult, PageCondition, PageCopyState, PageFreshness, FreshnessReason, JoinProgress, PageAnswer,
-            PageDamage, PageDetails, PageRow,
+            ForkChoiceResult, FreshnessReason, JoinProgress, PageAnswer, PageCondition,
+            PageCopyState, PageDamage, PageDetails, PageFreshness, PageRow,
         },
         problem::FetchProgress,
         report::{
@@ -23,7 +23,7 @@ use crate::{
     },
     limits::TOO_LARGE_MESSAGE,
     sync::light_copy::Staleness,
-    text::people::{DisplayWithNames, DisplayNames, display_unnamed},
+    text::people::{DisplayNames, DisplayWithNames, display_unnamed},
     util::plural::to_strings,
 };
 
@@ -92,7 +92,9 @@ impl PageAnswer {
     }
 }
 
-fn add_staleness_text((mut report, stale): (LightCopyReport, Option<Staleness>)) -> LightCopyReport {
+fn add_staleness_text(
+    (mut report, stale): (LightCopyReport, Option<Staleness>),
+) -> LightCopyReport {
     report.light.stale = stale.map(|reason| reason.to_string());
     report
 }
@@ -146,7 +148,11 @@ impl NodeStatus {
     pub fn waiting_operations(&self) -> Vec<Waiting> {
         let mut rows = Vec::new();
         for page in self.waiting.chunk_by(|a, b| a.selector == b.selector) {
-            rows.extend(page.iter().take(WAITING_PROPOSALS_MAX).map(|proposal| proposal.to_report_row(&DisplayNames::unnamed())));
+            rows.extend(
+                page.iter()
+                    .take(WAITING_PROPOSALS_MAX)
+                    .map(|proposal| proposal.to_report_row(&DisplayNames::unnamed())),
+            );
         }
         rows
     }

@@ -8,7 +8,7 @@ use crate::{
     api::{
         change::OperationSubject,
         petition::{
-            Petition, PetitionState, PetitionPurpose,
+            Petition, PetitionPurpose, PetitionState,
             mark::{LinkRequestStatus, TriageMark},
         },
         proposal::ProposalState,
@@ -58,7 +58,9 @@ impl Petition {
             _ if self.is_replaced() => RequestProgress::Replaced,
             (PetitionState::TakenUp, Some(Open | Waiting)) => RequestProgress::BeingVotedOn,
             (PetitionState::TakenUp, None) if self.joins_as.is_none() => RequestProgress::Proposed,
-            (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => RequestProgress::Granted,
+            (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => {
+                RequestProgress::Granted
+            }
             (PetitionState::TakenUp, _) => RequestProgress::NotAccepted,
             (PetitionState::Refused, _) if self.is_withdrawn() => RequestProgress::Withdrawn,
             (PetitionState::Refused, _) => RequestProgress::Refused,
@@ -69,7 +71,9 @@ impl Petition {
 
     /// The words after "asks to", for places that list the records below them: "add eve.ourclub".
     pub(crate) fn describe_goal(&self) -> String {
-        let PetitionPurpose::Records(OperationSubject::Entry { owner, is_deletion, .. }) = &self.purpose else {
+        let PetitionPurpose::Records(OperationSubject::Entry { owner, is_deletion, .. }) =
+            &self.purpose
+        else {
             return self.summarize_request();
         };
 
@@ -133,7 +137,9 @@ fn person_part(key: PublicKey) -> SentencePart {
 
 /// How the author stands to the name, and who else has requested it.
 pub(crate) fn build_request_notes(request: &Petition) -> Vec<DescriptionNote> {
-    let related = request.related.iter().map(|other_request| words![other_request.id.short(), " by ", person_part(other_request.author)]);
+    let related = request.related.iter().map(|other_request| {
+        words![other_request.id.short(), " by ", person_part(other_request.author)]
+    });
     let related = (!request.related.is_empty()).then(|| DescriptionNote {
         text: words!["This name has other requests: ", RichText::list(related, 0, "and"), "."],
         is_warning: request.triage_mark() == Some(TriageMark::Contested),
@@ -152,7 +158,9 @@ pub(crate) fn build_request_notes(request: &Petition) -> Vec<DescriptionNote> {
     });
     let links = request.checked_links.iter().flat_map(super::links::build_link_notes);
 
-    let by_owner = || Some(describe_author_relation(request.standing?, is_zone_file_message(&request.message)));
+    let by_owner = || {
+        Some(describe_author_relation(request.standing?, is_zone_file_message(&request.message)))
+    };
     let standing = request.link_standing.map(describe_link_status).or_else(by_owner);
 
     standing
@@ -200,7 +208,8 @@ fn describe_link_status(standing: LinkRequestStatus) -> DescriptionNote {
             "This request replaces the link's known seal, and this machine cannot tell whether the owner is still a member of the linked page."
         ],
     };
-    let is_warning = matches!(standing, LinkRequestStatus::OwnerLeft | LinkRequestStatus::OwnerUnchecked);
+    let is_warning =
+        matches!(standing, LinkRequestStatus::OwnerLeft | LinkRequestStatus::OwnerUnchecked);
     DescriptionNote { text, is_warning }
 }
 
@@ -212,7 +221,11 @@ fn describe_author_relation(standing: AuthorRelation, is_zone_file: bool) -> Des
         AuthorRelation::Free => words!["The name is free. The requester becomes its owner."],
         AuthorRelation::FromOwner => words!["This request is from the owner."],
         AuthorRelation::HandsOver(heir) => {
-            words!["This request is from the owner, who hands the name over to ", person_part(heir), "."]
+            words![
+                "This request is from the owner, who hands the name over to ",
+                person_part(heir),
+                "."
+            ]
         }
         AuthorRelation::GivesUp => {
             words!["This request is from the owner, who gives up the name and all names below it."]
@@ -222,10 +235,16 @@ fn describe_author_relation(standing: AuthorRelation, is_zone_file: bool) -> Des
                 "This request is from the owner, but is not newer than the last applied request."
             ]
         }
-        AuthorRelation::Unowned => words!["The name is in use or near a name in use, and has no owner."],
+        AuthorRelation::Unowned => {
+            words!["The name is in use or near a name in use, and has no owner."]
+        }
         AuthorRelation::CannotBeOwned => words!["This name cannot have an owner."],
         AuthorRelation::NotFromOwner(owner) => {
-            words!["This request is not from the owner. The name belongs to ", person_part(owner), "."]
+            words![
+                "This request is not from the owner. The name belongs to ",
+                person_part(owner),
+                "."
+            ]
         }
         AuthorRelation::WritesOwner => {
             words![

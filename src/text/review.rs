@@ -3,13 +3,15 @@
 pub(crate) mod standing;
 
 use super::{
-    change::{describe, full_name, format_key, quote_user_text},
-    sentence::{ReaderContext, format_number_with_noun, format_number, words},
+    change::{describe, format_key, full_name, quote_user_text},
+    sentence::{ReaderContext, format_number, format_number_with_noun, words},
 };
 use crate::{
     api::{
-        change::{ChangeDetails, ChangeContent, ChangeDiff, ChangeTense},
-        review::{FinalChange, VoterGroup, LentVote, MissingApprovals, Timeline, Voter, VoteSummary},
+        change::{ChangeContent, ChangeDetails, ChangeDiff, ChangeTense},
+        review::{
+            FinalChange, LentVote, MissingApprovals, Timeline, VoteSummary, Voter, VoterGroup,
+        },
         sentence::{ChangeReview, RichText, SentencePart},
     },
     id::Id,
@@ -21,7 +23,8 @@ impl ChangeReview {
     pub fn of(change: ChangeDetails) -> ChangeReview {
         let description = describe(&change);
         let is_taken_back = change.withdrawal.is_some();
-        let ChangeDetails { id, author, page, mut tense, content, previews, votes, diffs, .. } = change;
+        let ChangeDetails { id, author, page, mut tense, content, previews, votes, diffs, .. } =
+            change;
 
         // No one wants it until another member approves it.
         let has_approval = votes.as_ref().is_some_and(|votes| !votes.agreed.named.is_empty());
@@ -37,7 +40,17 @@ impl ChangeReview {
             previews.into_iter().map(|(owner, url)| (full_name(&page.name, &owner), url));
         let author = format_key(author);
         let previews = previews.collect();
-        ChangeReview { id, author, tense, description, albums, previews, votes, is_taken_back, diffs }
+        ChangeReview {
+            id,
+            author,
+            tense,
+            description,
+            albums,
+            previews,
+            votes,
+            is_taken_back,
+            diffs,
+        }
     }
 
     pub fn all(changes: Vec<ChangeDetails>) -> Vec<ChangeReview> {
@@ -51,7 +64,8 @@ impl ChangeReview {
 
     /// Whether it has enough votes, or is final.
     pub(crate) fn has_passed(&self) -> bool {
-        self.tense == ChangeTense::Done || self.votes.as_ref().is_some_and(|votes| votes.is_accepted)
+        self.tense == ChangeTense::Done
+            || self.votes.as_ref().is_some_and(|votes| votes.is_accepted)
     }
 
     /// Whether `revert` undoes it. It undoes no change of members, rules or links.
@@ -83,7 +97,8 @@ impl ChangeReview {
 
     /// The keys of its author, its voters and the people in its sentences, with repeats.
     pub(crate) fn mentioned_keys(&self) -> impl Iterator<Item = &str> {
-        let groups = self.votes.iter().flat_map(|votes| [&votes.agreed, &votes.against, &votes.missing]);
+        let groups =
+            self.votes.iter().flat_map(|votes| [&votes.agreed, &votes.against, &votes.missing]);
         let voters = groups.flat_map(|group| &group.named).map(|voter| voter.key.as_str());
         self.description.mentioned_keys().chain([self.author.as_str()]).chain(voters)
     }
@@ -167,7 +182,9 @@ impl VoteSummary {
         let votes = |least: usize, most: usize| match (least, most) {
             (1, 1) => "1 more vote is needed".to_owned(),
             _ if least == most => format!("{} more votes are needed", format_number(least)),
-            _ => format!("{} to {} more votes are needed", format_number(least), format_number(most)),
+            _ => {
+                format!("{} to {} more votes are needed", format_number(least), format_number(most))
+            }
         };
         let mut sentences = match &self.needed {
             None => return Vec::new(),
@@ -175,7 +192,8 @@ impl VoteSummary {
                 return vec!["Your vote decides: with the votes lent to you, it is enough.".into()];
             }
             Some(MissingApprovals::About { .. }) if !self.deciders.is_empty() => {
-                let people = self.deciders.iter().map(|key| SentencePart::Person(key.clone()).into());
+                let people =
+                    self.deciders.iter().map(|key| SentencePart::Person(key.clone()).into());
                 let people = RichText::list(people, 0, "or");
                 vec![words!["With lent votes, a vote from ", people, " would be enough."]]
             }
@@ -183,9 +201,10 @@ impl VoteSummary {
                 vec!["Too few votes remain. A member who voted against must agree instead.".into()]
             }
             // A range such as "4 to 606 more votes" would say nothing.
-            Some(MissingApprovals::About { least, most } | MissingApprovals::Between { least, most, .. })
-                if least != most && self.lacking_bp > 0 =>
-            {
+            Some(
+                MissingApprovals::About { least, most }
+                | MissingApprovals::Between { least, most, .. },
+            ) if least != most && self.lacking_bp > 0 => {
                 let lacking = crate::util::plural::format_percent(self.lacking_bp);
                 vec![words!["Another ", lacking, " of all votes must agree."]]
             }
@@ -195,7 +214,9 @@ impl VoteSummary {
             Some(MissingApprovals::Between { least, most, .. }) if least == most => {
                 let from = match *least {
                     _ if self.missing.more > 0 => RichText::default(),
-                    all if all == self.missing.len() => words![", from ", self.missing.format_names("and")],
+                    all if all == self.missing.len() => {
+                        words![", from ", self.missing.format_names("and")]
+                    }
                     1 => words![", from ", self.missing.format_names("or")],
                     _ => words![", from any of ", self.missing.format_names("and")],
                 };
@@ -206,7 +227,11 @@ impl VoteSummary {
                 let people = enough.iter().map(|key| SentencePart::Person(key.clone()).into());
                 if !enough.is_empty() {
                     let of = if *least == 1 { "A vote from " } else { "Votes from " };
-                    sentences.push(words![of, RichText::list(people, 0, "and"), " would be enough."]);
+                    sentences.push(words![
+                        of,
+                        RichText::list(people, 0, "and"),
+                        " would be enough."
+                    ]);
                 }
                 sentences
             }
@@ -247,8 +272,12 @@ mod tests {
         let outlook = |missing: VoterGroup, least, most, enough: &[&str]| {
             let enough = enough.iter().map(|key| (*key).to_owned()).collect();
             let needed = Some(MissingApprovals::Between { least, most, enough });
-            let votes =
-                VoteSummary { agreed: group(&["me", "ben"], 0), missing, needed, ..VoteSummary::default() };
+            let votes = VoteSummary {
+                agreed: group(&["me", "ben"], 0),
+                missing,
+                needed,
+                ..VoteSummary::default()
+            };
             votes.line(reader()).strip_prefix("You and ben agreed. ").unwrap().to_owned()
         };
         let three = || group(&["a", "b", "c"], 0);

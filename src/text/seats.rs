@@ -2,22 +2,22 @@
 
 use super::{
     advice::{Advice, advice},
-    display_domain, capitalize,
+    capitalize, display_domain,
     people::DisplayNames,
     plain_text::sanitize,
-    shell_word::{shell_quote, quote_page_name},
+    shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
     api::{
         seats::{
-            DepartureForecast, SeatLoanProblem, DepartureKind, NodePower, OwnSeatLoan, SeatLoanObstacle, SeatOverview,
-            SeatLoanPreview, SeatProblem,
+            DepartureForecast, DepartureKind, NodePower, OwnSeatLoan, SeatLoanObstacle,
+            SeatLoanPreview, SeatLoanProblem, SeatOverview, SeatProblem,
         },
         sentence::ChangeDescription,
     },
     governance::lent_seats::SingleNodeRisk,
     page::name::Name,
-    util::plural::{singular_or_plural, format_count, join_displayed, format_percent},
+    util::plural::{format_count, format_percent, join_displayed, singular_or_plural},
 };
 
 /// The vanished members that a sentence names (choice: a line or two).
@@ -62,10 +62,13 @@ pub(crate) fn describe_loan_preview(preview: &SeatLoanPreview, people: &DisplayN
     let page = display_domain(&preview.page);
     let target = match &preview.target {
         Ok(target) => target,
-        Err(why) => return describe_loan_obstacle(*why, &page, &people.brief_name(&preview.delegate)),
+        Err(why) => {
+            return describe_loan_obstacle(*why, &page, &people.brief_name(&preview.delegate));
+        }
     };
 
-    let fact = format!("{} would sign for {}", describe_node(target, people), format_seat_share(target));
+    let fact =
+        format!("{} would sign for {}", describe_node(target, people), format_seat_share(target));
     let risk = target.risk.map(|risk| format!("With that, it could {} {page}", risk_verb(risk)));
     Advice::new(fact, risk.unwrap_or_default())
 }
@@ -75,7 +78,9 @@ fn describe_loan_obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str
         SeatLoanObstacle::NotMember => format!("{delegate} is not a member of {page}"),
         SeatLoanObstacle::NoNode => format!("{delegate} has not chosen a machine for {page}"),
         SeatLoanObstacle::OwnMachine => format!("{delegate}'s seat is on a machine of yours"),
-        SeatLoanObstacle::NoOwner => format!("{delegate}'s seat is on a machine that no member has"),
+        SeatLoanObstacle::NoOwner => {
+            format!("{delegate}'s seat is on a machine that no member has")
+        }
         SeatLoanObstacle::NodeLost => format!("{delegate}'s machine was not seen for a week"),
         SeatLoanObstacle::Unsealed => {
             "Your last choice of a machine is not final yet. Try again after the next final change"
@@ -87,7 +92,8 @@ fn describe_loan_obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str
 
 /// Refuses a loan that [needs consent](SeatLoanPreview::needs_consent).
 pub(crate) fn explain_consent_needed(loan: &SeatLoanPreview, people: &DisplayNames) -> Advice {
-    describe_loan_preview(loan, people).then("Choose another delegate, or add --allow-concentration")
+    describe_loan_preview(loan, people)
+        .then("Choose another delegate, or add --allow-concentration")
 }
 
 pub(crate) fn consent_question(loan: &SeatLoanPreview, people: &DisplayNames) -> String {
@@ -102,7 +108,11 @@ pub(crate) fn explain_machine_list_full() -> Advice {
 }
 
 /// Says when the lender's machine may go off. `has_end`: the loan of the vote has an end.
-pub(crate) fn describe_seat_lent(target: &NodePower, has_end: bool, people: &DisplayNames) -> Advice {
+pub(crate) fn describe_seat_lent(
+    target: &NodePower,
+    has_end: bool,
+    people: &DisplayNames,
+) -> Advice {
     let advice = advice!(
         "your seat moves to {} with the next final change", describe_node(target, people);
         "Keep your machine on until then. `djdns status` says when it may go off"
@@ -152,14 +162,23 @@ pub(crate) fn seat_loan_prompt(loan: &SeatLoanPreview, people: &DisplayNames) ->
 }
 
 /// What a powerful node can do.
-pub(crate) fn describe_powerful_node(node: &NodePower, page: &Name, people: &DisplayNames) -> String {
-    let ability = node.risk.map(|risk| format!(", enough to {} {}", risk_verb(risk), display_domain(page)));
+pub(crate) fn describe_powerful_node(
+    node: &NodePower,
+    page: &Name,
+    people: &DisplayNames,
+) -> String {
+    let ability =
+        node.risk.map(|risk| format!(", enough to {} {}", risk_verb(risk), display_domain(page)));
     let ability = ability.unwrap_or_default();
     format!("{} signs for {}{ability}", describe_node(node, people), format_seat_share(node))
 }
 
 /// Where a lent seat of the user is, and whether this machine may go off.
-pub(crate) fn describe_own_loan(loan: &OwnSeatLoan, overview: &SeatOverview, people: &DisplayNames) -> String {
+pub(crate) fn describe_own_loan(
+    loan: &OwnSeatLoan,
+    overview: &SeatOverview,
+    people: &DisplayNames,
+) -> String {
     let delegate = people.brief_name(&loan.delegate);
     if !loan.is_final {
         return format!(
@@ -185,7 +204,8 @@ pub(crate) fn describe_borrowed_seats(overview: &SeatOverview) -> Option<String>
 /// The lines about the seats of a page in `status`, without the problems.
 pub(crate) fn status_lines(overview: &SeatOverview, people: &DisplayNames) -> Vec<String> {
     let own = overview.own.iter().map(|loan| describe_own_loan(loan, overview, people));
-    let powerful = overview.powerful.iter().map(|node| describe_powerful_node(node, &overview.page, people));
+    let powerful =
+        overview.powerful.iter().map(|node| describe_powerful_node(node, &overview.page, people));
     own.chain(describe_borrowed_seats(overview)).chain(powerful).collect()
 }
 
@@ -233,7 +253,10 @@ impl SeatProblem {
                     _ => capitalize(&move_seat(page)),
                 };
                 Advice::new(
-                    format!("your seat in {} is still lent to {delegate}, {cause}", display_domain(page)),
+                    format!(
+                        "your seat in {} is still lent to {delegate}, {cause}",
+                        display_domain(page)
+                    ),
                     remedy,
                 )
             }
@@ -264,7 +287,10 @@ fn format_loan_counts(departure: &DepartureForecast) -> String {
     let parts = [(departure.lenders, "vote"), (departure.borrowed, "seat")];
     let parts = parts.into_iter().filter(|(count, _)| *count > 0);
     let parts = join_displayed(parts.map(|(count, noun)| format_count(count, noun)), " and ");
-    format!("{parts} {} lent", singular_or_plural(departure.lenders + departure.borrowed, "is", "are"))
+    format!(
+        "{parts} {} lent",
+        singular_or_plural(departure.lenders + departure.borrowed, "is", "are")
+    )
 }
 
 /// The votes and seats that would remain, in sentences without names.
@@ -293,7 +319,10 @@ fn describe_remaining_power(departure: &DepartureForecast) -> Vec<String> {
     ];
 
     if departure.locks_page() {
-        sentences.push(format!("{} would be locked until members return", display_domain(&departure.page)));
+        sentences.push(format!(
+            "{} would be locked until members return",
+            display_domain(&departure.page)
+        ));
     } else if departure.seats_bp < departure.needed_bp {
         sentences
             .push("The lenders have to move their seats before that machine goes off".to_owned());
@@ -335,7 +364,8 @@ pub(crate) fn describe_departure(departure: &DepartureForecast, people: &Display
     }
 
     let count = departure.vanished_count;
-    let named = departure.vanished.iter().take(VANISHED_NAMED_MAX).map(|key| people.brief_name(key));
+    let named =
+        departure.vanished.iter().take(VANISHED_NAMED_MAX).map(|key| people.brief_name(key));
     let more = match count.saturating_sub(VANISHED_NAMED_MAX) {
         0 => String::new(),
         more => format!(" and {more} more"),
@@ -350,10 +380,16 @@ pub(crate) fn describe_departure(departure: &DepartureForecast, people: &Display
 }
 
 /// Tells the voters on a removal what would remain.
-pub(crate) fn add_departure_notes(departure: &DepartureForecast, description: &mut ChangeDescription) {
+pub(crate) fn add_departure_notes(
+    departure: &DepartureForecast,
+    description: &mut ChangeDescription,
+) {
     let delegates = singular_or_plural(departure.members.len(), "this member", "these members");
-    let mut text =
-        format!("{} to {delegates}. {}.", format_loan_counts(departure), describe_remaining_power(departure).join(". "));
+    let mut text = format!(
+        "{} to {delegates}. {}.",
+        format_loan_counts(departure),
+        describe_remaining_power(departure).join(". ")
+    );
     if departure.vanished_count > 0 {
         text += &format!(
             " Consider removing {} first.",

@@ -6,7 +6,7 @@
 use super::{people::DisplayNames, plain_text::sanitize};
 use crate::api::{
     change::ChangeTense,
-    sentence::{Clause, ChangeDescription, DescriptionNote, RichText, SentencePart},
+    sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
 };
 
 /// Joins strings, words and texts to a [`RichText`].
@@ -195,7 +195,12 @@ impl ChangeDescription {
     }
 
     /// The sentence, without a full stop. [`ChangeDescription::parts`] and the notes must be shown with it.
-    pub fn sentence(&self, author: &str, tense: ChangeTense, reader: ReaderContext<'_>) -> RichText {
+    pub fn sentence(
+        &self,
+        author: &str,
+        tense: ChangeTense,
+        reader: ReaderContext<'_>,
+    ) -> RichText {
         let verb = match tense {
             ChangeTense::Wants if reader.is(author) => " want ",
             ChangeTense::Wants => " wants ",
@@ -223,7 +228,11 @@ impl ChangeDescription {
     pub fn aim(&self) -> RichText {
         let summary = self.summary_clause();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
-        RichText::list(clauses.iter().map(|clause| words!["to ", clause.to_action_phrase(false)]), 0, "and")
+        RichText::list(
+            clauses.iter().map(|clause| words!["to ", clause.to_action_phrase(false)]),
+            0,
+            "and",
+        )
     }
 
     /// The clauses that the sentence only summarizes.
@@ -233,7 +242,8 @@ impl ChangeDescription {
     }
 
     fn summary_clause(&self) -> Option<Clause> {
-        let many = || Clause::act("make", format_number_with_noun(self.clauses.len(), "change").into());
+        let many =
+            || Clause::act("make", format_number_with_noun(self.clauses.len(), "change").into());
         self.summary.clone().or_else(|| (self.clauses.len() > 2).then(many))
     }
 }
@@ -244,7 +254,8 @@ pub(crate) mod tests {
 
     /// Calls every person by the text of the key.
     pub(crate) fn reader() -> ReaderContext<'static> {
-        static UNNAMED: std::sync::LazyLock<DisplayNames> = std::sync::LazyLock::new(DisplayNames::default);
+        static UNNAMED: std::sync::LazyLock<DisplayNames> =
+            std::sync::LazyLock::new(DisplayNames::default);
         ReaderContext { people: &UNNAMED, own: Some("me") }
     }
 
@@ -253,10 +264,18 @@ pub(crate) mod tests {
         let name = |name: &str| SentencePart::Name(name.to_owned());
         let mut change =
             ChangeDescription::of(Clause::about(name("a"), "point", words!["to ", name("b")]));
-        change.clauses.push(Clause::act("remove", words![SentencePart::Possessive("me".into()), " site"]));
+        change
+            .clauses
+            .push(Clause::act("remove", words![SentencePart::Possessive("me".into()), " site"]));
         let line = |author, tense| change.sentence(author, tense, reader()).line(reader());
-        assert_eq!(line("ben", ChangeTense::Wants), "ben wants a to point to b, and to remove your site");
-        assert_eq!(line("me", ChangeTense::Wants), "You want a to point to b, and to remove your site");
+        assert_eq!(
+            line("ben", ChangeTense::Wants),
+            "ben wants a to point to b, and to remove your site"
+        );
+        assert_eq!(
+            line("me", ChangeTense::Wants),
+            "You want a to point to b, and to remove your site"
+        );
         assert_eq!(line("ben", ChangeTense::Done), "ben made a point to b, and removed your site");
         assert!(change.parts(ChangeTense::Wants).is_empty());
 
@@ -277,7 +296,8 @@ pub(crate) mod tests {
     #[test]
     fn lists_count_what_they_leave_out() {
         let list = |items: &[&str], more| {
-            RichText::list(items.iter().map(|item| RichText::from(*item)), more, "and").line(reader())
+            RichText::list(items.iter().map(|item| RichText::from(*item)), more, "and")
+                .line(reader())
         };
         assert_eq!(list(&["a"], 0), "a");
         assert_eq!(list(&["a", "b", "c"], 0), "a, b and c");

@@ -72,7 +72,8 @@ mod tests {
 
     #[test]
     fn words_that_a_shell_would_change_are_quoted() {
-        let check = |word: &str, expect| assert_eq!(shell_quote_for(Platform::Linux, word.into()), expect);
+        let check =
+            |word: &str, expect| assert_eq!(shell_quote_for(Platform::Linux, word.into()), expect);
         for plain in [".", "ff.ct.", "@", "_sip._tcp", "xn--bcher-kva", "3b1a7e", "did:key:z6Mk…"]
         {
             check(plain, plain);

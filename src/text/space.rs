@@ -1,9 +1,9 @@
 //! Describes what uses the disk, and which files have too few copies.
 
 use crate::{
-    api::space::{ReplicationWarning, DiskUse, SpaceReport},
+    api::space::{DiskUse, ReplicationWarning, SpaceReport},
     text::{display_domain, shell_word::quote_page_name},
-    util::plural::{singular_or_plural, format_count, size},
+    util::plural::{format_count, singular_or_plural, size},
 };
 
 impl DiskUse {

@@ -21,7 +21,8 @@ pub(crate) fn to_unicode_name(name: &str) -> String {
         return name.to_owned();
     }
 
-    let labels = name.split('.').map(|label| to_unicode_label(label).unwrap_or_else(|| label.into()));
+    let labels =
+        name.split('.').map(|label| to_unicode_label(label).unwrap_or_else(|| label.into()));
     labels.collect::<Vec<String>>().join(".")
 }
 

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use super::{
     advice::{Advice, advice},
-    display_domain, display_domain_ascii,
     change::diff::format_records,
+    display_domain, display_domain_ascii,
     people::DisplayNames,
     reader_news::explain_support,
     shell_word::quote_page_name,
@@ -18,8 +18,8 @@ use crate::{
         problem::renewal::{RenewalProblem, RenewalState},
         shares::PowerShares,
         successors::{
-            SuccessorComparison, GenesisDifferences, RecordDifference, TruncatedList, StoredSuccessor, Succession, Successor,
-            SuccessorEvent,
+            GenesisDifferences, RecordDifference, StoredSuccessor, Succession, Successor,
+            SuccessorComparison, SuccessorEvent, TruncatedList,
         },
     },
     key::PublicKey,
@@ -28,7 +28,7 @@ use crate::{
     time::Timestamp,
     util::{
         collect::CollectTree as _,
-        plural::{singular_or_plural, format_count},
+        plural::{format_count, singular_or_plural},
     },
 };
 
@@ -61,9 +61,16 @@ pub(crate) struct CardWriter<'a> {
 }
 
 impl CardWriter<'_> {
-    pub(crate) fn build_card(self, succession: &Succession, successor: &Successor) -> SuccessorCard {
-        let title =
-            format!("New page {} in place of {}", successor.page.short(), display_domain(&succession.name));
+    pub(crate) fn build_card(
+        self,
+        succession: &Succession,
+        successor: &Successor,
+    ) -> SuccessorCard {
+        let title = format!(
+            "New page {} in place of {}",
+            successor.page.short(),
+            display_domain(&succession.name)
+        );
         let mut lines = vec![CardLine::Fact(self.describe_endorsers(succession, successor))];
 
         if succession.switched_to == Some(successor.page) {
@@ -91,7 +98,11 @@ impl CardWriter<'_> {
         if let Some(comparison) = &stored.comparison {
             lines.extend(self.describe_dropped_members(&comparison.left_out, &stored.last_seen));
             lines.extend(self.describe_members_and_rules(comparison));
-            lines.extend(self.describe_record_differences(comparison).into_iter().filter(|_| !succession.is_light));
+            lines.extend(
+                self.describe_record_differences(comparison)
+                    .into_iter()
+                    .filter(|_| !succession.is_light),
+            );
         }
         lines.push(if succession.is_light {
             warn_of_light_copy(succession, stored)
@@ -169,9 +180,17 @@ impl CardWriter<'_> {
                 .parameters
                 .iter()
                 .map(|(name, old, new)| format!("{name} from {old} to {new}"));
-            warnings.push(format!("It changes the rules: {}.", join_with_more_count(changes.collect(), 0)));
+            warnings.push(format!(
+                "It changes the rules: {}.",
+                join_with_more_count(changes.collect(), 0)
+            ));
         }
-        warnings.extend(comparison.founding.as_ref().map(|founding| self.describe_genesis_differences(founding)));
+        warnings.extend(
+            comparison
+                .founding
+                .as_ref()
+                .map(|founding| self.describe_genesis_differences(founding)),
+        );
 
         if warnings.is_empty() {
             return vec![CardLine::Fact(
@@ -238,7 +257,9 @@ impl CardWriter<'_> {
                 records.first.iter().filter(|difference| difference.is_voted == is_voted).collect();
             lines.extend((!differences.is_empty()).then(|| CardLine::Fact(cause.to_owned())));
             lines.extend(
-                differences.into_iter().flat_map(|difference| self.format_record_difference(difference)),
+                differences
+                    .into_iter()
+                    .flat_map(|difference| self.format_record_difference(difference)),
             );
         }
         lines.extend(describe_omitted_names(records));
@@ -246,15 +267,21 @@ impl CardWriter<'_> {
     }
 
     /// The changes of the old page that are offered again, as changes of the successor.
-    pub(crate) fn build_missed_changes_card(self, name: &Name, changes: &TruncatedList<RecordDifference>) -> SuccessorCard {
-        let title = format!("Changes that the old page of {} has accepted since", display_domain(name));
+    pub(crate) fn build_missed_changes_card(
+        self,
+        name: &Name,
+        changes: &TruncatedList<RecordDifference>,
+    ) -> SuccessorCard {
+        let title =
+            format!("Changes that the old page of {} has accepted since", display_domain(name));
         let mut lines = vec![CardLine::Fact(format!(
             "The new page lacks the changes of {}. They need a vote there.",
             format_count(changes.count, "name")
         ))];
 
         let limit = if self.is_complete { usize::MAX } else { RECORDS_SHOWN };
-        let shown = TruncatedList { count: changes.count, ..TruncatedList::new(&changes.first, limit) };
+        let shown =
+            TruncatedList { count: changes.count, ..TruncatedList::new(&changes.first, limit) };
         for change in &shown.first {
             let reversed = RecordDifference {
                 old: change.new.clone(),
@@ -270,8 +297,10 @@ impl CardWriter<'_> {
 
     /// The members of the chosen successor whom the old page no longer has.
     pub(crate) fn build_missed_removals_card(self, succession: &Succession) -> SuccessorCard {
-        let title =
-            format!("Members that the old page of {} no longer has", display_domain(&succession.name));
+        let title = format!(
+            "Members that the old page of {} no longer has",
+            display_domain(&succession.name)
+        );
         let names = format_sample(&succession.missed_removals, |key| self.people.brief_name(key));
         let fact = format!(
             "The old page has removed these members or replaced their keys, and they still vote on the new page: {names}."
@@ -307,7 +336,9 @@ pub(crate) fn diff_records(difference: &RecordDifference) -> Vec<String> {
 
 fn describe_omitted_names<T>(names: &TruncatedList<T>) -> Option<CardLine> {
     let more = names.omitted_count();
-    (more > 0).then(|| CardLine::Fact(format!("And {more} more {}.", singular_or_plural(more, "name", "names"))))
+    (more > 0).then(|| {
+        CardLine::Fact(format!("And {more} more {}.", singular_or_plural(more, "name", "names")))
+    })
 }
 
 fn describe_name_change(old_name: &Name, stored: &StoredSuccessor) -> Vec<CardLine> {
@@ -349,7 +380,8 @@ fn describe_support(succession: &Succession, successor: &Successor) -> Option<Ca
     }
 
     let reasons =
-        explain_support(&succession.hearing, succession.shares, successor.page, successor.power).join(". ");
+        explain_support(&succession.hearing, succession.shares, successor.page, successor.power)
+            .join(". ");
     Some(if succession.needs_replace_option(successor) {
         CardLine::Warning(format!("The club is split. {reasons}."))
     } else {
@@ -375,8 +407,11 @@ fn describe_sealing_readiness(stored: &StoredSuccessor) -> CardLine {
     }
     CardLine::Fact(match stored.height {
         0 => {
-            super::capitalize(&describe_awaited_switches(stored.shares, stored.hosted_power, stored.quorum))
-                + "."
+            super::capitalize(&describe_awaited_switches(
+                stored.shares,
+                stored.hosted_power,
+                stored.quorum,
+            )) + "."
         }
         _ => "Its members have made changes final on it.".to_owned(),
     })
@@ -388,7 +423,11 @@ pub(crate) fn warn_if_too_few_signers(stored: &StoredSuccessor) -> Option<Advice
 }
 
 /// [`warn_if_too_few_signers`] for a page that is not founded yet.
-pub(crate) fn warn_if_quorum_unreachable(shares: PowerShares, able_power: u64, quorum: u64) -> Option<Advice> {
+pub(crate) fn warn_if_quorum_unreachable(
+    shares: PowerShares,
+    able_power: u64,
+    quorum: u64,
+) -> Option<Advice> {
     (able_power < quorum).then(|| {
         advice!(
             "the new page may be locked too, because too few of its members can sign";

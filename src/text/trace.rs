@@ -58,7 +58,9 @@ impl WebTarget {
             WebTargetKind::Site { files, bytes, .. } => {
                 format!("{host} is a site with {} ({})", format_count(*files, "file"), size(*bytes))
             }
-            WebTargetKind::Service(machine) => format!("{host} is a service on {}", machine.title()),
+            WebTargetKind::Service(machine) => {
+                format!("{host} is a service on {}", machine.title())
+            }
         }
     }
 
@@ -77,7 +79,9 @@ impl WebTarget {
     pub fn state(&self) -> String {
         let state = match &self.kind {
             WebTargetKind::Site { is_complete: true, .. } => "All its files are on this machine.",
-            WebTargetKind::Site { .. } => "Its files are fetched from other machines when you open it.",
+            WebTargetKind::Site { .. } => {
+                "Its files are fetched from other machines when you open it."
+            }
             WebTargetKind::Service(machine) => match machine.state {
                 MachineState::Here { .. } => "Its program is running.",
                 MachineState::On => "That machine is on.",

@@ -2,7 +2,7 @@
 
 use super::{
     advice::{Advice, advice},
-    display_domain, capitalize,
+    capitalize, display_domain,
     shell_word::quote_page_name,
 };
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
     id::Id,
     page::name::Name,
     time::{Timestamp, lasted},
-    util::plural::{singular_or_plural, format_count, join_displayed, size},
+    util::plural::{format_count, join_displayed, singular_or_plural, size},
 };
 
 /// What is stored of a page.
@@ -77,7 +77,8 @@ pub(crate) fn summarize_tree(tree: &TreeSummary) -> String {
         line += &format!("; {} not here yet", tree.missing);
     }
     if tree.excess > 0 {
-        line += &format!("; {} {} not fit", tree.excess, singular_or_plural(tree.excess, "does", "do"));
+        line +=
+            &format!("; {} {} not fit", tree.excess, singular_or_plural(tree.excess, "does", "do"));
     }
     line
 }
@@ -97,7 +98,11 @@ pub(crate) fn describe_incomplete_tree(tree: &TreeSummary) -> Advice {
 }
 
 /// Why a linked page is not here, and what to do. `progress` is `None` without peers.
-pub(crate) fn explain_missing_linked_page(name: &Name, page: &Id, progress: Option<&FetchProgress>) -> Advice {
+pub(crate) fn explain_missing_linked_page(
+    name: &Name,
+    page: &Id,
+    progress: Option<&FetchProgress>,
+) -> Advice {
     let parent = display_domain(name.parent().unwrap_or_else(Name::root));
     let cause = match progress {
         None => "It is fetched once `djdns serve` runs with peer connections".to_owned(),

@@ -10,7 +10,9 @@ use super::{
     shell_word::quote_page_name,
 };
 use crate::{
-    api::trust::{KnownSealComparison, HistoryGap, HistoryGapCause, LinkWeakness, TrustFault, TrustProblem},
+    api::trust::{
+        HistoryGap, HistoryGapCause, KnownSealComparison, LinkWeakness, TrustFault, TrustProblem,
+    },
     governance::known_seal::KnownSeal,
     key::PublicKey,
     util::plural::join_displayed,
@@ -107,7 +109,8 @@ fn abbreviate_known_seal(known: KnownSeal) -> String {
 }
 
 fn format_signers(signers: &[PublicKey], people: &DisplayNames) -> String {
-    let shown = join_displayed(signers.iter().take(SIGNERS_MAX).map(|key| people.person(key)), ", ");
+    let shown =
+        join_displayed(signers.iter().take(SIGNERS_MAX).map(|key| people.person(key)), ", ");
     match signers.len().saturating_sub(SIGNERS_MAX) {
         0 => shown,
         more => format!("{shown} and {more} more"),

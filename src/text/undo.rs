@@ -8,7 +8,7 @@ use crate::{
     api::{
         change::WithdrawalKind,
         sentence::{ChangeReview, RichText, SentencePart},
-        undo::{UndoBlocker, Undo, UndoStep},
+        undo::{Undo, UndoBlocker, UndoStep},
     },
     key::{PublicKey, RawKey},
     util::plural::singular_or_plural,
@@ -37,8 +37,11 @@ impl Undo {
         let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
         let club = super::display_page_name(&self.proposal.page.name);
         let verb = if is_open { "is" } else { "was" };
-        let place =
-            if club.is_empty() { RichText::default() } else { words![" in ", SentencePart::Name(club)] };
+        let place = if club.is_empty() {
+            RichText::default()
+        } else {
+            words![" in ", SentencePart::Name(club)]
+        };
         let aim = ChangeReview::of(self.proposal.clone()).description.aim();
         words![noun, place, " ", verb, " ", aim, "."]
     }

@@ -4,7 +4,9 @@ use std::path::Path;
 
 use super::{plain_text::sanitize, shell_word::shell_quote};
 use crate::{
-    api::uninstall::{Installation, InstalledItem, InstalledItemKind, RemovalObstacle, UninstallReport},
+    api::uninstall::{
+        Installation, InstalledItem, InstalledItemKind, RemovalObstacle, UninstallReport,
+    },
     os::platform::Platform,
     util::plural::format_count,
 };
@@ -17,7 +19,8 @@ pub(crate) const LEAVE_FIRST_ADVICE: &str = "Leave each club first, and keep djd
                                Otherwise the other members miss your vote and your machine.";
 pub(crate) const KEYS_WARNING: &str =
     "Without your keys or their recovery code, you can never vote as this member again.";
-pub(crate) const DATA_WARNING: &str = "Sites and music that no other machine has are lost with the data.";
+pub(crate) const DATA_WARNING: &str =
+    "Sites and music that no other machine has are lost with the data.";
 pub(crate) const NEEDS_ADMIN_MESSAGE: &str =
     "This machine uses djdns for its names, and only an administrator can undo that.";
 
@@ -97,7 +100,8 @@ impl UninstallReport {
         lines.extend(self.foreign.iter().take(FOREIGN_FILES_LISTED_MAX).map(|path| foreign(path)));
         let more = self.foreign.len().saturating_sub(FOREIGN_FILES_LISTED_MAX);
         lines.extend(
-            (more > 0).then(|| format!("Kept for the same reason: {}", format_count(more, "more file"))),
+            (more > 0)
+                .then(|| format!("Kept for the same reason: {}", format_count(more, "more file"))),
         );
         lines
     }

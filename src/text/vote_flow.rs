@@ -11,15 +11,17 @@ use super::{
 use crate::{
     api::{
         absence::LockRisk,
-        review::{VoterGroup, LentVote},
+        review::{LentVote, VoterGroup},
         sentence::{RichText, SentencePart},
-        vote_flow::{DelegatedVotes, VoteDistribution, VoteFlowEvent, OutgoingLoan, LoanFault, LoanSummary},
+        vote_flow::{
+            DelegatedVotes, LoanFault, LoanSummary, OutgoingLoan, VoteDistribution, VoteFlowEvent,
+        },
     },
     key::PublicKey,
     limits::{BASIS_POINTS, LENDING_HOPS_MAX, LOAN_NAMES_MAX},
     page::name::Name,
     time::lasted,
-    util::plural::{singular_or_plural, format_percent},
+    util::plural::{format_percent, singular_or_plural},
 };
 
 fn person_text(key: &PublicKey) -> RichText {
@@ -44,7 +46,11 @@ impl LoanSummary {
 
 impl OutgoingLoan {
     fn summary(&self, page: &Name, is_asked: bool) -> RichText {
-        let mut text = words![SentencePart::Possessive(self.lender.to_string()), " vote on ", display_domain(page)];
+        let mut text = words![
+            SentencePart::Possessive(self.lender.to_string()),
+            " vote on ",
+            display_domain(page)
+        ];
         let ends = self.ends.iter().map(|(voter, part)| match *part {
             BASIS_POINTS => person_text(voter),
             part => words![person_text(voter), format!(" ({})", format_share(part))],
@@ -55,8 +61,11 @@ impl OutgoingLoan {
 
         text = words![text, " ends up with ", RichText::list(ends, self.more_ends, "and")];
         if !self.through.is_empty() {
-            text =
-                words![text, ", through ", RichText::list(self.through.iter().map(person_text), 0, "and")];
+            text = words![
+                text,
+                ", through ",
+                RichText::list(self.through.iter().map(person_text), 0, "and")
+            ];
         }
         text = text.and(".");
 
@@ -82,7 +91,11 @@ impl DelegatedVotes {
 
         words![
             SentencePart::Possessive(self.delegate.to_string()),
-            format!(" vote on {} carries {} of all votes,", display_domain(page), format_share(self.share)),
+            format!(
+                " vote on {} carries {} of all votes,",
+                display_domain(page),
+                format_share(self.share)
+            ),
             " with the votes lent by ",
             lenders,
             ".",
@@ -124,7 +137,11 @@ impl LoanFault {
         };
 
         Advice::new(
-            format!("your lent vote on {} may not be cast: {}", display_domain(page), self.to_clause(people)),
+            format!(
+                "your lent vote on {} may not be cast: {}",
+                display_domain(page),
+                self.to_clause(people)
+            ),
             format!(
                 "Take it back with `djdns delegate {} --back`, or lend it to another member",
                 quote_page_name(page)
@@ -156,8 +173,7 @@ impl VoteFlowEvent {
 
         // A page's name keeps its case.
         let line = join_lines(&advice.to_string());
-        let begins_with_name =
-            matches!(self, VoteFlowEvent::Lock(it) if it.risk != LockRisk::Locked && !it.has_margin);
+        let begins_with_name = matches!(self, VoteFlowEvent::Lock(it) if it.risk != LockRisk::Locked && !it.has_margin);
         if begins_with_name { line } else { super::capitalize(&line) }
     }
 }
@@ -166,7 +182,8 @@ impl LentVote {
     /// "Your lent vote: 60 % agreed through ben, 40 % not cast."
     pub(crate) fn describe(&self) -> RichText {
         let cast = |(part, voters): &(u16, VoterGroup), verb: &str| {
-            let part = if *part == BASIS_POINTS { String::new() } else { format_share(*part) + " " };
+            let part =
+                if *part == BASIS_POINTS { String::new() } else { format_share(*part) + " " };
             words![part, verb, " through ", voters.format_names("and")]
         };
 

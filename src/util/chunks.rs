@@ -27,7 +27,8 @@ impl RecordArena {
     pub(crate) fn push(&mut self, write: impl FnOnce(&mut Vec<u8>)) {
         let count = self.0.len();
         let size = |nth: usize| if nth <= 2 { FIRST_CHUNK_BYTES } else { LATER_CHUNK_BYTES };
-        let has_capacity = |chunk: &&mut Vec<u8>| chunk.len() + RECORD_HEADROOM_BYTES <= size(count);
+        let has_capacity =
+            |chunk: &&mut Vec<u8>| chunk.len() + RECORD_HEADROOM_BYTES <= size(count);
         let chunk = match self.0.last_mut().filter(has_capacity) {
             Some(chunk) => chunk,
             None => {

@@ -57,8 +57,10 @@ pub(crate) fn key(text: &str) -> String {
     const KEY_PREFIX: &str = "did:key:";
     let code = code(text);
     // Phones capitalise the first letter.
-    let has_head = code.get(..KEY_PREFIX.len()).is_some_and(|head| head.eq_ignore_ascii_case(KEY_PREFIX));
-    let (head, letters) = if has_head { (KEY_PREFIX, &code[KEY_PREFIX.len()..]) } else { ("", &code[..]) };
+    let has_head =
+        code.get(..KEY_PREFIX.len()).is_some_and(|head| head.eq_ignore_ascii_case(KEY_PREFIX));
+    let (head, letters) =
+        if has_head { (KEY_PREFIX, &code[KEY_PREFIX.len()..]) } else { ("", &code[..]) };
     let is_key = letters.starts_with("z6Mk") && letters.bytes().all(|c| c.is_ascii_alphanumeric());
     if is_key { format!("{head}{letters}") } else { text.to_owned() }
 }

@@ -3,7 +3,11 @@
 use std::fmt::Display;
 
 /// The form of a word or phrase that agrees with a count.
-pub(crate) fn singular_or_plural<'a>(count: impl TryInto<u8>, singular: &'a str, plural: &'a str) -> &'a str {
+pub(crate) fn singular_or_plural<'a>(
+    count: impl TryInto<u8>,
+    singular: &'a str,
+    plural: &'a str,
+) -> &'a str {
     if matches!(count.try_into(), Ok(1)) { singular } else { plural }
 }
 
@@ -41,7 +45,11 @@ pub(crate) fn format_in_whole_unit(number: u64, units: &[(&str, u64)], smallest:
 
 /// A limit of bytes, without a fraction.
 pub(crate) fn format_exact_byte_size(bytes: u64) -> String {
-    format_in_whole_unit(bytes, &[(" GiB", 1 << 30), (" MiB", 1 << 20), (" KiB", 1 << 10)], " bytes")
+    format_in_whole_unit(
+        bytes,
+        &[(" GiB", 1 << 30), (" MiB", 1 << 20), (" KiB", 1 << 10)],
+        " bytes",
+    )
 }
 
 /// Basis points without trailing zeros: `70 %`, `12.5 %`.
@@ -66,7 +74,10 @@ mod tests {
     #[test]
     fn sizes_have_a_fitting_unit() {
         assert_eq!([999, 20_000, 11 << 20].map(size), ["999 bytes", "19 KiB", "11 MiB"]);
-        assert_eq!([1000, 1 << 20, 3 << 30].map(format_exact_byte_size), ["1000 bytes", "1 MiB", "3 GiB"]);
+        assert_eq!(
+            [1000, 1 << 20, 3 << 30].map(format_exact_byte_size),
+            ["1000 bytes", "1 MiB", "3 GiB"]
+        );
     }
 
     #[test]
@@ -82,6 +93,9 @@ mod tests {
             [0, 1, 2, 257].map(|n: u64| format_count(n, "page")),
             ["0 pages", "1 page", "2 pages", "257 pages"]
         );
-        assert_eq!((singular_or_plural(1_usize, "is", "are"), singular_or_plural(-1, "is", "are")), ("is", "are"));
+        assert_eq!(
+            (singular_or_plural(1_usize, "is", "are"), singular_or_plural(-1, "is", "are")),
+            ("is", "are")
+        );
     }
 }

@@ -104,7 +104,12 @@ impl QuotaUsage {
     ///
     /// # Errors
     /// The quota that is used up.
-    pub(crate) fn check(&self, shares: SenderQuotas, key: &PublicKey, source: Source) -> Result<(), OverQuota> {
+    pub(crate) fn check(
+        &self,
+        shares: SenderQuotas,
+        key: &PublicKey,
+        source: Source,
+    ) -> Result<(), OverQuota> {
         if self.keys.get(key).copied().unwrap_or_default() >= shares.per_key {
             return Err(OverQuota::Key);
         }
@@ -155,7 +160,10 @@ mod tests {
         for sender in 0..10 {
             let source = Source::Address([192, 0, 2, sender].into());
             let before = taken.len();
-            while tally.check(SenderQuotas::from_free_slots(PLACES - taken.len()), &key(sender), source).is_ok() {
+            while tally
+                .check(SenderQuotas::from_free_slots(PLACES - taken.len()), &key(sender), source)
+                .is_ok()
+            {
                 tally.add(&key(sender), source, 1);
                 taken.push((key(sender), source));
             }

@@ -107,7 +107,8 @@ impl RateLimiter {
 
     /// The time until the bucket holds this many tokens. For 0 tokens: until the debt is paid.
     pub(crate) fn wait(&mut self, tokens: u64, now: Tick) -> Duration {
-        let missing = self.tokens_to_level(tokens).saturating_sub(self.refill(now)).max(0).unsigned_abs();
+        let missing =
+            self.tokens_to_level(tokens).saturating_sub(self.refill(now)).max(0).unsigned_abs();
         let millis = missing.div_ceil(self.rate.tokens.max(1).into());
         Duration::from_millis(u64::try_from(millis).unwrap_or(u64::MAX))
     }

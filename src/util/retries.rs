@@ -43,13 +43,21 @@ impl HostRetrySchedule {
     /// Notes that a host is asked. Without an answer it is asked again after a pause that doubles each time.
     pub(crate) fn asked(&mut self, host: &PublicKey, pauses: Backoff, now: Timestamp) {
         let pause = pauses.next_delay(self.0.get(host).map_or(Duration::ZERO, |retry| retry.pause));
-        self.0.insert(*host, HostRetry { since: now, next: now + pause, pause, has_answered: false });
+        self.0
+            .insert(*host, HostRetry { since: now, next: now + pause, pause, has_answered: false });
     }
 
     /// Notes an answer, after which the host is asked again in so much time.
-    pub(crate) fn record_response(&mut self, host: &PublicKey, after: Duration, pauses: Backoff, now: Timestamp) {
+    pub(crate) fn record_response(
+        &mut self,
+        host: &PublicKey,
+        after: Duration,
+        pauses: Backoff,
+        now: Timestamp,
+    ) {
         let pause = Duration::from_secs(pauses.first.as_secs() / 2);
-        self.0.insert(*host, HostRetry { since: now, next: now + after, pause, has_answered: true });
+        self.0
+            .insert(*host, HostRetry { since: now, next: now + after, pause, has_answered: true });
     }
 
     /// Makes a host due. Returns whether it was not.

@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use super::sort::CompactSort as _;
 
 /// The positions of at most `most` items, sorted. Each owner's first item comes before any owner's second item.
-pub(crate) fn select_round_robin<K: Ord>(owners: impl Iterator<Item = K>, most: usize) -> Vec<usize> {
+pub(crate) fn select_round_robin<K: Ord>(
+    owners: impl Iterator<Item = K>,
+    most: usize,
+) -> Vec<usize> {
     let mut counts: BTreeMap<K, usize> = BTreeMap::new();
     let mut turns = Vec::new();
     for (position, owner) in owners.enumerate() {

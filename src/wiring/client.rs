@@ -52,7 +52,9 @@ impl ClientHooks for Features {
             (GrantedRight::Gateway { service, .. }, GrantHolder::Node(node)) => {
                 client.revoke_gateway(service, &node)?;
             }
-            (GrantedRight::AgentTasks { agent }, GrantHolder::Key(key)) => client.remove_allowed_sender(agent, &key)?,
+            (GrantedRight::AgentTasks { agent }, GrantHolder::Key(key)) => {
+                client.remove_allowed_sender(agent, &key)?
+            }
             _ => return Ok(false),
         }
         Ok(true)
@@ -76,11 +78,19 @@ impl ClientHooks for Features {
         let mut items = Vec::new();
         if status.state != SystemState::Off || status.service.is_some() {
             let data_dir = status.service.map(|service| service.data_dir);
-            items.push(SystemInstalledItem { kind: InstalledItemKind::Nameserver, data_dir, dns: status.addresses });
+            items.push(SystemInstalledItem {
+                kind: InstalledItemKind::Nameserver,
+                data_dir,
+                dns: status.addresses,
+            });
         }
         if let Some(https) = status.https {
             let data_dir = Some(https.data_dir);
-            items.push(SystemInstalledItem { kind: InstalledItemKind::HttpsRoot, data_dir, dns: Vec::new() });
+            items.push(SystemInstalledItem {
+                kind: InstalledItemKind::HttpsRoot,
+                data_dir,
+                dns: Vec::new(),
+            });
         }
         Ok(items)
     }

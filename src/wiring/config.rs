@@ -39,7 +39,8 @@ impl FeatureSettings for CombinedFeatureSettings {
     }
 
     fn settings_needing_restart(&self, at_start: &CombinedFeatureSettings) -> Vec<&'static str> {
-        let [now, before] = [self, at_start].map(|settings| settings.public.as_ref().map(|public| public.listen));
+        let [now, before] =
+            [self, at_start].map(|settings| settings.public.as_ref().map(|public| public.listen));
         let web = (self.web != at_start.web).then_some(gateway::config::SETTING_NAME);
         web.into_iter().chain((now != before).then_some("gateway.listen")).collect()
     }

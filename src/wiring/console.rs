@@ -45,7 +45,9 @@ impl ViewHooks for Features {
 
     fn render_name_explanation(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup) {
         match console.load_or_default(|client| client.find_web_target(name)) {
-            Some(web) => (Some(gateway::console::render_web_status_card(console, name, &web)), html! {}),
+            Some(web) => {
+                (Some(gateway::console::render_web_status_card(console, name, &web)), html! {})
+            }
             None => (None, sites::console::render_old_versions_notice(console, name)),
         }
     }

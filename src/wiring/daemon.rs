@@ -58,17 +58,22 @@ impl DaemonHooks for Features {
         access: &Access,
         problems: &mut Vec<Problem>,
     ) -> anyhow::Result<Self::Sockets> {
-        let players = music::daemon::bind_player_socket(options.config.content.door(), access, problems);
+        let players =
+            music::daemon::bind_player_socket(options.config.content.door(), access, problems);
         let settings = CombinedFeatureSettings::load(&options.config)?;
         let configured = web.or(settings.web);
         let mut web = gateway::config::listen_addresses(configured, options.http);
         if configured.is_none() {
-            web = ports.choose_addresses(gateway::config::SETTING_NAME, ListenerTransport::Tcp, &web).unwrap_or(web);
+            web = ports
+                .choose_addresses(gateway::config::SETTING_NAME, ListenerTransport::Tcp, &web)
+                .unwrap_or(web);
         }
         let web = gateway::daemon::bind_listeners(&web, access, problems)?;
         let default_players = players.as_ref().err().cloned();
-        let public =
-            settings.public.map(|public| gateway::daemon::public::bind_listener(&public, access)).transpose()?;
+        let public = settings
+            .public
+            .map(|public| gateway::daemon::public::bind_listener(&public, access))
+            .transpose()?;
         Ok(FeatureSockets { players: players.ok().flatten(), default_players, web, public })
     }
 
@@ -91,20 +96,30 @@ impl DaemonHooks for Features {
     ) -> anyhow::Result<Box<dyn Any>> {
         let FeatureSockets { players, default_players, web, public } = sockets;
 
-        let _ = daemon.features.cell::<Arc<SiteManager>>().set(SiteManager::start(runtime, node, peers));
+        let _ = daemon
+            .features
+            .cell::<Arc<SiteManager>>()
+            .set(SiteManager::start(runtime, node, peers));
 
         if let Some(failure) = default_players {
             let _ = daemon.features.cell().set(music::handlers::DefaultAddressBindError(failure));
         }
         let players = players.map(|http| http.with_proxy_names(config.http_names.clone()));
-        let players =
-            players.map(|http| music::daemon::serve_players(node, daemon, http, config.access.clone()));
+        let players = players
+            .map(|http| music::daemon::serve_players(node, daemon, http, config.access.clone()));
         let players = players.transpose().context("serving content")?;
 
-        let (gateway, web) = gateway::daemon::start_gateway(node, daemon, web, config.access.clone())
-            .context("serving sites")?;
+        let (gateway, web) =
+            gateway::daemon::start_gateway(node, daemon, web, config.access.clone())
+                .context("serving sites")?;
         let public = public.map(|socket| {
-            gateway::daemon::public::start_listener(node, daemon, &gateway, socket, config.access.clone())
+            gateway::daemon::public::start_listener(
+                node,
+                daemon,
+                &gateway,
+                socket,
+                config.access.clone(),
+            )
         });
         let public = public.transpose().context("serving the public gateway")?;
         let _ = daemon.features.cell::<HttpsServer>().set(HttpsServer::start(node, gateway));

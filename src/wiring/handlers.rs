@@ -75,7 +75,9 @@ impl HandlerHooks for Features {
                 )
             }
             Request::GatewayScope => Answer::GatewayScope(api.node.gateway_scope()),
-            Request::PublicGateway => Answer::PublicGateway(gateway::handlers::public::report_public_gateway(api)),
+            Request::PublicGateway => {
+                Answer::PublicGateway(gateway::handlers::public::report_public_gateway(api))
+            }
             Request::Secret(request) => Answer::Secret(updates::handlers::handle(api, request)?),
             Request::Service(request) => {
                 Answer::Services(services::handlers::handle(api, request, &mut session.takeover)?)

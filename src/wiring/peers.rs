@@ -30,7 +30,9 @@ impl NetworkHooks for Features {
         Some(FeatureProtocol {
             config: network.service_connections().server_config_for(incoming, is_relayed)?,
             serve: |shared, connection, key, from| {
-                Box::pin(services::network::visitors::serve_connection(shared, connection, key, from))
+                Box::pin(services::network::visitors::serve_connection(
+                    shared, connection, key, from,
+                ))
             },
         })
     }

@@ -7,7 +7,7 @@ use crate::{
     hooks::Features,
     store::{
         Store, StoreError,
-        files::{FileSpec, FileHooks},
+        files::{FileHooks, FileSpec},
         hooks::StoreHooks,
     },
 };

@@ -6,7 +6,9 @@ use std::path::PathBuf;
 
 use super::client::ClientError;
 use crate::{
-    api::{petition::PetitionState, proposal::ProposalState, request::Failure, shares::PowerShares},
+    api::{
+        petition::PetitionState, proposal::ProposalState, request::Failure, shares::PowerShares,
+    },
     id::Id,
     key::PublicKey,
     page::{

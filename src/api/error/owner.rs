@@ -2,7 +2,9 @@
 
 use super::client::ClientError;
 use crate::{
-    governance::owners::{direct::OwnerRecordChange, plan::RequestSkipReason, rule::ManualReviewReason},
+    governance::owners::{
+        direct::OwnerRecordChange, plan::RequestSkipReason, rule::ManualReviewReason,
+    },
     id::Id,
     key::PublicKey,
     page::name::{Name, Owner},

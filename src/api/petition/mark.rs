@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::Petition;
-use crate::{api::links::KnownSealChange, governance::owners::AuthorRelation, id::Id, key::PublicKey};
+use crate::{
+    api::links::KnownSealChange, governance::owners::AuthorRelation, id::Id, key::PublicKey,
+};
 
 /// The kind of decision that a waiting request needs. Each request has one mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,7 +94,9 @@ impl Petition {
         }
 
         Some(match self.link_standing {
-            Some(LinkRequestStatus::FollowedSeal) if by_owner != TriageMark::FromOwner => TriageMark::ProvedSeal,
+            Some(LinkRequestStatus::FollowedSeal) if by_owner != TriageMark::FromOwner => {
+                TriageMark::ProvedSeal
+            }
             Some(LinkRequestStatus::Covered(_)) => TriageMark::Outdated,
             Some(LinkRequestStatus::OwnerLeft) => TriageMark::NotFromOwner,
             Some(LinkRequestStatus::OwnerUnchecked) => TriageMark::UnprovedSeal,
@@ -107,14 +111,20 @@ impl Petition {
 
     fn mark_by_owner(&self) -> Option<TriageMark> {
         Some(match self.standing? {
-            AuthorRelation::Free if self.related.iter().any(|related| related.author != self.author) => {
+            AuthorRelation::Free
+                if self.related.iter().any(|related| related.author != self.author) =>
+            {
                 TriageMark::Contested
             }
             AuthorRelation::Free => TriageMark::New,
-            AuthorRelation::FromOwner | AuthorRelation::HandsOver(_) | AuthorRelation::GivesUp => TriageMark::FromOwner,
+            AuthorRelation::FromOwner | AuthorRelation::HandsOver(_) | AuthorRelation::GivesUp => {
+                TriageMark::FromOwner
+            }
             AuthorRelation::Outdated => TriageMark::Outdated,
             AuthorRelation::Unowned | AuthorRelation::CannotBeOwned => TriageMark::NoOwner,
-            AuthorRelation::NotFromOwner(_) | AuthorRelation::WritesOwner => TriageMark::NotFromOwner,
+            AuthorRelation::NotFromOwner(_) | AuthorRelation::WritesOwner => {
+                TriageMark::NotFromOwner
+            }
         })
     }
 }

@@ -52,17 +52,20 @@ impl RenewalProblem {
         match succession.undecided_successors().count() {
             0 if succession.is_deserted() => states.push(RenewalState::Deserted),
             0 => {}
-            1 if let Some(rival) =
-                succession.undecided_successors().find(|rival| Some(rival.power) == chosen.map(|own| own.power)) =>
+            1 if let Some(rival) = succession
+                .undecided_successors()
+                .find(|rival| Some(rival.power) == chosen.map(|own| own.power)) =>
             {
                 states.push(RenewalState::EqualRival(rival.page));
             }
             _ if chosen.is_some() => states.push(RenewalState::StrongerRival),
             _ if succession.undecided_successors().all(Successor::leaves_user_out) => {
-                let club = succession.undecided_successors().find(|candidate| succession.can_rejoin(candidate));
-                states.push(
-                    club.map_or(RenewalState::LeftOut, |rejoinable| RenewalState::LeftBehind(rejoinable.page)),
-                );
+                let club = succession
+                    .undecided_successors()
+                    .find(|candidate| succession.can_rejoin(candidate));
+                states.push(club.map_or(RenewalState::LeftOut, |rejoinable| {
+                    RenewalState::LeftBehind(rejoinable.page)
+                }));
             }
             count => states.push(RenewalState::Offered(count)),
         }
@@ -102,7 +105,7 @@ impl RenewalProblem {
 mod tests {
     use super::*;
     use crate::{
-        api::successors::{TruncatedList, Successor},
+        api::successors::{Successor, TruncatedList},
         id::Id,
         key::SecretKey,
     };

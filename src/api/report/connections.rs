@@ -47,7 +47,8 @@ impl ConnectionsReport {
     /// Names each peer. `name_of` knows the names of participant keys and node keys.
     pub fn named(mut self, name_of: impl Fn(&str) -> Option<String>) -> ConnectionsReport {
         for route in &mut self.routes {
-            route.name = name_of(&route.key).or_else(|| join_participant_names(&route.participants, &name_of));
+            route.name = name_of(&route.key)
+                .or_else(|| join_participant_names(&route.participants, &name_of));
         }
         self
     }
@@ -64,7 +65,10 @@ impl ConnectionsReport {
 }
 
 /// The names of a node's participants. Participants with a known name come first.
-fn join_participant_names(participants: &[String], name_of: impl Fn(&str) -> Option<String>) -> Option<String> {
+fn join_participant_names(
+    participants: &[String],
+    name_of: impl Fn(&str) -> Option<String>,
+) -> Option<String> {
     let named = participants.iter().filter_map(|key| name_of(key));
     let unnamed = participants.iter().filter(|key| name_of(key).is_none());
     let unnamed = unnamed.map(|key| format!("participant {}", abbreviate_key(key)));

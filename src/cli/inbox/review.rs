@@ -50,10 +50,14 @@ type PromptFn<'a> = &'a mut dyn FnMut(&str) -> Result<Option<String>>;
 ///
 /// # Errors
 /// If the user's keys cannot be read.
-pub(super) fn filter_signable_inboxes<'i>(context: &CommandContext, inboxes: &'i [Inbox]) -> Result<Vec<&'i Inbox>> {
+pub(super) fn filter_signable_inboxes<'i>(
+    context: &CommandContext,
+    inboxes: &'i [Inbox],
+) -> Result<Vec<&'i Inbox>> {
     let ring = Keyring::open(context)?;
     let can_sign = |inbox: &&Inbox| {
-        signing::is_demo_key(&inbox.key) || matches!(ring.find_by_public_key(&inbox.key), Ok(Some(_)))
+        signing::is_demo_key(&inbox.key)
+            || matches!(ring.find_by_public_key(&inbox.key), Ok(Some(_)))
     };
     Ok(inboxes.iter().filter(can_sign).collect())
 }
@@ -83,8 +87,9 @@ pub(super) fn run(
             Some(key) => Ok(key),
             None => signing::unlock_signer(context, Some(signer.unwrap_or(&item.key.to_string()))),
         };
-        let result =
-            key.and_then(|key| submit_decision(context, item, decision, unlocked.insert(key), view.known));
+        let result = key.and_then(|key| {
+            submit_decision(context, item, decision, unlocked.insert(key), view.known)
+        });
         context.release_data_dir();
         result.inspect_err(|error| {
             if error.kind() != ErrorKind::Cancelled {
@@ -119,7 +124,10 @@ fn collect_items(inbox: &Inbox, names_key: bool, view: &InboxRenderer<'_>) -> Ve
             items.push(item(batch.id, view.render_items(name, slice::from_ref(batch), &[], &[])));
         }
         for proposal in &page.proposals {
-            items.push(item(proposal.id, view.render_items(name, &[], slice::from_ref(proposal), &[])));
+            items.push(item(
+                proposal.id,
+                view.render_items(name, &[], slice::from_ref(proposal), &[]),
+            ));
         }
         for petition in &page.petitions {
             let card = view.render_items(name, &[], &[], slice::from_ref(petition));
@@ -183,7 +191,11 @@ fn review_items(
 }
 
 /// Asks about one item until the reply is understood.
-fn prompt_for_decision(role: &str, needs_reason: bool, prompt: PromptFn<'_>) -> Result<InboxPromptReply> {
+fn prompt_for_decision(
+    role: &str,
+    needs_reason: bool,
+    prompt: PromptFn<'_>,
+) -> Result<InboxPromptReply> {
     let mut question = format!("{role}Approve, reject, skip or quit? [a/r/S/q]");
     loop {
         let Some(reply) = prompt(&question)? else { return Ok(InboxPromptReply::Quit) };
@@ -220,8 +232,12 @@ fn submit_decision(
     let id = item.id.to_string();
     let (choice, reason, verb) = match (decision, item.is_petition) {
         (InboxDecision::Approve, true) => {
-            let proposal =
-                context.propose_petition_with_key(&item.page, &id, &ProposeOptions::default(), key)?;
+            let proposal = context.propose_petition_with_key(
+                &item.page,
+                &id,
+                &ProposeOptions::default(),
+                key,
+            )?;
             return propose::print_proposal(context, &item.page, &proposal);
         }
         (InboxDecision::Reject { reason }, true) => {
@@ -237,7 +253,9 @@ fn submit_decision(
         Some(proposal) if !context.details => {
             format!("you {verb} the proposal. {}", cards::format_id_and_state(proposal))
         }
-        Some(proposal) => format!("you {verb} {}", propose::describe_proposal_state(proposal, known.people())),
+        Some(proposal) => {
+            format!("you {verb} {}", propose::describe_proposal_state(proposal, known.people()))
+        }
         None => format!("you {verb} the batch {}", item.id.short()),
     });
     Ok(())
@@ -261,7 +279,10 @@ mod tests {
     }
 
     /// Reviews proposals 0 and 1 and petition 2, which is listed twice. Submitting the item `failing` fails.
-    fn reviewed(replies: &[&str], failing: Option<u8>) -> (Vec<(String, InboxDecision)>, Result<()>) {
+    fn reviewed(
+        replies: &[&str],
+        failing: Option<u8>,
+    ) -> (Vec<(String, InboxDecision)>, Result<()>) {
         let mut replies = replies.iter();
         let mut submitted = Vec::new();
         let result = review_items(
@@ -295,7 +316,11 @@ mod tests {
     fn each_reply_decides_one_item() {
         check(
             &["a", "R", "Not ours", "approve"],
-            &[("0", InboxDecision::Approve), ("1", reject("Not ours")), ("2", InboxDecision::Approve)],
+            &[
+                ("0", InboxDecision::Approve),
+                ("1", reject("Not ours")),
+                ("2", InboxDecision::Approve),
+            ],
         );
         check(&["", "s", "skip", ""], &[]);
         check(&["what?", "yes", "a"], &[("0", InboxDecision::Approve)]);

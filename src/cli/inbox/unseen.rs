@@ -14,7 +14,11 @@ use crate::{
 pub(super) const CHANGES_PER_PAGE_MAX: usize = 100;
 
 /// A section for each page. `follows_text`: the first section needs a gap too.
-pub(super) fn render(pages: &[UnseenChanges<ChangeReview>], view: &InboxRenderer<'_>, follows_text: bool) -> String {
+pub(super) fn render(
+    pages: &[UnseenChanges<ChangeReview>],
+    view: &InboxRenderer<'_>,
+    follows_text: bool,
+) -> String {
     let InboxRenderer { style, known, reviews, .. } = *view;
     let cards = TerminalCardRenderer { known, reviews, style };
 

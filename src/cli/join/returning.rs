@@ -89,7 +89,10 @@ impl RejoinArgs {
         code: Option<&SecretText>,
     ) -> Result<Option<JoinRequest>> {
         if !options.only_follow && trusted.is_here() && context.has_retired_member(trusted.page) {
-            context.show_note(format!("your old key is a member of {}", display_domain(&trusted.name)));
+            context.show_note(format!(
+                "your old key is a member of {}",
+                display_domain(&trusted.name)
+            ));
             context.wait_for_synced_report(trusted.page)?;
             let answers = TheftAnswers {
                 asks: context.may_ask(QuestionKind::Dialogue),
@@ -112,7 +115,9 @@ impl RejoinArgs {
         }
         let page = trusted.page.to_string();
         let own = context.machines(Some(&page), options.key.as_deref())?;
-        let Some(list) = own.first() else { return self.send_join_request(context, trusted, options) };
+        let Some(list) = own.first() else {
+            return self.send_join_request(context, trusted, options);
+        };
         let is_new_machine = !list.machines.is_empty() && list.this_machine().is_none();
         if self.old_machine_gone || (is_new_machine && context.may_ask(QuestionKind::Dialogue)) {
             return self.restore_member(context, trusted, list.member).map(|()| None);
@@ -139,12 +144,15 @@ impl RejoinArgs {
             .as_deref()
             .map(|name| signing::signer_public_key(context, Some(name)))
             .transpose()?;
-        if pending_join::find_pending_join(context, page, named)?.is_some_and(|own| own.replaces_key()) {
+        if pending_join::find_pending_join(context, page, named)?
+            .is_some_and(|own| own.replaces_key())
+        {
             return context
                 .request_to_join(trusted, &JoinOptions { name: None, ..options.clone() });
         }
         let mut options = options.clone();
-        options.name = options.name.or_else(|| context.find_unsent_join_request(page).map(|(_, name)| name));
+        options.name =
+            options.name.or_else(|| context.find_unsent_join_request(page).map(|(_, name)| name));
         loop {
             let key_name = || context.key(options.key.as_deref()).ok().map(|own| own.name);
             let name = options.name.clone().or_else(key_name).unwrap_or_default();
@@ -193,10 +201,18 @@ impl RejoinArgs {
         }
     }
 
-    fn recover_key(&self, context: &mut CommandContext, trusted: &TrustedPage, code: &str) -> Result<()> {
+    fn recover_key(
+        &self,
+        context: &mut CommandContext,
+        trusted: &TrustedPage,
+        code: &str,
+    ) -> Result<()> {
         let member = context.recover_key(trusted.page, code)?.key;
         if !trusted.is_here() {
-            return Err(page_not_arrived_error(trusted, "Your key is stored. Run this command again"));
+            return Err(page_not_arrived_error(
+                trusted,
+                "Your key is stored. Run this command again",
+            ));
         }
         self.restore_member(context, trusted, member)
     }
@@ -216,8 +232,8 @@ impl RejoinArgs {
         // If the user has named the old machine in another club, the option must not mean a machine that she still has.
         let count = others.len();
         others.retain(|machine| !gone_machines::is_gone(context, &machine.node));
-        let is_known =
-            others.len() < count || gone_machines::pages_with_replacement(context).contains(&trusted.page);
+        let is_known = others.len() < count
+            || gone_machines::pages_with_replacement(context).contains(&trusted.page);
         let is_one_gone = self.old_machine_gone && !is_known;
 
         let mut lost = Vec::new();
@@ -275,7 +291,8 @@ fn prompt_for_other_name(context: &CommandContext) -> Result<String> {
     loop {
         let reply =
             terminal::prompt("Choose a name that tells you apart, such as your full name:")?;
-        match parse_person_name(&reply.ok_or_else(|| ClientError::refused("no request was sent"))?) {
+        match parse_person_name(&reply.ok_or_else(|| ClientError::refused("no request was sent"))?)
+        {
             Ok(name) => return Ok(name),
             Err(why) => context.show_note(why),
         }

@@ -84,7 +84,10 @@ fn is_only_member(context: &mut CommandContext, proposals: &[KeyProposal]) -> bo
 }
 
 /// Repeats what is left of earlier replacements.
-pub(crate) fn resume_replacement(context: &mut CommandContext, answers: &TheftAnswers) -> Result<()> {
+pub(crate) fn resume_replacement(
+    context: &mut CommandContext,
+    answers: &TheftAnswers,
+) -> Result<()> {
     let proposals = context.resume_key_replacement(answers)?;
     if context.json {
         let remaining = remaining_problems_json(context);
@@ -106,7 +109,10 @@ fn remaining_problems_json(context: &mut CommandContext) -> Vec<String> {
 }
 
 /// Prints the proposals of the new key, the machines that it keeps, and what else is left.
-pub(crate) fn print_replacement_report(context: &mut CommandContext, proposals: &[KeyProposal]) -> Result<()> {
+pub(crate) fn print_replacement_report(
+    context: &mut CommandContext,
+    proposals: &[KeyProposal],
+) -> Result<()> {
     for proposal in proposals {
         let club = quote_page_name(&proposal.page);
         output::print(&format!("you proposed to replace your key in {club}\n"))?;
@@ -144,7 +150,10 @@ pub(crate) fn print_replacement_report(context: &mut CommandContext, proposals: 
 /// Switches this machine to a new key whose proposal has become final. After a failure, the next command tries again.
 pub(crate) fn finish_replacements(context: &mut CommandContext) {
     for club in context.finish_key_replacements().unwrap_or_default() {
-        context.show_note(format!("your new key has replaced your old key in {}", quote_page_name(&club)));
+        context.show_note(format!(
+            "your new key has replaced your old key in {}",
+            quote_page_name(&club)
+        ));
     }
     context.disconnect();
 }

@@ -189,8 +189,9 @@ impl ListClaimsCommand {
             return output::print_json(&names.iter().map(ClaimedNameJson::new).collect::<Vec<_>>());
         }
         if names.is_empty() {
-            context
-                .show_note("this machine has claimed no names. `djdns name claim NAME` claims a name");
+            context.show_note(
+                "this machine has claimed no names. `djdns name claim NAME` claims a name",
+            );
             return Ok(());
         }
         let mut table = TextTable::new(["NAME", "STATE", "FOLLOWS", "ADDRESSES"]);
@@ -201,19 +202,33 @@ impl ListClaimsCommand {
         for claimed in &names {
             let (own, below): (Vec<_>, Vec<_>) =
                 claimed.followed.iter().partition(|followed| followed.name == claimed.name);
-            let [scope, list] =
-                own.first().map_or_else(|| [text_cell("-"), text_cell("-")], |followed| follows(followed));
-            table.add_row([text_cell(&claimed.name), text_cell(describe_claim_state(claimed)), scope, list]);
+            let [scope, list] = own
+                .first()
+                .map_or_else(|| [text_cell("-"), text_cell("-")], |followed| follows(followed));
+            table.add_row([
+                text_cell(&claimed.name),
+                text_cell(describe_claim_state(claimed)),
+                scope,
+                list,
+            ]);
             for one in below {
                 let [scope, list] = follows(one);
-                table.add_row([text_cell(&one.name), text_cell(format!("in {}", claimed.name)), scope, list]);
+                table.add_row([
+                    text_cell(&one.name),
+                    text_cell(format!("in {}", claimed.name)),
+                    scope,
+                    list,
+                ]);
             }
         }
         output::print(&table.render(context.style))?;
         for claimed in &names {
             match &claimed.trouble {
                 Some(trouble) => context.show_note(format!("warning: {trouble}")),
-                None => claimed.followed.iter().for_each(|followed| warn_of_follow_problem(context, followed)),
+                None => claimed
+                    .followed
+                    .iter()
+                    .for_each(|followed| warn_of_follow_problem(context, followed)),
             }
         }
         Ok(())
@@ -227,7 +242,8 @@ impl FollowAddressCommand {
         if context.json {
             return output::print_json(&ClaimedNameJson::new(&claimed));
         }
-        let Some(followed) = claimed.followed.iter().find(|followed| followed.name == self.name) else {
+        let Some(followed) = claimed.followed.iter().find(|followed| followed.name == self.name)
+        else {
             return output::print(&format!(
                 "{} no longer follows this machine's addresses. Its records stay as they are\n",
                 self.name
@@ -236,14 +252,18 @@ impl FollowAddressCommand {
         let which = if self.lan { "local" } else { "public" };
         let has_daemon = context.daemon_runs()?;
         let is_current = has_daemon && followed.trouble.is_none();
-        let list = if is_current { format!(": {}", format_addresses(followed)) } else { String::new() };
+        let list =
+            if is_current { format!(": {}", format_addresses(followed)) } else { String::new() };
         output::print(&format!("{} follows this machine's {which} addresses{list}\n", self.name))?;
         warn_of_follow_problem(context, followed);
         if !has_daemon {
             context.show_note("note: the records are set once `djdns serve` runs");
         }
         if matches!(claimed.state, ClaimState::Waiting | ClaimState::NotGranted) {
-            context.show_note(format!("note: {} resolves once the participants grant it", claimed.name));
+            context.show_note(format!(
+                "note: {} resolves once the participants grant it",
+                claimed.name
+            ));
         }
         Ok(())
     }
@@ -255,7 +275,10 @@ impl ReleaseCommand {
         let release = context.release_name(&self.name, &options)?;
         if context.json {
             let proposal = release.proposal.as_ref().map(|proposal| proposal.id.to_string());
-            return output::print_json(&ClaimedNameJson { proposal, ..ClaimedNameJson::new(&release.released) });
+            return output::print_json(&ClaimedNameJson {
+                proposal,
+                ..ClaimedNameJson::new(&release.released)
+            });
         }
         output::print(&format!("released {}\n", self.name))?;
         if let Some(proposal @ Proposal { id, .. }) = &release.proposal {

@@ -51,8 +51,9 @@ impl AcceptCommand {
         output::print(&format!("{code}\n"))?;
         context.show_note(format!("a participant of {called} proposes you with this line:"));
         let page = shell_quote(&called);
-        context
-            .suggest_command(&format!("djdns propose {page} participant add {author} --acceptance {code}"));
+        context.suggest_command(&format!(
+            "djdns propose {page} participant add {author} --acceptance {code}"
+        ));
         Ok(())
     }
 }

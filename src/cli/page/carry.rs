@@ -10,7 +10,7 @@ use crate::{
     cli::{anchor, context::CommandContext, output, zone},
     client::{
         ClientError, Result,
-        bundle::{import_incremental_bundle, check_page_id},
+        bundle::{check_page_id, import_incremental_bundle},
         pages::anchor::NewAnchor,
         petition::parse_page_id,
         tree_file,
@@ -142,7 +142,8 @@ fn describe_replaced_page(context: &mut CommandContext, imported: &PageSummary) 
     let (name, page) = parse_name_and_id(imported).ok()?;
     let anchor = NewAnchor { name: &name, page, replaces: false };
     // The import has succeeded, with or without a comparison.
-    let comparison = anchor.compare_with_current(context).ok()?.filter(|comparison| comparison.needs_consent)?;
+    let comparison =
+        anchor.compare_with_current(context).ok()?.filter(|comparison| comparison.needs_consent)?;
     Some(format!(
         "{}\nThe page in use stays in use.\nTo replace it: djdns page join {} {page}",
         anchor.describe_comparison(context, &comparison),
@@ -164,7 +165,9 @@ pub(crate) fn print_import_result(context: &mut CommandContext, carried: &Carrie
     if outcome == Some(CarryOutcome::Fork) {
         return Err(ClientError::refused(describe_history_conflict(carried)));
     }
-    if let Some(hint) = suggest_link_commands(&carried.page).filter(|_| outcome == Some(CarryOutcome::New)) {
+    if let Some(hint) =
+        suggest_link_commands(&carried.page).filter(|_| outcome == Some(CarryOutcome::New))
+    {
         let hint = describe_replaced_page(context, &carried.page).unwrap_or(hint);
         context.show_note(hint);
     }
@@ -199,7 +202,8 @@ fn describe_history_conflict(carried: &Carried) -> String {
 /// The commands that make an unlinked page resolve.
 fn suggest_link_commands(page: &PageSummary) -> Option<String> {
     let PageSummary { name, page_id, linked: false, .. } = page else { return None };
-    let typed = |name: &str| shell_quote(if name == "." { "." } else { name.trim_end_matches('.') });
+    let typed =
+        |name: &str| shell_quote(if name == "." { "." } else { name.trim_end_matches('.') });
     let join = format!("djdns page join {} {page_id}", typed(name));
     let above = Name::parse(name).ok().and_then(|name| {
         let above = name.parent()?;
@@ -237,7 +241,9 @@ mod tests {
         let same = "nothing is new: ct. already has all of this bundle";
         check(carried("nothing", 0, 0, 2), Some(same));
         check(carried("fork", 0, 0, 2), None);
-        assert!(describe_history_conflict(&carried("fork", 0, 0, 2)).contains("another history of ct."));
+        assert!(
+            describe_history_conflict(&carried("fork", 0, 0, 2)).contains("another history of ct.")
+        );
     }
 
     #[test]

@@ -33,7 +33,9 @@ impl CarryOverCommand {
         let carried = context.carry_over_by_name(&self.old, &self.new)?;
 
         if context.json {
-            let nouns = |bindings: &[PageBoundItem]| bindings.iter().map(describe_bound_item).collect::<Vec<_>>();
+            let nouns = |bindings: &[PageBoundItem]| {
+                bindings.iter().map(describe_bound_item).collect::<Vec<_>>()
+            };
             return output::print_json(&json!({
                 "old": carried.pages.old.id.to_string(),
                 "new": carried.pages.new.id.to_string(),

@@ -6,7 +6,7 @@ use crate::{
     api::{report::Chosen, request::PageSelector},
     cli::{args, context::CommandContext, output},
     client::{Result, pages::known_seal},
-    governance::known_seal::{KnownSealAgreement, KnownSeal},
+    governance::known_seal::{KnownSeal, KnownSealAgreement},
     text::shell_word::shell_quote,
 };
 
@@ -74,7 +74,10 @@ fn choose_by_known_seal(context: &mut CommandContext, page: &str, known: KnownSe
     let before = known_seal::choose_history(context, page, known)?;
     let replaced = before.as_ref().is_some_and(|copy| copy.agreement != KnownSealAgreement::Agrees);
     if context.json {
-        return output::print_json(&KnownSealChoiceJson { known_seal: known.to_string(), replaced });
+        return output::print_json(&KnownSealChoiceJson {
+            known_seal: known.to_string(),
+            replaced,
+        });
     }
 
     output::print(&match before {

@@ -27,8 +27,8 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
-    text::shell_word::{shell_quote, quote_page_name},
-    util::plural::{singular_or_plural, format_count},
+    text::shell_word::{quote_page_name, shell_quote},
+    util::plural::{format_count, singular_or_plural},
 };
 
 /// Found a page with chosen keys, powers or parameters. Otherwise use `djdns found`.
@@ -113,7 +113,8 @@ impl CreatePageCommand {
             ));
         }
         let summary = context.json.then(|| context.new_page_summary(&page)).transpose()?;
-        let link = propose_or_suggest_link(context, &self.name, page.id, self.parent, &self.author)?;
+        let link =
+            propose_or_suggest_link(context, &self.name, page.id, self.parent, &self.author)?;
         if let Some(page) = summary {
             let Survival { track1, track2 } = survival;
             let created = CreatePageJson {
@@ -145,7 +146,10 @@ fn parse_parameters(given: &[(String, String)]) -> Result<Parameters> {
     Ok(parameters)
 }
 
-fn resolve_participants(context: &mut CommandContext, given: &[(String, u32)]) -> Result<Vec<(PublicKey, u32)>> {
+fn resolve_participants(
+    context: &mut CommandContext,
+    given: &[(String, u32)],
+) -> Result<Vec<(PublicKey, u32)>> {
     let mut participants: Vec<(PublicKey, u32)> = Vec::new();
     let mut seen = HashSet::new();
     for (key, power) in given {
@@ -156,8 +160,9 @@ fn resolve_participants(context: &mut CommandContext, given: &[(String, u32)]) -
             )));
         }
         if signing::is_demo_key(&public) {
-            context
-                .show_note(format!("warning: the key of `{key}` is public, so anyone can vote with it"));
+            context.show_note(format!(
+                "warning: the key of `{key}` is public, so anyone can vote with it"
+            ));
         }
         participants.push((public, *power));
     }
@@ -208,7 +213,8 @@ pub(crate) fn propose_or_suggest_link(
         context.show_note(format!("to use it as your root page: djdns page join . {page}"));
         return Ok(None);
     };
-    let label = shell_quote(name.relative_to(&above).map(|owner| owner.to_string()).unwrap_or_default());
+    let label =
+        shell_quote(name.relative_to(&above).map(|owner| owner.to_string()).unwrap_or_default());
     let by_command = |command: &str, parent: &str| {
         format!("djdns {command} {} link {label} {page}", quote_page_name(parent))
     };
@@ -219,7 +225,8 @@ pub(crate) fn propose_or_suggest_link(
         let above = above.to_string();
         if lookup::list_all_pages(context)?.iter().any(|page| page.name == above) {
             let all = "for all users of the parent page";
-            let is_stranger = participant::own_participant_keys(context, &above).unwrap_or_default().is_empty();
+            let is_stranger =
+                participant::own_participant_keys(context, &above).unwrap_or_default().is_empty();
             context.show_note(match is_stranger {
                 false => format!("to propose a link {all}: {}", by_hand(&above)),
                 true => format!("to request a link {all}: {}", by_command("request", &above)),

@@ -115,7 +115,8 @@ impl FollowPageCommand {
         };
         let (following, copy) = context.follow_with_report(&self.page, &options)?;
         if let Some(history) = self.history {
-            let is_whole = (history != HistoryRetentionArg::Auto).then_some(history == HistoryRetentionArg::Whole);
+            let is_whole = (history != HistoryRetentionArg::Auto)
+                .then_some(history == HistoryRetentionArg::Whole);
             let part = if context.keep_history(&self.page, is_whole)? { "whole" } else { "recent" };
             context.show_note(format!("this node keeps the page's {part} history"));
         }
@@ -126,16 +127,22 @@ impl FollowPageCommand {
             if is_signer {
                 context.warn(format!("the pace is {SETTING_IGNORED_NOTE}"));
             }
-            copy.into_iter().for_each(|words| context.show_note(format!("this node keeps {words}")));
+            copy.into_iter()
+                .for_each(|words| context.show_note(format!("this node keeps {words}")));
             return output::print_json(&following);
         }
         let name = following.name.as_deref();
-        let page =
-            name.map_or_else(|| format!("the page {}", abbreviate_id(&following.page_id)), str::to_owned);
+        let page = name.map_or_else(
+            || format!("the page {}", abbreviate_id(&following.page_id)),
+            str::to_owned,
+        );
         if let Some(words) = copy {
             output::print(&format!("{page}: this node keeps {}\n", output::sanitize(&words)))?;
         }
-        output::print(&format!("{page}: updates {}\n", describe_follow_settings(&following, is_signer)))
+        output::print(&format!(
+            "{page}: updates {}\n",
+            describe_follow_settings(&following, is_signer)
+        ))
     }
 }
 

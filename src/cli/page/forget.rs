@@ -119,7 +119,8 @@ mod tests {
                 unfinished,
             };
             assert!(describe_deleted_page(&forgotten).starts_with(expect), "{forgotten:?}");
-            let is_fetched = describe_unresolvable_names(&forgotten).is_some_and(|said| said.contains("fetched again"));
+            let is_fetched = describe_unresolvable_names(&forgotten)
+                .is_some_and(|said| said.contains("fetched again"));
             assert_eq!(is_fetched, name.is_some());
         };
         check(Some("ct."), false, "ct. (5f0c) is deleted");

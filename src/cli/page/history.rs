@@ -7,7 +7,7 @@ use clap::Args;
 use crate::{
     api::{
         change::ChangeTense,
-        history::{HistoryRowContents, HistoryRow, SealEffect, SealSignatures},
+        history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
         proposal::ProposalState,
         report::history::{Event, RowKind},
         request::PageSelector,
@@ -17,7 +17,7 @@ use crate::{
     cli::{
         args,
         context::CommandContext,
-        output::{self, TextColor, TerminalStyle, sanitize},
+        output::{self, TerminalStyle, TextColor, sanitize},
         proposals::{cards::TerminalCardRenderer, render_diff_line, single},
         sentences,
         table::{TextTable, text_cell},
@@ -31,7 +31,7 @@ use crate::{
     text::{plain_text::join_lines, review::standing},
     util::{
         collect::CollectTree as _,
-        plural::{singular_or_plural, format_count, join_displayed},
+        plural::{format_count, join_displayed, singular_or_plural},
     },
 };
 
@@ -64,28 +64,32 @@ impl HistoryCommand {
         let in_parts = context.daemon_runs()? && !context.json;
         let mut parts =
             HistoryPager::new(&self.page, &HistoryOptions { diff: self.diff, limit: self.limit });
-        let events = if in_parts { parts.fetch_next(context)? } else { parts.fetch_remaining(context)? };
+        let events =
+            if in_parts { parts.fetch_next(context)? } else { parts.fetch_remaining(context)? };
         if context.json {
             return output::print_json(&Vec::from_iter(events.into_iter().map(Event::from)));
         }
 
         let mut listing = HistoryRenderer::new(&self.page, context.style);
         let is_short = context.list_length() == attendance::MemberListLength::Short;
-        let mut render = |context: &mut CommandContext, mut events: Vec<HistoryRow>, is_last: bool| {
-            if context.details {
-                return listing.render_table(context, &events);
-            }
-            let mut unlisted = HashMap::new();
-            if is_short {
-                unlisted = listing.collapse_member_settings(&mut events);
-            }
+        let mut render =
+            |context: &mut CommandContext, mut events: Vec<HistoryRow>, is_last: bool| {
+                if context.details {
+                    return listing.render_table(context, &events);
+                }
+                let mut unlisted = HashMap::new();
+                if is_short {
+                    unlisted = listing.collapse_member_settings(&mut events);
+                }
 
-            let mut out = listing.render_cards(context, &events, &unlisted);
-            if is_last {
-                out += &describe_omitted_settings(listing.settings_in_a_row.saturating_sub(SETTINGS_IN_A_ROW_MAX));
-            }
-            Ok(out)
-        };
+                let mut out = listing.render_cards(context, &events, &unlisted);
+                if is_last {
+                    out += &describe_omitted_settings(
+                        listing.settings_in_a_row.saturating_sub(SETTINGS_IN_A_ROW_MAX),
+                    );
+                }
+                Ok(out)
+            };
 
         let first = render(context, events, !parts.has_more())?;
         if !parts.has_more() {
@@ -113,7 +117,8 @@ fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet
         }
     }
 
-    let on_cards = cards.cards.iter().flat_map(|(_, review)| review.mentioned_keys()).map(str::to_owned);
+    let on_cards =
+        cards.cards.iter().flat_map(|(_, review)| review.mentioned_keys()).map(str::to_owned);
     keys.into_iter().map(PublicKey::to_string).chain(on_cards).collect_tree()
 }
 
@@ -204,7 +209,8 @@ impl<'a> HistoryRenderer<'a> {
             };
             for review in reviews.into_iter().flatten() {
                 if self.shown.insert(review.id) {
-                    out += &format!("{when}{}", render_card(&cards, review, failures.get(&review.id)));
+                    out +=
+                        &format!("{when}{}", render_card(&cards, review, failures.get(&review.id)));
                 }
             }
             if !is_on_card {
@@ -222,7 +228,11 @@ impl<'a> HistoryRenderer<'a> {
         out
     }
 
-    fn render_table(&mut self, context: &mut CommandContext, events: &[HistoryRow]) -> Result<String> {
+    fn render_table(
+        &mut self,
+        context: &mut CommandContext,
+        events: &[HistoryRow],
+    ) -> Result<String> {
         let changes = events.iter().flat_map(|event| event.described(SEAL_DETAILS_MAX));
         let reviews = &context.fetch_reviews(self.page, changes)?;
         let known = &context.load_key_names();
@@ -291,13 +301,18 @@ fn describe_omitted_settings(count: usize) -> String {
 }
 
 /// The card of a proposal, with its id, or of a member's settings, which have no votes.
-fn render_card(cards: &TerminalCardRenderer<'_>, review: &ChangeReview, failure: Option<&ProposalState>) -> String {
+fn render_card(
+    cards: &TerminalCardRenderer<'_>,
+    review: &ChangeReview,
+    failure: Option<&ProposalState>,
+) -> String {
     let mut title = sentences::render_text(&review.sentence(cards.known.reader()), cards.known);
     if review.votes.is_some() {
         title += &format!(" (proposal {})", review.id.short());
     }
 
-    let failure = failure.map(|state| format!("  It {}.\n", standing::describe_proposal_state(*state, None)));
+    let failure =
+        failure.map(|state| format!("  It {}.\n", standing::describe_proposal_state(*state, None)));
     format!("{title}\n{}{}", cards.render_body(review), failure.unwrap_or_default())
 }
 
@@ -344,7 +359,9 @@ fn render_seal_details(seal: &SealEffect, known: &KeyNames, reviews: &ReviewsByI
     }
     for (id, contents) in seal.applied.iter().take(SEAL_DETAILS_MAX) {
         let description = match reviews.get(*id) {
-            Some(review) => sentences::render_review_lines(review, ChangeTense::Done, known).join("\n      "),
+            Some(review) => {
+                sentences::render_review_lines(review, ChangeTense::Done, known).join("\n      ")
+            }
             None => sanitize(&contents.summary(known.people())),
         };
         out += &format!("    {} {description}\n", id.short());

@@ -62,7 +62,8 @@ impl ImportPageCommand {
         let propose = ProposeOptions { list_changes: !context.json, ..self.casting.options() };
         let options = ApplyOptions { propose, dry_run: false, yes: self.yes };
         let ending = SuffixPolicy::from_options(None, self.yes);
-        let import = apply::FileImport { file: &self.file, text: &bytes, prune: self.prune, ending };
+        let import =
+            apply::FileImport { file: &self.file, text: &bytes, prune: self.prune, ending };
         propose::apply_zone_file(context, &self.page, &import, &options)
     }
 }

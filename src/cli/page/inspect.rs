@@ -188,7 +188,8 @@ impl ListPagesCommand {
             lookup::list_page_rows(context)?.into_iter().map(PageListRow::for_full_copy).collect();
         let name = |row: &PageListRow| Name::parse(&row.page.name).unwrap_or_else(|_| Name::root());
         for copy in context.light_copy_reports(None)?.into_iter().map(PageListRow::for_light_copy) {
-            let is_after = |row: &PageListRow| name(row).labels().rev().gt(name(&copy).labels().rev());
+            let is_after =
+                |row: &PageListRow| name(row).labels().rev().gt(name(&copy).labels().rev());
             pages.insert(pages.iter().position(is_after).unwrap_or(pages.len()), copy);
         }
         if context.json {
@@ -242,14 +243,16 @@ impl ShowPageCommand {
             }
             Err(error) => return Err(error),
         };
-        let known_seal = known_seal::fetch_own_known_seal(context, &self.page).map(|known| known.to_string());
+        let known_seal =
+            known_seal::fetch_own_known_seal(context, &self.page).map(|known| known.to_string());
         if context.json {
             return output::print_json(&PageShowJson { report: &report, known_seal });
         }
         context.show_founding_notice(&self.page)?;
         let page = &report.summary;
         let mut table = TextTable::new(["", ""]);
-        let mut row = |what: &str, value: String| table.add_row([label_cell(what), text_cell(value)]);
+        let mut row =
+            |what: &str, value: String| table.add_row([label_cell(what), text_cell(value)]);
         row("name", page.name.clone());
         row("page id", page.page_id.clone());
         if let Some(known) = known_seal {
@@ -280,7 +283,10 @@ impl ShowPageCommand {
         }
         // A demonstration is never synced (P6).
         if !page.demonstration {
-            row("updates", follow::describe_follow_settings(&report.following, report.own_seats > 0));
+            row(
+                "updates",
+                follow::describe_follow_settings(&report.following, report.own_seats > 0),
+            );
         }
         if let Some(kept) = page.kept {
             row("kept because", remarks::kept(kept));
@@ -336,7 +342,9 @@ impl ParticipantsCommand {
         let mut text = table.render(context.style);
         text += &members::describe_unlisted(report.roster.len(), report.summary.participants);
         for participant in &report.roster {
-            text += &context.style.paint(TextColor::Notice, &describe_contradiction(participant, &known));
+            text += &context
+                .style
+                .paint(TextColor::Notice, &describe_contradiction(participant, &known));
         }
         context.print_paged(&text)
     }
@@ -367,7 +375,9 @@ fn describe_contradiction(participant: &Participant, known: &KeyNames) -> String
 
 /// The delegates of a participant who is away, with their shares.
 fn describe_delegates(participant: &Participant, known: &KeyNames) -> String {
-    let share = |(key, bp): &(String, u16)| format!("{} {}", known.name_or_abbreviation(key), format_percent(*bp));
+    let share = |(key, bp): &(String, u16)| {
+        format!("{} {}", known.name_or_abbreviation(key), format_percent(*bp))
+    };
     let mut text = participant.away.iter().map(share).collect::<Vec<_>>().join(", ");
     if let Some(until) = participant.until {
         text += &format!(" until {}", date(until));

@@ -50,7 +50,8 @@ impl PageListRow {
             }
             None => "light copy".to_owned(),
         });
-        let others = Some(remarks::format_page_remarks(&self.page)).filter(|words| !words.is_empty());
+        let others =
+            Some(remarks::format_page_remarks(&self.page)).filter(|words| !words.is_empty());
         light.into_iter().chain(others).collect::<Vec<_>>().join(", ")
     }
 }
@@ -91,7 +92,10 @@ pub(crate) fn show(context: &CommandContext, report: &LightCopyReport) -> Result
         None => row("fresh", "its signers confirmed the seal within 24 hours".to_owned()),
     }
     row("state root", light.state_root.clone());
-    row("stored", format!("{}, {} KiB", describe_stored_part(page, light), light.bytes.div_ceil(1024)));
+    row(
+        "stored",
+        format!("{}, {} KiB", describe_stored_part(page, light), light.bytes.div_ceil(1024)),
+    );
     row("updates", follow::describe_follow_settings(following, false));
     if let Some(kept) = page.kept {
         row("kept because", remarks::kept(kept));

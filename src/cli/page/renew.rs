@@ -120,7 +120,8 @@ impl RenewPageCommand {
         }
         output::print(&format!("{invitation}\n"))?;
 
-        let succession = context.fetch_succession(&previous.to_string(), SuccessorDetailLevel::Summary)?;
+        let succession =
+            context.fetch_succession(&previous.to_string(), SuccessorDetailLevel::Summary)?;
         let by_invitation = format!(
             "runs `djdns join` with this line, and a participant then `djdns host {}`",
             quote_page_name(name)

@@ -7,12 +7,12 @@ use crate::{
     api::{
         error::successor::SuccessorError,
         request::PageSelector,
-        successors::{SuccessorDetailLevel, Succession, Successor},
+        successors::{Succession, Successor, SuccessorDetailLevel},
     },
     cli::{
         args::{self, SignerArgs},
         context::CommandContext,
-        output::{self, TextColor, TerminalStyle, sanitize},
+        output::{self, TerminalStyle, TextColor, sanitize},
         terminal,
     },
     client::{
@@ -26,7 +26,7 @@ use crate::{
         absence::removal_command,
         display_domain,
         shell_word::quote_page_name,
-        successors::{SuccessorCard, CardLine, CardWriter, switch_command},
+        successors::{CardLine, CardWriter, SuccessorCard, switch_command},
     },
     time::Timestamp,
     util::plural::format_count,
@@ -115,13 +115,18 @@ struct SwitchJson {
 
 impl SuccessorsCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let succession =
-            context.fetch_succession(&self.page, if self.all { SuccessorDetailLevel::All } else { SuccessorDetailLevel::Card })?;
+        let succession = context.fetch_succession(
+            &self.page,
+            if self.all { SuccessorDetailLevel::All } else { SuccessorDetailLevel::Card },
+        )?;
         if context.json {
             return output::print_json(&SuccessionJson::new(&succession));
         }
         if succession.successors.count == 0 {
-            context.show_note(format!("no member of {} endorses a successor", display_domain(&succession.name)));
+            context.show_note(format!(
+                "no member of {} endorses a successor",
+                display_domain(&succession.name)
+            ));
             return Ok(());
         }
 
@@ -258,7 +263,10 @@ fn switch(context: &mut CommandContext, old: Id, new: Id, options: &SwitchOption
     });
     context.show_note(match &switched.light_copy {
         Some(name) => {
-            format!("To go back: `djdns page join {} {old} --light --replace`", quote_page_name(name))
+            format!(
+                "To go back: `djdns page join {} {old} --light --replace`",
+                quote_page_name(name)
+            )
         }
         None => format!("To go back: `djdns page switch {} --back`", old.short()),
     });
@@ -276,7 +284,10 @@ fn decline(context: &mut CommandContext, old: Id, successor: Id) -> Result<()> {
 }
 
 /// The pages on which something about a successor waits in the inbox. `key` is the value of `--as`.
-pub(in crate::cli) fn find_waiting_successions(context: &mut CommandContext, key: Option<&str>) -> Result<Vec<Succession>> {
+pub(in crate::cli) fn find_waiting_successions(
+    context: &mut CommandContext,
+    key: Option<&str>,
+) -> Result<Vec<Succession>> {
     let mut waiting = context.waiting_successions()?;
     if key.is_some() {
         let key = signing::signer_public_key(context, key)?;
@@ -302,8 +313,9 @@ pub(in crate::cli) fn prompt_for_successors(
     let options = SwitchOptions { key: key.map(str::to_owned), ..SwitchOptions::default() };
 
     for succession in waiting {
-        for successor in
-            succession.undecided_successors().filter(|successor| successor.stored.is_some() && !successor.leaves_user_out())
+        for successor in succession
+            .undecided_successors()
+            .filter(|successor| successor.stored.is_some() && !successor.leaves_user_out())
         {
             let question = format!(
                 "Switch {} to the new page {}?\nApprove, reject, skip or quit? [a/r/S/q]",
@@ -327,15 +339,20 @@ pub(in crate::cli) fn prompt_for_successors(
 }
 
 /// The card of each successor that was compared, and the missed changes, with their commands.
-fn render(context: &mut CommandContext, succession: &Succession, is_complete: bool) -> Result<String> {
+fn render(
+    context: &mut CommandContext,
+    succession: &Succession,
+    is_complete: bool,
+) -> Result<String> {
     let people = context.load_key_names();
     let writer = CardWriter { people: people.people(), now: Timestamp(clock::now()), is_complete };
     let style = context.style;
     let step = |text: String| style.paint(TextColor::Dim, &sanitize(&text)) + "\n";
     let mut text = String::new();
 
-    let is_compared =
-        |successor: &&Successor| successor.stored.as_ref().is_none_or(|stored| stored.comparison.is_some());
+    let is_compared = |successor: &&Successor| {
+        successor.stored.as_ref().is_none_or(|stored| stored.comparison.is_some())
+    };
     for successor in succession.successors.first.iter().filter(is_compared) {
         text += &render_card(&writer.build_card(succession, successor), style);
 

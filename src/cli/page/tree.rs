@@ -29,7 +29,9 @@ pub(super) fn list(context: &mut CommandContext) -> Result<()> {
     let mut table = TextTable::new(["NAME", "PAGE", "STORED", "SIZE", "STATE", "REMARKS"]);
     for row in &hierarchy.pages {
         table.add_row([
-            text_cell(display_domain(&row.name)).indented(2 * row.depth).with_color(TextColor::Bold),
+            text_cell(display_domain(&row.name))
+                .indented(2 * row.depth)
+                .with_color(TextColor::Bold),
             text_cell(row.page.short()),
             text_cell(tree::storage_label(row)),
             number_cell(row.bytes.map(size).unwrap_or_default()),
@@ -45,7 +47,11 @@ pub(super) fn list(context: &mut CommandContext) -> Result<()> {
     context.print_paged(&text)
 }
 
-pub(super) fn follow(context: &mut CommandContext, page: &str, max_size: Option<u64>) -> Result<()> {
+pub(super) fn follow(
+    context: &mut CommandContext,
+    page: &str,
+    max_size: Option<u64>,
+) -> Result<()> {
     let trees = context.follow_tree(page, max_size)?.trees;
     if !context.daemon_runs()? {
         context.warn(

@@ -6,14 +6,14 @@ use crate::{
     api::grants::{AccessGrant, GrantHolder, MemberGrants},
     cli::{context::CommandContext, members, output, propose, seats},
     client::{
-        ClientError, ProposeOptions, QuestionKind, Result, grants::RevocationResult, seats::LeavingMember,
-        signing::KeyNames,
+        ClientError, ProposeOptions, QuestionKind, Result, grants::RevocationResult,
+        seats::LeavingMember, signing::KeyNames,
     },
     text::{
         display_domain,
         grants::{describe, describe_member_grant, right_label},
         plain_text::format_list_item,
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
     },
 };
 
@@ -65,7 +65,8 @@ impl MemberGrantJson {
 }
 
 pub(super) fn show(context: &mut CommandContext, club: &str, name: &str) -> Result<()> {
-    let MemberGrants { page, member, takes_part, grants } = context.list_member_grants(club, name)?;
+    let MemberGrants { page, member, takes_part, grants } =
+        context.list_member_grants(club, name)?;
     if context.json {
         return output::print_json(&MemberGrantsJson {
             page: page.name.to_string(),
@@ -85,7 +86,9 @@ pub(super) fn show(context: &mut CommandContext, club: &str, name: &str) -> Resu
         (false, false) => format!("{person} is not a member of {club}, and holds:\n"),
     };
     for grant in &grants.listed {
-        out += &format_list_item(&describe_member_grant(grant, &member.to_string()).line(known.reader()));
+        out += &format_list_item(
+            &describe_member_grant(grant, &member.to_string()).line(known.reader()),
+        );
     }
     if grants.unlisted > 0 {
         out += &format_list_item(&format!("{} more", grants.unlisted));
@@ -102,7 +105,12 @@ pub(super) fn remove_members(
     options: &ProposeOptions,
 ) -> Result<()> {
     let keys = context.find_members_by_name(club, names)?;
-    if !seats::confirm_removal(context, club, LeavingMember::Several(&keys), options.key.as_deref())? {
+    if !seats::confirm_removal(
+        context,
+        club,
+        LeavingMember::Several(&keys),
+        options.key.as_deref(),
+    )? {
         return Ok(());
     }
 
@@ -125,7 +133,8 @@ pub(super) fn remove_member(
     mut ends_grants: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
-    if !seats::confirm_removal(context, club, LeavingMember::Member(name), options.key.as_deref())? {
+    if !seats::confirm_removal(context, club, LeavingMember::Member(name), options.key.as_deref())?
+    {
         return Ok(());
     }
 
@@ -185,7 +194,8 @@ pub(super) fn revoke_grants(
     let grants = holdings.revocable_grants();
     let is_meant = |grant: &AccessGrant, word: &String| {
         let word = word.trim_end_matches('.');
-        word.eq_ignore_ascii_case(&grant.selector()) || word.to_lowercase() == display_domain(grant.selector())
+        word.eq_ignore_ascii_case(&grant.selector())
+            || word.to_lowercase() == display_domain(grant.selector())
     };
     if let Some(word) = only.iter().find(|word| !grants.iter().any(|grant| is_meant(grant, word))) {
         return Err(ClientError::not_found(format!(
@@ -234,14 +244,24 @@ pub(in crate::cli) fn finish_removals(context: &mut CommandContext) {
     let ended = context.run_due_revocations().unwrap_or_default();
     if !ended.is_empty() {
         let known = context.load_key_names();
-        let lines: String = ended.iter().map(|ended| format_list_item(&describe_revoked_grant(ended, &known))).collect();
+        let lines: String = ended
+            .iter()
+            .map(|ended| format_list_item(&describe_revoked_grant(ended, &known)))
+            .collect();
         context.show_note(format!("a removal that you proposed is final:\n{}", lines.trim_end()));
     }
 }
 
-fn print_revoked_grants(context: &CommandContext, ended: &[RevocationResult], known: &KeyNames) -> Result<()> {
+fn print_revoked_grants(
+    context: &CommandContext,
+    ended: &[RevocationResult],
+    known: &KeyNames,
+) -> Result<()> {
     if !context.json {
-        let lines: String = ended.iter().map(|ended| format_list_item(&describe_revoked_grant(ended, known))).collect();
+        let lines: String = ended
+            .iter()
+            .map(|ended| format_list_item(&describe_revoked_grant(ended, known)))
+            .collect();
         return output::print(&lines);
     }
 

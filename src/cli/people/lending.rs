@@ -6,11 +6,11 @@ use crate::{
     api::{
         review::LentVote,
         sentence::ChangeReview,
-        vote_flow::{VoteDistribution, OutgoingLoan, LoanFault, LoanSummary},
+        vote_flow::{LoanFault, LoanSummary, OutgoingLoan, VoteDistribution},
     },
     cli::{
         context::CommandContext,
-        output::{self, TextColor, TerminalStyle},
+        output::{self, TerminalStyle, TextColor},
         table::{TextTable, number_cell, text_cell},
     },
     client::{Result, attendance::MemberListLength, signing::KeyNames, vote_flow::sole_key},
@@ -93,18 +93,26 @@ pub(super) fn show(context: &mut CommandContext, club: &str, key: Option<&str>) 
     let page = context.page_attendance(club, MemberListLength::Short)?;
     let carriers = context.fetch_vote_distribution(club)?;
     let keys = context.selected_or_own_keys(key)?;
-    let standing = context.fetch_loan_summaries(&keys)?.into_iter().find(|summary| summary.page_id == page.id);
+    let standing =
+        context.fetch_loan_summaries(&keys)?.into_iter().find(|summary| summary.page_id == page.id);
     let loans = standing.as_ref().map_or(&[][..], |standing| &standing.loans);
 
     let mut reviews = Vec::new();
     if !loans.is_empty() {
-        let voted = context.list_voted_proposals(loans.iter().map(|loan| loan.lender.raw()).collect())?;
+        let voted =
+            context.list_voted_proposals(loans.iter().map(|loan| loan.lender.raw()).collect())?;
         let of_page = voted.into_iter().filter(|voted| voted.page_id == page.id);
         reviews.extend(of_page.flat_map(|voted| ChangeReview::all(voted.changes)));
     }
     let lent_votes: Vec<(&ChangeReview, &LentVote)> = reviews
         .iter()
-        .flat_map(|review| review.votes.iter().flat_map(|votes| &votes.lent).map(move |lent_vote| (review, lent_vote)))
+        .flat_map(|review| {
+            review
+                .votes
+                .iter()
+                .flat_map(|votes| &votes.lent)
+                .map(move |lent_vote| (review, lent_vote))
+        })
         .collect();
 
     if context.json {
@@ -138,9 +146,15 @@ pub(super) fn show(context: &mut CommandContext, club: &str, key: Option<&str>) 
     let own = sole_key(&keys);
     let reader = ReaderContext { people: known.people(), own: own.as_deref() };
 
-    let mut out = format!("{}\n{}", carriers.summary(), render_vote_holders(&carriers, &known, context.style));
+    let mut out = format!(
+        "{}\n{}",
+        carriers.summary(),
+        render_vote_holders(&carriers, &known, context.style)
+    );
     for fault in &carriers.faults {
-        out += &context.style.paint(TextColor::Notice, &format_list_item(&fault.to_clause(known.people())));
+        out += &context
+            .style
+            .paint(TextColor::Notice, &format_list_item(&fault.to_clause(known.people())));
     }
     for summary in standing.iter().flat_map(LoanSummary::summaries) {
         out += &format!("\n{}\n", summary.line(reader));
@@ -156,7 +170,11 @@ pub(super) fn show(context: &mut CommandContext, club: &str, key: Option<&str>) 
     context.print_paged(&out)
 }
 
-fn render_vote_holders(carriers: &VoteDistribution, known: &KeyNames, style: TerminalStyle) -> String {
+fn render_vote_holders(
+    carriers: &VoteDistribution,
+    known: &KeyNames,
+    style: TerminalStyle,
+) -> String {
     let mut table = TextTable::new(["MEMBER", "CARRIES", "OWN", "LENDERS"]);
     for carrier in &carriers.strongest {
         table.add_row([
@@ -168,7 +186,12 @@ fn render_vote_holders(carriers: &VoteDistribution, known: &KeyNames, style: Ter
     }
 
     let mut rest = |label: String, share: u16| {
-        table.add_row([text_cell(label), number_cell(format_padded_percent(share)), text_cell(""), text_cell("")]);
+        table.add_row([
+            text_cell(label),
+            number_cell(format_padded_percent(share)),
+            text_cell(""),
+            text_cell(""),
+        ]);
     };
     if carriers.others > 0 {
         rest(format!("({})", format_count(carriers.others, "more member")), carriers.others_share);

@@ -16,12 +16,12 @@ use crate::{
     },
     cli::{
         context::CommandContext,
-        output::{TextColor, TerminalStyle, sanitize},
+        output::{TerminalStyle, TextColor, sanitize},
         sentences,
     },
     client::{
-        Batch, Petition, Proposal, ProposalState, Result, notices::ObjectedProposal, review::ReviewsById,
-        signing::KeyNames,
+        Batch, Petition, Proposal, ProposalState, Result, notices::ObjectedProposal,
+        review::ReviewsById, signing::KeyNames,
     },
     clock,
     limits::REVIEW_PARTS_MAX,
@@ -68,7 +68,9 @@ impl<'a> TerminalCardRenderer<'a> {
 
     /// The card of an operation outside a list. If a batch decides it, the card has the batch's id, and its review if that is loaded.
     pub(crate) fn render_operation(&self, operation: &Proposal) -> Option<String> {
-        let Some(batch) = operation.deciding_batch() else { return self.render_single_operation(operation) };
+        let Some(batch) = operation.deciding_batch() else {
+            return self.render_single_operation(operation);
+        };
         let review = self.reviews.get(batch).or(self.reviews.get(operation.id))?;
 
         let state = if operation.is_stranded {
@@ -80,10 +82,19 @@ impl<'a> TerminalCardRenderer<'a> {
     }
 
     fn render_single_operation(&self, operation: &Proposal) -> Option<String> {
-        Some(self.render_operation_with(operation, self.reviews.get(operation.id)?, &format_id_and_state(operation)))
+        Some(self.render_operation_with(
+            operation,
+            self.reviews.get(operation.id)?,
+            &format_id_and_state(operation),
+        ))
     }
 
-    fn render_operation_with(&self, operation: &Proposal, review: &ChangeReview, last_line: &str) -> String {
+    fn render_operation_with(
+        &self,
+        operation: &Proposal,
+        review: &ChangeReview,
+        last_line: &str,
+    ) -> String {
         let mut out = self.render_change(review);
         if let Some(warning) = describe_quorum_warning(operation, self.known) {
             out += &self.render_indented_lines(TextColor::Notice, &format!("Warning: {warning}"));
@@ -130,13 +141,23 @@ impl<'a> TerminalCardRenderer<'a> {
 
     fn render_petition(&self, petition: &Petition) -> Option<String> {
         let mut out = self.render_change(self.reviews.get(petition.id)?);
-        out += &sentences::render_notes(&request::build_request_notes(petition), "  ", self.known, self.style);
+        out += &sentences::render_notes(
+            &request::build_request_notes(petition),
+            "  ",
+            self.known,
+            self.style,
+        );
         if !petition.message.is_empty() {
             out += &self.render_request_message(&petition.author.to_string(), &petition.message);
         }
         let id = petition.id.short();
         let left = left(petition.expires_in.as_secs());
-        Some(out + &self.render_indented_lines(TextColor::Dim, &format!("{id} is a request, and expires in {left}")))
+        Some(
+            out + &self.render_indented_lines(
+                TextColor::Dim,
+                &format!("{id} is a request, and expires in {left}"),
+            ),
+        )
     }
 
     /// The sentence with its notes, the files of a site, and the votes.
@@ -148,14 +169,20 @@ impl<'a> TerminalCardRenderer<'a> {
     /// All that a card has below its first line: the changes, the notes, and the votes with their reasons.
     pub(crate) fn render_body(&self, review: &ChangeReview) -> String {
         let mut out = sentences::render_review_body(review, self.known, self.style);
-        for line in review.diffs.iter().flat_map(|diff| &diff.site).flat_map(diff::describe_site_files) {
-            let line = self.style.paint(diff_line_color(&line), &sanitize(line.to_string().trim_start()));
+        for line in
+            review.diffs.iter().flat_map(|diff| &diff.site).flat_map(diff::describe_site_files)
+        {
+            let line =
+                self.style.paint(diff_line_color(&line), &sanitize(line.to_string().trim_start()));
             out += &format!("  {line}\n");
         }
         let Some(votes) = &review.votes else { return out };
         out += &self.render_indented_lines(TextColor::Plain, &votes.line(self.known.reader()));
         for reason in votes.describe_reasons() {
-            out += &self.render_indented_lines(TextColor::Plain, &sentences::render_text(&reason, self.known));
+            out += &self.render_indented_lines(
+                TextColor::Plain,
+                &sentences::render_text(&reason, self.known),
+            );
         }
         out
     }
@@ -165,7 +192,8 @@ impl<'a> TerminalCardRenderer<'a> {
         let since = since(change.time.0, clock::now());
         let state = format!("{} is final since {since}", change.review.id.short());
         let known = &self.known.with_replaced_keys(&change.replaced_keys);
-        TerminalCardRenderer { known, ..*self }.render_change(&change.review) + &self.render_indented_lines(TextColor::Dim, &state)
+        TerminalCardRenderer { known, ..*self }.render_change(&change.review)
+            + &self.render_indented_lines(TextColor::Dim, &state)
     }
 
     /// The user's proposal that has failed or is held up, with the cause and the command that takes it further.
@@ -177,18 +205,25 @@ impl<'a> TerminalCardRenderer<'a> {
 
         let mut out = self.style.paint(TextColor::Notice, &format_list_item(&lines));
         out += &self.render_body(&own_proposal::build_review(own));
-        out + &self.render_indented_lines(TextColor::Notice, &own_proposal::suggest_remedy(own).unwrap_or_default())
+        out + &self.render_indented_lines(
+            TextColor::Notice,
+            &own_proposal::suggest_remedy(own).unwrap_or_default(),
+        )
     }
 
     /// The user's open proposal that a member has rejected.
-    pub(crate) fn render_objected_proposal(&self, ObjectedProposal { page, review, .. }: &ObjectedProposal) -> String {
+    pub(crate) fn render_objected_proposal(
+        &self,
+        ObjectedProposal { page, review, .. }: &ObjectedProposal,
+    ) -> String {
         let id = review.id.short();
         let withdraw = format!("djdns vote {} {id} --withdraw", quote_page_name(page));
         let last_line = format!(
             "{id} waits for votes. Correct it with a new change, or take it back: `{withdraw}`"
         );
 
-        let mut out = self.style.paint(TextColor::Notice, &format_list_item(own_proposal::OBJECTION_HEADING));
+        let mut out =
+            self.style.paint(TextColor::Notice, &format_list_item(own_proposal::OBJECTION_HEADING));
         out += &format!("  {}", self.render_change(review));
         out + &self.render_indented_lines(TextColor::Dim, &last_line)
     }
@@ -199,7 +234,11 @@ impl<'a> TerminalCardRenderer<'a> {
         let state =
             if is_accepted { "has its votes, and is not final yet" } else { "waits for votes" };
         let last_line = format!("{} {state}", review.id.short());
-        format!("- {}{}", self.render_change(review), self.render_indented_lines(TextColor::Dim, &last_line))
+        format!(
+            "- {}{}",
+            self.render_change(review),
+            self.render_indented_lines(TextColor::Dim, &last_line)
+        )
     }
 
     /// Lines below a card.
@@ -214,7 +253,10 @@ impl<'a> TerminalCardRenderer<'a> {
     }
 
     fn render_indented_lines(&self, paint: TextColor, text: &str) -> String {
-        sanitize(text).lines().map(|line| format!("  {}\n", self.style.paint(paint, line))).collect()
+        sanitize(text)
+            .lines()
+            .map(|line| format!("  {}\n", self.style.paint(paint, line)))
+            .collect()
     }
 }
 
@@ -223,7 +265,9 @@ pub(crate) fn format_id_and_state(operation: &Proposal) -> String {
     let id = operation.id.short();
     let state = standing::describe_proposal_state(operation.state, operation.expires_in);
     match operation.state {
-        ProposalState::Open if operation.is_stranded => format!("{id} {}", standing::WOULD_SPLIT_BATCH_LABEL),
+        ProposalState::Open if operation.is_stranded => {
+            format!("{id} {}", standing::WOULD_SPLIT_BATCH_LABEL)
+        }
         ProposalState::Faulty | ProposalState::Unknown => {
             format!("{id} {state}: {}", operation.cause)
         }
@@ -256,7 +300,12 @@ pub(crate) fn describe_finality_delay(machines: &PageMachines, known: &KeyNames)
     let why = match seal.blocked(known.reader()).or_else(|| seal.held_back(known.people())) {
         Some(advice) => Some(advice.to_string()),
         None if seal.awaited.is_empty() => None,
-        None => standing::describe_awaited_signatures(&machines.page, seal, clock::wall_clock_now(), known.reader()),
+        None => standing::describe_awaited_signatures(
+            &machines.page,
+            seal,
+            clock::wall_clock_now(),
+            known.reader(),
+        ),
     };
     why.map(|why| sanitize(&why))
 }

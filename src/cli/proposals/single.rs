@@ -99,8 +99,10 @@ fn render(
         (_, Some(ProposalList { batches, mut proposals, .. })) => {
             // The card of a batch has its changes.
             proposals.retain(|proposal| proposal.id == place.id);
-            let next_seal = cards::fetch_next_seal_status(context, &place.selector, &batches, &proposals)?;
-            let descriptions = ProposalDisplayData { known, reviews: vec![review].into(), next_seal };
+            let next_seal =
+                cards::fetch_next_seal_status(context, &place.selector, &batches, &proposals)?;
+            let descriptions =
+                ProposalDisplayData { known, reviews: vec![review].into(), next_seal };
             render_proposal_list(context, &place.selector, &batches, &proposals, &descriptions)
         }
         (_, None) => cards.render_change(&review) + &cards.footer(&standing::forgotten(place.id)),

@@ -12,7 +12,7 @@ use crate::{
     id::Id,
     limits::OPEN_OPERATIONS_MAX,
     text::shell_word::quote_page_name,
-    util::plural::{singular_or_plural, join_displayed, to_strings},
+    util::plural::{join_displayed, singular_or_plural, to_strings},
 };
 
 /// The JSON output. See [`ProposedBatch`].
@@ -48,7 +48,10 @@ fn batch_to_json(applied: &ProposedBatch) -> BatchJson<'_> {
 }
 
 /// Prints all differences, as the result of a dry run.
-pub(crate) fn show_differences(context: &mut CommandContext, applied: &ProposedBatch) -> Result<()> {
+pub(crate) fn show_differences(
+    context: &mut CommandContext,
+    applied: &ProposedBatch,
+) -> Result<()> {
     let fits = applied.changes.len() - applied.left_out;
     let mut text = String::new();
     for (n, change) in applied.changes.iter().enumerate() {
@@ -91,7 +94,11 @@ fn show_left_out(context: &CommandContext, applied: &ProposedBatch, dry_run: boo
 }
 
 /// Prints the ids to vote on, and notes about what was proposed.
-pub(crate) fn show(context: &mut CommandContext, applied: &ProposedBatch, dry_run: bool) -> Result<()> {
+pub(crate) fn show(
+    context: &mut CommandContext,
+    applied: &ProposedBatch,
+    dry_run: bool,
+) -> Result<()> {
     if !dry_run {
         show_left_out(context, applied, dry_run);
     }
@@ -121,9 +128,13 @@ pub(crate) fn show(context: &mut CommandContext, applied: &ProposedBatch, dry_ru
     output::print(&(to_strings(&applied.vote_on).join("\n") + "\n"))?;
     let count = applied.proposals.len();
     let page = applied.page.to_string();
-    if applied.has_voted && context.fetch_page_seal_status(&page).is_ok_and(|page| page.participants == 1) {
-        context
-            .show_note(format!("{count} {} taken effect", singular_or_plural(count, "change has", "changes have")));
+    if applied.has_voted
+        && context.fetch_page_seal_status(&page).is_ok_and(|page| page.participants == 1)
+    {
+        context.show_note(format!(
+            "{count} {} taken effect",
+            singular_or_plural(count, "change has", "changes have")
+        ));
         return Ok(());
     }
 

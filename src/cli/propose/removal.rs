@@ -9,7 +9,7 @@ use crate::{
     },
     page::name::Owner,
     text::shell_word::shell_quote,
-    util::plural::{singular_or_plural, format_count, to_strings},
+    util::plural::{format_count, singular_or_plural, to_strings},
 };
 
 pub(in crate::cli) fn run(
@@ -53,8 +53,13 @@ pub(in crate::cli) fn run(
 
 /// `None` if no name is below `name`.
 fn describe_names_below(context: &mut CommandContext, page: &str, name: &Owner) -> Option<String> {
-    let below = to_strings(&context.names_below(page, name).ok().filter(|below| !below.is_empty())?);
+    let below =
+        to_strings(&context.names_below(page, name).ok().filter(|below| !below.is_empty())?);
     let count = below.len();
     let first = format_first_names(below.iter().map(String::as_str));
-    Some(format!("{} {} below {name}: {first}", format_count(count, "name"), singular_or_plural(count, "is", "are")))
+    Some(format!(
+        "{} {} below {name}: {first}",
+        format_count(count, "name"),
+        singular_or_plural(count, "is", "are")
+    ))
 }

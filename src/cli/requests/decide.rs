@@ -15,7 +15,7 @@ use crate::{
         signing::KeyNames,
     },
     text::{request::format_mark_counts, shell_word::shell_quote},
-    util::plural::{singular_or_plural, format_count, to_strings},
+    util::plural::{format_count, singular_or_plural, to_strings},
 };
 
 /// The requests that are left out and listed with their cause (choice: a screen. `--json` has all).
@@ -57,8 +57,9 @@ impl BulkDecision {
         filter: &RequestFilter,
         matching: Vec<Petition>,
     ) -> Result<()> {
-        let (mut chosen, skipped): (Vec<_>, Vec<_>) =
-            matching.into_iter().partition(|request| filter.includes_in_decision(request, self.is_approval));
+        let (mut chosen, skipped): (Vec<_>, Vec<_>) = matching
+            .into_iter()
+            .partition(|request| filter.includes_in_decision(request, self.is_approval));
         chosen.truncate(self.limit);
         if !chosen.is_empty() && filter.ids.is_empty() && !self.yes {
             self.confirm(context, &chosen)?;
@@ -79,7 +80,10 @@ impl BulkDecision {
                 decided: to_strings(&result.decided),
                 skipped: to_strings(skipped.iter().map(|request| request.id)),
                 failed: failed
-                    .map(|(id, error)| FailedDecisionJson { id: id.to_string(), error: error.to_string() })
+                    .map(|(id, error)| FailedDecisionJson {
+                        id: id.to_string(),
+                        error: error.to_string(),
+                    })
                     .collect(),
             })?;
         } else {
@@ -125,7 +129,8 @@ impl BulkDecision {
         }
         let verb = if self.is_approval { "approved" } else { "refused" };
         if !result.decided.is_empty() {
-            context.show_note(format!("you {verb} {}", format_count(result.decided.len(), "request")));
+            context
+                .show_note(format!("you {verb} {}", format_count(result.decided.len(), "request")));
         } else if result.failed.is_empty() {
             context.show_note(format!("no request was {verb}"));
         }
@@ -143,7 +148,9 @@ impl BulkDecision {
             context.show_note(format!("The other members vote with `{vote}`"));
         }
         if !skipped.is_empty() {
-            let needs_ids = skipped.iter().any(|petition| petition.triage_mark() == Some(TriageMark::UnprovedSeal));
+            let needs_ids = skipped
+                .iter()
+                .any(|petition| petition.triage_mark() == Some(TriageMark::UnprovedSeal));
             context.show_note(format!(
                 "{} still {} ({})\nDecide such a request by its id{}",
                 format_count(skipped.len(), "request"),

@@ -11,9 +11,15 @@ use crate::{
 };
 
 /// Measures pages with these numbers of participants.
-pub(crate) fn run(participants: &[u32], seed: u64, seeds: u64, context: &mut CommandContext) -> Result<()> {
+pub(crate) fn run(
+    participants: &[u32],
+    seed: u64,
+    seeds: u64,
+    context: &mut CommandContext,
+) -> Result<()> {
     let settings = participants.iter().flat_map(|count| laptops::configs_to_compare(*count));
-    let reports: Vec<LaptopSimReport> = settings.map(|setting| laptops::run_seeds(setting, seed, seeds)).collect();
+    let reports: Vec<LaptopSimReport> =
+        settings.map(|setting| laptops::run_seeds(setting, seed, seeds)).collect();
     match context.json {
         true => output::print_json(&reports)?,
         false => context.print_paged(&build_table(&reports).render(context.style))?,
@@ -45,7 +51,8 @@ fn build_table(reports: &[LaptopSimReport]) -> TextTable {
         number_cell(days.map_or(format!("over {DAYS_MAX}"), |days| format!("{days:.1}")))
     };
     let mut table = TextTable::new(heads);
-    for LaptopSimReport { setting, seeds, forks, undecided, median_days, worst_days, .. } in reports {
+    for LaptopSimReport { setting, seeds, forks, undecided, median_days, worst_days, .. } in reports
+    {
         table.add_row([
             number_cell(setting.participants),
             text_cell(if setting.mailbox { "yes" } else { "no" }),

@@ -12,15 +12,22 @@ use crate::{
 
 /// Measures networks with these numbers of nodes.
 pub(crate) fn run(nodes: &[u32], seed: u64, context: &mut CommandContext) -> Result<()> {
-    let run = |nodes: &u32| scale::run_with_full_report(*nodes as usize, seed).map_err(ClientError::refused);
+    let run = |nodes: &u32| {
+        scale::run_with_full_report(*nodes as usize, seed).map_err(ClientError::refused)
+    };
     let full = nodes.iter().map(run).collect::<Result<Vec<FullReport>>>()?;
     if context.json {
         return output::print_json(&full);
     }
 
     let reports: Vec<Report> = full.iter().map(|full| full.report.clone()).collect();
-    let tables =
-        [build_propagation_table(&reports), build_idle_traffic_table(&reports), build_eclipse_table(&reports), build_sybil_table(&reports), build_node_load_table(&full)];
+    let tables = [
+        build_propagation_table(&reports),
+        build_idle_traffic_table(&reports),
+        build_eclipse_table(&reports),
+        build_sybil_table(&reports),
+        build_node_load_table(&full),
+    ];
     let tables = tables.map(|(title, table)| format!("{title}\n{}", table.render(context.style)));
     context.print_paged(&tables.join("\n"))
 }
@@ -81,7 +88,8 @@ fn build_idle_traffic_table(reports: &[Report]) -> (&'static str, TextTable) {
 }
 
 fn build_eclipse_table(reports: &[Report]) -> (&'static str, TextTable) {
-    let mut table = TextTable::new(["nodes", "attackers", "chosen peers", "honest", "change after s"]);
+    let mut table =
+        TextTable::new(["nodes", "attackers", "chosen peers", "honest", "change after s"]);
     for report in reports {
         let eclipse = &report.eclipse;
         table.add_row([

@@ -62,7 +62,13 @@ pub(crate) struct BackupHeader {
 impl BackupHeader {
     /// Describes a backup that begins now.
     pub(crate) fn new(made: u64, node: Option<String>, keys: bool) -> BackupHeader {
-        BackupHeader { format: FORMAT_VERSION, djdns: env!("CARGO_PKG_VERSION").to_owned(), made, node, keys }
+        BackupHeader {
+            format: FORMAT_VERSION,
+            djdns: env!("CARGO_PKG_VERSION").to_owned(),
+            made,
+            node,
+            keys,
+        }
     }
 }
 
@@ -105,10 +111,15 @@ impl<'a> ArchiveWriter<'a> {
     ///
     /// # Errors
     /// The system's.
-    pub(crate) fn new(out: &'a mut dyn Write, about: &BackupHeader) -> Result<ArchiveWriter<'a>, ArchiveWriteError> {
+    pub(crate) fn new(
+        out: &'a mut dyn Write,
+        about: &BackupHeader,
+    ) -> Result<ArchiveWriter<'a>, ArchiveWriteError> {
         let chunk = Zeroizing::new(vec![0; BACKUP_CHUNK_BYTES]);
-        let mut writer = ArchiveWriter { out, made: about.made, sum: ArchiveChecksum::default(), chunk };
-        let text = serde_json::to_vec(about).map_err(|error| ArchiveWriteError::Out(error.into()))?;
+        let mut writer =
+            ArchiveWriter { out, made: about.made, sum: ArchiveChecksum::default(), chunk };
+        let text =
+            serde_json::to_vec(about).map_err(|error| ArchiveWriteError::Out(error.into()))?;
         writer.add(HEADER_FILE, text.len() as u64, &mut &text[..], &mut |_| {})?;
         Ok(writer)
     }
@@ -150,7 +161,9 @@ impl<'a> ArchiveWriter<'a> {
         }
         let over = (size % TAR_BLOCK_BYTES as u64) as usize;
         let padding = [0; TAR_BLOCK_BYTES];
-        self.out.write_all(&padding[..(TAR_BLOCK_BYTES - over) % TAR_BLOCK_BYTES]).map_err(ArchiveWriteError::Out)?;
+        self.out
+            .write_all(&padding[..(TAR_BLOCK_BYTES - over) % TAR_BLOCK_BYTES])
+            .map_err(ArchiveWriteError::Out)?;
         let hash = hash.finish();
         self.sum.add_file(name, size, hash.as_bytes());
         Ok(hash)
@@ -232,7 +245,10 @@ impl ArchiveEntry<'_> {
     ///
     /// # Errors
     /// [`ArchiveReadError`], also if it has more than `bytes_max` bytes.
-    pub(crate) fn read_bytes(&mut self, bytes_max: usize) -> Result<Zeroizing<Vec<u8>>, ArchiveReadError> {
+    pub(crate) fn read_bytes(
+        &mut self,
+        bytes_max: usize,
+    ) -> Result<Zeroizing<Vec<u8>>, ArchiveReadError> {
         let damaged = || ArchiveReadError::Damaged(self.backup.to_owned());
         if self.size > bytes_max as u64 {
             return Err(damaged());
@@ -247,7 +263,10 @@ impl ArchiveEntry<'_> {
     }
 
     /// [`ArchiveEntry::read_bytes`] of a file that has to be text.
-    pub(crate) fn read_text(&mut self, bytes_max: usize) -> Result<Zeroizing<String>, ArchiveReadError> {
+    pub(crate) fn read_text(
+        &mut self,
+        bytes_max: usize,
+    ) -> Result<Zeroizing<String>, ArchiveReadError> {
         let bytes = self.read_bytes(bytes_max)?;
         let text = str::from_utf8(&bytes).map(|text| Zeroizing::new(text.to_owned()));
         text.map_err(|_| ArchiveReadError::Damaged(self.backup.to_owned()))
@@ -336,7 +355,8 @@ fn parse_header(backup: &str, text: &str) -> Result<BackupHeader, ArchiveReadErr
         djdns: String,
     }
     let damaged = |_| ArchiveReadError::Damaged(backup.to_owned());
-    let CommonHeaderFields { format, djdns: version } = serde_json::from_str(text).map_err(damaged)?;
+    let CommonHeaderFields { format, djdns: version } =
+        serde_json::from_str(text).map_err(damaged)?;
     match format {
         FORMAT_VERSION => serde_json::from_str(text).map_err(damaged),
         _ => Err(ArchiveReadError::Newer { file: backup.to_owned(), version }),
@@ -384,7 +404,12 @@ mod tests {
         let long = vec![7; BACKUP_CHUNK_BYTES + 1];
         let id = Id::hash(&[b"x"]);
         let deep = format!("data/pages/{id}/outbox/{id}");
-        let files = [("people", &b""[..]), (&deep, b"abc"), ("music/x", &long), ("y", &[1; TAR_BLOCK_BYTES])];
+        let files = [
+            ("people", &b""[..]),
+            (&deep, b"abc"),
+            ("music/x", &long),
+            ("y", &[1; TAR_BLOCK_BYTES]),
+        ];
         let expect: Vec<_> =
             files.iter().map(|(name, bytes)| ((*name).to_owned(), bytes.to_vec())).collect();
         assert_eq!(found(&written(&about(), &files)), Ok(expect));

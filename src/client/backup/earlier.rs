@@ -21,7 +21,9 @@ use crate::{
 };
 
 /// The name and the file of an identity key in a backup. `None` for other files, and for a damaged key.
-pub(crate) fn read_identity_key(member: &mut ArchiveEntry<'_>) -> Result<Option<(String, KeyFile)>> {
+pub(crate) fn read_identity_key(
+    member: &mut ArchiveEntry<'_>,
+) -> Result<Option<(String, KeyFile)>> {
     let name = member.name.strip_prefix(archive::KEYS_DIR);
     let name = name.and_then(|name| name.strip_suffix(archive::KEY_EXTENSION));
     let Some(name) = name.filter(|name| ring::check_name(name).is_ok()) else { return Ok(None) };

@@ -52,7 +52,8 @@ pub(super) fn verify_page_log(
                 _ => None,
             };
             // A change that is being written comes with the next backup. A log that was replaced meanwhile is complete.
-            let size = if is_log_replaced(store, page, log) { size } else { size.min(verified.bytes) };
+            let size =
+                if is_log_replaced(store, page, log) { size } else { size.min(verified.bytes) };
             (size, damage.map(|damage| format!("the page {page} {damage}")))
         }
     }

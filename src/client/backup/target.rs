@@ -69,8 +69,11 @@ impl BackupDestination {
         }
 
         // A symbolic link stays, and the file that it leads to is replaced.
-        let real =
-            if replaces { pending_file::follow_symlinks(path).map_err(failed)? } else { path.to_owned() };
+        let real = if replaces {
+            pending_file::follow_symlinks(path).map_err(failed)?
+        } else {
+            path.to_owned()
+        };
         let file = PendingFile::begin(&real, permissions::create_personal).map_err(failed)?;
         if file.has_other_writer() {
             return Err(ClientError::refused(format!(
@@ -103,7 +106,10 @@ impl BackupDestination {
     ///
     /// # Errors
     /// The system's, or that all other paths are taken.
-    pub(crate) fn finish_keeping_earlier(mut self, may_replace: &dyn Fn(&Path) -> bool) -> Result<Option<PathBuf>> {
+    pub(crate) fn finish_keeping_earlier(
+        mut self,
+        may_replace: &dyn Fn(&Path) -> bool,
+    ) -> Result<Option<PathBuf>> {
         if !self.replaces || !self.path.is_file() {
             return self.finish().map(|()| None);
         }

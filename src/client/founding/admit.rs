@@ -127,7 +127,9 @@ impl Client {
     pub fn applicants_and_returning(&mut self, page: &str) -> Result<Vec<Applicant>> {
         let additions = self.open_admissions(page)?.additions;
         let mut petitions = self.petitions(page, true)?.petitions;
-        petitions.retain(|petition| petition.joins_as.is_some() && petition.origin != PetitionOrigin::Sent);
+        petitions.retain(|petition| {
+            petition.joins_as.is_some() && petition.origin != PetitionOrigin::Sent
+        });
         if petitions.is_empty() {
             return Ok(Vec::new());
         }
@@ -175,7 +177,8 @@ impl Client {
                     (None, _) => continue,
                 };
             let name = petition.joins_as.unwrap_or_default();
-            let has_taken_name = lost_key.is_none() && taken_names.contains(&fold_lookalikes(&name));
+            let has_taken_name =
+                lost_key.is_none() && taken_names.contains(&fold_lookalikes(&name));
             applicants.push(Applicant { name, key, request, lost_key, has_taken_name });
         }
         Ok(applicants)
@@ -253,7 +256,13 @@ impl Client {
         let is_founder = admissions::find_founder(&report)
             .is_some_and(|(founder, _)| field::parse_key(founder).ok() == Some(key.public()));
         let new = applicants.iter().filter(|applicant| applicant.lost_key.is_none()).count();
-        check_admission_allowed(report.summary.name.clone(), before, is_founder, new, options.done)?;
+        check_admission_allowed(
+            report.summary.name.clone(),
+            before,
+            is_founder,
+            new,
+            options.done,
+        )?;
         if options.done
             && applicants.is_empty()
             && before
@@ -358,7 +367,8 @@ impl Client {
     /// Refuses to take up a request to join for a friend while the page is being founded. Only the founder's vote counts then.
     pub(crate) fn check_may_admit(&mut self, page: &str, key: &PublicKey) -> Result<()> {
         let report = self.page_report(page)?;
-        if admissions::find_founder(&report).is_some_and(|(founder, _)| founder != key.to_string()) {
+        if admissions::find_founder(&report).is_some_and(|(founder, _)| founder != key.to_string())
+        {
             return Err(ActionError::NotFounder { page: report.summary.name }.into());
         }
         Ok(())
@@ -407,7 +417,8 @@ impl Client {
             self.warn_of_few_friends(friends - places);
         }
         signing::build_and_submit(self, &mut |client| {
-            let draft = signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 2)?;
+            let draft =
+                signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 2)?;
             let handover = RosterChange::SetPower(Power { key: key.public().raw(), power: 1 });
             let open_operations_max = signing::page_parameter(&draft, "open_operations_max");
             // After an expired or superseded handover, the parameters are already in place.
@@ -494,7 +505,8 @@ mod tests {
     fn a_founder_admits_no_more_than_the_places() {
         let open = FoundingState::Open { places: 2 };
         let refusal = |state, is_founder, count, done| {
-            let error = check_admission_allowed("club".into(), state, is_founder, count, done).err();
+            let error =
+                check_admission_allowed("club".into(), state, is_founder, count, done).err();
             error.map(|error| error.to_string()).unwrap_or_default()
         };
         assert_eq!(refusal(open, true, 2, false), "");

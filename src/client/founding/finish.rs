@@ -48,7 +48,8 @@ impl Client {
         let mut result = FinishedAdmissions::default();
 
         for (admission, is_due) in self.list_finishable_admissions() {
-            let stored = Keyring::open(self).and_then(|ring| ring.find_by_public_key(&admission.key));
+            let stored =
+                Keyring::open(self).and_then(|ring| ring.find_by_public_key(&admission.key));
             let Ok(Some(stored)) = stored else { continue };
 
             let secret = stored.file.secret().filter(|_| is_due);
@@ -77,8 +78,11 @@ impl Client {
             return Vec::new();
         }
 
-        let mut synced: BTreeSet<Id> =
-            found.iter().filter(|admission| admission.is_from_here).map(|admission| admission.page).collect_tree();
+        let mut synced: BTreeSet<Id> = found
+            .iter()
+            .filter(|admission| admission.is_from_here)
+            .map(|admission| admission.page)
+            .collect_tree();
         synced.retain(|page| self.wait_for_sync(*page));
 
         // The sync may have brought the presence of another machine.
@@ -125,7 +129,10 @@ impl Client {
         }
 
         for name in finished {
-            self.show_note(format!("this machine now makes changes of {} final for you", display_domain(&name)));
+            self.show_note(format!(
+                "this machine now makes changes of {} final for you",
+                display_domain(&name)
+            ));
         }
     }
 

@@ -71,7 +71,11 @@ impl Client {
         page: Id,
         request: &JoinRequest,
     ) -> Result<PresenceUpdate> {
-        let key = participant::unlock_participant_key(self, &page.to_string(), Some(&request.key.to_string()))?;
+        let key = participant::unlock_participant_key(
+            self,
+            &page.to_string(),
+            Some(&request.key.to_string()),
+        )?;
         self.finish_admission(page, &key, None)
     }
 
@@ -125,8 +129,13 @@ impl Client {
 
     /// After a friend has named a node, approves that the founder's power falls to 1, if the founder has proposed it. That
     /// change needs a second vote, and can only raise the friend's share.
-    pub(crate) fn approve_founder_handover(&mut self, page: &PageReport, key: &SecretKey) -> Result<()> {
-        if admissions::find_founder(page).is_none_or(|(founder, _)| founder == key.public().to_string())
+    pub(crate) fn approve_founder_handover(
+        &mut self,
+        page: &PageReport,
+        key: &SecretKey,
+    ) -> Result<()> {
+        if admissions::find_founder(page)
+            .is_none_or(|(founder, _)| founder == key.public().to_string())
         {
             return Ok(());
         }

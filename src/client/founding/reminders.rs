@@ -108,7 +108,13 @@ impl Client {
         let mut unfinished = Vec::new();
         let mut ended = Vec::new();
         for row in rows {
-            match signing::fetch_draft_unchecked(self, &row.page.to_string(), &row.key, Vec::new(), 0) {
+            match signing::fetch_draft_unchecked(
+                self,
+                &row.page.to_string(),
+                &row.key,
+                Vec::new(),
+                0,
+            ) {
                 Ok(draft)
                     if draft.takes_part && draft.presence.as_ref().is_some_and(has_chosen_node) =>
                 {
@@ -122,7 +128,9 @@ impl Client {
                         is_from_here: row.node.is_some() && row.node == draft.node,
                     });
                 }
-                _ if clock::now() > row.requested.saturating_add(REMINDER_LIFETIME_SECS) => ended.push(row),
+                _ if clock::now() > row.requested.saturating_add(REMINDER_LIFETIME_SECS) => {
+                    ended.push(row)
+                }
                 _ => {}
             }
         }

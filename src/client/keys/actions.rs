@@ -67,8 +67,11 @@ impl Client {
     /// If there is no such key, or there are several keys and no name is given.
     pub fn key(&self, name: Option<&str>) -> Result<Identity> {
         let ring = Keyring::open(self)?;
-        name.map_or_else(|| ring.sole_key("Give the name of the key to show"), |name| ring.get(name))
-            .map(Identity::from_stored_key)
+        name.map_or_else(
+            || ring.sole_key("Give the name of the key to show"),
+            |name| ring.get(name),
+        )
+        .map(Identity::from_stored_key)
     }
 
     /// Creates an identity key. With a passphrase, its file is encrypted.
@@ -79,7 +82,11 @@ impl Client {
         self.new_key_with_passphrase(name, &mut || Ok(passphrase.take()))
     }
 
-    pub(crate) fn new_key_with_passphrase(&self, name: &str, passphrase: PassphraseProvider) -> Result<Identity> {
+    pub(crate) fn new_key_with_passphrase(
+        &self,
+        name: &str,
+        passphrase: PassphraseProvider,
+    ) -> Result<Identity> {
         let ring = Keyring::open(self)?;
         ring::check_name(name)?;
         let key = KeyFile::plain(&SecretKey::from_seed(&random::bytes()));
@@ -98,7 +105,9 @@ impl Client {
         input: &mut dyn Read,
         mut passphrase: Option<Passphrase>,
     ) -> Result<Identity> {
-        self.import_key_with_passphrase(name, Path::new("the input"), input, &mut || Ok(passphrase.take()))
+        self.import_key_with_passphrase(name, Path::new("the input"), input, &mut || {
+            Ok(passphrase.take())
+        })
     }
 
     /// As [`Client::import_key`]. `source` names the input in errors.
@@ -111,7 +120,8 @@ impl Client {
     ) -> Result<Identity> {
         let ring = Keyring::open(self)?;
         ring::check_name(name)?;
-        let text = file::read_text(input).map_err(|e| ClientError::from_file_error("read", source, &e))?;
+        let text =
+            file::read_text(input).map_err(|e| ClientError::from_file_error("read", source, &e))?;
         let key = KeyFile::parse_lenient(&text)
             .map_err(|refusal| ClientError::refused(format!("{}: {refusal}", source.display())))?;
         self.save_key(&ring, name, key, passphrase)
@@ -158,7 +168,8 @@ impl Client {
     /// As [`Client::export_key`], and if the file exists or cannot be written.
     pub fn export_key_to(&self, name: &str, path: &Path) -> Result<()> {
         let text = self.export_key(name)?;
-        ring::write_secret(path, &text).map_err(|e| ClientError::from_file_error("written", path, &e))
+        ring::write_secret(path, &text)
+            .map_err(|e| ClientError::from_file_error("written", path, &e))
     }
 
     /// Returns the names that the user has given to other people's keys.
@@ -185,7 +196,9 @@ impl Client {
             )));
         }
         people.set_name(key, name)?;
-        copies::update_recovery_state(self, |state| state.admitted.retain(|(friend, _)| *friend != key));
+        copies::update_recovery_state(self, |state| {
+            state.admitted.retain(|(friend, _)| *friend != key)
+        });
         Ok(key)
     }
 

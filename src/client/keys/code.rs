@@ -77,7 +77,8 @@ impl Client {
     pub fn recovery_code(&self, name: Option<&str>) -> Result<RecoveryCode> {
         let ring = Keyring::open(self)?;
         let retired = self.retired_keys().keys.pop();
-        let in_use = retired.filter(|key| ring.find_by_public_key(&key.old).is_ok_and(|old| old.is_some()));
+        let in_use =
+            retired.filter(|key| ring.find_by_public_key(&key.old).is_ok_and(|old| old.is_some()));
         let new = copies::read_recovery_state(self).replacements.pop().map(|row| row.new);
         let new = new.or(in_use.map(|key| key.new)).map(|key| key.to_string());
         let chosen = name.map(str::to_owned).or(new).or_else(|| self.sole_member_key_name());
@@ -103,7 +104,9 @@ impl Client {
         }
 
         let mut client = self.new_sharing_connection();
-        keys.retain(|key| client.list_clubs_of_key(&key.file.public()).is_ok_and(|clubs| !clubs.is_empty()));
+        keys.retain(|key| {
+            client.list_clubs_of_key(&key.file.public()).is_ok_and(|clubs| !clubs.is_empty())
+        });
         keys.pop().filter(|_| keys.is_empty()).map(|key| key.name)
     }
 }
@@ -145,7 +148,11 @@ pub(crate) fn parse_recovery_code(text: &str) -> Result<SecretKey, RecoveryCodeE
     }
 
     let length = words.iter().map(|word| word.len()).sum();
-    let error = if runs.is_empty() { RecoveryCodeError::Length(length) } else { RecoveryCodeError::Checksum };
+    let error = if runs.is_empty() {
+        RecoveryCodeError::Length(length)
+    } else {
+        RecoveryCodeError::Checksum
+    };
     Err(find_wrong_length_group(&words).unwrap_or(error))
 }
 

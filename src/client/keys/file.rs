@@ -156,8 +156,9 @@ impl KeyFile {
     /// # Errors
     /// As [`KeyFile::parse`].
     pub(crate) fn parse_lenient(text: &str) -> Result<KeyFile, KeyFileError> {
-        KeyFile::parse(text)
-            .or_else(|refusal| restore_line_breaks(text).map_or(Err(refusal), |text| KeyFile::parse(&text)))
+        KeyFile::parse(text).or_else(|refusal| {
+            restore_line_breaks(text).map_or(Err(refusal), |text| KeyFile::parse(&text))
+        })
     }
 
     /// The file's text.
@@ -291,7 +292,8 @@ fn restore_line_breaks(text: &str) -> Option<Zeroizing<String>> {
     let (nonce, rest) = rest.split_at_checked(chars(24))?;
     // The seed, and the tag of Poly1305.
     // Without the passphrase nothing shows that a cut-off code was completed by the words after it.
-    let sealed = rest.get(..chars(32 + 16)).filter(|sealed| pasted::ends_at_word_boundary(text, sealed))?;
+    let sealed =
+        rest.get(..chars(32 + 16)).filter(|sealed| pasted::ends_at_word_boundary(text, sealed))?;
     Some(Zeroizing::new(format!("{head}{kdf}\nxchacha20poly1305 nonce={nonce} {sealed}")))
 }
 
@@ -369,9 +371,16 @@ mod tests {
         let salt = vec![2; 16];
         let nonce = [3; 24];
         let sealed = vec![4; 48];
-        let encrypted =
-            EncryptedSecret { memory_kib: MEMORY_KIB, passes: ARGON2_PASSES, lanes: ARGON2_LANES, salt, nonce, sealed };
-        for key in [KeyFile { secret: StoredSecret::Encrypted(encrypted), ..plain.clone() }, plain] {
+        let encrypted = EncryptedSecret {
+            memory_kib: MEMORY_KIB,
+            passes: ARGON2_PASSES,
+            lanes: ARGON2_LANES,
+            salt,
+            nonce,
+            sealed,
+        };
+        for key in [KeyFile { secret: StoredSecret::Encrypted(encrypted), ..plain.clone() }, plain]
+        {
             let text = key.to_text();
             for form in pasted::tests::forms(&text) {
                 let found = KeyFile::parse_lenient(&format!("My key:\n\n{form}\nAnn")).unwrap();
@@ -379,7 +388,8 @@ mod tests {
             }
             for (cut, greeting) in [(4, ""), (5, "\n\nBest wishes"), (7, "\nBest wishes")] {
                 assert!(
-                    KeyFile::parse_lenient(&format!("{}{greeting}", &text[..text.len() - cut])).is_err()
+                    KeyFile::parse_lenient(&format!("{}{greeting}", &text[..text.len() - cut]))
+                        .is_err()
                 );
             }
         }

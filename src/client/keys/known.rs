@@ -101,8 +101,11 @@ impl KnownKeys {
 
     /// The keys that should be here, and that no file has.
     pub(crate) fn missing(&self) -> Vec<MissingKey> {
-        let may_be_unreadable = |row: &KnownKeyRow| self.has_file_in_state(&row.name, KeyFileState::Unreadable);
-        let is_lost = |row: &&KnownKeyRow| !row.is_gone && !self.has_file_for(&row.key) && !may_be_unreadable(row);
+        let may_be_unreadable =
+            |row: &KnownKeyRow| self.has_file_in_state(&row.name, KeyFileState::Unreadable);
+        let is_lost = |row: &&KnownKeyRow| {
+            !row.is_gone && !self.has_file_for(&row.key) && !may_be_unreadable(row)
+        };
         let lost = self.rows.iter().filter(is_lost);
         lost.map(|row| MissingKey { name: row.name.clone(), key: row.key }).collect()
     }
@@ -152,10 +155,12 @@ impl KnownKeys {
     fn read(dir: &Path) -> (KnownKeys, Vec<KnownKeyRow>) {
         let bytes = UserFile::KnownKeys.read(dir);
         let text = String::from_utf8_lossy(&bytes);
-        let stored: Vec<KnownKeyRow> = text.lines().filter_map(KnownKeyRow::parse).take(ROWS_MAX).collect();
+        let stored: Vec<KnownKeyRow> =
+            text.lines().filter_map(KnownKeyRow::parse).take(ROWS_MAX).collect();
 
         let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-        let mut files: Vec<_> = entries.filter_map(|entry| examine_key_file(&entry.path())).collect();
+        let mut files: Vec<_> =
+            entries.filter_map(|entry| examine_key_file(&entry.path())).collect();
         files.sort_by(|file, other| file.0.cmp(&other.0));
 
         (KnownKeys::with_files(stored.clone(), files), stored)
@@ -202,9 +207,10 @@ fn examine_key_file(path: &Path) -> Option<(String, KeyFileState)> {
 /// Ignores the permissions, because a key that others can read is not lost. `None` if the file is gone.
 fn read_key_file_state(path: &Path) -> Option<KeyFileState> {
     match File::open(path).and_then(|mut opened| file::read_text(&mut opened)) {
-        Ok(text) => {
-            Some(KeyFile::parse(&text).map_or(KeyFileState::Damaged, |key| KeyFileState::Key(key.public())))
-        }
+        Ok(text) => Some(
+            KeyFile::parse(&text)
+                .map_or(KeyFileState::Damaged, |key| KeyFileState::Key(key.public())),
+        ),
         Err(error) if error.kind() == ErrorKind::NotFound => None,
         Err(error) if error.kind() == ErrorKind::InvalidData => Some(KeyFileState::Damaged),
         Err(_) => Some(KeyFileState::Unreadable),
@@ -222,7 +228,8 @@ mod tests {
 
     /// The list of a machine that had the key `ann`, and now has these files.
     fn after(files: &[(&str, KeyFileState)]) -> KnownKeys {
-        let before = KnownKeys::with_files(Vec::new(), vec![("ann".into(), KeyFileState::Key(key(1)))]);
+        let before =
+            KnownKeys::with_files(Vec::new(), vec![("ann".into(), KeyFileState::Key(key(1)))]);
         let files = files.iter().map(|(name, found)| ((*name).to_owned(), *found));
         KnownKeys::with_files(before.rows, files.collect())
     }
@@ -242,7 +249,8 @@ mod tests {
 
         let replaced = after(&[("ann", KeyFileState::Replaced(key(1)))]);
         assert!(KnownKeys::with_files(replaced.rows, Vec::new()).is_replaced_or_abandoned(&key(1)));
-        let imported = after(&[("ann", KeyFileState::Key(key(1))), ("ann", KeyFileState::Replaced(key(1)))]);
+        let imported =
+            after(&[("ann", KeyFileState::Key(key(1))), ("ann", KeyFileState::Replaced(key(1)))]);
         assert!(!imported.is_replaced_or_abandoned(&key(1)));
     }
 

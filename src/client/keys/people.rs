@@ -30,7 +30,8 @@ impl AddressBook {
     }
 
     fn read_from(dir: PathBuf) -> Result<AddressBook> {
-        let failed = |error| ClientError::from_file_error("read", &UserFile::People.path(&dir), &error);
+        let failed =
+            |error| ClientError::from_file_error("read", &UserFile::People.path(&dir), &error);
         let bytes = UserFile::People.try_read(&dir).map_err(failed)?.unwrap_or_default();
         let text = text_file::read(&bytes).map_err(|error| failed(io::Error::other(error)))?;
         Ok(AddressBook { dir, rows: parse_rows(&text) })

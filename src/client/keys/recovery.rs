@@ -24,7 +24,9 @@ pub(crate) fn mark_restored(client: &mut Client, data_dir: &Path) -> Result<()> 
         return Ok(());
     }
     let path = data_dir.join(RESTORED_MARKER_FILE);
-    File::create(&path).map(drop).map_err(|error| ClientError::from_file_error("written", &path, &error))
+    File::create(&path)
+        .map(drop)
+        .map_err(|error| ClientError::from_file_error("written", &path, &error))
 }
 
 /// Whether the pages of the client's data directory came from a backup.
@@ -44,7 +46,10 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
     kept.take(PAGES_MAX).any(|page| {
         let Ok(report) = client.call(calls::page(&page.page_id)) else { return false };
         let Ok(seats) = client.seat_overview(&page.page_id) else { return false };
-        let mut hosted = report.roster.iter().filter(|participant| is_hosted_without_key(participant, &node, own));
+        let mut hosted = report
+            .roster
+            .iter()
+            .filter(|participant| is_hosted_without_key(participant, &node, own));
         hosted.any(|participant| !seats.is_lender(participant))
     })
 }
@@ -56,8 +61,10 @@ fn list_non_demo_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
 }
 
 fn is_hosted_without_key(participant: &Participant, node: &str, own: &[PublicKey]) -> bool {
-    let is_hosted =
-        [&participant.node, &participant.voting_node].into_iter().flatten().any(|candidate| candidate == node);
+    let is_hosted = [&participant.node, &participant.voting_node]
+        .into_iter()
+        .flatten()
+        .any(|candidate| candidate == node);
     // Demonstration keys need no file.
     let demo = demo::participants().map(|(_, key)| key);
     is_hosted && own.iter().copied().chain(demo).all(|key| key.to_string() != participant.key)

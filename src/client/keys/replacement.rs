@@ -6,7 +6,7 @@ use super::{
     people::AddressBook,
     retired::{
         RetiredKey,
-        actions::{OldAndNewKey, KeyProposal, RetirementProgress},
+        actions::{KeyProposal, OldAndNewKey, RetirementProgress},
         review::TheftAnswers,
     },
     ring::{Keyring, StoredKey},
@@ -119,7 +119,8 @@ impl Client {
         let mut progress = RetirementProgress::default();
         self.retire_key(&mut retired, &review, &pair, &mut progress)?;
 
-        let replaced = ReplacedKey { new: Identity::from_stored_key(new), proposals: progress.proposals };
+        let replaced =
+            ReplacedKey { new: Identity::from_stored_key(new), proposals: progress.proposals };
         progress.failure.map_or(Ok(replaced), Err)
     }
 
@@ -203,7 +204,9 @@ impl Client {
             if self.list_clubs_of_key(&row.old)?.is_empty() {
                 self.activate_new_key(&row.old, &new)?;
             }
-            copies::update_recovery_state(self, |state| state.replacements.retain(|other| *other != row));
+            copies::update_recovery_state(self, |state| {
+                state.replacements.retain(|other| *other != row)
+            });
             finished.push(draft.name);
         }
         Ok(finished)
@@ -250,7 +253,8 @@ impl Client {
         };
         for page in self.list_clubs_of_key(new)? {
             let page = page.to_string();
-            let presence = signing::fetch_draft_unchecked(self, &page, new, Vec::new(), 0)?.presence;
+            let presence =
+                signing::fetch_draft_unchecked(self, &page, new, Vec::new(), 0)?.presence;
             let joined_by = presence.map(|own| own.joined_by).unwrap_or_default();
             for change in self.call(calls::changes(&page, joined_by))? {
                 if matches!(change.content, ChangeContent::Operations(all) if all.listed.iter().any(replaces))
@@ -268,7 +272,8 @@ impl Client {
         for page in lookup::list_current_pages(self)? {
             if !page.demonstration
                 && page.kept.is_some_and(Kept::is_users_choice)
-                && signing::fetch_draft_unchecked(self, &page.page_id, key, Vec::new(), 0)?.takes_part
+                && signing::fetch_draft_unchecked(self, &page.page_id, key, Vec::new(), 0)?
+                    .takes_part
             {
                 clubs.push(field::parse_id(&page.page_id)?);
             }

@@ -217,9 +217,9 @@ impl Client {
     /// This machine's node key. Unlike its beacon, a draft has it also while the machine has no address.
     fn own_node_key(&mut self, author: &PublicKey) -> Option<PublicKey> {
         let pages = lookup::list_all_pages(self).ok()?;
-        let mut drafts = pages
-            .iter()
-            .filter_map(|page| signing::fetch_draft_unchecked(self, &page.page_id, author, Vec::new(), 0).ok());
+        let mut drafts = pages.iter().filter_map(|page| {
+            signing::fetch_draft_unchecked(self, &page.page_id, author, Vec::new(), 0).ok()
+        });
         PublicKey::admit(drafts.next()?.node?).ok()
     }
 
@@ -242,7 +242,8 @@ impl Client {
             return;
         }
 
-        let (mut saved, _) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
+        let (mut saved, _) =
+            Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         saved.retain(|key| names.contains(&key.name));
 
         let stored = self.update_retired_keys(|all| {

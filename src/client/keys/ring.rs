@@ -94,7 +94,8 @@ impl Keyring {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             listed => listed.and_then(Iterator::collect::<io::Result<Vec<_>>>),
         };
-        let files = listed.map_err(|error| ClientError::from_file_error("read", &self.dir, &error))?;
+        let files =
+            listed.map_err(|error| ClientError::from_file_error("read", &self.dir, &error))?;
         let name = |file: &fs::DirEntry| {
             let path = file.path();
             let name = path.file_stem()?.to_str()?.to_owned();
@@ -135,7 +136,8 @@ impl Keyring {
     pub(crate) fn missing_key_error(&self, name: Option<&str>) -> ClientError {
         let own: Vec<PublicKey> =
             self.load_all().unwrap_or_default().0.iter().map(|key| key.file.public()).collect();
-        let is_elsewhere = recovery::is_key_elsewhere(&mut self.client.new_sharing_connection(), &own);
+        let is_elsewhere =
+            recovery::is_key_elsewhere(&mut self.client.new_sharing_connection(), &own);
         ClientError::NoKey { name: name.map(str::to_owned), is_elsewhere }
     }
 
@@ -219,7 +221,8 @@ impl Keyring {
     pub(crate) fn add_archived_key(&self, name: &str, file: &KeyFile) -> Result<()> {
         check_name(name)?;
         let public = file.public();
-        if self.find_archived_key(&public).is_some() || self.find_by_public_key(&public)?.is_some() {
+        if self.find_archived_key(&public).is_some() || self.find_by_public_key(&public)?.is_some()
+        {
             return Ok(());
         }
 
@@ -328,7 +331,8 @@ fn read_secret(path: &Path) -> Result<Option<Zeroizing<String>>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         opened => opened.map_err(|error| ClientError::from_file_error("read", path, &error))?,
     };
-    let meta = file.metadata().map_err(|error| ClientError::from_file_error("read", path, &error))?;
+    let meta =
+        file.metadata().map_err(|error| ClientError::from_file_error("read", path, &error))?;
     if !permissions::is_private(path) && permissions::has_modes(path) {
         return Err(ClientError::refused(format!(
             "other users can read the key file {}{}\n\
@@ -435,7 +439,10 @@ mod tests {
             let [said] = &said[..] else { panic!("{said:?}") };
             assert!(said.contains(&format!("{} is damaged", path.display())), "{said}");
             assert_eq!(ring.find_by_public_key(&key(1).public()).unwrap().unwrap().name, "alice");
-            assert!(ring.find_by_public_key(&key(2).public()).is_err(), "it may be in the damaged file");
+            assert!(
+                ring.find_by_public_key(&key(2).public()).is_err(),
+                "it may be in the damaged file"
+            );
         }
     }
 

@@ -17,9 +17,11 @@ use crate::{
     governance::{
         operation::SetEntry,
         owners::{
-            OwnerRegistry, AuthorRelation,
+            AuthorRelation, OwnerRegistry,
             plan::VerifiedRequest,
-            rule::{self, AutoApprovalLog, AutoApprovalDecision, ManualReviewReason, AutoApprovalRule},
+            rule::{
+                self, AutoApprovalDecision, AutoApprovalLog, AutoApprovalRule, ManualReviewReason,
+            },
         },
         petition::{Petition, edit::Edit, request},
         statement::Statement,
@@ -97,7 +99,11 @@ impl AutoApprover {
     }
 
     /// Approves what is due. Without `takes_turns`, it does not wait for another moderator to propose.
-    pub(crate) fn approve_due_requests(&mut self, client: &mut Client, takes_turns: bool) -> Result<Duration> {
+    pub(crate) fn approve_due_requests(
+        &mut self,
+        client: &mut Client,
+        takes_turns: bool,
+    ) -> Result<Duration> {
         if let Some(successor) = client.call(carry_over::neighbors(self.page))?.successor {
             self.page = successor.id;
             self.name = successor.name;
@@ -125,7 +131,9 @@ impl AutoApprover {
         let _lock = match DataDirLock::acquire(&file, WATCHER_LOCK_HOLDER) {
             Ok(lock) => lock,
             Err(LockError::Held(_)) => return Ok(Duration::ZERO),
-            Err(LockError::Io(error)) => return Err(ClientError::from_file_error("written", &file, &error)),
+            Err(LockError::Io(error)) => {
+                return Err(ClientError::from_file_error("written", &file, &error));
+            }
         };
         let stored = client.read_user_file(UserFile::Approvals);
         let mut approvals = AutoApprovalLog::parse(&String::from_utf8_lossy(&stored));
@@ -156,7 +164,9 @@ impl AutoApprover {
                     }
                 }
                 AutoApprovalDecision::Wait => {}
-                AutoApprovalDecision::Person(reason) => self.defer_to_moderator(client, request.id, reason),
+                AutoApprovalDecision::Person(reason) => {
+                    self.defer_to_moderator(client, request.id, reason)
+                }
             }
         }
         if !due.is_empty() {
@@ -182,8 +192,8 @@ impl AutoApprover {
     fn defer_to_moderator(&mut self, client: &Client, request: Id, reason: ManualReviewReason) {
         self.handled.remove(&request);
         // A request that was just applied is outdated, until the node has noticed.
-        let may_be_applied =
-            reason == ManualReviewReason::Standing(AuthorRelation::Outdated) && self.fit_since.contains_key(&request);
+        let may_be_applied = reason == ManualReviewReason::Standing(AuthorRelation::Outdated)
+            && self.fit_since.contains_key(&request);
         if !may_be_applied
             && self.reported.insert(request, reason.clone()).as_ref() != Some(&reason)
         {
@@ -205,14 +215,19 @@ impl AutoApprover {
         from_petition::withdraw_outdated_proposals(client, &self.key, self.page, &[])?;
 
         // The votes go to whole proposals. Other equal operations are ignored.
-        let whole = due.iter().filter_map(|(_, changes)| rule.registry.find_equal_proposal(changes));
+        let whole =
+            due.iter().filter_map(|(_, changes)| rule.registry.find_equal_proposal(changes));
         let mut registry = rule.registry.clone();
         registry.open = whole.flatten().cloned().collect();
         let new = |changes: &[SetEntry]| {
-            changes.iter().filter(|change| registry.find_equal_open_change(change).is_none()).count()
+            changes
+                .iter()
+                .filter(|change| registry.find_equal_open_change(change).is_none())
+                .count()
         };
         let draft = signing::fetch_participant_draft(client, &page, &voter, Vec::new(), 0)?;
-        let left = signing::page_parameter(&draft, "open_operations_max") as usize / RESERVED_SLOTS_DIVISOR;
+        let left = signing::page_parameter(&draft, "open_operations_max") as usize
+            / RESERVED_SLOTS_DIVISOR;
         let wanted = due.iter().map(|(_, changes)| new(changes)).sum::<usize>() + left + 1;
         let draft = signing::fetch_draft_unchecked(client, &page, &voter, Vec::new(), wanted)?;
         let mut free = signing::count_usable_slots(&draft).saturating_sub(left);
@@ -234,8 +249,15 @@ impl AutoApprover {
             };
             let changes = due.iter().flat_map(|(_, changes)| changes);
             let cited = due.iter().map(cite).collect();
-            Ok(from_petition::sign_approvals(&draft, &self.key, &registry, changes, cited, Some(""))?
-                .statements)
+            Ok(from_petition::sign_approvals(
+                &draft,
+                &self.key,
+                &registry,
+                changes,
+                cited,
+                Some(""),
+            )?
+            .statements)
         })?;
         self.signed.extend(made.iter().map(Statement::id));
         self.signed.drain(..self.signed.len().saturating_sub(REMEMBERED_STATEMENTS_MAX));
@@ -271,9 +293,10 @@ mod tests {
     /// G15 refuses: a forged request, a request to another page, and a request with a missing part.
     #[test]
     fn the_rule_checks_signatures_itself() {
-        let sets =
-            crate::governance::owners::OwnerRecord::from_key(SecretKey::from_seed(&[1; 32]).public())
-                .to_record_sets();
+        let sets = crate::governance::owners::OwnerRecord::from_key(
+            SecretKey::from_seed(&[1; 32]).public(),
+        )
+        .to_record_sets();
         let edit = Edit::from_diff(&[], &sets, false);
         let wanted = [&b"\x04shop"[..], b"\x03www\x04shop"].map(|name| RequestedEntry {
             owner: Owner::from_wire(name).unwrap(),
@@ -281,7 +304,8 @@ mod tests {
             edit: edit.clone(),
         });
         let parts =
-            request::sign_petitions(&Id::ZERO, &SecretKey::from_seed(&[9; 32]), 7, "", &wanted).unwrap();
+            request::sign_petitions(&Id::ZERO, &SecretKey::from_seed(&[9; 32]), 7, "", &wanted)
+                .unwrap();
         let [first, second] = [0, 1].map(|n| parts[n].bytes().to_vec());
         let count = |page: Id, parts: &[&[u8]]| {
             let sent = parts.iter().map(|bytes| (Rdata((*bytes).into()), edit.clone()));

@@ -67,13 +67,18 @@ impl NoticeChannel {
     }
 
     /// [`NoticeChannel::send`] with the bare cause if a desktop, a server or a command fails.
-    pub(super) fn try_send(&self, notice: &Notice, show: ShowNoticeFn<'_>) -> Result<anyhow::Result<()>> {
+    pub(super) fn try_send(
+        &self,
+        notice: &Notice,
+        show: ShowNoticeFn<'_>,
+    ) -> Result<anyhow::Result<()>> {
         Ok(match self {
             NoticeChannel::Output => return show(notice).map(Ok),
             NoticeChannel::Desktop => show_on_desktop(notice).map_err(anyhow::Error::from),
             NoticeChannel::Url(topic) => post::post_notice(topic, notice),
             NoticeChannel::Command(line) => {
-                run_with_timeout(&mut build_notice_command(line, notice)).map_err(anyhow::Error::from)
+                run_with_timeout(&mut build_notice_command(line, notice))
+                    .map_err(anyhow::Error::from)
             }
         })
     }

@@ -14,7 +14,7 @@ use crate::{
     client::{Client, ClientError, Result},
     clock,
     os::{launcher, platform::Platform, process},
-    store::lock::{LockHolder, DataDirLock, LockError},
+    store::lock::{DataDirLock, LockError, LockHolder},
     text::error::action::WATCHER_LOCK_HOLDER,
 };
 
@@ -105,7 +105,9 @@ impl Client {
         };
         if let Some(process) = holder.process.filter(is_watcher)
             && process::terminate(process).is_ok()
-            && self.wait_for_watcher(|holder| holder.is_none_or(|holder| holder.process != Some(process)))
+            && self.wait_for_watcher(|holder| {
+                holder.is_none_or(|holder| holder.process != Some(process))
+            })
         {
             return Ok(());
         }
@@ -131,7 +133,8 @@ impl Client {
 
     fn find_login_watcher(&self) -> Result<Option<LockHolder>> {
         let file = self.login_lock_file()?;
-        DataDirLock::read_holder(&file).map_err(|error| ClientError::from_file_error("read", &file, &error))
+        DataDirLock::read_holder(&file)
+            .map_err(|error| ClientError::from_file_error("read", &file, &error))
     }
 
     fn login_lock_file(&self) -> Result<PathBuf> {
@@ -177,7 +180,10 @@ mod tests {
         };
 
         assert_eq!(diagnose_watcher(None, "0.10.0"), [NoticeProblem::WatcherStopped]);
-        assert_eq!(diagnose_watcher(Some(&LockHolder { state: None, ..holder("") }), "0.10.0"), outdated(None));
+        assert_eq!(
+            diagnose_watcher(Some(&LockHolder { state: None, ..holder("") }), "0.10.0"),
+            outdated(None)
+        );
         assert_eq!(diagnose_watcher(Some(&holder("0.9.1")), "0.10.0"), outdated(Some("0.9.1")));
         assert!(diagnose_watcher(Some(&holder("0.10.0")), "0.10.0").is_empty());
         assert!(diagnose_watcher(Some(&holder("1.0.0")), "0.10.0").is_empty());
@@ -193,7 +199,8 @@ mod tests {
         lock.publish_state("a long state").unwrap();
         lock.publish_state("short").unwrap();
 
-        let holder = LockHolder { process: Some(std::process::id()), state: Some("short".to_owned()) };
+        let holder =
+            LockHolder { process: Some(std::process::id()), state: Some("short".to_owned()) };
         assert_eq!(DataDirLock::read_holder(&file).unwrap(), Some(holder));
     }
 }

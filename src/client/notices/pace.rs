@@ -13,7 +13,8 @@ const DELAY_MAX: Duration = Duration::from_secs(5);
 const FLOOD_DELAY_MAX: Duration = Duration::from_secs(60);
 /// Two limits, each as a burst of notices and the time that earns one more notice. The first limit ends a slow flood. The
 /// second allows 240 notices a day, and ntfy's public server takes 250.
-const RATE_LIMITS: [(u32, Duration); 2] = [(10, Duration::from_mins(1)), (60, Duration::from_mins(8))];
+const RATE_LIMITS: [(u32, Duration); 2] =
+    [(10, Duration::from_mins(1)), (60, Duration::from_mins(8))];
 /// The same for other members' decisions, which then wait for one digest (choice: a club's evening, and four digests a day).
 const DECISIONS_RATE_LIMIT: (u32, Duration) = (3, Duration::from_hours(6));
 /// The first and the longest pause after a failure (choice: at login, the desktop is ready within seconds).
@@ -58,7 +59,8 @@ impl NoticeThrottle {
         }
         let is_flood = unsent > INDIVIDUAL_NOTICES_MAX;
         let latest = self.first + if is_flood { FLOOD_DELAY_MAX } else { DELAY_MAX };
-        let due = latest.min(self.last + DEBOUNCE_DELAY).max(self.retry).max(self.earliest_send_time(1));
+        let due =
+            latest.min(self.last + DEBOUNCE_DELAY).max(self.retry).max(self.earliest_send_time(1));
         if now < due && !is_last {
             SendAction::Wait(due.since(now))
         } else if is_flood || now < self.earliest_send_time(unsent as u32) {

@@ -19,7 +19,7 @@ use tokio::{
 
 use crate::{
     client::{ClientError, Result},
-    dns::forward::secure::{CertificateDateCheck, UpstreamTlsClient, Roots},
+    dns::forward::secure::{CertificateDateCheck, Roots, UpstreamTlsClient},
     text::news::Notice,
 };
 
@@ -41,7 +41,10 @@ pub(crate) struct NtfyTopic {
 
 impl NtfyTopic {
     pub(crate) fn new(url: &str, token: Option<&str>) -> Result<NtfyTopic> {
-        Ok(NtfyTopic { url: parse_topic_url(url)?, authorization: token.map(bearer_header).transpose()? })
+        Ok(NtfyTopic {
+            url: parse_topic_url(url)?,
+            authorization: token.map(bearer_header).transpose()?,
+        })
     }
 }
 
@@ -80,7 +83,9 @@ pub(super) fn post_notice(topic: &NtfyTopic, notice: &Notice) -> anyhow::Result<
     let port = url.port_u16().unwrap_or(if is_https { 443 } else { 80 });
     let addresses = (host, port).to_socket_addrs().context("its name does not resolve")?;
     let protocols: [&[u8]; 1] = [b"http/1.1"];
-    let tls = is_https.then(|| UpstreamTlsClient::new(host, &protocols, &Roots::of_system(), CertificateDateCheck::Checked));
+    let tls = is_https.then(|| {
+        UpstreamTlsClient::new(host, &protocols, &Roots::of_system(), CertificateDateCheck::Checked)
+    });
     let mut request = Request::post(url.path_and_query().map_or("/", |path| path.as_str()))
         .header(header::HOST, url.authority().map_or("", |server| server.as_str()))
         .header(header::CONNECTION, "close")
@@ -111,7 +116,10 @@ pub(super) fn post_notice(topic: &NtfyTopic, notice: &Notice) -> anyhow::Result<
     Ok(())
 }
 
-async fn connect(address: SocketAddr, tls: Option<&UpstreamTlsClient>) -> anyhow::Result<Box<dyn HttpStream>> {
+async fn connect(
+    address: SocketAddr,
+    tls: Option<&UpstreamTlsClient>,
+) -> anyhow::Result<Box<dyn HttpStream>> {
     let stream: Box<dyn HttpStream> = match tls {
         Some(tls) => Box::new(tls.connect(address).await?),
         None => Box::new(TcpStream::connect(address).await?),

@@ -50,7 +50,8 @@ fn dedup_key(item: &NewsItem) -> Id {
 impl SentNoticeLog {
     /// Locks and reads a file. Damaged lines are skipped.
     pub(crate) fn open(key_dir: &Path, file: UserFile) -> Result<SentNoticeLog, LockError> {
-        let lock = DataDirLock::acquire(&file.path(key_dir).with_extension("lock"), WATCHER_LOCK_HOLDER)?;
+        let lock =
+            DataDirLock::acquire(&file.path(key_dir).with_extension("lock"), WATCHER_LOCK_HOLDER)?;
         let (key_dir, order) = (key_dir.to_owned(), parse_id_lines(&file.read(key_dir)));
         let entries = order.iter().copied().collect();
         Ok(SentNoticeLog { key_dir, file, order, entries, is_changed: false, _lock: lock })
@@ -66,7 +67,10 @@ impl SentNoticeLog {
     }
 
     /// The items that were not sent yet. Decisions from before a club was first seen count as sent.
-    pub(crate) fn unsent_items<'n>(&mut self, clubs: &'n [ClubNews]) -> Vec<(&'n ClubNews, &'n NewsItem)> {
+    pub(crate) fn unsent_items<'n>(
+        &mut self,
+        clubs: &'n [ClubNews],
+    ) -> Vec<(&'n ClubNews, &'n NewsItem)> {
         for club in clubs {
             if self.insert(club.page_id) {
                 for item in
@@ -76,7 +80,9 @@ impl SentNoticeLog {
                 }
             }
         }
-        flatten_news_items(clubs).filter(|(_, item)| !self.entries.contains(&dedup_key(item))).collect()
+        flatten_news_items(clubs)
+            .filter(|(_, item)| !self.entries.contains(&dedup_key(item)))
+            .collect()
     }
 
     pub(crate) fn mark_sent(&mut self, item: &NewsItem) {

@@ -72,7 +72,9 @@ impl NoticeSettings {
     /// The channel for the address.
     pub(super) fn ntfy_channel(&self) -> Result<Option<NoticeChannel>> {
         match (&self.url, &self.token) {
-            (Some(url), token) => Ok(Some(NoticeChannel::Url(NtfyTopic::new(url, token.as_deref())?))),
+            (Some(url), token) => {
+                Ok(Some(NoticeChannel::Url(NtfyTopic::new(url, token.as_deref())?)))
+            }
             (None, Some(_)) => {
                 Err(ClientError::invalid("an access token needs the address of a topic"))
             }

@@ -176,8 +176,9 @@ impl<'c> NoticeWatcher<'c> {
             let cause = outlet.failure.clone().or_else(|| outlet.clickable.last_failure())?;
             let target = outlet.channel.target()?;
 
-            let is_needed =
-                outlet.channel != NoticeChannel::Desktop || self.outlets.len() == 1 || desktop::exists();
+            let is_needed = outlet.channel != NoticeChannel::Desktop
+                || self.outlets.len() == 1
+                || desktop::exists();
             is_needed.then_some(NoticeProblem::NotSent { target, cause })
         });
         problems.collect()
@@ -185,8 +186,10 @@ impl<'c> NoticeWatcher<'c> {
 
     /// Sends what is due. Returns the milliseconds until more is due.
     fn run_round(&mut self, show: ShowNoticeFn<'_>) -> Result<Duration> {
-        let mut timeout =
-            self.approver.as_mut().map_or(Duration::MAX, |approver| approver.run_round(self.client));
+        let mut timeout = self
+            .approver
+            .as_mut()
+            .map_or(Duration::MAX, |approver| approver.run_round(self.client));
         // A small club makes nothing final until a new key has a machine. After a failure, the next round tries again.
         let _ = self.client.finish_key_replacements();
         let _ = self.client.run_due_revocations();
@@ -196,7 +199,8 @@ impl<'c> NoticeWatcher<'c> {
         if self.login.is_some() {
             let settings = self.client.notice_settings();
             if settings != self.settings || self.outlets.is_empty() {
-                self.outlets = create_channel_senders(self.client, &settings, vec![NoticeChannel::Desktop])?;
+                self.outlets =
+                    create_channel_senders(self.client, &settings, vec![NoticeChannel::Desktop])?;
                 self.settings = settings;
             }
         }
@@ -204,7 +208,14 @@ impl<'c> NoticeWatcher<'c> {
         let (keys, clubs) = self.read_news()?;
         let program = self.program.as_ref().map(|program| program.path.as_path());
         for outlet in &mut self.outlets {
-            timeout = timeout.min(outlet.send_due_notices(self.client, &clubs, &keys, false, program, show)?);
+            timeout = timeout.min(outlet.send_due_notices(
+                self.client,
+                &clubs,
+                &keys,
+                false,
+                program,
+                show,
+            )?);
         }
         Ok(timeout)
     }
@@ -237,7 +248,9 @@ impl<'c> NoticeWatcher<'c> {
             clubs.retain(|news| news.page_id == id);
         }
         if let Some(approver) = &self.approver {
-            clubs.iter_mut().for_each(|news| news.items.retain(|item| !approver.is_responsible_for(&item.id)));
+            clubs
+                .iter_mut()
+                .for_each(|news| news.items.retain(|item| !approver.is_responsible_for(&item.id)));
         }
         Ok((keys, clubs))
     }
@@ -303,7 +316,8 @@ impl ChannelSender {
         show: ShowNoticeFn<'_>,
     ) -> Result<Duration> {
         self.try_lock_channel(client)?;
-        let ChannelSender { channel, file, sent: Some(sent), pace, failure, clickable, .. } = self else {
+        let ChannelSender { channel, file, sent: Some(sent), pace, failure, clickable, .. } = self
+        else {
             return Ok(Duration::MAX);
         };
         let path = file.path(&client.key_dir()?);

@@ -37,7 +37,8 @@ impl Client {
                 (id, None, takes_part)
             }
             None => {
-                let draft = signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)?;
+                let draft =
+                    signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)?;
                 (draft.page, Some(draft.name), draft.takes_part)
             }
         };

@@ -5,7 +5,7 @@ mod question;
 use crate::{
     api::report::{
         peers::{JoinState, Joining},
-        replacement::{ReplacementComparison, NameSource},
+        replacement::{NameSource, ReplacementComparison},
     },
     client::{
         Client, ClientError, QuestionKind, Result, dht_entry, participant, signing::KeyNames,
@@ -161,7 +161,10 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// When the page cannot be trusted for the name.
-    pub(crate) fn compare_with_current(&self, client: &mut Client) -> Result<Option<ReplacementComparison>> {
+    pub(crate) fn compare_with_current(
+        &self,
+        client: &mut Client,
+    ) -> Result<Option<ReplacementComparison>> {
         let mut last_progress = None;
         loop {
             let call = calls::compare(self.name.clone(), self.page);
@@ -179,7 +182,11 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// When the user has not agreed.
-    pub(crate) fn get_consent(&self, client: &mut Client, comparison: &ReplacementComparison) -> Result<()> {
+    pub(crate) fn get_consent(
+        &self,
+        client: &mut Client,
+        comparison: &ReplacementComparison,
+    ) -> Result<()> {
         let facts = self.describe_comparison(client, comparison);
         let missing = comparison.fetch.as_ref().filter(|fetch| fetch.state() != JoinState::Fetched);
         if self.replaces {
@@ -224,7 +231,11 @@ impl NewAnchor<'_> {
     }
 
     /// The comparison as lines of text.
-    pub(crate) fn describe_comparison(&self, client: &mut Client, comparison: &ReplacementComparison) -> String {
+    pub(crate) fn describe_comparison(
+        &self,
+        client: &mut Client,
+        comparison: &ReplacementComparison,
+    ) -> String {
         // Without readable keys the user is no participant of any page.
         let members = participant::own_participant_keys(client, &comparison.current.to_string());
         let is_participant = members.is_ok_and(|keys| !keys.is_empty());

@@ -82,8 +82,9 @@ const COLUMN_NAMES: [&str; 8] = ["number", "time", "cause", "kind", "id", "by", 
 
 /// The limit for a file that is compared with these rows. Twice the length allows for a file saved as UTF-16.
 pub(crate) fn input_size_limit(rows: &[AuditRow]) -> InputLimit<'static> {
-    let longest =
-        |row| format_row(row, AuditFormat::Json).len().max(format_row(row, AuditFormat::Csv).len()) as u64;
+    let longest = |row| {
+        format_row(row, AuditFormat::Json).len().max(format_row(row, AuditFormat::Csv).len()) as u64
+    };
     let bytes = 2 * rows.iter().map(longest).sum::<u64>() + AUDIT_EXCESS_BYTES_MAX;
     let remedy = "Check that it is an export of this page, and that this node is up to date";
     InputLimit { bytes: bytes.next_multiple_of(1 << 20), of: "an export of this log", remedy }
@@ -131,8 +132,9 @@ fn verify_export(rows: &[AuditRow], text: &str) -> Result<(u64, u64), String> {
         None => (AuditFormat::Json, text.as_str()),
     };
 
-    verify_against_current_log(rows, body, format)
-        .or_else(|error| filled::verify_pre_backfill_export(rows, body, format).unwrap_or(Err(error)))
+    verify_against_current_log(rows, body, format).or_else(|error| {
+        filled::verify_pre_backfill_export(rows, body, format).unwrap_or(Err(error))
+    })
 }
 
 /// Editors, mail and git change the ends of lines.
@@ -165,7 +167,9 @@ fn verify_against_current_log(
         match after(rest, row) {
             Some(after) => rest = after,
             None => {
-                return Err(describe_mismatch(&rows[at..], rest, &|text, row| after(text, row).is_some()));
+                return Err(describe_mismatch(&rows[at..], rest, &|text, row| {
+                    after(text, row).is_some()
+                }));
             }
         }
         last = row.number;
@@ -279,7 +283,11 @@ mod tests {
             {
                 assert_eq!(verify_export(&rows, &text), Ok((1, 3)), "{text}");
             }
-            assert!(verify_export(&rows, &unix.replace(',', ";")).unwrap_err().contains("a spreadsheet"));
+            assert!(
+                verify_export(&rows, &unix.replace(',', ";"))
+                    .unwrap_err()
+                    .contains("a spreadsheet")
+            );
         }
     }
 

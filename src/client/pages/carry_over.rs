@@ -49,7 +49,11 @@ impl Client {
             self.show_note(moved);
         }
         if !carried.left.is_empty() {
-            self.warn_with_remedy(text::carry_over::describe_leftover_items(&carried.pages, &carried.left, None));
+            self.warn_with_remedy(text::carry_over::describe_leftover_items(
+                &carried.pages,
+                &carried.left,
+                None,
+            ));
         }
     }
 

@@ -108,7 +108,11 @@ struct ExportSource {
 
 impl ExportSource {
     /// The records after this owner, and whether more follow.
-    fn fetch_chunk(&self, client: &mut Client, after: Option<Owner>) -> Result<(PageEntriesChunk, bool)> {
+    fn fetch_chunk(
+        &self,
+        client: &mut Client,
+        after: Option<Owner>,
+    ) -> Result<(PageEntriesChunk, bool)> {
         client.call(calls::contents(&self.page, self.height, after))
     }
 }
@@ -178,7 +182,11 @@ fn for_each_chunk<T>(
     }
 }
 
-fn export_zone_file(client: &mut Client, source: &ExportSource, out: &mut ExportWriter<'_>) -> Result<()> {
+fn export_zone_file(
+    client: &mut Client,
+    source: &ExportSource,
+    out: &mut ExportWriter<'_>,
+) -> Result<()> {
     let mut text = String::new();
     let mut writer = None;
     let mut without_address: Option<Vec<Owner>> = None;
@@ -235,7 +243,11 @@ fn in_zone_nameservers(servers: &Nameservers, page: &Name) -> Vec<Owner> {
 const WRITE_CHUNK_BYTES: usize = 1 << 16;
 
 /// Writes `{"page":…,"serial":…,"records":[…]}`.
-fn export_json(client: &mut Client, source: &ExportSource, out: &mut ExportWriter<'_>) -> Result<()> {
+fn export_json(
+    client: &mut Client,
+    source: &ExportSource,
+    out: &mut ExportWriter<'_>,
+) -> Result<()> {
     let mut separator = "";
     for_each_chunk(client, source, &mut |_, part| {
         let mut text = Vec::new();
@@ -319,7 +331,9 @@ fn export_bundle(
 fn is_short_form(kind: u8, bytes: &[u8]) -> bool {
     match Kind::from_tag(kind) {
         Some(Kind::Operation) => is_covered(bytes),
-        Some(Kind::Seal) => SealRecord::decode(bytes).is_ok_and(|record| record.certificate.is_short()),
+        Some(Kind::Seal) => {
+            SealRecord::decode(bytes).is_ok_and(|record| record.certificate.is_short())
+        }
         _ => false,
     }
 }

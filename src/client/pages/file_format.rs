@@ -172,7 +172,8 @@ impl LineKind {
         // In a zone file, a TTL, a class or a type follows the name.
         let is_before_type =
             rdata::seconds(second.as_bytes()).is_some() || second.eq_ignore_ascii_case("IN");
-        if is_before_type && rest.len() > 1 && rest.iter().take(2).any(|word| is_record_type(word)) {
+        if is_before_type && rest.len() > 1 && rest.iter().take(2).any(|word| is_record_type(word))
+        {
             return LineKind::Record;
         }
         if *second == "IN" || second.parse::<u32>().is_ok() {
@@ -183,7 +184,9 @@ impl LineKind {
         }
 
         let is_data = |word: &&str| {
-            word.parse::<u32>().is_ok() || word.starts_with(['"', '@']) || parse_address(word).is_some()
+            word.parse::<u32>().is_ok()
+                || word.starts_with(['"', '@'])
+                || parse_address(word).is_some()
         };
         if rest.iter().any(is_data) {
             LineKind::Record

@@ -73,7 +73,8 @@ impl Client {
     ) -> Result<(Following, Option<String>)> {
         let FollowOptions { pace, max_size, max_rate, announce, light } = *options;
         // A refused light copy must change no setting. The whole page is fetched last, with the new settings.
-        let mut copy = (light == Some(true)).then(|| self.set_light_copy(page, true)).transpose()?;
+        let mut copy =
+            (light == Some(true)).then(|| self.set_light_copy(page, true)).transpose()?;
         // The node announces a light copy only after it was asked to fetch the whole page.
         let announces_last = light == Some(false) && announce == Some(true);
         let announce = announce.filter(|_| !announces_last);

@@ -90,9 +90,9 @@ fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String,
         Ok(report) => report.summary,
         Err(ClientError::Failed(_)) => {
             let rows = lookup::list_page_rows(client)?;
-            return Ok(rows
-                .iter()
-                .find_map(|row| describe_damaged_page_loss(&row.summary, row.is_too_large(), page)));
+            return Ok(rows.iter().find_map(|row| {
+                describe_damaged_page_loss(&row.summary, row.is_too_large(), page)
+            }));
         }
         Err(error) => return Err(error),
     };
@@ -100,7 +100,8 @@ fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String,
         return Ok(describe_damaged_page_loss(&report, false, &report.page_id));
     }
     let rows = client.audit_log(page)?.rows;
-    let lost = describe_unshared_data(&report, rows.iter().filter_map(|row| Cause::parse(&row.cause)));
+    let lost =
+        describe_unshared_data(&report, rows.iter().filter_map(|row| Cause::parse(&row.cause)));
     Ok(lost.map(|lost| (lost, suggest_exporting_copy(page))))
 }
 
@@ -121,7 +122,10 @@ fn describe_damaged_page_loss(
     Some((lost, format!("Copy pages/{page_id} in the data directory")))
 }
 
-fn describe_unshared_data(page: &PageSummary, causes: impl Iterator<Item = Cause>) -> Option<String> {
+fn describe_unshared_data(
+    page: &PageSummary,
+    causes: impl Iterator<Item = Cause>,
+) -> Option<String> {
     // The program itself founds the demonstration.
     let is_own = |cause: &Cause| match cause {
         Cause::Founded => !page.demonstration,
@@ -153,7 +157,10 @@ mod tests {
     fn own_statements_are_counted_before_deletion() {
         let check = |demonstration: bool, causes: &[&str], expect: Option<&str>| {
             let page = PageSummary { demonstration, ..PageSummary::example("ct.") };
-            let lost = describe_unshared_data(&page, causes.iter().filter_map(|cause| Cause::parse(cause)));
+            let lost = describe_unshared_data(
+                &page,
+                causes.iter().filter_map(|cause| Cause::parse(cause)),
+            );
             assert_eq!(lost.is_some(), expect.is_some(), "{lost:?}");
             assert!(expect.is_none_or(|words| lost.unwrap_or_default().contains(words)));
         };

@@ -148,7 +148,8 @@ impl OtherCells {
 }
 
 pub(crate) fn parse_founders(bytes: &[u8]) -> Result<Founders, FoundersFileError> {
-    let text = text_file::decode(bytes).map_err(|why| FoundersFileError::NotText(why.to_string()))?;
+    let text =
+        text_file::decode(bytes).map_err(|why| FoundersFileError::NotText(why.to_string()))?;
     if text.contains(&0) {
         return Err(FoundersFileError::NotText("it has binary data".to_owned()));
     }
@@ -356,7 +357,9 @@ mod tests {
 
     /// Reads a text in which `@1` and `@2` stand for keys.
     fn read_text(text: &str) -> Result<Founders, FoundersFileError> {
-        parse_founders(text.replace("@1", &key(1).to_string()).replace("@2", &key(2).short_form()).as_bytes())
+        parse_founders(
+            text.replace("@1", &key(1).to_string()).replace("@2", &key(2).short_form()).as_bytes(),
+        )
     }
 
     #[test]

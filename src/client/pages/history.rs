@@ -103,7 +103,11 @@ impl Client {
         page: &str,
         options: &HistoryOptions,
     ) -> Result<Vec<HistoryEvent>> {
-        Ok(HistoryPager::new(page, options).fetch_remaining(self)?.into_iter().map(HistoryEvent::from_row).collect())
+        Ok(HistoryPager::new(page, options)
+            .fetch_remaining(self)?
+            .into_iter()
+            .map(HistoryEvent::from_row)
+            .collect())
     }
 }
 
@@ -119,7 +123,10 @@ pub(crate) struct HistoryPager {
 }
 
 impl HistoryPager {
-    pub(crate) fn new(page: &str, &HistoryOptions { diff, limit }: &HistoryOptions) -> HistoryPager {
+    pub(crate) fn new(
+        page: &str,
+        &HistoryOptions { diff, limit }: &HistoryOptions,
+    ) -> HistoryPager {
         let next = HistoryQuery { from: None, count: FIRST_CHUNK_EVENTS, diff };
         HistoryPager { page: page.to_owned(), next, left: limit.unwrap_or(usize::MAX) }
     }
@@ -149,7 +156,11 @@ impl HistoryPager {
 
 impl Client {
     /// Some events of a page, newest first.
-    pub(crate) fn fetch_history_chunk(&mut self, page: &str, of: HistoryQuery) -> Result<HistoryRows> {
+    pub(crate) fn fetch_history_chunk(
+        &mut self,
+        page: &str,
+        of: HistoryQuery,
+    ) -> Result<HistoryRows> {
         self.call(calls::history_part(page, of))
     }
 }

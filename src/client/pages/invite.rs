@@ -36,7 +36,9 @@ impl Client {
             return Err(ActionError::InvitationToDemonstration { page: page.name.clone() }.into());
         }
         if report.roster.iter().all(|seat| seat.node.is_none()) {
-            let Some(own) = participant::own_participant_keys(self, &page.page_id)?.into_iter().next() else {
+            let Some(own) =
+                participant::own_participant_keys(self, &page.page_id)?.into_iter().next()
+            else {
                 return Err(ActionError::InvitationWithoutHost { page: page.name.clone() }.into());
             };
             self.host(

@@ -2,7 +2,9 @@
 
 use crate::{
     api::error::action::ActionError,
-    beacon::{Code, Invitation, InvitationRefusal, hints::ConnectionHints, web_address::WebAddress},
+    beacon::{
+        Code, Invitation, InvitationRefusal, hints::ConnectionHints, web_address::WebAddress,
+    },
     client::{
         Client, ClientError, NoteKind, Result, Silent, TrustedPage, dht_entry,
         keys::{
@@ -10,7 +12,7 @@ use crate::{
             file::KeyFile,
             people::AddressBook,
             ring::{Keyring, StoredKey},
-            spelling::{DEFAULT_KEY_NAME, key_name_for, find_chosen_spelling},
+            spelling::{DEFAULT_KEY_NAME, find_chosen_spelling, key_name_for},
         },
         pages::{
             anchor::{NewAnchor, check_name},
@@ -109,7 +111,11 @@ impl Client {
     /// [`Client::trust_invitation`], which waits only some seconds for the page. The daemon continues the search.
     ///
     /// [`Client::confirm_name_takeover`] has to come first.
-    pub(crate) fn trust_and_start_fetch(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
+    pub(crate) fn trust_and_start_fetch(
+        &mut self,
+        line: &str,
+        replace: bool,
+    ) -> Result<JoinedPage> {
         let invitation = parse_invitation(&[line.to_owned()])?;
         if !self.daemon_runs()? {
             return Err(ActionError::NoDaemonForJoin.into());
@@ -151,7 +157,10 @@ impl Client {
                 .iter()
                 .find(|member| named.is_none_or(|named| named == member.file.public()))
             {
-                self.show_note(format!("you are already a member of {}", display_domain(&trusted.name)));
+                self.show_note(format!(
+                    "you are already a member of {}",
+                    display_domain(&trusted.name)
+                ));
                 self.finish_invited_switch(trusted, options.key.as_deref());
                 self.complete_join(trusted, member, options)?;
                 return Ok(None);
@@ -164,7 +173,9 @@ impl Client {
             if let Some(waiting) =
                 pending_join::find_pending_join(self, trusted.page, named)?.filter(has_name)
             {
-                self.show_note("you have already sent a request, and the members have not decided yet");
+                self.show_note(
+                    "you have already sent a request, and the members have not decided yet",
+                );
                 return Ok(Some(JoinRequest { key: waiting.author, petition: waiting.id }));
             }
         }
@@ -180,7 +191,8 @@ impl Client {
     ) -> Result<()> {
         let page = trusted.page.to_string();
         let presence =
-            signing::fetch_draft_unchecked(self, &page, &member.file.public(), Vec::new(), 0)?.presence;
+            signing::fetch_draft_unchecked(self, &page, &member.file.public(), Vec::new(), 0)?
+                .presence;
         let is_new = presence.as_ref().is_none_or(|own| own.sequence == 0);
         if let Some(own) = presence.filter(|own| !own.node.is_empty()) {
             if let Some(name) = options.name.as_deref().filter(|name| own.name() != Some(*name)) {
@@ -207,7 +219,11 @@ impl Client {
         member: &StoredKey,
         options: &JoinOptions,
     ) -> Result<()> {
-        let key = participant::unlock_participant_key(self, &trusted.page.to_string(), Some(&member.name))?;
+        let key = participant::unlock_participant_key(
+            self,
+            &trusted.page.to_string(),
+            Some(&member.name),
+        )?;
         let update = self.finish_admission(trusted.page, &key, options.name.clone())?;
 
         if update.seat_lent_to.is_none() {
@@ -238,9 +254,14 @@ impl Client {
         }
         dht_entry::permit_dht(self, Some(*page), false);
         // A comparison fetches the page, which only the inviting node may have.
-        start_inviter_search(&mut self.new_sharing_connection().with_ui(Silent), &invitation, line)?;
+        start_inviter_search(
+            &mut self.new_sharing_connection().with_ui(Silent),
+            &invitation,
+            line,
+        )?;
         require_known_seal(self, *page, line, options.replace)?;
-        let comparison = NewAnchor { name, page: *page, replaces: false }.compare_with_current(self)?;
+        let comparison =
+            NewAnchor { name, page: *page, replaces: false }.compare_with_current(self)?;
         if comparison.is_some_and(|comparison| comparison.needs_consent) {
             return Ok(None);
         }
@@ -258,7 +279,10 @@ impl Client {
     ) -> Result<JoinRequest> {
         let (key, key_name) =
             load_or_create_signer(self, options.key.as_deref(), options.name.as_deref())?;
-        let name = options.name.clone().unwrap_or_else(|| self.preferred_name_spelling(&key.public(), key_name));
+        let name = options
+            .name
+            .clone()
+            .unwrap_or_else(|| self.preferred_name_spelling(&key.public(), key_name));
         let author = key.public();
         let joining = Joining { acceptance: operation::accept(&page, &key), name };
         // Only the newest request of a key counts (G13).
@@ -310,7 +334,9 @@ fn start_inviter_search(client: &mut Client, invitation: &Invitation, line: &str
     if invitation.beacon.is_some() {
         client.show_note("looking for the machine that invited you");
     }
-    let web = WebAddress::find_in_text(line).map(|address| address.to_invitation_word()).unwrap_or_default();
+    let web = WebAddress::find_in_text(line)
+        .map(|address| address.to_invitation_word())
+        .unwrap_or_default();
     let line = format!("{invitation} {} {web}", ConnectionHints::find_in_text(line));
     if client.call(calls::accept_invitation(line))? {
         return Ok(true);
@@ -337,7 +363,8 @@ pub(crate) fn load_or_create_signer(
     let ring = Keyring::open(client)?;
     if key.is_some() || !ring.names()?.is_empty() {
         let key = signing::unlock_signer(client, key)?;
-        let name = ring.find_by_public_key(&key.public())?.map_or_else(String::new, |stored| stored.name);
+        let name =
+            ring.find_by_public_key(&key.public())?.map_or_else(String::new, |stored| stored.name);
         return Ok((key, name));
     }
     let name = &new_key_name(client, person)?;

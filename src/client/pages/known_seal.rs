@@ -4,7 +4,7 @@ use crate::{
     api::trust::{KnownSealComparison, TrustFault, TrustProblem},
     client::{Client, ClientError, QuestionKind, Result},
     control::calls::trust,
-    governance::known_seal::{KnownSealAgreement, KnownSeal},
+    governance::known_seal::{KnownSeal, KnownSealAgreement},
     id::Id,
     text::trust::{OLDER_DAEMON_MESSAGE, warn_before_history_switch},
 };

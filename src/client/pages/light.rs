@@ -54,7 +54,10 @@ impl Client {
     }
 
     /// All light copies, or the copy of one page.
-    pub(crate) fn light_copy_reports(&mut self, page: Option<&str>) -> Result<Vec<LightCopyReport>> {
+    pub(crate) fn light_copy_reports(
+        &mut self,
+        page: Option<&str>,
+    ) -> Result<Vec<LightCopyReport>> {
         let reports = self.call(calls::light_copies(page))?;
         if !reports.is_empty() {
             self.send_own_keys_to_node();
@@ -102,7 +105,9 @@ impl Client {
 
     /// Changes a page to a light copy, or to the whole page. Returns what the node has now, as a sentence.
     pub(super) fn set_light_copy(&mut self, page: &str, is_light: bool) -> Result<String> {
-        if is_light && participant::own_participant_keys(self, page).is_ok_and(|keys| !keys.is_empty()) {
+        if is_light
+            && participant::own_participant_keys(self, page).is_ok_and(|keys| !keys.is_empty())
+        {
             return Err(ClientError::refused(format!(
                 "{page} stays whole: you are a participant, and voting needs the whole page"
             )));

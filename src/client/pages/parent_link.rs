@@ -22,7 +22,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     page::{name::Name, record::PageLink},
-    text::links::{describe_link_requested, new_seal_question, describe_seal_requested},
+    text::links::{describe_link_requested, describe_seal_requested, new_seal_question},
 };
 
 /// The message of a request for a newer known seal.
@@ -61,7 +61,9 @@ impl Client {
         }
 
         let chosen = succession.switched_to.and_then(|id| succession.successor(id));
-        let Some((id, stored)) = chosen.and_then(|successor| Some((successor.page, successor.stored.as_ref()?))) else {
+        let Some((id, stored)) =
+            chosen.and_then(|successor| Some((successor.page, successor.stored.as_ref()?)))
+        else {
             return Err(SuccessorError::NotSwitched { name: succession.name }.into());
         };
 
@@ -122,7 +124,9 @@ impl Client {
             self.show_note(describe_seal_requested(&name, request.id));
         } else if asks && self.may_ask(QuestionKind::Optional) {
             if self.confirm(&new_seal_question(&link.name))? {
-                let _ = self.request_newer_known_seal(parent, link, None).inspect_err(|error| self.warn(error));
+                let _ = self
+                    .request_newer_known_seal(parent, link, None)
+                    .inspect_err(|error| self.warn(error));
             } else {
                 self.record_seal_requested(&link.into());
             }
@@ -161,7 +165,11 @@ impl Client {
         };
 
         self.record_seal_requested(&link);
-        self.show_note(describe_link_requested(&name, asked.id(), matches!(asked, LinkSubmission::Proposed(_))));
+        self.show_note(describe_link_requested(
+            &name,
+            asked.id(),
+            matches!(asked, LinkSubmission::Proposed(_)),
+        ));
         Ok(asked)
     }
 
@@ -210,7 +218,11 @@ impl Client {
         } else if voter.is_some() {
             let proposer = Proposer::new(self, &parent, signer.clone(), Some(reason))?;
             let label = new.name.relative_to(&proposer.name).map_err(ClientError::invalid)?;
-            LinkSubmission::Proposed(Box::new(proposer.propose_relink(self, label, vec![new.page])?))
+            LinkSubmission::Proposed(Box::new(proposer.propose_relink(
+                self,
+                label,
+                vec![new.page],
+            )?))
         } else {
             let request = self.request_relink(&parent, new.name, &link, signer, &reason)?;
             LinkSubmission::Requested(Box::new(request))
@@ -236,7 +248,13 @@ impl Client {
         let Some(member) = members.first() else { return Ok(ParentPage::None) };
 
         let label = new.name.relative_to(&above).map_err(ClientError::invalid)?;
-        let draft = signing::fetch_participant_draft(self, &selector, &member.file.public(), vec![label], 0)?;
+        let draft = signing::fetch_participant_draft(
+            self,
+            &selector,
+            &member.file.public(),
+            vec![label],
+            0,
+        )?;
         let linked = draft.entries.first().and_then(|(_, sets)| entry::linked_page(sets));
         Ok(ParentPage::Stored { page: draft.page, linked })
     }
@@ -261,7 +279,8 @@ impl Client {
 
         match unlocked.filter(|key| key.public() == chosen) {
             Some(key) => Ok(Some(key.clone())),
-            None => participant::unlock_participant_key(self, parent, Some(&chosen.to_string())).map(Some),
+            None => participant::unlock_participant_key(self, parent, Some(&chosen.to_string()))
+                .map(Some),
         }
     }
 

@@ -22,7 +22,10 @@ impl Client {
     }
 
     /// The same news as notices. Each strongest successor gets one notice as a split, and one notice as an offer.
-    pub(crate) fn successor_notices_for_reader(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
+    pub(crate) fn successor_notices_for_reader(
+        &mut self,
+        keys: &[PublicKey],
+    ) -> Result<Vec<ClubNews>> {
         let club = |news: SuccessorNews| {
             let id = news.successors.first()?.page;
             let page = news.name.clone();
@@ -49,14 +52,19 @@ impl Client {
             return Ok(());
         }
 
-        let read: Vec<Id> = self.successor_news_for_reader()?.iter().map(|news| news.page).collect();
+        let read: Vec<Id> =
+            self.successor_news_for_reader()?.iter().map(|news| news.page).collect();
         problems.retain(|problem| page_of(problem).is_none_or(|page| read.contains(&page)));
         Ok(())
     }
 }
 
 /// Refuses a successor that is shown as a split, unless the user has agreed (T2).
-pub(crate) fn check_successor_support(succession: &Succession, new: Id, is_accepted: bool) -> Result<()> {
+pub(crate) fn check_successor_support(
+    succession: &Succession,
+    new: Id,
+    is_accepted: bool,
+) -> Result<()> {
     match succession.successor(new) {
         Some(successor) if !is_accepted && succession.needs_replace_option(successor) => {
             Err(SuccessorError::NotOffered {

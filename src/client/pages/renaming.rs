@@ -21,7 +21,10 @@ use crate::{
 /// Refuses a name that a page cannot change to.
 pub(super) fn check_new_name(old: &Name, new: &Name) -> Result<()> {
     if old == new {
-        return Err(ClientError::invalid(format!("the page is called {} already", display_domain(old))));
+        return Err(ClientError::invalid(format!(
+            "the page is called {} already",
+            display_domain(old)
+        )));
     }
     // Every name in a record's data is below the root.
     if old.is_root() || new.is_root() {
@@ -50,7 +53,8 @@ impl Client {
                 self.show_action_note(&taken);
             }
             if !renamed.leftovers.is_empty() {
-                let list = text::carry_over::describe_renaming_leftovers(&old, name, &renamed.leftovers);
+                let list =
+                    text::carry_over::describe_renaming_leftovers(&old, name, &renamed.leftovers);
                 self.confirm_renaming(&list, accept_leftovers)?;
             }
         }

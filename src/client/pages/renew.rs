@@ -13,7 +13,10 @@ use crate::{
     client::{
         Client, ClientError, Page, QuestionKind, Result,
         links::LinkSubmission,
-        pages::{anchor::NewAnchor, create, parent_link::SuccessorToLink, renaming::check_new_name, stage},
+        pages::{
+            anchor::NewAnchor, create, parent_link::SuccessorToLink, renaming::check_new_name,
+            stage,
+        },
         report_fields as field,
         signing::{self, KeyNames},
     },
@@ -77,7 +80,9 @@ impl Client {
         let old = self.page_report(page)?;
         let left = match remaining_participants(&old, options, clock::now(), false) {
             // The daemon is asked only now, so that a daemon of 0.7 still renews for the other reasons.
-            Err(_) if self.has_stopped(&old) => remaining_participants(&old, options, clock::now(), true)?,
+            Err(_) if self.has_stopped(&old) => {
+                remaining_participants(&old, options, clock::now(), true)?
+            }
             left => left?,
         };
         let parameters = read_page_parameters(&old)?;
@@ -88,7 +93,9 @@ impl Client {
         let anchor = NewAnchor { name: &name, page, replaces: options.replace };
         if options.rename.is_some() {
             check_new_name(&old_name, &name)?;
-        } else if let Some(comparison) = anchor.compare_with_current(self)?.filter(|comparison| comparison.needs_consent) {
+        } else if let Some(comparison) =
+            anchor.compare_with_current(self)?.filter(|comparison| comparison.needs_consent)
+        {
             anchor.get_consent(self, &comparison)?;
         }
 
@@ -117,7 +124,8 @@ impl Client {
         self.warn_of_renewal_risks(page, id)?;
 
         let key_name = options.key.as_deref();
-        let new = SuccessorToLink { old: page, old_name: &old_name, page: id, name: &name, key_name };
+        let new =
+            SuccessorToLink { old: page, old_name: &old_name, page: id, name: &name, key_name };
         let link = self.request_link_after_renewal(&new, key.as_ref());
         Ok(RenewedPage { page: Page::from_summary(renewed)?, previous: page, link })
     }
@@ -216,7 +224,12 @@ impl Client {
     }
 
     /// Shows the author what the other members will read about the members who are left out. A script gets only the warnings.
-    fn confirm_dropped_members(&mut self, page: Id, name: &Name, options: &RenewOptions) -> Result<()> {
+    fn confirm_dropped_members(
+        &mut self,
+        page: Id,
+        name: &Name,
+        options: &RenewOptions,
+    ) -> Result<()> {
         // An older daemon lacks this call, so its restart is offered before any page is founded.
         let heard = self.call(calls::successors::last_heard(page, options.without.clone()))?;
         if heard.is_empty() {
@@ -226,7 +239,8 @@ impl Client {
         // The members who were seen last come first, so that thousands of lenders cannot hide an active member.
         let mut members: Vec<_> = options.without.iter().zip(heard).collect();
         members.order_by_key(|(_, seen)| Reverse(*seen));
-        let left_out = TruncatedList::new(members.iter().map(|(key, _)| (**key, 0)), LEFT_OUT_NAMED_MAX);
+        let left_out =
+            TruncatedList::new(members.iter().map(|(key, _)| (**key, 0)), LEFT_OUT_NAMED_MAX);
         let heard: Vec<_> = members.iter().map(|(_, seen)| *seen).collect();
 
         let people = KeyNames::load(self);
@@ -275,7 +289,9 @@ impl Client {
         let needed = quorum(track2_bp, powers().map(u64::from).sum());
         let signers = remaining.iter().filter(|(key, _)| able.contains(key));
         let able_power = signers.map(|(_, power)| u64::from(*power)).sum();
-        let Some(warning) = warn_if_quorum_unreachable(PowerShares::of(powers()), able_power, needed) else {
+        let Some(warning) =
+            warn_if_quorum_unreachable(PowerShares::of(powers()), able_power, needed)
+        else {
             return Ok(());
         };
 

@@ -9,7 +9,10 @@ use crate::{
             InternalProblem, OtherProblem, Problem, ProblemKind,
             renewal::{RenewalProblem, RenewalState},
         },
-        successors::{SuccessorDetailLevel, RecordDifference, TruncatedList, Succession, Successor, SuccessorEvent},
+        successors::{
+            RecordDifference, Succession, Successor, SuccessorDetailLevel, SuccessorEvent,
+            TruncatedList,
+        },
     },
     client::{
         Client, ProposeOptions, Result, participant,
@@ -17,7 +20,7 @@ use crate::{
             batch::ProposedBatch,
             diff::EntryDiff,
             entry,
-            plan::{NameEdit, EditPlan},
+            plan::{EditPlan, NameEdit},
         },
     },
     control::calls,
@@ -30,7 +33,9 @@ impl Client {
         let mut waiting = Vec::new();
         for summary in self.list_successions(SuccessorDetailLevel::Summary)? {
             if summary.undecided_successors().next().is_some() {
-                waiting.push(self.fetch_succession(&summary.page.to_string(), SuccessorDetailLevel::Card)?);
+                waiting.push(
+                    self.fetch_succession(&summary.page.to_string(), SuccessorDetailLevel::Card)?,
+                );
             } else if summary.missed_changes > 0 || summary.missed_removals.count > 0 {
                 waiting.push(summary);
             }
@@ -49,11 +54,14 @@ impl Client {
             NewsItem { id: successor.page, kind: NewsKind::Renewal(event) }
         };
 
-        let clubs = self.list_successions(SuccessorDetailLevel::Summary)?.into_iter().map(|succession| ClubNews {
-            items: succession.undecided_successors().map(item).collect(),
-            page: succession.name,
-            page_id: succession.page,
-        });
+        let clubs =
+            self.list_successions(SuccessorDetailLevel::Summary)?.into_iter().map(|succession| {
+                ClubNews {
+                    items: succession.undecided_successors().map(item).collect(),
+                    page: succession.name,
+                    page_id: succession.page,
+                }
+            });
         Ok(clubs.filter(|club| !club.items.is_empty()).collect())
     }
 
@@ -82,8 +90,10 @@ impl Client {
         key: Option<&str>,
     ) -> Result<ProposedBatch> {
         let nothing = || SuccessorError::NoMissedChanges { name: succession.name.clone() };
-        let successor =
-            succession.chosen_successor().filter(|_| succession.missed_changes > 0).ok_or_else(nothing)?;
+        let successor = succession
+            .chosen_successor()
+            .filter(|_| succession.missed_changes > 0)
+            .ok_or_else(nothing)?;
         successor.stored.as_ref().ok_or_else(nothing)?;
         let page = successor.page.to_string();
         let key = participant::unlock_participant_key(self, &page, key)?;

@@ -3,7 +3,7 @@
 use crate::{
     api::{
         error::successor::SuccessorError,
-        successors::{SuccessorDetailLevel, Succession},
+        successors::{Succession, SuccessorDetailLevel},
     },
     client::{
         Client, HostOptions, JoinOptions, Result, TrustedPage, dht_entry,
@@ -43,13 +43,20 @@ pub(crate) struct SwitchOutcome {
 
 impl Client {
     /// The successors of a page. For a page without successors that has replaced a page here, the old page is meant.
-    pub(crate) fn fetch_succession(&mut self, page: &str, detail: SuccessorDetailLevel) -> Result<Succession> {
+    pub(crate) fn fetch_succession(
+        &mut self,
+        page: &str,
+        detail: SuccessorDetailLevel,
+    ) -> Result<Succession> {
         let keys = self.readable_keys();
         self.call(calls::successors::show(page, keys, detail))
     }
 
     /// The user's pages that have successors.
-    pub(crate) fn list_successions(&mut self, detail: SuccessorDetailLevel) -> Result<Vec<Succession>> {
+    pub(crate) fn list_successions(
+        &mut self,
+        detail: SuccessorDetailLevel,
+    ) -> Result<Vec<Succession>> {
         let keys = self.readable_keys();
         self.call(calls::successors::list(keys, detail))
     }
@@ -103,8 +110,10 @@ impl Client {
         self.fetch_successor(old, new)?;
 
         let succession = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
-        let stored =
-            succession.successor(new).and_then(|successor| successor.stored.clone()).ok_or_else(unknown)?;
+        let stored = succession
+            .successor(new)
+            .and_then(|successor| successor.stored.clone())
+            .ok_or_else(unknown)?;
         let name = stored.name;
         check_name(&name)?;
         super::reader::check_successor_support(&succession, new, options.accept_split)?;
@@ -114,7 +123,9 @@ impl Client {
         }
         if stored.displaces.is_some() {
             let anchor = NewAnchor { name: &name, page: new, replaces: options.replace };
-            if let Some(comparison) = anchor.compare_with_current(self)?.filter(|comparison| comparison.needs_consent) {
+            if let Some(comparison) =
+                anchor.compare_with_current(self)?.filter(|comparison| comparison.needs_consent)
+            {
                 anchor.get_consent(self, &comparison)?;
             }
         }
@@ -139,7 +150,9 @@ impl Client {
         new: Id,
         options: &SwitchOptions,
     ) -> Result<Name> {
-        let key = participant::unlock_participant_key(self, &old.to_string(), options.key.as_deref())?.public();
+        let key =
+            participant::unlock_participant_key(self, &old.to_string(), options.key.as_deref())?
+                .public();
         let roster = self.page_report(&old.to_string())?.roster;
         let name =
             roster.into_iter().find(|seat| seat.key == key.to_string()).and_then(|seat| seat.name);
@@ -161,11 +174,16 @@ impl Client {
     pub(super) fn finish_invited_switch(&mut self, trusted: &TrustedPage, key: Option<&str>) {
         let Some(old) = trusted.replaced else { return };
         // The replaced page may be missing, or a light copy.
-        let Ok(succession) = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary) else { return };
+        let Ok(succession) = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)
+        else {
+            return;
+        };
 
-        let stored = succession.successor(trusted.page).and_then(|successor| successor.stored.as_ref());
-        let is_member = stored
-            .is_some_and(|stored| stored.own_keys.iter().any(|key| succession.own_keys.contains(key)));
+        let stored =
+            succession.successor(trusted.page).and_then(|successor| successor.stored.as_ref());
+        let is_member = stored.is_some_and(|stored| {
+            stored.own_keys.iter().any(|key| succession.own_keys.contains(key))
+        });
         if succession.page == old && is_member {
             let options = SwitchOptions { key: key.map(str::to_owned), ..SwitchOptions::default() };
             // The page is trusted already, and a script that joins has never needed a passphrase.
@@ -184,9 +202,11 @@ impl Client {
     ) -> Result<Option<SecretKey>> {
         let key = match (name, members) {
             (None, []) => return Ok(None),
-            (None, [only]) => {
-                participant::unlock_participant_key(self, &page.to_string(), Some(&only.to_string()))?
-            }
+            (None, [only]) => participant::unlock_participant_key(
+                self,
+                &page.to_string(),
+                Some(&only.to_string()),
+            )?,
             _ => participant::unlock_participant_key(self, &page.to_string(), name)?,
         };
 
@@ -254,9 +274,14 @@ impl Client {
     ///
     /// # Errors
     /// If the user has neither switched nor endorsed, or the key cannot be unlocked.
-    pub(crate) fn switch_back_to_old_page(&mut self, succession: &Succession, key: Option<&str>) -> Result<()> {
+    pub(crate) fn switch_back_to_old_page(
+        &mut self,
+        succession: &Succession,
+        key: Option<&str>,
+    ) -> Result<()> {
         let old = succession.page;
-        let has_endorsed = succession.successors.first.iter().any(|successor| successor.is_endorsed_by_user);
+        let has_endorsed =
+            succession.successors.first.iter().any(|successor| successor.is_endorsed_by_user);
         if succession.switched_to.is_none() && !has_endorsed {
             return Err(SuccessorError::NotSwitched { name: succession.name.clone() }.into());
         }

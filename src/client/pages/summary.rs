@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        excerpt::{PageExcerpt, ExcerptQuery},
+        excerpt::{ExcerptQuery, PageExcerpt},
         report::{self, PageReport, PageSummary},
     },
     client::{Client, Result, report_fields as field},
@@ -101,7 +101,11 @@ impl PageDetails {
             seal: field::parse_id(&report.seal)?,
             sealed: report.sealed,
             parameters,
-            participants: report.roster.iter().map(Participant::from_report).collect::<Result<_>>()?,
+            participants: report
+                .roster
+                .iter()
+                .map(Participant::from_report)
+                .collect::<Result<_>>()?,
             total_power: report.total_power,
             quorum: report.quorum,
             own_power: report.own_seats,
@@ -192,6 +196,9 @@ mod tests {
         let report = PageSummary { page_id: "0".repeat(64), ..PageSummary::example(UNKNOWN_NAME) };
         let page = Page::from_summary(report).unwrap();
         assert_eq!((page.name.to_string().as_str(), page.id), ("?.", Id::ZERO));
-        assert!(Page::from_summary(PageSummary::example("ct.")).is_err(), "the example's id is cut off");
+        assert!(
+            Page::from_summary(PageSummary::example("ct.")).is_err(),
+            "the example's id is cut off"
+        );
     }
 }

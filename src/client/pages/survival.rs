@@ -52,7 +52,9 @@ impl Survival {
         Survival {
             track1: Tolerance {
                 absent: absent(parameters.track1_bp),
-                dishonest: count_tolerated_dishonest(&powers, |together, count| !decides(together, count)),
+                dishonest: count_tolerated_dishonest(&powers, |together, count| {
+                    !decides(together, count)
+                }),
             },
             track2: Tolerance {
                 absent: absent(parameters.track2_bp),
@@ -192,7 +194,8 @@ mod tests {
 
     #[test]
     fn too_many_founders_get_a_warning() {
-        let is_too_large = |powers: &[u32]| check_first_seal_size(powers, &Parameters::default()).is_some();
+        let is_too_large =
+            |powers: &[u32]| check_first_seal_size(powers, &Parameters::default()).is_some();
         assert!(!is_too_large(&vec![1; 125_000]));
 
         let mut powers = vec![1; 140_000];
@@ -232,14 +235,16 @@ mod tests {
         let powers = vec![1; 1_000_000];
         assert_eq!(check_lock_risk(&powers, &Parameters::default()), None);
 
-        let Tolerance { absent, dishonest } = Survival::from_powers(powers, &Parameters::default()).track2;
+        let Tolerance { absent, dishonest } =
+            Survival::from_powers(powers, &Parameters::default()).track2;
         assert_eq!((absent, dishonest), (300_000, 399_999));
     }
 
     #[test]
     fn survival_is_described_in_words() {
-        let said =
-            |n: usize, parameters: Parameters| Survival::from_powers(vec![1; n], &parameters).describe();
+        let said = |n: usize, parameters: Parameters| {
+            Survival::from_powers(vec![1; n], &parameters).describe()
+        };
         let four = "Name changes still work with 2 lost keys.\n\
              Participant changes and seals still work with 1 lost key.\n\
              2 dishonest participants can change names without further votes.\n\

@@ -17,7 +17,8 @@ impl Client {
     pub(crate) fn report_omitted_pages(&mut self) -> Result<()> {
         let pages = self.fetch_page_hierarchy()?.pages;
         let is_left_out = |row: &TreeRow| {
-            row.depth > 0 && matches!(row.storage, PageStorageState::Missing | PageStorageState::Light)
+            row.depth > 0
+                && matches!(row.storage, PageStorageState::Missing | PageStorageState::Light)
         };
         if let Some(first) = pages.iter().position(is_left_out)
             && let Some(top) = pages[..first].iter().rfind(|row| row.depth == 0)
@@ -32,7 +33,11 @@ impl Client {
     }
 
     /// Keeps every page below a page. `None` keeps the tree's size limit, or sets the default. 0 removes the limit.
-    pub(crate) fn follow_tree(&mut self, page: &str, max_size: Option<u64>) -> Result<PageHierarchy> {
+    pub(crate) fn follow_tree(
+        &mut self,
+        page: &str,
+        max_size: Option<u64>,
+    ) -> Result<PageHierarchy> {
         let bytes_max = max_size.map(|bytes| if bytes == 0 { u64::MAX } else { bytes });
         let request = TreeRequest::Follow { page: page.to_owned(), bytes_max };
         self.call(tree::tree(request))

@@ -100,7 +100,8 @@ impl Decision {
     fn from_batch_states(states: &[(ProposalState, usize)]) -> Option<Decision> {
         let all: Vec<Decision> =
             states.iter().map(|(state, _)| Decision::from_state(*state)).collect::<Option<_>>()?;
-        all.into_iter().reduce(|decision, other| if decision == other { decision } else { Decision::Mixed })
+        all.into_iter()
+            .reduce(|decision, other| if decision == other { decision } else { Decision::Mixed })
     }
 }
 

@@ -48,7 +48,12 @@ impl ZoneFile {
 ///
 /// # Errors
 /// The first errors, with line and column.
-pub(crate) fn parse(client: &Client, file: &Path, text: &[u8], name: &Name) -> Result<ZoneContents> {
+pub(crate) fn parse(
+    client: &Client,
+    file: &Path,
+    text: &[u8],
+    name: &Name,
+) -> Result<ZoneContents> {
     let mut entries = Vec::new();
     let mut keep = |entry: &[u8]| entries.push(zonefile::decode_entry(entry));
     let rest = parse_encoded(client, file, text, name, &mut keep)?;
@@ -113,9 +118,15 @@ fn explain_parse_failure(file: &Path, text: &[u8], name: &Name, first: ZoneError
 /// Refuses a zone file whose parsed records would need more than `memory_max`. Each line may be a name.
 fn check_size(file: &Path, text: &[u8], memory_max: u64) -> Result<()> {
     let lines = text.iter().filter(|byte| **byte == b'\n').count();
-    MemoryBudget::for_single_page(memory_max).check(memory::estimate_for_leaves(lines, text.len())).map_err(|refusal| {
-        ClientError::refused(format!("{} is {TOO_LARGE_MESSAGE}\n{}", file.display(), refusal.memory_limit()))
-    })
+    MemoryBudget::for_single_page(memory_max)
+        .check(memory::estimate_for_leaves(lines, text.len()))
+        .map_err(|refusal| {
+            ClientError::refused(format!(
+                "{} is {TOO_LARGE_MESSAGE}\n{}",
+                file.display(),
+                refusal.memory_limit()
+            ))
+        })
 }
 
 /// The errors after the first that do not follow from it, so that a file can be corrected in one pass.
@@ -129,7 +140,9 @@ fn find_further_errors(text: &[u8], name: &Name, first: ZoneError) -> Vec<ZoneEr
     while errors.len() < ERRORS_MAX {
         let next_is_own =
             lines.get(at).is_none_or(|next| !next.starts_with(b" ") && !next.starts_with(b"\t"));
-        let Some(line) = lines.get_mut(at - 1).filter(|line| next_is_own && is_complete_record(line)) else {
+        let Some(line) =
+            lines.get_mut(at - 1).filter(|line| next_is_own && is_complete_record(line))
+        else {
             break;
         };
         *line = b"";

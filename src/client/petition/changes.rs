@@ -20,7 +20,7 @@ use crate::{
         },
     },
     governance::{
-        owners::{OwnerRecord, owner_record_name, owned_name_for_record},
+        owners::{OwnerRecord, owned_name_for_record, owner_record_name},
         petition::{edit::Edit, request::RequestedEntry},
     },
     key::PublicKey,
@@ -89,7 +89,8 @@ pub(super) fn check_records(
     let mut records = Vec::new();
     for (owner, steps) in names {
         for step in steps {
-            let (EntryEditStep::Set(rtype, _, data) | EntryEditStep::Add(rtype, _, data)) = step else {
+            let (EntryEditStep::Set(rtype, _, data) | EntryEditStep::Add(rtype, _, data)) = step
+            else {
                 return Ok(());
             };
             records.push((owner, *rtype, data));
@@ -97,7 +98,14 @@ pub(super) fn check_records(
     }
 
     for (owner, rtype, data) in records {
-        typed::check_record_can_answer(client, plan, owner, rtype, data, RecordInputSource::for_client(client))?;
+        typed::check_record_can_answer(
+            client,
+            plan,
+            owner,
+            rtype,
+            data,
+            RecordInputSource::for_client(client),
+        )?;
     }
     Ok(())
 }
@@ -108,7 +116,9 @@ fn parse_change(
     change: &RequestedChange,
 ) -> Result<Vec<(Owner, EntryEditStep)>> {
     let page = &draft.name;
-    let data = |record: &NewRecord| typed::parse_rdata_with_hints(client, record.rtype, &record.data, page);
+    let data = |record: &NewRecord| {
+        typed::parse_rdata_with_hints(client, record.rtype, &record.data, page)
+    };
     let (name, step) = match change {
         RequestedChange::Change(Change::Set(record)) => {
             (&record.name, EntryEditStep::Set(record.rtype, record.ttl, data(record)?))
@@ -116,8 +126,12 @@ fn parse_change(
         RequestedChange::Change(Change::Add(record)) => {
             (&record.name, EntryEditStep::Add(record.rtype, record.ttl, data(record)?))
         }
-        RequestedChange::Remove(record) => (&record.name, EntryEditStep::Remove(record.rtype, data(record)?)),
-        RequestedChange::Change(Change::Delete { name, rtype }) => (name, EntryEditStep::Delete(*rtype)),
+        RequestedChange::Remove(record) => {
+            (&record.name, EntryEditStep::Remove(record.rtype, data(record)?))
+        }
+        RequestedChange::Change(Change::Delete { name, rtype }) => {
+            (name, EntryEditStep::Delete(*rtype))
+        }
         RequestedChange::Change(
             change @ (Change::Link { label, subpage } | Change::Relink { label, subpage }),
         ) => {
@@ -191,7 +205,9 @@ pub(super) fn apply_steps(
             }
             EntryEditStep::Relink(_) => return Err(LinkError::ChangeNotAlone.into()),
             EntryEditStep::Replace(new) => sets.clone_from(new),
-            EntryEditStep::Owner(heir) => *sets = build_handover_records(owner, served, author, *heir)?,
+            EntryEditStep::Owner(heir) => {
+                *sets = build_handover_records(owner, served, author, *heir)?
+            }
         }
     }
     Ok(())
@@ -246,7 +262,11 @@ pub(super) fn build_link_change(
     if let Some(link) = new {
         entry::link_subpage(&mut sets, link)?;
     }
-    Ok(Some(RequestedEntry { owner: name.clone(), edit: Edit::from_diff(seen, &sets, false), sets }))
+    Ok(Some(RequestedEntry {
+        owner: name.clone(),
+        edit: Edit::from_diff(seen, &sets, false),
+        sets,
+    }))
 }
 
 /// The record of an owner with which the author hands a name over, or gives it up.
@@ -267,7 +287,12 @@ fn build_handover_records(
     Ok(heir.map_or(Vec::new(), |heir| OwnerRecord::from_key(heir).to_record_sets()))
 }
 
-fn remove_record(sets: &mut EntryRecordSets, owner: &Owner, rtype: RecordType, data: &Rdata) -> Result<()> {
+fn remove_record(
+    sets: &mut EntryRecordSets,
+    owner: &Owner,
+    rtype: RecordType,
+    data: &Rdata,
+) -> Result<()> {
     let set = sets.iter_mut().find(|set| set.rtype == rtype && set.rdata.contains(data));
     let set = set.ok_or_else(|| {
         ClientError::not_found(format!("`{owner}` has no {rtype} record with this data to delete"))

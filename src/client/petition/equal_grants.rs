@@ -33,7 +33,11 @@ pub(crate) fn approve_duplicate_proposals(client: &mut Client) {
     }
 }
 
-fn approve_duplicate(client: &mut Client, key: &SecretKey, grant: &DuplicateProposal) -> Result<()> {
+fn approve_duplicate(
+    client: &mut Client,
+    key: &SecretKey,
+    grant: &DuplicateProposal,
+) -> Result<()> {
     let page = grant.page.to_string();
     let mut draft = signing::fetch_draft_unchecked(client, &page, &grant.voter, Vec::new(), 0)?;
 
@@ -52,7 +56,8 @@ fn approve_duplicate(client: &mut Client, key: &SecretKey, grant: &DuplicateProp
     signing::submit_statements(client, &ballots)?;
 
     if let Some(proposal) = grant.operations.first() {
-        client.show_note(RequestNote::ApprovalAdded { request: grant.request, proposal: *proposal });
+        client
+            .show_note(RequestNote::ApprovalAdded { request: grant.request, proposal: *proposal });
     }
     Ok(())
 }

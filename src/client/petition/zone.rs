@@ -46,7 +46,11 @@ pub(crate) fn request_zone(
             .entries
     {
         if before != after {
-            wanted.push(RequestedEntry { owner, edit: Edit::from_diff(&before, &after, false), sets: after });
+            wanted.push(RequestedEntry {
+                owner,
+                edit: Edit::from_diff(&before, &after, false),
+                sets: after,
+            });
         }
     }
 
@@ -98,7 +102,10 @@ fn withdraw_earlier_requests(
             equal = Some(request.clone());
         } else {
             client.withdraw_request_with_key(request, key, REPLACED_REASON)?;
-            client.show_note(format!("withdrew the request {} for an earlier file", request.id.short()));
+            client.show_note(format!(
+                "withdrew the request {} for an earlier file",
+                request.id.short()
+            ));
         }
     }
     Ok(equal)
@@ -114,7 +121,9 @@ fn check_rejections(
     let registry = client.call(calls::owners::registry(plan.page.id, requested_names(wanted)))?;
 
     for RequestedEntry { owner, sets, .. } in wanted {
-        let Some(proposal) = registry.find_defeated_grant(owner, sets, &key.public()) else { continue };
+        let Some(proposal) = registry.find_defeated_grant(owner, sets, &key.public()) else {
+            continue;
+        };
         let page = plan.page.selector.clone();
         let votes = client.fetch_proposal(&page, proposal)?.votes;
         let known = KeyNames::load(client);
@@ -132,7 +141,11 @@ fn check_rejections(
 }
 
 /// Fails if a participant has refused the same request, until that request would have expired.
-fn check_refusals(client: &mut Client, earlier: &[Petition], wanted: &[RequestedEntry]) -> Result<()> {
+fn check_refusals(
+    client: &mut Client,
+    earlier: &[Petition],
+    wanted: &[RequestedEntry],
+) -> Result<()> {
     for request in earlier {
         let Some(by) = request.refused_by.filter(|_| !request.is_withdrawn()) else { continue };
         if request.state == PetitionState::Refused
@@ -147,8 +160,14 @@ fn check_refusals(client: &mut Client, earlier: &[Petition], wanted: &[Requested
     Ok(())
 }
 
-fn requests_same_changes(client: &mut Client, request: &Petition, wanted: &[RequestedEntry]) -> bool {
-    let Ok((_, parts)) = client.fetch_verified_request(&request.id.to_string()) else { return false };
+fn requests_same_changes(
+    client: &mut Client,
+    request: &Petition,
+    wanted: &[RequestedEntry],
+) -> bool {
+    let Ok((_, parts)) = client.fetch_verified_request(&request.id.to_string()) else {
+        return false;
+    };
 
     parts.len() == wanted.len()
         && parts.iter().zip(wanted).all(|(part, wanted)| {

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{drop_departed_delegates, assign_sealing_node, update_sealing_node};
+use super::{assign_sealing_node, drop_departed_delegates, update_sealing_node};
 use crate::{
     api::{request::Draft, user_files::UserFile},
     client::{Client, Result, gone_machines, keys::ring::Keyring, signing},
@@ -111,7 +111,14 @@ impl Client {
             let mut gone = Vec::new();
             for (delegate, _) in &merged.away {
                 let Ok(key) = PublicKey::admit(*delegate) else { continue };
-                if !signing::fetch_draft_unchecked(self, &draft.page.to_string(), &key, Vec::new(), 0)?.takes_part
+                if !signing::fetch_draft_unchecked(
+                    self,
+                    &draft.page.to_string(),
+                    &key,
+                    Vec::new(),
+                    0,
+                )?
+                .takes_part
                 {
                     gone.push(*delegate);
                 }
@@ -153,7 +160,8 @@ impl Client {
     /// The rows of the file, newest first. A damaged file has none.
     fn known_presences(&self) -> Vec<RememberedPresence> {
         let bytes = self.read_user_file(UserFile::Presences);
-        let mut rows: Vec<RememberedPresence> = codec::reader::from_slice(&bytes).unwrap_or_default();
+        let mut rows: Vec<RememberedPresence> =
+            codec::reader::from_slice(&bytes).unwrap_or_default();
         rows.retain(|row| row.presence.check().is_ok());
         rows
     }

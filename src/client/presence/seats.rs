@@ -9,7 +9,9 @@ use crate::{
     api::{
         problem::{InternalProblem, Problem},
         request::Draft,
-        seats::{DepartureForecast, DepartureKind, NodePower, SeatOverview, SeatLoanPreview, SeatProblem},
+        seats::{
+            DepartureForecast, DepartureKind, NodePower, SeatLoanPreview, SeatOverview, SeatProblem,
+        },
     },
     client::{
         Client, ClientError, QuestionKind, Result, Silent, gone_machines,
@@ -131,7 +133,10 @@ impl Client {
             }));
         }
 
-        problems.into_iter().map(|problem| InternalProblem::Seats(Box::new(problem)).into()).collect()
+        problems
+            .into_iter()
+            .map(|problem| InternalProblem::Seats(Box::new(problem)).into())
+            .collect()
     }
 
     /// What would remain if a member left, or lent to these delegates. `None` if nothing is lent to her.
@@ -150,7 +155,11 @@ impl Client {
     }
 
     /// The preview of a member's new key, or without a member of this machine's end. Errors are left to the action.
-    pub(crate) fn preview_key_or_machine_loss(&mut self, page: &str, member: Option<PublicKey>) -> Option<String> {
+    pub(crate) fn preview_key_or_machine_loss(
+        &mut self,
+        page: &str,
+        member: Option<PublicKey>,
+    ) -> Option<String> {
         let loss = if member.is_some() { DepartureKind::Keys } else { DepartureKind::Machine };
         let departure =
             self.call(calls::seats::departure(page, Vec::from_iter(member), None, loss)).ok()??;
@@ -159,7 +168,8 @@ impl Client {
             return None;
         }
         Some(
-            crate::text::seats::describe_departure(&departure, KeyNames::load(self).people()).to_string(),
+            crate::text::seats::describe_departure(&departure, KeyNames::load(self).people())
+                .to_string(),
         )
     }
 
@@ -200,15 +210,24 @@ impl Client {
         let member = match leaver {
             LeavingMember::Several(members) => {
                 return client
-                    .call(calls::seats::departure(page, members.to_vec(), None, DepartureKind::Members))
+                    .call(calls::seats::departure(
+                        page,
+                        members.to_vec(),
+                        None,
+                        DepartureKind::Members,
+                    ))
                     .ok()?;
             }
             LeavingMember::Member(name) => client.find_member_by_name(page, name).ok()?,
-            LeavingMember::Key(key) => signing::resolve_key_with_demo_note(&mut client, key).ok()?,
-            LeavingMember::User(None) => match &participant::own_participant_keys(&mut client, page).ok()?[..] {
-                [only] => only.file.public(),
-                _ => return None,
-            },
+            LeavingMember::Key(key) => {
+                signing::resolve_key_with_demo_note(&mut client, key).ok()?
+            }
+            LeavingMember::User(None) => {
+                match &participant::own_participant_keys(&mut client, page).ok()?[..] {
+                    [only] => only.file.public(),
+                    _ => return None,
+                }
+            }
             LeavingMember::User(key) => signing::signer_public_key(&mut client, key).ok()?,
         };
         client.forecast_departure(page, member, None).ok()?
@@ -235,20 +254,30 @@ impl Client {
         let preview = self.preview_seat_loan(page, lender, delegate)?;
         let known = KeyNames::load(self);
         let Ok(target) = preview.target.clone() else {
-            return Err(ClientError::refused(text::describe_loan_preview(&preview, known.people())));
+            return Err(ClientError::refused(text::describe_loan_preview(
+                &preview,
+                known.people(),
+            )));
         };
 
         if preview.needs_consent && !has_consent {
             let question = text::consent_question(&preview, known.people());
             if !(self.may_ask(QuestionKind::Consent) && self.confirm(&question)?) {
-                return Err(ClientError::refused(text::explain_consent_needed(&preview, known.people())));
+                return Err(ClientError::refused(text::explain_consent_needed(
+                    &preview,
+                    known.people(),
+                )));
             }
         }
         Ok(SeatLoan { delegate, target })
     }
 
     /// Takes a lent seat back to this machine once the loan of the vote has ended. With a locked key, `status` asks for that.
-    pub(super) fn reclaim_seat_if_loan_ended(&mut self, draft: &Draft, member: PublicKey) -> Result<()> {
+    pub(super) fn reclaim_seat_if_loan_ended(
+        &mut self,
+        draft: &Draft,
+        member: PublicKey,
+    ) -> Result<()> {
         let is_due = draft.presence.as_ref().is_some_and(|presence| {
             presence.is_seat_lent()
                 && presence.has_loan_ended(draft.seal_time)
@@ -257,7 +286,8 @@ impl Client {
 
         if is_due
             && draft.unsealed_node.is_none()
-            && let Some(key) = Keyring::open(self)?.find_by_public_key(&member)?.and_then(|own| own.file.secret())
+            && let Some(key) =
+                Keyring::open(self)?.find_by_public_key(&member)?.and_then(|own| own.file.secret())
         {
             self.take_back_vote(&draft.page.to_string(), &key)?;
         }

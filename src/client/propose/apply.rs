@@ -4,10 +4,10 @@ use std::path::Path;
 
 use super::{
     batch::{ProposedBatch, format_first_names},
-    diff::{self, ZoneFileDiff, EntryDiff, CurrentEntries, DeletionPolicy},
+    diff::{self, CurrentEntries, DeletionPolicy, EntryDiff, ZoneFileDiff},
     entry,
     hosts::{self, SuffixPolicy},
-    plan::{NameEdit, EditPlan},
+    plan::{EditPlan, NameEdit},
 };
 use crate::{
     api::{error::plan::PlanError, timeline::ProposedEntry},
@@ -110,7 +110,11 @@ impl FileImport<'_> {
     }
 
     /// Compares the file with the page as the plan's author left it.
-    pub(crate) fn diff_with_page(&self, client: &mut Client, plan: &EditPlan) -> Result<ZoneFileDiff> {
+    pub(crate) fn diff_with_page(
+        &self,
+        client: &mut Client,
+        plan: &EditPlan,
+    ) -> Result<ZoneFileDiff> {
         let page = &plan.page.name;
         let hosts = hosts::convert_to_zone_file(client, self.file, self.text, page, &self.ending)?;
         let contents = zone::parse(
@@ -135,14 +139,17 @@ impl FileImport<'_> {
 
         let scope = match self.prune || zonefile::is_export(self.text) {
             true => DeletionPolicy::Everything,
-            false => DeletionPolicy::Ordinary { requester: plan.author().filter(|_| plan.needs_request()) },
+            false => DeletionPolicy::Ordinary {
+                requester: plan.author().filter(|_| plan.needs_request()),
+            },
         };
         let present = load_current_entries(client, plan, &contents.entries, scope)?;
-        let difference =
-            diff::diff_page_with_zone(page, present, contents.entries, scope).map_err(ClientError::refused)?;
+        let difference = diff::diff_page_with_zone(page, present, contents.entries, scope)
+            .map_err(ClientError::refused)?;
 
         if !difference.spared.is_empty() {
-            let names = format_first_names(to_strings(&difference.spared).iter().map(String::as_str));
+            let names =
+                format_first_names(to_strings(&difference.spared).iter().map(String::as_str));
             let remedy = if plan.needs_request() { "" } else { "\nTo delete them, add --prune" };
             client.show_note(format!("sites, services, music and granted names stay, although the file lacks them: {names}{remedy}"));
         }
@@ -158,7 +165,8 @@ fn load_current_entries(
     zone: &[(Owner, RecordSets)],
     scope: DeletionPolicy,
 ) -> Result<CurrentEntries> {
-    let entries = export::fetch_all_records(client, &plan.page.selector)?.entries.into_iter().collect();
+    let entries =
+        export::fetch_all_records(client, &plan.page.selector)?.entries.into_iter().collect();
     let mut present = CurrentEntries { entries, open: Vec::new() };
     let open = plan.names_with_open_changes(client)?;
 
@@ -169,14 +177,17 @@ fn load_current_entries(
         }
     }
 
-    for ((owner, draft), in_file) in open.iter().zip(plan.fetch_entry_drafts(client, &open)?).zip(in_file) {
+    for ((owner, draft), in_file) in
+        open.iter().zip(plan.fetch_entry_drafts(client, &open)?).zip(in_file)
+    {
         // An export has only the served records, so such a name says nothing about her other proposals.
         if !draft.is_imported && scope.leaves_unchanged(&draft.ratified, in_file) {
             continue;
         }
 
         // A link that is only proposed does not keep the file from changing its name.
-        let is_new_link = entry::linked_page(draft.records()) != entry::linked_page(&draft.ratified);
+        let is_new_link =
+            entry::linked_page(draft.records()) != entry::linked_page(&draft.ratified);
         let records = if is_new_link { &draft.ratified } else { draft.records() };
         present.entries.insert(owner.clone(), records.to_vec());
         present.open.push(owner.clone());
@@ -222,7 +233,10 @@ fn diff_hosts_additions(
         ),
     ] {
         if !names.is_empty() {
-            client.warn(format!("{warning}: {}", format_first_names(names.iter().map(String::as_str))));
+            client.warn(format!(
+                "{warning}: {}",
+                format_first_names(names.iter().map(String::as_str))
+            ));
         }
     }
     Ok(difference)
@@ -237,7 +251,8 @@ fn warn_of_undone_work(client: &mut Client, plan: &EditPlan, difference: &ZoneFi
     let remedy = undone_work::zone_file_remedy(&plan.page.selector);
     let page = plan.page.id;
     let name = &plan.page.name;
-    let copy = PossiblyStaleInput { subject: "this file", remedy, page, name, author: plan.author() };
+    let copy =
+        PossiblyStaleInput { subject: "this file", remedy, page, name, author: plan.author() };
 
     let proposed = |entry: &EntryDiff| ProposedEntry {
         owner: entry.owner.clone(),

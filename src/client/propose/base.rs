@@ -36,11 +36,16 @@ pub(super) fn seal_if_base_is_old(
 }
 
 /// Causes a seal if that frees the slots of withdrawn operations.
-pub(super) fn seal_to_free_slots(client: &mut Client, key: &SecretKey, draft: &Draft) -> Result<()> {
+pub(super) fn seal_to_free_slots(
+    client: &mut Client,
+    key: &SecretKey,
+    draft: &Draft,
+) -> Result<()> {
     let next = client.call(calls::plan::next_seal(draft.page, key.public()))?;
     if next.frees_slots && !trigger_seal(client, key, draft, &next)? {
-        client
-            .show_hint("the next seal frees the slots of your withdrawn changes. Propose the rest then");
+        client.show_hint(
+            "the next seal frees the slots of your withdrawn changes. Propose the rest then",
+        );
     }
     Ok(())
 }
@@ -66,7 +71,9 @@ fn trigger_seal(
     let page = draft.page.to_string();
     let deadline = clock::monotonic_now() + BASE_SEAL_TIMEOUT;
     loop {
-        if signing::fetch_draft_unchecked(client, &page, &key.public(), Vec::new(), 0)?.seal != draft.seal {
+        if signing::fetch_draft_unchecked(client, &page, &key.public(), Vec::new(), 0)?.seal
+            != draft.seal
+        {
             return Ok(true);
         }
         if !waits || clock::monotonic_now() >= deadline {

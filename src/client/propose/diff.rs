@@ -93,7 +93,8 @@ pub(crate) fn diff_page_with_zone(
     let mut difference = ZoneFileDiff { names, ..ZoneFileDiff::default() };
     for (owner, after) in zone {
         let before = entries.remove(&owner).unwrap_or_default();
-        let mut after = preserve_subpage_link(page, &owner, &before, after.into_vec(), &mut difference.kept)?;
+        let mut after =
+            preserve_subpage_link(page, &owner, &before, after.into_vec(), &mut difference.kept)?;
 
         for set in before.iter().filter(|set| scope.keeps_missing_set(set)) {
             let Err(place) = after.binary_search_by_key(&set.rtype, |other| other.rtype) else {
@@ -140,13 +141,17 @@ pub(crate) fn diff_page_with_zone(
 }
 
 /// The names that stay with the names below them, because they have an owner.
-fn names_with_owner(entries: &BTreeMap<Owner, Vec<RecordSet>>, scope: DeletionPolicy) -> BTreeSet<Owner> {
+fn names_with_owner(
+    entries: &BTreeMap<Owner, Vec<RecordSet>>,
+    scope: DeletionPolicy,
+) -> BTreeSet<Owner> {
     let mut granted = BTreeSet::new();
     let DeletionPolicy::Ordinary { requester } = scope else { return granted };
 
     for (owner, sets) in entries {
         if let Some(name) = owned_name_for_record(owner)
-            && OwnerRecord::from_record_sets(sets).is_some_and(|record| Some(record.key) != requester)
+            && OwnerRecord::from_record_sets(sets)
+                .is_some_and(|record| Some(record.key) != requester)
         {
             granted.insert(name);
         }
@@ -202,7 +207,12 @@ mod tests {
         zone: Vec<(Owner, RecordSets)>,
     ) -> Result<ZoneFileDiff, ActionError> {
         let present = CurrentEntries { entries: entries.into_iter().collect(), open: Vec::new() };
-        super::diff_page_with_zone(page, present, zone, DeletionPolicy::Ordinary { requester: None })
+        super::diff_page_with_zone(
+            page,
+            present,
+            zone,
+            DeletionPolicy::Ordinary { requester: None },
+        )
     }
 
     fn ct() -> Name {
@@ -226,8 +236,9 @@ mod tests {
 
     fn check(before: &str, after: &str, expect: &[&str]) {
         let difference = compare(&ct(), page(before), zone(after)).unwrap();
-        let lines =
-            crate::util::plural::to_strings(difference.entries.iter().flat_map(EntryDiff::to_diff_lines));
+        let lines = crate::util::plural::to_strings(
+            difference.entries.iter().flat_map(EntryDiff::to_diff_lines),
+        );
         assert_eq!(lines, expect);
         assert_eq!(difference.kept, [Owner::parse("ff", &ct()).unwrap()]);
     }

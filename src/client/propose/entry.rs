@@ -44,7 +44,9 @@ pub(crate) fn validate_records(
     before: &[RecordSet],
     sets: EntryRecordSets,
 ) -> Result<EntryRecordSets> {
-    if let Some(present) = linked_page(before).filter(|present| linked_page(&sets) != Some(*present)) {
+    if let Some(present) =
+        linked_page(before).filter(|present| linked_page(&sets) != Some(*present))
+    {
         return Err(name_is_linked_error(&present));
     }
     let sets = RecordSets::admit(sets, owner, page).map_err(|cause| ActionError::InvalidEntry {
@@ -103,9 +105,8 @@ pub(crate) fn parse_rdata(rtype: RecordType, words: &[String], page: &Name) -> R
 pub(crate) fn warn_of_invalid_beacons(client: &Client, rtype: RecordType, data: &Rdata) {
     let texts = match rtype {
         RecordType::BEACON => texts_of_record(&data.0),
-        RecordType::PAGE => {
-            PageLink::from_rdata(&data.0).map_or(Vec::new(), |link| join_link_strings(&link.beacons))
-        }
+        RecordType::PAGE => PageLink::from_rdata(&data.0)
+            .map_or(Vec::new(), |link| join_link_strings(&link.beacons)),
         _ => return,
     };
     for text in texts {
@@ -119,7 +120,12 @@ pub(crate) fn warn_of_invalid_beacons(client: &Client, rtype: RecordType, data: 
 }
 
 /// Replaces the records of one type.
-pub(crate) fn set_record(sets: &mut EntryRecordSets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
+pub(crate) fn set_record(
+    sets: &mut EntryRecordSets,
+    rtype: RecordType,
+    ttl: Option<u32>,
+    data: Rdata,
+) -> Result<()> {
     let set = record_set_or_insert(sets, rtype);
     set.ttl = ttl.unwrap_or(set.ttl);
     set.rdata = vec![data];
@@ -127,7 +133,12 @@ pub(crate) fn set_record(sets: &mut EntryRecordSets, rtype: RecordType, ttl: Opt
 }
 
 /// Adds a record to those of its type.
-pub(crate) fn add_record(sets: &mut EntryRecordSets, rtype: RecordType, ttl: Option<u32>, data: Rdata) -> Result<()> {
+pub(crate) fn add_record(
+    sets: &mut EntryRecordSets,
+    rtype: RecordType,
+    ttl: Option<u32>,
+    data: Rdata,
+) -> Result<()> {
     let set = record_set_or_insert(sets, rtype);
     set.ttl = ttl.unwrap_or(set.ttl);
     if let Err(place) = set.rdata.binary_search(&data) {
@@ -244,7 +255,8 @@ mod tests {
         assert_eq!((after[0].ttl, &after[0].rdata[..], after.len()), (60, &[one()][..], 2));
         let after = edited(|sets| set_record(sets, RecordType::A, Some(5), one())).unwrap();
         assert_eq!(after[0].ttl, 5);
-        let after = edited(|sets| set_record(sets, RecordType::AAAA, None, rdata(&[0; 16]))).unwrap();
+        let after =
+            edited(|sets| set_record(sets, RecordType::AAAA, None, rdata(&[0; 16]))).unwrap();
         assert_eq!((after[2].rtype, after[2].ttl), (RecordType::AAAA, TTL_DEFAULT));
     }
 
@@ -253,7 +265,8 @@ mod tests {
         let add_a = |last: u8| {
             edited(move |sets| add_record(sets, RecordType::A, None, rdata(&[192, 0, 2, last])))
         };
-        let lasts = |sets: EntryRecordSets| sets[0].rdata.iter().map(|r| r.0[3]).collect::<Vec<_>>();
+        let lasts =
+            |sets: EntryRecordSets| sets[0].rdata.iter().map(|r| r.0[3]).collect::<Vec<_>>();
         assert_eq!(lasts(add_a(2).unwrap()), [1, 2, 3]);
         assert_eq!(lasts(add_a(4).unwrap()), [1, 3, 4]);
         assert_eq!(add_a(3).unwrap(), sets());
@@ -299,7 +312,8 @@ mod tests {
         };
         let page =
             |id: Id| Rdata(PageLink { page: id, beacons: vec![] }.to_rdata().unwrap().into());
-        let said = check(&|sets| set_record(sets, RecordType::PAGE, None, page(other)).unwrap(), false);
+        let said =
+            check(&|sets| set_record(sets, RecordType::PAGE, None, page(other)).unwrap(), false);
         assert!(said.contains("relink"), "{said}");
         check(&|sets| sets.clear(), false);
         check(&|sets| set_record(sets, RecordType::PAGE, Some(5), page(one)).unwrap(), true);

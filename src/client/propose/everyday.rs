@@ -116,7 +116,9 @@ impl Client {
         let name = self.qualify_with_club(name);
         let page = self.call(calls::plan::page_of(name.clone()))?;
         if demo::is_root(&page.id) && options.key.is_none() {
-            return Err(ClientError::not_found(crate::text::record_kinds::explain_name_outside_pages(&name)));
+            return Err(ClientError::not_found(
+                crate::text::record_kinds::explain_name_outside_pages(&name),
+            ));
         }
 
         let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
@@ -138,8 +140,11 @@ impl Client {
         let only_type =
             words.first().filter(|_| words.len() == 1).and_then(|word| word.parse().ok());
         if verb == EditAction::Delete && (words.is_empty() || only_type.is_some()) {
-            return EditPlan::for_page(self, &page.selector, options)?
-                .propose_or_request(self, &owner, &|sets| entry::delete_records(sets, only_type));
+            return EditPlan::for_page(self, &page.selector, options)?.propose_or_request(
+                self,
+                &owner,
+                &|sets| entry::delete_records(sets, only_type),
+            );
         }
 
         let records = parse_values(self, &words, &page.name)?;
@@ -149,7 +154,14 @@ impl Client {
         }
 
         for (rtype, data) in records.iter().filter(|_| verb != EditAction::Delete) {
-            typed::check_record_can_answer(self, &plan, &owner, *rtype, data, RecordInputSource::Person)?;
+            typed::check_record_can_answer(
+                self,
+                &plan,
+                &owner,
+                *rtype,
+                data,
+                RecordInputSource::Person,
+            )?;
         }
         plan.propose_or_request(self, &owner, &|sets| apply_edit_action(sets, verb, &records, ttl))
     }
@@ -224,8 +236,9 @@ fn apply_edit_action(
     ttl: Option<u32>,
 ) -> Result<()> {
     if verb == EditAction::Set {
-        for set in
-            sets.iter_mut().filter(|set| records.iter().any(|(new, _)| displaces_type(*new, set.rtype)))
+        for set in sets
+            .iter_mut()
+            .filter(|set| records.iter().any(|(new, _)| displaces_type(*new, set.rtype)))
         {
             set.rdata.clear();
         }

@@ -26,9 +26,8 @@ use crate::{
         known_seal::find_seal_only_change,
         operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry, Track},
         owners::{
-            OwnerRegistry, AuthorRelation,
-            plan::{self, RelinkRequest, RequestSkipReason, GrantBatchPlan, VerifiedRequest},
-            owned_name_for_record,
+            AuthorRelation, OwnerRegistry, owned_name_for_record,
+            plan::{self, GrantBatchPlan, RelinkRequest, RequestSkipReason, VerifiedRequest},
         },
         petition::{Joining, Petition, citation::RequestCitation, edit::Edit},
         statement::Statement,
@@ -125,7 +124,13 @@ pub(super) fn propose_requested_change(
     proposer: Proposer,
     prefix: &str,
 ) -> Result<(Proposal, Option<ProposedBatch>)> {
-    let draft = signing::fetch_participant_draft(client, &proposer.page, &proposer.key.public(), Vec::new(), 0)?;
+    let draft = signing::fetch_participant_draft(
+        client,
+        &proposer.page,
+        &proposer.key.public(),
+        Vec::new(),
+        0,
+    )?;
     let parts = load_pending_parts(client, &proposer, &draft, prefix)?;
     if let [petition] = &parts[..]
         && let Some(joining) = petition.joining()
@@ -135,8 +140,10 @@ pub(super) fn propose_requested_change(
     let requests = [verify_request(client, &proposer, parts)?];
     let proposed = submit_requests(client, &proposer, draft.page, &requests)?;
     let operations = proposed.finish_request(client, &proposer, &requests, 0)?;
-    let first = client.fetch_proposal(&proposer.page, operations.first().copied().unwrap_or_default())?;
-    let names = proposed.plan.changes.keys().filter(|name| owned_name_for_record(name).is_none()).count();
+    let first =
+        client.fetch_proposal(&proposer.page, operations.first().copied().unwrap_or_default())?;
+    let names =
+        proposed.plan.changes.keys().filter(|name| owned_name_for_record(name).is_none()).count();
     let is_batch = names > 1 || operations.len() > 2;
     Ok((first, is_batch.then(|| proposed.to_proposed_batch(&proposer, operations))))
 }
@@ -178,7 +185,8 @@ fn propose_admission(
 ) -> Result<Proposal> {
     client.check_may_admit(&proposer.page, &proposer.key.public())?;
     // The operation has only a key. The other participants read the name with this vote.
-    let approval = proposer.approval.as_ref().map(|own| Joining::format_vote_reason(&joining.name, own));
+    let approval =
+        proposer.approval.as_ref().map(|own| Joining::format_vote_reason(&joining.name, own));
     let proposer = Proposer { approval, petition: Some(petition.id()), ..proposer };
     let key = petition.asking().author;
     let acceptance = joining.acceptance;
@@ -190,7 +198,11 @@ fn propose_admission(
 }
 
 /// Finds the edit of each part, and checks the subpages that the parts link.
-fn verify_request(client: &mut Client, proposer: &Proposer, parts: Vec<Petition>) -> Result<VerifiedRequest> {
+fn verify_request(
+    client: &mut Client,
+    proposer: &Proposer,
+    parts: Vec<Petition>,
+) -> Result<VerifiedRequest> {
     let mut edited = Vec::new();
     for part in parts {
         if part.joining().is_some() {
@@ -231,14 +243,20 @@ fn submit_requests(
     let mut signed = ApprovalStatements::default();
     if wanted > 0 {
         if proposer.approval.is_some() {
-            let equal = plan.changes.values().filter_map(|change| registry.find_equal_open_change(change));
+            let equal =
+                plan.changes.values().filter_map(|change| registry.find_equal_open_change(change));
             let kept: Vec<Id> = equal.map(|open| open.id).collect();
             withdraw_outdated_proposals(client, key, page, &kept)?;
         }
         proposer.seal_first_if_needed(client, wanted + 1, Track::One)?;
         signing::build_and_submit(client, &mut |client| {
-            let draft =
-                signing::fetch_draft_for_names(client, &proposer.page, &key.public(), Vec::new(), wanted)?;
+            let draft = signing::fetch_draft_for_names(
+                client,
+                &proposer.page,
+                &key.public(),
+                Vec::new(),
+                wanted,
+            )?;
             if draft.slots.len() < plan.changes.len() {
                 plan = plan::plan_batch(&registry, requests, draft.slots.len());
             }
@@ -248,7 +266,8 @@ fn submit_requests(
             });
             let cited = granted.collect();
             let approval = proposer.approval.as_deref();
-            signed = sign_approvals(&draft, key, &registry, plan.changes.values(), cited, approval)?;
+            signed =
+                sign_approvals(&draft, key, &registry, plan.changes.values(), cited, approval)?;
             Ok(signed.statements.clone())
         })?;
     }
@@ -256,7 +275,9 @@ fn submit_requests(
     // Any member of a linked page may ask for a newer known seal (T9).
     let is_new_seal = |name: &Owner| {
         let change = plan.changes.get(name);
-        change.is_some_and(|change| find_seal_only_change(registry.record_sets(name), &change.sets).is_some())
+        change.is_some_and(|change| {
+            find_seal_only_change(registry.record_sets(name), &change.sets).is_some()
+        })
     };
     for (request, result) in requests.iter().map(|request| request.id).zip(&plan.results) {
         if let Ok(granted) = result
@@ -283,7 +304,8 @@ pub(crate) fn withdraw_outdated_proposals(
     }
 
     let withdraw = &mut |client: &mut Client| {
-        let draft = signing::fetch_draft_unchecked(client, &page.to_string(), &author, Vec::new(), 0)?;
+        let draft =
+            signing::fetch_draft_unchecked(client, &page.to_string(), &author, Vec::new(), 0)?;
         signing::sign_ballots(&draft, key, outdated.clone(), Choice::Withdraw, REPLACED_REASON)
     };
     signing::build_and_submit(client, withdraw).map(drop)
@@ -306,7 +328,8 @@ fn propose_link_change(
     request: &VerifiedRequest,
     change: RelinkRequest,
 ) -> Result<Id> {
-    let ApprovedRequest { citation, .. } = ApprovedRequest::new(request, change.standing, Vec::new(), false);
+    let ApprovedRequest { citation, .. } =
+        ApprovedRequest::new(request, change.standing, Vec::new(), false);
     let approval = proposer.approval.as_ref().map(|own| citation.format_ballot_reason(own));
     let proposer = Proposer { approval, ..proposer.clone() };
 
@@ -334,7 +357,8 @@ pub(crate) fn sign_approvals<'a>(
             open.id
         } else {
             let slot = *slots.next().ok_or(ClientError::UnexpectedResponse)?;
-            let operation = signing::sign_operation(draft, key, slot, Change::SetEntry(change.clone()))?;
+            let operation =
+                signing::sign_operation(draft, key, slot, Change::SetEntry(change.clone()))?;
             let id = operation.id();
             signed.statements.push(operation);
             id
@@ -349,7 +373,8 @@ pub(crate) fn sign_approvals<'a>(
         signed.statements.extend(batches);
     }
     if let Some(reason) = approval {
-        let rows = |cited: ApprovedRequest| (cited.citation, signed.operations_for_names(&cited.names));
+        let rows =
+            |cited: ApprovedRequest| (cited.citation, signed.operations_for_names(&cited.names));
         let rows: Vec<(RequestCitation, Vec<Id>)> = requests.into_iter().map(rows).collect();
         signed.statements.extend(signing::sign_citing_ballots(draft, key, &rows, reason)?);
     }
@@ -357,10 +382,19 @@ pub(crate) fn sign_approvals<'a>(
 }
 
 impl ApprovedRequest {
-    pub(crate) fn new(request: &VerifiedRequest, standing: AuthorRelation, names: Vec<Owner>, by_rule: bool) -> ApprovedRequest {
+    pub(crate) fn new(
+        request: &VerifiedRequest,
+        standing: AuthorRelation,
+        names: Vec<Owner>,
+        by_rule: bool,
+    ) -> ApprovedRequest {
         let from_owner = standing.is_from_owner();
         ApprovedRequest {
-            citation: RequestCitation { from_owner, by_rule, ..RequestCitation::from_petition(&request.parts[0].0) },
+            citation: RequestCitation {
+                from_owner,
+                by_rule,
+                ..RequestCitation::from_petition(&request.parts[0].0)
+            },
             names,
         }
     }
@@ -399,7 +433,11 @@ impl SubmittedRequests {
         let change = |change: &SetEntry| {
             let owner = change.owner.clone();
             let after = change.sets.clone();
-            NameChange::from_diff(&EntryDiff { before: self.registry.record_sets(&owner).to_vec(), owner, after })
+            NameChange::from_diff(&EntryDiff {
+                before: self.registry.record_sets(&owner).to_vec(),
+                owner,
+                after,
+            })
         };
         let batches = Vec::from_iter(self.signed.batch);
         ProposedBatch {

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, fmt::Write, path::Path};
 
 use self::{
     endings::{CommonSuffix, SuffixMapping},
-    lines::{RdataField, ParsedNameList, NameListRecord},
+    lines::{NameListRecord, ParsedNameList, RdataField},
 };
 use super::batch::format_first_names;
 use crate::{
@@ -116,7 +116,8 @@ fn parse_name_list(file: &Path, bytes: &[u8], page: &Name) -> Result<Option<Pars
         NameListFormat::Hosts | NameListFormat::Pihole => return Ok(Some(lines)),
     };
     if lines.rows.is_empty() {
-        let message = text::describe_no_names_found(file, format.description(), options, &lines.unread);
+        let message =
+            text::describe_no_names_found(file, format.description(), options, &lines.unread);
         return Err(ClientError::refused(message));
     }
     Ok(Some(lines))
@@ -132,13 +133,19 @@ fn find_common_suffix(rows: &[NameListRecord], page: &Name) -> Option<CommonSuff
         placed.extend(endings.map_to_page_name(&row.name));
     }
     let common = CommonSuffix::find(&names_outside_page(rows, &endings), has_others, page)?;
-    let is_new =
-        |row: &NameListRecord| row.name.relative_to(&common.ending).is_ok_and(|relative_name| !placed.contains(&relative_name));
+    let is_new = |row: &NameListRecord| {
+        row.name
+            .relative_to(&common.ending)
+            .is_ok_and(|relative_name| !placed.contains(&relative_name))
+    };
     rows.iter().any(is_new).then_some(common)
 }
 
 /// The names outside of the page, each once, in the order of the file.
-fn names_outside_page<'r>(rows: &'r [NameListRecord], endings: &SuffixMapping<'_>) -> Vec<&'r Name> {
+fn names_outside_page<'r>(
+    rows: &'r [NameListRecord],
+    endings: &SuffixMapping<'_>,
+) -> Vec<&'r Name> {
     let mut seen = BTreeSet::new();
     let mut names = Vec::new();
     for row in rows {
@@ -149,7 +156,11 @@ fn names_outside_page<'r>(rows: &'r [NameListRecord], endings: &SuffixMapping<'_
     names
 }
 
-fn format_zone_file(file: &Path, rows: &[NameListRecord], endings: &SuffixMapping<'_>) -> Result<String> {
+fn format_zone_file(
+    file: &Path,
+    rows: &[NameListRecord],
+    endings: &SuffixMapping<'_>,
+) -> Result<String> {
     let mut zone = String::new();
     let mut sources = Vec::new();
     for row in rows {
@@ -161,7 +172,9 @@ fn format_zone_file(file: &Path, rows: &[NameListRecord], endings: &SuffixMappin
             let _ = match field {
                 RdataField::Text(text) => write!(zone, " {text}"),
                 RdataField::Name(name) => {
-                    let renamed = endings.map_to_page_name(name).and_then(|owner| owner.at(endings.page).ok());
+                    let renamed = endings
+                        .map_to_page_name(name)
+                        .and_then(|owner| owner.at(endings.page).ok());
                     write!(zone, " {}", renamed.as_ref().unwrap_or(name))
                 }
             };

@@ -80,7 +80,8 @@ impl Client {
         }
 
         let changes = ranked.iter().map(|(_, member)| RosterChange::Remove(member.raw()).into());
-        let proposed = self.propose_members(page, changes.collect(), &key, options.approval_reason())?;
+        let proposed =
+            self.propose_members(page, changes.collect(), &key, options.approval_reason())?;
 
         let ids: BTreeMap<PublicKey, Id> =
             ranked.iter().map(|(_, member)| *member).zip(proposed.proposals).collect();
@@ -174,7 +175,9 @@ impl Proposer {
         let mut made = Vec::new();
         if !new.is_empty() {
             self.seal_first_if_needed(client, new.len(), Track::Two)?;
-            made = signing::build_and_submit(client, &mut |client| self.sign_member_changes(client, &new))?;
+            made = signing::build_and_submit(client, &mut |client| {
+                self.sign_member_changes(client, &new)
+            })?;
         }
 
         let batch = made.iter().find(|statement| statement.as_batch().is_some()).map(Statement::id);
@@ -191,11 +194,21 @@ impl Proposer {
     }
 
     /// Signs the operations in order, then their batch, and then the proposer's ballots.
-    fn sign_member_changes(&self, client: &mut Client, changes: &[&MemberChange]) -> Result<Vec<Statement>> {
+    fn sign_member_changes(
+        &self,
+        client: &mut Client,
+        changes: &[&MemberChange],
+    ) -> Result<Vec<Statement>> {
         let Some(first) = changes.first() else { return Ok(Vec::new()) };
         let author = self.key.public();
 
-        let draft = signing::fetch_participant_draft(client, &self.page, &author, Vec::new(), changes.len())?;
+        let draft = signing::fetch_participant_draft(
+            client,
+            &self.page,
+            &author,
+            Vec::new(),
+            changes.len(),
+        )?;
         if draft.slots.len() < changes.len() {
             return Err(ClientError::refused(format!(
                 "you can open only {} more proposals, and each of the {} people takes one\n\

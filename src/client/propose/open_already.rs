@@ -39,7 +39,11 @@ pub(super) fn approve_equal_proposal(
         Some(reason) => {
             let marked = coauthor_reason(&addition_reason(reason, added_types));
             client.approve_by_ids(page, &[id], &marked, key)?;
-            if is_approved && reason.is_empty() { DuplicateApproval::Earlier } else { DuplicateApproval::Cast }
+            if is_approved && reason.is_empty() {
+                DuplicateApproval::Earlier
+            } else {
+                DuplicateApproval::Cast
+            }
         }
     };
 

@@ -89,7 +89,11 @@ impl EditPlan {
     }
 
     /// For a page that the user has named. No other page is changed.
-    pub(crate) fn for_page(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<EditPlan> {
+    pub(crate) fn for_page(
+        client: &mut Client,
+        page: &str,
+        options: &ProposeOptions,
+    ) -> Result<EditPlan> {
         let page = client.call(calls::plan::page(page, None))?;
         if page.is_claimed && options.no_vote {
             return Err(ClientError::refused(
@@ -107,18 +111,27 @@ impl EditPlan {
         options: &ProposeOptions,
     ) -> Result<EditPlan> {
         let page = client.call(calls::plan::page(page, Some(key.public())))?;
-        let way =
-            if page.takes_part { SubmissionMethod::Proposal(key.clone()) } else { SubmissionMethod::Request(key.clone()) };
+        let way = if page.takes_part {
+            SubmissionMethod::Proposal(key.clone())
+        } else {
+            SubmissionMethod::Request(key.clone())
+        };
         Ok(EditPlan::new(page, options, way))
     }
 
     /// [`EditPlan::for_page`] for a plan that only compares. No key is unlocked.
-    pub(crate) fn dry_run(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<EditPlan> {
+    pub(crate) fn dry_run(
+        client: &mut Client,
+        page: &str,
+        options: &ProposeOptions,
+    ) -> Result<EditPlan> {
         let author = match options.key.as_deref() {
-            None => match &participant::own_participant_keys(client, page).unwrap_or_default()[..] {
-                [only] => Some(only.file.public()),
-                _ => None,
-            },
+            None => {
+                match &participant::own_participant_keys(client, page).unwrap_or_default()[..] {
+                    [only] => Some(only.file.public()),
+                    _ => None,
+                }
+            }
             named => Some(signing::signer_public_key(client, named)?),
         };
 
@@ -126,12 +139,17 @@ impl EditPlan {
         Ok(EditPlan::new(page, options, SubmissionMethod::DryRun(author)))
     }
 
-    fn choose_submission_method(client: &mut Client, page: PageToChange, options: &ProposeOptions) -> Result<EditPlan> {
+    fn choose_submission_method(
+        client: &mut Client,
+        page: PageToChange,
+        options: &ProposeOptions,
+    ) -> Result<EditPlan> {
         if page.is_claimed {
             return Ok(EditPlan::new(page, options, SubmissionMethod::NameKey));
         }
 
-        let key = participant::unlock_participant_key(client, &page.selector, options.key.as_deref())?;
+        let key =
+            participant::unlock_participant_key(client, &page.selector, options.key.as_deref())?;
         client.finish_admissions_with_key(&key);
         EditPlan::with_key(client, &page.selector, &key, options)
     }
@@ -161,7 +179,13 @@ impl EditPlan {
     /// Fails if the user can only request changes of this page.
     pub(crate) fn require_vote(&self, client: &mut Client) -> Result<()> {
         if let SubmissionMethod::Request(key) = &self.way {
-            signing::fetch_participant_draft(client, &self.page.selector, &key.public(), Vec::new(), 0)?;
+            signing::fetch_participant_draft(
+                client,
+                &self.page.selector,
+                &key.public(),
+                Vec::new(),
+                0,
+            )?;
         }
         Ok(())
     }
@@ -175,7 +199,11 @@ impl EditPlan {
     }
 
     /// A draft of each of these entries.
-    pub(crate) fn fetch_entry_drafts(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<EntryDraft>> {
+    pub(crate) fn fetch_entry_drafts(
+        &self,
+        client: &mut Client,
+        owners: &[Owner],
+    ) -> Result<Vec<EntryDraft>> {
         let mut drafts = Vec::with_capacity(owners.len());
         for part in owners.chunks(NAMES_PER_DRAFT_MAX) {
             drafts.extend(client.call(calls::plan::entries(
@@ -188,7 +216,11 @@ impl EditPlan {
     }
 
     /// The records of these entries, with the author's open proposals. For a request, a light copy is enough.
-    pub(crate) fn fetch_records(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<EntryRecordSets>> {
+    pub(crate) fn fetch_records(
+        &self,
+        client: &mut Client,
+        owners: &[Owner],
+    ) -> Result<Vec<EntryRecordSets>> {
         if let SubmissionMethod::Request(key) = &self.way {
             let mut records = Vec::new();
             for part in owners.chunks(PARTS_MAX) {
@@ -197,7 +229,11 @@ impl EditPlan {
             }
             return Ok(records);
         }
-        Ok(self.fetch_entry_drafts(client, owners)?.iter().map(|draft| draft.records().to_vec()).collect())
+        Ok(self
+            .fetch_entry_drafts(client, owners)?
+            .iter()
+            .map(|draft| draft.records().to_vec())
+            .collect())
     }
 
     /// The reason why a record of this type at `owner` would never answer.
@@ -246,18 +282,30 @@ impl EditPlan {
     }
 
     /// Sends one request for changes of several names. If they only take earlier requests back, returns a withdrawn request.
-    pub(crate) fn send_request(&self, client: &mut Client, edits: &[RequestEdit<'_>]) -> Result<Petition> {
+    pub(crate) fn send_request(
+        &self,
+        client: &mut Client,
+        edits: &[RequestEdit<'_>],
+    ) -> Result<Petition> {
         let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
         self.load_pending_requests(client, &owners)?.request_edits(client, edits, self.message())
     }
 
     /// Sends a request that replaces or removes a link.
-    pub(crate) fn request_link_change(&self, client: &mut Client, wanted: RequestedEntry) -> Result<Petition> {
+    pub(crate) fn request_link_change(
+        &self,
+        client: &mut Client,
+        wanted: RequestedEntry,
+    ) -> Result<Petition> {
         let requesting = self.load_pending_requests(client, std::slice::from_ref(&wanted.owner))?;
         requesting.request_link_change(client, wanted, self.message())
     }
 
-    fn load_pending_requests(&self, client: &mut Client, owners: &[Owner]) -> Result<PendingRequests<'_>> {
+    fn load_pending_requests(
+        &self,
+        client: &mut Client,
+        owners: &[Owner],
+    ) -> Result<PendingRequests<'_>> {
         let key = self.key().ok_or(ClientError::UnexpectedResponse)?;
         PendingRequests::load(client, self, key, owners)
     }
@@ -267,8 +315,17 @@ impl EditPlan {
     }
 
     /// Changes one name, and never sends a request. If the edit only takes an open change back, returns that withdrawn proposal.
-    pub(crate) fn change_name(&self, client: &mut Client, owner: &Owner, edit: EditFn<'_>) -> Result<Proposal> {
-        let batch = self.execute_edits(client, &[NameEdit::new(owner.clone(), edit)], SingleOrBatch::Single)?;
+    pub(crate) fn change_name(
+        &self,
+        client: &mut Client,
+        owner: &Owner,
+        edit: EditFn<'_>,
+    ) -> Result<Proposal> {
+        let batch = self.execute_edits(
+            client,
+            &[NameEdit::new(owner.clone(), edit)],
+            SingleOrBatch::Single,
+        )?;
 
         match batch.proposals.first().or(batch.withdrawn.first()) {
             Some(id) => client.fetch_proposal(&self.page.selector, *id),
@@ -277,7 +334,11 @@ impl EditPlan {
     }
 
     /// Changes many names as one batch, as far as the author has slots. It never sends a request.
-    pub(crate) fn change_names(&self, client: &mut Client, edits: &[NameEdit<'_>]) -> Result<ProposedBatch> {
+    pub(crate) fn change_names(
+        &self,
+        client: &mut Client,
+        edits: &[NameEdit<'_>],
+    ) -> Result<ProposedBatch> {
         self.execute_edits(client, edits, SingleOrBatch::Batch)
     }
 

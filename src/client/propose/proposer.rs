@@ -57,7 +57,8 @@ impl Proposer {
         key: SecretKey,
         approval: Option<String>,
     ) -> Result<Proposer> {
-        let name = signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 0)?.name;
+        let name =
+            signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 0)?.name;
         Ok(Proposer {
             page: page.to_owned(),
             name,
@@ -69,7 +70,12 @@ impl Proposer {
     }
 
     /// Proposes another subpage, or none, for a linked name.
-    pub(crate) fn propose_relink(&self, client: &mut Client, owner: Owner, subpage: Vec<Id>) -> Result<Proposal> {
+    pub(crate) fn propose_relink(
+        &self,
+        client: &mut Client,
+        owner: Owner,
+        subpage: Vec<Id>,
+    ) -> Result<Proposal> {
         let owners = vec![owner.clone()];
         let proposal = self.propose_track2(client, &owners, &|draft| {
             track2::build_relink_change(draft, owner.clone(), subpage.clone())
@@ -101,8 +107,14 @@ impl Proposer {
     }
 
     /// Proposes a change of participants, on top of the changes that are expected to become final before it.
-    pub(crate) fn propose_roster_change(&self, client: &mut Client, change: &RosterChange) -> Result<Proposal> {
-        self.propose_track2(client, &[], &|draft| Ok(track2::build_roster_change(draft, change.clone())))
+    pub(crate) fn propose_roster_change(
+        &self,
+        client: &mut Client,
+        change: &RosterChange,
+    ) -> Result<Proposal> {
+        self.propose_track2(client, &[], &|draft| {
+            Ok(track2::build_roster_change(draft, change.clone()))
+        })
     }
 
     /// The plan for changes of names with the same key and vote.
@@ -116,9 +128,22 @@ impl Proposer {
     }
 
     /// Causes a seal first if the newest seal is old, or if withdrawn operations have the wanted slots.
-    pub(super) fn seal_first_if_needed(&self, client: &mut Client, slots: usize, track: Track) -> Result<()> {
-        let draft = signing::fetch_draft_unchecked(client, &self.page, &self.key.public(), Vec::new(), slots)?;
-        if !base::seal_if_base_is_old(client, &self.key, &draft, track)? && draft.slots.len() < slots {
+    pub(super) fn seal_first_if_needed(
+        &self,
+        client: &mut Client,
+        slots: usize,
+        track: Track,
+    ) -> Result<()> {
+        let draft = signing::fetch_draft_unchecked(
+            client,
+            &self.page,
+            &self.key.public(),
+            Vec::new(),
+            slots,
+        )?;
+        if !base::seal_if_base_is_old(client, &self.key, &draft, track)?
+            && draft.slots.len() < slots
+        {
             base::seal_to_free_slots(client, &self.key, &draft)?;
         }
         Ok(())
@@ -135,18 +160,33 @@ impl Proposer {
 
         // A petition needs an operation of its own, so that its author can follow the result.
         if self.petition.is_none() && !self.is_independent {
-            let change = build(&signing::fetch_participant_draft(client, &self.page, &author, owners.to_vec(), 0)?)?;
+            let change = build(&signing::fetch_participant_draft(
+                client,
+                &self.page,
+                &author,
+                owners.to_vec(),
+                0,
+            )?)?;
             let equal = client.call(calls::open_already(&self.page, vec![fingerprint(&change)]))?;
             if let [Some(id)] = equal.operations[..] {
                 let approval = self.approval.as_deref();
-                open_already::approve_equal_proposal(client, &self.page, &self.key, approval, &[], false, id)?;
+                open_already::approve_equal_proposal(
+                    client,
+                    &self.page,
+                    &self.key,
+                    approval,
+                    &[],
+                    false,
+                    id,
+                )?;
                 return client.fetch_proposal(&self.page, id);
             }
         }
 
         self.seal_first_if_needed(client, 1, Track::Two)?;
         let made = signing::build_and_submit_for_petition(client, self.petition, &mut |client| {
-            let draft = signing::fetch_participant_draft(client, &self.page, &author, owners.to_vec(), 1)?;
+            let draft =
+                signing::fetch_participant_draft(client, &self.page, &author, owners.to_vec(), 1)?;
             let mut change = build(&draft)?;
             if let Change::SetRoster(set) = &mut change {
                 let call = people::roster_parent(

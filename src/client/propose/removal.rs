@@ -3,7 +3,7 @@
 use super::{
     batch::ProposedBatch,
     entry,
-    plan::{NameEdit, EditPlan},
+    plan::{EditPlan, NameEdit},
 };
 use crate::{
     api::excerpt::{ExcerptQuery, ExcerptSubject},
@@ -24,8 +24,11 @@ impl Client {
             // In canonical order, a name is followed by the names below it.
             let after = Some(below.last().unwrap_or(name).clone());
             let known = below.len();
-            let of =
-                ExcerptQuery { after, names: NAMES_PER_REQUEST, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
+            let of = ExcerptQuery {
+                after,
+                names: NAMES_PER_REQUEST,
+                ..ExcerptQuery::only(page, ExcerptSubject::Overview)
+            };
             let rows = self.call(calls::excerpt(of))?.names;
             below.extend(
                 rows.into_iter().map(|row| row.owner).take_while(|other| is_below(other, name)),
@@ -72,7 +75,9 @@ pub(super) fn served_or_open_names_below(
     name: &Owner,
 ) -> Result<Vec<Owner>> {
     let mut names = client.names_below(&plan.page.selector, name)?;
-    names.extend(plan.names_with_open_changes(client)?.into_iter().filter(|open| is_below(open, name)));
+    names.extend(
+        plan.names_with_open_changes(client)?.into_iter().filter(|open| is_below(open, name)),
+    );
     names.sort_unstable();
     names.dedup();
     Ok(names)

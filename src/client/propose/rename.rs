@@ -3,7 +3,7 @@
 use super::{
     batch::{ProposedBatch, format_first_names},
     entry::{self, EntryRecordSets},
-    plan::{NameEdit, EditPlan},
+    plan::{EditPlan, NameEdit},
     removal::served_or_open_names_below,
     typed::{self, RecordInputSource},
 };
@@ -73,7 +73,12 @@ pub(crate) fn rename(
 
 impl RenamePlan<'_> {
     /// The records of the old name, if they can stand at the new name.
-    fn load_movable_records(&self, client: &mut Client, from: &Owner, to: &Owner) -> Result<EntryRecordSets> {
+    fn load_movable_records(
+        &self,
+        client: &mut Client,
+        from: &Owner,
+        to: &Owner,
+    ) -> Result<EntryRecordSets> {
         let sets = self.plan.fetch_records(client, std::slice::from_ref(from))?.concat();
         if sets.is_empty() {
             return Err(ClientError::not_found(format!(
@@ -92,7 +97,14 @@ impl RenamePlan<'_> {
                     set.rtype
                 )));
             }
-            typed::check_record_can_answer(client, self.plan, to, set.rtype, &set.rdata[0], RecordInputSource::Person)?;
+            typed::check_record_can_answer(
+                client,
+                self.plan,
+                to,
+                set.rtype,
+                &set.rdata[0],
+                RecordInputSource::Person,
+            )?;
         }
         Ok(sets)
     }
@@ -118,7 +130,10 @@ impl RenamePlan<'_> {
             }
 
             let is_bound = sets.iter().any(|set| set.rtype.is_private());
-            match self.map_to_new_name(from).filter(|_| is_wildcard_or_service_of(from, top) && !is_bound) {
+            match self
+                .map_to_new_name(from)
+                .filter(|_| is_wildcard_or_service_of(from, top) && !is_bound)
+            {
                 Some(to) if self.is_name_unused(client, &to)? => {
                     moves.push(RecordMove { from: from.clone(), to, sets });
                 }
@@ -150,7 +165,8 @@ impl RenamePlan<'_> {
 /// Whether a name below `top` is its wildcard or one of its service names, and so no name of its own.
 fn is_wildcard_or_service_of(name: &Owner, top: &Owner) -> bool {
     let mut labels = name.labels().take(name.label_count() - top.label_count());
-    owned_name_for_record(name).is_none() && labels.all(|label| label == b"*" || label.starts_with(b"_"))
+    owned_name_for_record(name).is_none()
+        && labels.all(|label| label == b"*" || label.starts_with(b"_"))
 }
 
 impl RecordMove {

@@ -15,7 +15,7 @@ use super::{
 use crate::{
     api::{
         change::EntryChange,
-        people::{ProposalWithSetback, ProposedChange, ProposalSetback},
+        people::{ProposalSetback, ProposalWithSetback, ProposedChange},
     },
     client::{Client, ClientError, Proposal, Result, keys::ring::Keyring, signing},
     control::calls::{self, people},
@@ -37,7 +37,8 @@ const RECORD_CHARS_MAX: usize = 60;
 
 const MIXED_BATCH_MESSAGE: &str =
     "only a batch of names or of people can be proposed again\nPropose its changes one by one";
-const ALL_IN_EFFECT_MESSAGE: &str = "nothing was proposed, because all of these changes are in effect";
+const ALL_IN_EFFECT_MESSAGE: &str =
+    "nothing was proposed, because all of these changes are in effect";
 const NOTHING_LEFT_MESSAGE: &str = "nothing was proposed, because the proposal has nothing left to change\n\
     A retry of a deletion keeps the records that other members have added since. To remove these records, delete them";
 
@@ -73,7 +74,11 @@ impl Client {
 
     /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.
     /// `key` is the argument of [`Client::list_setbacks`].
-    pub(crate) fn retry_proposal(&mut self, failed: &ProposalWithSetback, key: Option<&str>) -> Result<RetryOutcome> {
+    pub(crate) fn retry_proposal(
+        &mut self,
+        failed: &ProposalWithSetback,
+        key: Option<&str>,
+    ) -> Result<RetryOutcome> {
         let page = failed.page.to_string();
         let settled = BTreeSet::from_iter(&failed.parts.settled);
         let mut parts = Vec::new();
@@ -91,9 +96,11 @@ impl Client {
             _ => None,
         };
         let reason = name.map(|name| Joining::format_vote_reason(&name, "")).unwrap_or_default();
-        let key = signing::unlock_signer(self, Some(key.unwrap_or(&format_key(failed.change.author))))?;
+        let key =
+            signing::unlock_signer(self, Some(key.unwrap_or(&format_key(failed.change.author))))?;
         let is_independent = failed.setback == ProposalSetback::Blocked;
-        let proposer = Proposer { is_independent, ..Proposer::new(self, &page, key, Some(reason))? };
+        let proposer =
+            Proposer { is_independent, ..Proposer::new(self, &page, key, Some(reason))? };
         let operation = match &changes[..] {
             [ProposedChange::Roster(change)] => proposer.propose_roster_change(self, change)?,
             [ProposedChange::Link(link)] => {
@@ -133,7 +140,9 @@ fn retry_name_changes(
 
     let retried = if let [only] = &edits[..] {
         match plan.change_name(client, &only.owner, &only.edit) {
-            Err(ClientError::Unchanged { .. }) => return Err(ClientError::refused(NOTHING_LEFT_MESSAGE)),
+            Err(ClientError::Unchanged { .. }) => {
+                return Err(ClientError::refused(NOTHING_LEFT_MESSAGE));
+            }
             operation => RetryOutcome::Operation(Box::new(operation?)),
         }
     } else {
@@ -213,7 +222,11 @@ fn build_retry_edits<'c>(
 }
 
 /// Applies a change to the present records of its name. Returns the removed records that its author had not seen.
-fn reapply_change(change: &EntryChange, added: &[RecordType], present: &mut EntryRecordSets) -> Vec<String> {
+fn reapply_change(
+    change: &EntryChange,
+    added: &[RecordType],
+    present: &mut EntryRecordSets,
+) -> Vec<String> {
     if change.after.is_empty() && change.before.is_none() {
         present.clear();
         return Vec::new();
@@ -226,9 +239,13 @@ fn reapply_change(change: &EntryChange, added: &[RecordType], present: &mut Entr
     let mut undone = Vec::new();
     for set in &earlier {
         for record in &set.rdata {
-            let has = |sets| find_record_set(sets, set.rtype).is_some_and(|record_set| record_set.rdata.contains(record));
+            let has = |sets| {
+                find_record_set(sets, set.rtype)
+                    .is_some_and(|record_set| record_set.rdata.contains(record))
+            };
             if !has(before) && !has(present) {
-                let data = truncate_with_length(format_rdata(set.rtype, &record.0), RECORD_CHARS_MAX);
+                let data =
+                    truncate_with_length(format_rdata(set.rtype, &record.0), RECORD_CHARS_MAX);
                 undone.push(format!("{} {} {data}", change.owner, set.rtype));
             }
         }

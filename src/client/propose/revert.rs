@@ -6,7 +6,7 @@ use super::{
     batch::ProposedBatch,
     diff::EntryDiff,
     entry::{self, EntryRecordSets},
-    plan::{NameEdit, EditPlan},
+    plan::{EditPlan, NameEdit},
 };
 use crate::{
     api::{
@@ -17,9 +17,7 @@ use crate::{
         sentence::RichText,
         undo::UndoBlocker,
     },
-    client::{
-        Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::KeyNames,
-    },
+    client::{Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::KeyNames},
     control::calls,
     page::{
         entry::{RecordSet, RecordSets},
@@ -134,7 +132,12 @@ impl RevertPlan {
         others.iter().for_each(|other| client.show_note(sanitize(other)));
         reversal.kept.iter().for_each(|kept| client.show_note(kept.describe(&known)));
         if reversal.entries.is_empty() {
-            return Err(nothing_to_revert_error(plan.page.selector.clone(), &effect.id.short(), effect, reversal));
+            return Err(nothing_to_revert_error(
+                plan.page.selector.clone(),
+                &effect.id.short(),
+                effect,
+                reversal,
+            ));
         }
         Ok(())
     }
@@ -150,7 +153,8 @@ impl RevertPlan {
             }
         }
 
-        let edits: Vec<NameEdit<'_>> = reversal.entries.into_iter().map(NameEdit::from_diff).collect();
+        let edits: Vec<NameEdit<'_>> =
+            reversal.entries.into_iter().map(NameEdit::from_diff).collect();
         Ok(match (effect.batch, &edits[..]) {
             (None, [only]) => {
                 Reverted::Proposal(Box::new(plan.change_name(client, &only.owner, &only.edit)?))
@@ -174,11 +178,19 @@ fn fetch_applied_changes(client: &mut Client, page: &str, prefix: &str) -> Resul
 }
 
 /// Why nothing is proposed, and what to do instead.
-fn nothing_to_revert_error(page: String, id: &str, effect: &AppliedChanges, reversal: &RevertDiff) -> ClientError {
+fn nothing_to_revert_error(
+    page: String,
+    id: &str,
+    effect: &AppliedChanges,
+    reversal: &RevertDiff,
+) -> ClientError {
     if !reversal.kept.is_empty() {
         let newest = reversal.kept.iter().find_map(|kept| kept.later.first());
-        return ActionError::RevertOverwrites { page, newest: newest.map(|change| change.id.short()) }
-            .into();
+        return ActionError::RevertOverwrites {
+            page,
+            newest: newest.map(|change| change.id.short()),
+        }
+        .into();
     }
     ClientError::refused(match (effect.entries.is_empty(), effect.others.is_empty()) {
         (true, true) => format!(
@@ -333,7 +345,8 @@ mod tests {
             let present = BTreeMap::from([(www(), sets(now))]);
             let reversal =
                 RevertDiff::new(&[(changed("CNAME a", "A 10.0.0.1"), Vec::new())], present, &ct());
-            let after: Vec<EntryRecordSets> = reversal.entries.into_iter().map(|entry| entry.after).collect();
+            let after: Vec<EntryRecordSets> =
+                reversal.entries.into_iter().map(|entry| entry.after).collect();
             let expect = if expect.is_empty() { Vec::new() } else { vec![sets(expect)] };
             assert_eq!((after, reversal.kept.len()), (expect, kept), "{now}");
         };

@@ -81,11 +81,16 @@ mod tests {
     fn parameters_that_are_not_named_stay() {
         let values = [("track1_bp".to_owned(), "5000".to_owned())];
         let expect = Parameters { track1_bp: 5000, soft_ttl_max: 60, ..Parameters::default() };
-        let Change::SetRoster(set) = build_parameter_change(&draft(), &values).unwrap() else { panic!() };
+        let Change::SetRoster(set) = build_parameter_change(&draft(), &values).unwrap() else {
+            panic!()
+        };
         assert_eq!(set.change, RosterChange::SetParameters(expect));
         assert_eq!(set.parent, draft().roster_version);
         let values = [("track1_bp".to_owned(), "9000".to_owned())];
-        assert_eq!(build_parameter_change(&draft(), &values).unwrap_err().kind(), ErrorKind::InvalidInput);
+        assert_eq!(
+            build_parameter_change(&draft(), &values).unwrap_err().kind(),
+            ErrorKind::InvalidInput
+        );
     }
 
     #[test]
@@ -105,13 +110,17 @@ mod tests {
     fn only_a_linked_name_can_be_relinked() {
         let owner = || Owner::parse("ff", &draft().name).unwrap();
         let other = Id::hash(&[b"other"]);
-        let Change::SetLink(link) = build_relink_change(&draft(), owner(), vec![other]).unwrap() else {
+        let Change::SetLink(link) = build_relink_change(&draft(), owner(), vec![other]).unwrap()
+        else {
             panic!()
         };
         assert_eq!((link.parent, link.page), (draft().entries[0].0, vec![other]));
         assert!(build_relink_change(&draft(), owner(), vec![]).is_ok());
         assert!(build_relink_change(&draft(), owner(), vec![Id::hash(&[b"present"])]).is_err());
         let unlinked = Draft { entries: vec![(Id::ZERO, Vec::new())], ..draft() };
-        assert_eq!(build_relink_change(&unlinked, owner(), vec![]).unwrap_err().kind(), ErrorKind::NotFound);
+        assert_eq!(
+            build_relink_change(&unlinked, owner(), vec![]).unwrap_err().kind(),
+            ErrorKind::NotFound
+        );
     }
 }

@@ -30,7 +30,11 @@ pub(crate) enum RecordInputSource {
 
 impl RecordInputSource {
     pub(crate) fn for_client(client: &Client) -> RecordInputSource {
-        if client.ui().can_confirm() { RecordInputSource::Person } else { RecordInputSource::Script }
+        if client.ui().can_confirm() {
+            RecordInputSource::Person
+        } else {
+            RecordInputSource::Script
+        }
     }
 }
 
@@ -43,7 +47,14 @@ pub(crate) fn parse_checked_record(
     words: &[String],
 ) -> Result<Rdata> {
     let data = parse_rdata_with_hints(client, rtype, words, &plan.page.name)?;
-    check_record_can_answer(client, plan, owner, rtype, &data, RecordInputSource::for_client(client))?;
+    check_record_can_answer(
+        client,
+        plan,
+        owner,
+        rtype,
+        &data,
+        RecordInputSource::for_client(client),
+    )?;
     Ok(data)
 }
 
@@ -176,7 +187,11 @@ pub(crate) fn qualify_targets(
 }
 
 /// The whole name that a target means, with its final dot. `None` if the text is read as in a zone file.
-fn qualify_target(text: &str, page: &Name, typist: RecordInputSource) -> Result<Option<String>, String> {
+fn qualify_target(
+    text: &str,
+    page: &Name,
+    typist: RecordInputSource,
+) -> Result<Option<String>, String> {
     // Classless reverse zones have slashes in their names (RFC 2317).
     let is_reverse = text.contains('/')
         && (is_reverse_zone(page) || text.ends_with(".arpa."))
@@ -207,7 +222,9 @@ pub(crate) fn parse_target_name(text: &str, page: &Name) -> Result<Name, String>
     let name = Name::parse(&ascii).map_err(explain_name_error)?;
     match ascii.contains('.') || name == *page {
         true => Ok(name),
-        false => Owner::parse(&ascii, page).and_then(|owner| owner.at(page)).map_err(explain_name_error),
+        false => {
+            Owner::parse(&ascii, page).and_then(|owner| owner.at(page)).map_err(explain_name_error)
+        }
     }
 }
 
@@ -288,8 +305,14 @@ mod tests {
 
     #[test]
     fn only_a_script_keeps_relative_targets() {
-        assert_eq!(read("CNAME www.example.com", RecordInputSource::Person).unwrap(), "www.example.com.");
-        assert_eq!(read("CNAME git.server", RecordInputSource::Script).unwrap(), "git.server.mylab.");
+        assert_eq!(
+            read("CNAME www.example.com", RecordInputSource::Person).unwrap(),
+            "www.example.com."
+        );
+        assert_eq!(
+            read("CNAME git.server", RecordInputSource::Script).unwrap(),
+            "git.server.mylab."
+        );
         assert_eq!(read("CNAME 192.0.2.1", RecordInputSource::Person), None);
         assert_eq!(read("CNAME 10.0.0.1/admin", RecordInputSource::Person), None);
     }

@@ -59,7 +59,8 @@ impl DaemonLink {
         }
 
         // A connection without a greeting has carried nothing, so a new connection is as good.
-        let is_open = self.version.is_some() && matches!(self.connection.exchange_versions(), Ok(Some(_)));
+        let is_open =
+            self.version.is_some() && matches!(self.connection.exchange_versions(), Ok(Some(_)));
         if is_open {
             self.used_at = now;
         }

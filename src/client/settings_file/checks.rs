@@ -24,7 +24,7 @@ use crate::{
     node,
     os::{path_error, permissions, port_owner, systemd},
     store::{Store, disk::RealDisk},
-    text::settings_file::{self as text, DirState, AbandonedDataDir},
+    text::settings_file::{self as text, AbandonedDataDir, DirState},
 };
 
 /// The next text of a configuration file.
@@ -76,10 +76,13 @@ impl SettingsDraft<'_> {
         config.transfer_rules().map_err(|error| self.to_refusal_error(error))?;
 
         self.check_listeners(&config)?;
-        if ["tls-cert", "tls-key", "dot", "doh", "doq"].iter().any(|name| self.changes_setting(name))
+        if ["tls-cert", "tls-key", "dot", "doh", "doq"]
+            .iter()
+            .any(|name| self.changes_setting(name))
             && let Some(files) = config.tls_files()
         {
-            certificate::look(&files, clock::now()).map_err(|error| self.to_refusal_error(error))?;
+            certificate::look(&files, clock::now())
+                .map_err(|error| self.to_refusal_error(error))?;
         }
         if self.changes.iter().any(|(name, _)| name.matches_row("data-dir")) {
             self.check_data_dir(client, &config)?;
@@ -125,7 +128,9 @@ impl SettingsDraft<'_> {
     /// Refuses a new listener on the address of another listener.
     fn check_listeners(&self, config: &Config) -> Result<()> {
         let all = dns_listeners(config);
-        for (index, new) in all.iter().enumerate().filter(|(_, new)| self.changes_setting(new.setting)) {
+        for (index, new) in
+            all.iter().enumerate().filter(|(_, new)| self.changes_setting(new.setting))
+        {
             let mut others = all[..index].iter().chain(&all[index + 1..]);
             if let Some(rival) = others.find(|other| new.overlaps(other)) {
                 let cause = text::describe_listener_overlap(

@@ -12,7 +12,8 @@ use crate::{
 
 /// The main facts of a report. The daemon's problems stay sentences.
 pub(crate) fn convert_old_status(status: &Status) -> Result<NodeStatus> {
-    let anchor = |anchor: &Anchor| Ok((field::parse_name(&anchor.name)?, field::parse_id(&anchor.page_id)?));
+    let anchor =
+        |anchor: &Anchor| Ok((field::parse_name(&anchor.name)?, field::parse_id(&anchor.page_id)?));
     let peers = status.peers.as_ref().map(|peers| peers.connected);
 
     Ok(NodeStatus {

@@ -75,10 +75,14 @@ impl Client {
     pub(crate) fn restore_user_file(&self, file: UserFile, bytes: &[u8]) -> Result<()> {
         let dir = self.key_dir()?;
         match file {
-            UserFile::People => AddressBook::open(self)?.merge_from_backup(&String::from_utf8_lossy(bytes)),
+            UserFile::People => {
+                AddressBook::open(self)?.merge_from_backup(&String::from_utf8_lossy(bytes))
+            }
             // Restoring a key has just written this file.
             UserFile::Recovery => {
-                copies::update_recovery_state(self, |state| state.merge(copies::parse_recovery_state(bytes).unwrap_or_default()));
+                copies::update_recovery_state(self, |state| {
+                    state.merge(copies::parse_recovery_state(bytes).unwrap_or_default())
+                });
                 Ok(())
             }
             UserFile::Retired if !self.retired_keys().keys.is_empty() => {

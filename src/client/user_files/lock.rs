@@ -57,7 +57,8 @@ impl UserFilesLock {
 
     /// [`UserFilesLock::acquire`] with the error for the user.
     pub(crate) fn acquire_or_explain(dir: &Path) -> Result<UserFilesLock> {
-        UserFilesLock::acquire(dir).map_err(|error| ClientError::from_file_error("locked", &dir.join(LOCK_FILE), &error))
+        UserFilesLock::acquire(dir)
+            .map_err(|error| ClientError::from_file_error("locked", &dir.join(LOCK_FILE), &error))
     }
 }
 

@@ -12,7 +12,10 @@ use crate::{
     util::plural::format_percent,
 };
 
-pub(crate) fn render_vote_weight_chart(voice: SentenceRenderer<'_>, carriers: &VoteDistribution) -> Markup {
+pub(crate) fn render_vote_weight_chart(
+    voice: SentenceRenderer<'_>,
+    carriers: &VoteDistribution,
+) -> Markup {
     let longest = carriers.strongest.first().map_or(0, |carrier| carrier.share);
     let longest =
         longest.max(carriers.others_share).max(carriers.abstains).max(carriers.names_need);

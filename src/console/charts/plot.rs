@@ -34,7 +34,9 @@ impl ChartUnit {
                 1024.0,
                 &["\u{a0}B", "\u{a0}KiB", "\u{a0}MiB", "\u{a0}GiB", "\u{a0}TiB"],
             ),
-            ChartUnit::Microseconds => format_with_unit(value, 1000.0, &["\u{a0}µs", "\u{a0}ms", "\u{a0}s"]),
+            ChartUnit::Microseconds => {
+                format_with_unit(value, 1000.0, &["\u{a0}µs", "\u{a0}ms", "\u{a0}s"])
+            }
         }
     }
 
@@ -87,8 +89,11 @@ impl ValueAxis {
             ChartUnit::Bytes => most.max(4096.0),
             _ => most.max(4.0),
         };
-        let base =
-            if unit == ChartUnit::Bytes { 1024f64.powf((most / 4.0).log(1024.0).floor()) } else { 1.0 };
+        let base = if unit == ChartUnit::Bytes {
+            1024f64.powf((most / 4.0).log(1024.0).floor())
+        } else {
+            1.0
+        };
         let step = match unit {
             ChartUnit::Percent => 25.0,
             ChartUnit::Bytes => base * (most / 4.0 / base).log2().ceil().exp2(),
@@ -109,7 +114,10 @@ impl ValueAxis {
     fn logarithmic(least: f64, most: f64) -> ValueAxis {
         let low = least.min(most).max(1.0).log10().floor() as i32;
         let high = (most.max(1.0).log10().ceil() as i32).max(low + 2);
-        ValueAxis { ticks: (low..=high).map(|power| 10f64.powi(power)).collect(), is_logarithmic: true }
+        ValueAxis {
+            ticks: (low..=high).map(|power| 10f64.powi(power)).collect(),
+            is_logarithmic: true,
+        }
     }
 
     /// The distance of a value from the top, in percent.
@@ -245,7 +253,8 @@ impl Chart<'_> {
 
     /// The values as a table in a fold, newest first.
     pub(crate) fn render_table(&self) -> Markup {
-        let hours = (0..self.hours.len()).rev().filter(|hour| self.values_at_hour(*hour).next().is_some());
+        let hours =
+            (0..self.hours.len()).rev().filter(|hour| self.values_at_hour(*hour).next().is_some());
         let table = html! {
             div .wide tabindex="0" role="group" aria-label=(self.caption) {
                 table .values {
@@ -286,14 +295,16 @@ mod tests {
 
     #[test]
     fn an_axis_has_round_steps_with_units() {
-        let check =
-            |most, unit, expect: &str| assert_eq!(labels(&ValueAxis::linear(most, unit), unit), expect);
+        let check = |most, unit, expect: &str| {
+            assert_eq!(labels(&ValueAxis::linear(most, unit), unit), expect)
+        };
         check(0.0, ChartUnit::Queries, "0, 1, 2, 3, 4");
         check(21.0, ChartUnit::Queries, "0, 10, 20, 30");
         check(1900.0, ChartUnit::Queries, "0, 500, 1k, 1.5k, 2k");
         check(3.0, ChartUnit::Percent, "0 %, 25 %, 50 %, 75 %, 100 %");
         check(1.4e6, ChartUnit::Bytes, "0 B, 512 KiB, 1 MiB, 1.5 MiB");
-        let times = |least, most| labels(&ValueAxis::logarithmic(least, most), ChartUnit::Microseconds);
+        let times =
+            |least, most| labels(&ValueAxis::logarithmic(least, most), ChartUnit::Microseconds);
         assert_eq!(times(40.0, 23_000.0), "10 µs, 100 µs, 1 ms, 10 ms, 100 ms");
         assert_eq!(times(f64::MAX, 0.0), "1 µs, 10 µs, 100 µs");
     }

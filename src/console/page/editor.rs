@@ -5,13 +5,17 @@ use maud::{Markup, html};
 use super::DisplayedPage;
 use crate::{
     client::{
-        ClientError, Result, propose::batch::format_first_names, report_fields as field, signing::fetch_draft_unchecked,
+        ClientError, Result, propose::batch::format_first_names, report_fields as field,
+        signing::fetch_draft_unchecked,
     },
     console::{
-        Console, FormFields, ConsoleView,
+        Console, ConsoleView, FormFields,
         form::{FormState, TextInput},
         hooks::ViewHooks,
-        markup::{StatusTone, sanitize, format_count, render_domain_name, build_url, render_untrusted_text},
+        markup::{
+            StatusTone, build_url, format_count, render_domain_name, render_untrusted_text,
+            sanitize,
+        },
         proposals::hidden_field,
         ui::{self, Icon, equivalent_command, icon},
     },
@@ -46,9 +50,18 @@ fn describe_record_kind(kind: RecordFormKind) -> (Icon, &'static str, &'static s
 }
 
 /// The view that adds a name, or with `to` a record to an existing name.
-pub(super) fn render_add_name_view(console: &Console<'_>, page: &DisplayedPage, query: &FormFields) -> ConsoleView {
-    let kinds = RecordFormKind::ALL.into_iter().filter(|kind| *kind != RecordFormKind::Service || page.can_propose());
-    let kind = kinds.clone().find(|kind| kind.as_str() == query.get("kind")).unwrap_or(RecordFormKind::Address);
+pub(super) fn render_add_name_view(
+    console: &Console<'_>,
+    page: &DisplayedPage,
+    query: &FormFields,
+) -> ConsoleView {
+    let kinds = RecordFormKind::ALL
+        .into_iter()
+        .filter(|kind| *kind != RecordFormKind::Service || page.can_propose());
+    let kind = kinds
+        .clone()
+        .find(|kind| kind.as_str() == query.get("kind"))
+        .unwrap_or(RecordFormKind::Address);
     let to = Owner::parse(query.get("to"), &page.name).ok().filter(|_| !query.get("to").is_empty());
     let title = match &to {
         Some(owner) => format!("Add to {}", full_name(&page.name, owner)),
@@ -144,7 +157,12 @@ fn service_fields(form: &FormState) -> Markup {
 }
 
 /// The fields of a kind, with the values of an existing record.
-fn render_record_kind_fields(page: &DisplayedPage, form: &FormState, kind: RecordFormKind, values: &[(&str, String)]) -> Markup {
+fn render_record_kind_fields(
+    page: &DisplayedPage,
+    form: &FormState,
+    kind: RecordFormKind,
+    values: &[(&str, String)],
+) -> Markup {
     let input = |name: &str, label: &str, default: &str, hint: &str| {
         let value = values.iter().find(|(field, _)| *field == name);
         let value = value.map_or(default, |(_, value)| value.as_str());
@@ -301,12 +319,18 @@ fn records_to_edit(
 
     // A draft has the whole entry, for any author.
     let author = demo::key(demo::NAMES[0]).ok_or(ClientError::UnexpectedResponse)?;
-    let draft = fetch_draft_unchecked(console.client, page.id(), &author.public(), vec![owner.clone()], 0)?;
+    let draft =
+        fetch_draft_unchecked(console.client, page.id(), &author.public(), vec![owner.clone()], 0)?;
     Ok((draft.entries.into_iter().flat_map(|(_, sets)| sets).collect(), false))
 }
 
 /// The form that removes a whole name.
-fn render_remove_name_form(console: &mut Console<'_>, page: &DisplayedPage, name: &Owner, title: &str) -> Markup {
+fn render_remove_name_form(
+    console: &mut Console<'_>,
+    page: &DisplayedPage,
+    name: &Owner,
+    title: &str,
+) -> Markup {
     let form = console.form_state("remove");
     let owner = &name.to_string();
     // Only participants remove many names at once.

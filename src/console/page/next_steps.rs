@@ -6,7 +6,7 @@ use crate::{
     api::report::{PageReport, PageSummary},
     console::{
         Console, OwnKey, founding, invite,
-        markup::{StatusTone, strip_root_dot, build_url, abbreviate_id},
+        markup::{StatusTone, abbreviate_id, build_url, strip_root_dot},
         pages,
         proposals::{hidden_field, render_signing_fields},
         ui::{self, equivalent_command},
@@ -14,7 +14,11 @@ use crate::{
 };
 
 /// The steps that the page still needs from this user: trust on this machine, and a node that signs for the user's seat.
-pub(crate) fn render_missing_steps(page: &PageReport, console: &Console<'_>, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_missing_steps(
+    page: &PageReport,
+    console: &Console<'_>,
+    seats: &[OwnKey],
+) -> Markup {
     let summary = &page.summary;
     let name = strip_root_dot(&summary.name);
     html! {
@@ -41,8 +45,11 @@ pub(crate) fn render_missing_steps(page: &PageReport, console: &Console<'_>, sea
 /// The form that hosts the page, if one of the user's keys has no node yet.
 pub(crate) fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
     let summary = &page.summary;
-    let is_unnamed =
-        |own: &&OwnKey| page.roster.iter().any(|participant| participant.key == own.key && participant.node.is_none());
+    let is_unnamed = |own: &&OwnKey| {
+        page.roster
+            .iter()
+            .any(|participant| participant.key == own.key && participant.node.is_none())
+    };
     let unnamed: Vec<OwnKey> = seats.iter().filter(is_unnamed).cloned().collect();
     let name = strip_root_dot(&summary.name);
     html! {
@@ -61,7 +68,9 @@ pub(crate) fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
 
 /// The form that requests to join the page, as an invitation does.
 fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
-    let (Some(keys), Ok(line)) = (console.keys, invite::build_invitation_line(page, None)) else { return html! {} };
+    let (Some(keys), Ok(line)) = (console.keys, invite::build_invitation_line(page, None)) else {
+        return html! {};
+    };
     let form = console.form_state("join");
     html! {
         details .fold open[form.is_refused()] {

@@ -8,7 +8,9 @@ use crate::{
     console::{
         Console,
         form::TextInput,
-        markup::{StatusTone, render_domain_name, format_number, render_untrusted_text, render_timestamp},
+        markup::{
+            StatusTone, format_number, render_domain_name, render_timestamp, render_untrusted_text,
+        },
         proposals::hidden_field,
         ui::{self, Icon, equivalent_command, icon},
     },

@@ -9,7 +9,10 @@ use crate::{
     console::{
         Console, FormFields,
         hooks::{NameButtons, ViewHooks},
-        markup::{StatusTone, badge, sanitize, format_count, render_domain_name, build_url, format_number, render_untrusted_text},
+        markup::{
+            StatusTone, badge, build_url, format_count, format_number, render_domain_name,
+            render_untrusted_text, sanitize,
+        },
         proposals::hidden_field,
         ui::{self, Icon, equivalent_command, icon},
     },
@@ -102,8 +105,10 @@ pub(super) fn render_name_table(
 }
 
 fn render_empty_state(console: &Console<'_>, page: &DisplayedPage) -> Markup {
-    let text =
-        format!("A name such as www{} can lead to a site, a machine or a service.", page.domain_suffix());
+    let text = format!(
+        "A name such as www{} can lead to a site, a machine or a service.",
+        page.domain_suffix()
+    );
     let next = html! {
         @if page.can_propose() { a .button href=(page.view_url("site")) { "Add a site" } }
         @if console.keys.is_some() { a .button .secondary href=(page.view_url("add")) { "Add a name" } }
@@ -167,7 +172,8 @@ fn table_row(
 
 /// The link to the view of one name.
 fn edit_link(page: &DisplayedPage, owner: &Owner, can_edit: bool) -> Markup {
-    let view = build_url("page", &[("id", page.id()), ("show", "name"), ("name", &owner.to_string())]);
+    let view =
+        build_url("page", &[("id", page.id()), ("show", "name"), ("name", &owner.to_string())]);
     html! {
         a .button .quiet .small href=(view) {
             @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }

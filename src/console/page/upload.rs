@@ -4,13 +4,17 @@ use maud::{Markup, html};
 
 use super::{DisplayedPage, editor};
 use crate::console::{
-    Console, FormFields, ConsoleView,
+    Console, ConsoleView, FormFields,
     form::{FormState, TextInput},
-    markup::{StatusTone, sanitize, render_sentence},
+    markup::{StatusTone, render_sentence, sanitize},
     ui::{self, Icon, equivalent_command},
 };
 
-pub(super) fn site_view(console: &Console<'_>, page: &DisplayedPage, query: &FormFields) -> ConsoleView {
+pub(super) fn site_view(
+    console: &Console<'_>,
+    page: &DisplayedPage,
+    query: &FormFields,
+) -> ConsoleView {
     let form = console.form_state("site");
     let name = match query.get("to") {
         "" => "www",

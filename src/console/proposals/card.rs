@@ -2,16 +2,22 @@
 
 use maud::{Markup, html};
 
-use super::{VotableItem, VotingContext, ReviewsById, SentenceRenderer, render_advice, contents, forms, tally::render_tally};
+use super::{
+    ReviewsById, SentenceRenderer, VotableItem, VotingContext, contents, forms, render_advice,
+    tally::render_tally,
+};
 use crate::{
     api::sentence::{ChangeReview, SentencePart},
     client::{Petition, Proposal, ProposalState},
     console::{
         Console,
         hooks::ViewHooks,
-        markup::{StatusTone, badge, strip_root_dot, build_url, format_number, render_untrusted_text, render_sentence, render_timestamp},
+        markup::{
+            StatusTone, badge, build_url, format_number, render_sentence, render_timestamp,
+            render_untrusted_text, strip_root_dot,
+        },
         requests::render_request_badge,
-        ui::{avatar, equivalent_command, collapsible, notice},
+        ui::{avatar, collapsible, equivalent_command, notice},
     },
     hooks::Features,
     text::{request, review::standing, sentence::words},
@@ -37,9 +43,12 @@ impl CardRenderer<'_, '_> {
             VotableItem::Operation(one) => {
                 (one.author, one.subject.named(people), vec![(one.id, &one.lines[..])])
             }
-            VotableItem::Petition(one) => (one.author, one.describe_goal(), vec![(one.id, &one.lines[..])]),
+            VotableItem::Petition(one) => {
+                (one.author, one.describe_goal(), vec![(one.id, &one.lines[..])])
+            }
             VotableItem::Batch(batch) => {
-                let diffs = batch.first.iter().map(|proposal| (proposal.id, &proposal.lines[..])).collect();
+                let diffs =
+                    batch.first.iter().map(|proposal| (proposal.id, &proposal.lines[..])).collect();
                 (batch.author, format!("{} changes", batch.size()), diffs)
             }
         };
@@ -54,7 +63,8 @@ impl CardRenderer<'_, '_> {
         let is_taken_back = review.is_some_and(|review| review.is_taken_back);
         let needs_votes = votes.is_none_or(|votes| votes.needed.is_some());
         // The lines of a request have all its names.
-        let is_several = matches!(item, VotableItem::Petition(petition) if petition.parts.len() > 1);
+        let is_several =
+            matches!(item, VotableItem::Petition(petition) if petition.parts.len() > 1);
         let records = contents::render_record_changes(review.filter(|_| !is_several), &diffs);
         html! {
             article .card .proposal id={ "p" (id.short()) } tabindex="-1" {
@@ -134,7 +144,10 @@ impl CardRenderer<'_, '_> {
             [] => return html! {},
             [name] => {
                 let name = name.to_string();
-                (build_url("page", &[page, ("show", "name"), ("name", &name)]), "Correct this proposal")
+                (
+                    build_url("page", &[page, ("show", "name"), ("name", &name)]),
+                    "Correct this proposal",
+                )
             }
             _ => (build_url("page", &[page]) + "#names", "Correct one of its names"),
         };
@@ -202,7 +215,9 @@ impl CardRenderer<'_, '_> {
             VotableItem::Petition(Petition { joins_as: Some(_), author, .. }) => {
                 equivalent_command(&["admit", page, &author.to_string()])
             }
-            VotableItem::Petition(_) => equivalent_command(&["propose", page, "--from-request", &id]),
+            VotableItem::Petition(_) => {
+                equivalent_command(&["propose", page, "--from-request", &id])
+            }
             _ => equivalent_command(&["vote", page, &id]),
         }
     }
@@ -210,7 +225,9 @@ impl CardRenderer<'_, '_> {
 
 fn records_title(item: VotableItem<'_>) -> &'static str {
     match item {
-        VotableItem::Batch(batch) if batch.first.len() < batch.size() => "Details of the first changes",
+        VotableItem::Batch(batch) if batch.first.len() < batch.size() => {
+            "Details of the first changes"
+        }
         _ => "Details",
     }
 }

@@ -5,9 +5,9 @@ use maud::{Markup, html};
 use super::SentenceRenderer;
 use crate::{
     api::{
-        change::{DiffLine, SiteChange, ChangeTense},
+        change::{ChangeTense, DiffLine, SiteChange},
         review::VoteSummary,
-        sentence::{DescriptionNote, ChangeReview},
+        sentence::{ChangeReview, DescriptionNote},
     },
     console::{
         markup::{StatusTone, render_untrusted_text},
@@ -31,7 +31,10 @@ pub(crate) fn render_details(voice: SentenceRenderer<'_>, review: &ChangeReview)
 }
 
 /// All that a row shows below the sentence of a proposal: the votes with their reasons, the parts and the notes.
-pub(crate) fn render_votes_and_details(voice: SentenceRenderer<'_>, review: &ChangeReview) -> Markup {
+pub(crate) fn render_votes_and_details(
+    voice: SentenceRenderer<'_>,
+    review: &ChangeReview,
+) -> Markup {
     let votes = review.votes.iter().flat_map(|votes| [votes.cast(), votes.outlook()]).flatten();
     let votes = Vec::from_iter(votes);
     html! {
@@ -47,8 +50,13 @@ pub(crate) fn render_voter_reasons(voice: SentenceRenderer<'_>, votes: &VoteSumm
 }
 
 /// The consequences as a list, and then the warnings. Once a proposal is not open, its warnings ask for nothing.
-pub(crate) fn render_notes(voice: SentenceRenderer<'_>, notes: &[DescriptionNote], is_open: bool) -> Markup {
-    let (tone, title) = if is_open { (StatusTone::Notice, WARNING_HEADING) } else { (StatusTone::Dim, "") };
+pub(crate) fn render_notes(
+    voice: SentenceRenderer<'_>,
+    notes: &[DescriptionNote],
+    is_open: bool,
+) -> Markup {
+    let (tone, title) =
+        if is_open { (StatusTone::Notice, WARNING_HEADING) } else { (StatusTone::Dim, "") };
     html! {
         @if notes.iter().any(|note| !note.is_warning) {
             ul .consequences {
@@ -63,7 +71,10 @@ pub(crate) fn render_notes(voice: SentenceRenderer<'_>, notes: &[DescriptionNote
 
 /// The removed and added records of operations or a petition, given their ids and all their lines.
 /// Empty if there are none.
-pub(crate) fn render_record_changes(review: Option<&ChangeReview>, reports: &[(Id, &[DiffLine])]) -> Markup {
+pub(crate) fn render_record_changes(
+    review: Option<&ChangeReview>,
+    reports: &[(Id, &[DiffLine])],
+) -> Markup {
     let mut lines = Vec::new();
     for (id, report) in reports {
         let Some(data) = review.and_then(|review| review.diff(*id)) else {

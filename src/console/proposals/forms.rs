@@ -9,7 +9,7 @@ use crate::{
         Console, OwnKey,
         form::FormState,
         markup::{StatusTone, render_untrusted_text},
-        ui::{Icon, labelled_field, icon},
+        ui::{Icon, icon, labelled_field},
     },
     governance::ballot::Choice,
 };
@@ -57,7 +57,8 @@ pub(crate) fn render_vote_form(
     own: &[(String, Choice)],
     is_taken_back: bool,
 ) -> Markup {
-    let choice = |seat: &OwnKey| own.iter().find(|(key, _)| *key == seat.key).map(|(_, choice)| *choice);
+    let choice =
+        |seat: &OwnKey| own.iter().find(|(key, _)| *key == seat.key).map(|(_, choice)| *choice);
     let mut seats = place.seats.to_vec();
     seats.sort_by_key(|seat| choice(seat).is_some());
     let is_done = seats.iter().all(|seat| choice(seat).is_some());
@@ -92,7 +93,11 @@ pub(crate) fn render_vote_form(
 }
 
 /// The form that grants or refuses a request.
-pub(crate) fn render_request_decision_form(console: &Console<'_>, place: VotingContext<'_>, petition: &Petition) -> Markup {
+pub(crate) fn render_request_decision_form(
+    console: &Console<'_>,
+    place: VotingContext<'_>,
+    petition: &Petition,
+) -> Markup {
     let form = console.form_state(&format!("request-{}", petition.id));
     let error = form.show_field_error("reason").unwrap_or_default();
     let reason = html! {

@@ -4,12 +4,12 @@ use maud::{Markup, html};
 
 use super::{SentenceRenderer, contents::render_voter_reasons};
 use crate::{
-    api::review::{VoterGroup, MissingApprovals, Voter, VoteSummary},
+    api::review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
     console::{
         markup::render_untrusted_text,
         ui::{Icon, icon, progress_bar},
     },
-    text::sentence::{format_number_with_noun, format_number},
+    text::sentence::{format_number, format_number_with_noun},
 };
 
 pub(crate) fn render_tally(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> Markup {

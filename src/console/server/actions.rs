@@ -49,9 +49,14 @@ const FORM_PARSERS: &[fn(&mut FormSubmission<'_>) -> FormParseResult] = &[
 ///
 /// # Errors
 /// A message for the user if a field is missing or invalid.
-pub(crate) fn parse(form: &mut FormSubmission<'_>, keys: &[OwnKey]) -> Result<FormAction, FormRefusal> {
-    let unknown =
-        FormRefusal::new(format!("the console has no action `{}`. Reload the page", form.get("act")));
+pub(crate) fn parse(
+    form: &mut FormSubmission<'_>,
+    keys: &[OwnKey],
+) -> Result<FormAction, FormRefusal> {
+    let unknown = FormRefusal::new(format!(
+        "the console has no action `{}`. Reload the page",
+        form.get("act")
+    ));
     let mut parts = FORM_PARSERS.iter().chain(Features::ACTIONS);
     let action = parts.find_map(|part| part(form).transpose()).ok_or(unknown)??;
     // Checked here, because some actions change something before they sign.

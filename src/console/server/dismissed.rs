@@ -5,7 +5,9 @@
 
 use std::{io, path::Path};
 
-use super::submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action};
+use super::submission::{
+    FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+};
 use crate::{
     api::user_files::UserFile,
     client::{
@@ -27,7 +29,8 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "dismiss" {
         return Ok(None);
     }
-    let id = Id::from_hex(form.get("notice")).ok_or("the form names no notice").at_field("notice")?;
+    let id =
+        Id::from_hex(form.get("notice")).ok_or("the form names no notice").at_field("notice")?;
     form.back = String::new();
     accept_with_action(move |client, _| {
         let dir = client.key_dir()?;

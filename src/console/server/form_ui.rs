@@ -77,7 +77,8 @@ pub(crate) fn group_notes_for_beginners(notes: &[(NoteKind, Advice)]) -> ActionN
             if *kind == NoteKind::Warning { &mut folded.warnings } else { &mut folded.details };
         list.push(note.to_string().lines().collect::<Vec<_>>().join(". ") + ".");
     }
-    let summary = NOTE_SUMMARIES.iter().filter(|(meant, _)| notes.iter().any(|(kind, _)| kind == meant));
+    let summary =
+        NOTE_SUMMARIES.iter().filter(|(meant, _)| notes.iter().any(|(kind, _)| kind == meant));
     let summary: Vec<&str> = summary.map(|(_, sentence)| *sentence).collect();
     folded.remarks.extend((!summary.is_empty()).then(|| summary.join(" ")));
     folded

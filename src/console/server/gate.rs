@@ -47,7 +47,11 @@ impl AccessGate {
 
     /// The cookie of the browser that entered.
     pub(crate) fn session_cookie(&self) -> String {
-        format!("djdns={}; Path={}; HttpOnly; SameSite=Strict", self.secret, self.secret_path_prefix())
+        format!(
+            "djdns={}; Path={}; HttpOnly; SameSite=Strict",
+            self.secret,
+            self.secret_path_prefix()
+        )
     }
 
     /// Decides on a request.
@@ -64,8 +68,11 @@ impl AccessGate {
                 false => AccessDecision::Refused,
             };
         }
-        let Some(place) = path.strip_prefix(&*self.secret_path_prefix()) else { return AccessDecision::Refused };
-        let has_cookie = parse_cookies(request.headers()).any(|value| constant_time_eq(value, &self.secret));
+        let Some(place) = path.strip_prefix(&*self.secret_path_prefix()) else {
+            return AccessDecision::Refused;
+        };
+        let has_cookie =
+            parse_cookies(request.headers()).any(|value| constant_time_eq(value, &self.secret));
         match has_cookie && is_same_origin(request) {
             true => AccessDecision::Inside(place.to_owned()),
             false => AccessDecision::Refused,
@@ -123,11 +130,23 @@ mod tests {
     fn a_token_works_once() {
         let mut gate = AccessGate::new();
         let entrance = format!("/{}", gate.login_path());
-        assert_eq!(gate.authorize_request(&request("GET", "/enter/0", &[])), AccessDecision::Refused);
-        assert_eq!(gate.authorize_request(&request("GET", "/enter/", &[])), AccessDecision::Refused);
+        assert_eq!(
+            gate.authorize_request(&request("GET", "/enter/0", &[])),
+            AccessDecision::Refused
+        );
+        assert_eq!(
+            gate.authorize_request(&request("GET", "/enter/", &[])),
+            AccessDecision::Refused
+        );
         assert_eq!(gate.authorize_request(&request("GET", &entrance, &[])), AccessDecision::Enter);
-        assert_eq!(gate.authorize_request(&request("GET", &entrance, &[])), AccessDecision::Refused);
-        assert_eq!(gate.authorize_request(&request("GET", "/enter/", &[])), AccessDecision::Refused);
+        assert_eq!(
+            gate.authorize_request(&request("GET", &entrance, &[])),
+            AccessDecision::Refused
+        );
+        assert_eq!(
+            gate.authorize_request(&request("GET", "/enter/", &[])),
+            AccessDecision::Refused
+        );
     }
 
     #[test]
@@ -138,7 +157,11 @@ mod tests {
         let mut check = |method: &str, headers: &[(&str, &str)], expect: bool| {
             let path = format!("{}do", gate.secret_path_prefix());
             let passage = gate.authorize_request(&request(method, &path, headers));
-            assert_eq!(passage == AccessDecision::Inside("do".to_owned()), expect, "{method} {headers:?}");
+            assert_eq!(
+                passage == AccessDecision::Inside("do".to_owned()),
+                expect,
+                "{method} {headers:?}"
+            );
         };
         let own = ("cookie", cookie);
         check(

@@ -101,10 +101,15 @@ impl JoinWorkers {
         loop {
             let outcome = self.complete_join(row, petition);
             let mut states = lock(&self.states);
-            if !matches!(states.get(&petition), Some(JoinWorkerState::Running { invitation: Some(_) })) {
+            if !matches!(
+                states.get(&petition),
+                Some(JoinWorkerState::Running { invitation: Some(_) })
+            ) {
                 match outcome {
                     Ok(()) => states.remove(&petition),
-                    Err(error) => states.insert(petition, JoinWorkerState::Failed(error.to_string())),
+                    Err(error) => {
+                        states.insert(petition, JoinWorkerState::Failed(error.to_string()))
+                    }
                 };
                 return;
             }
@@ -126,7 +131,8 @@ impl JoinWorkers {
             if let Some(line) = self.take_invitation(petition) {
                 trust_while_requested(&mut client, row.page, &line)?;
             }
-            if client.read_join_reminders().iter().all(|row| row.console_petition != Some(petition)) {
+            if client.read_join_reminders().iter().all(|row| row.console_petition != Some(petition))
+            {
                 break;
             }
             let hosted = client.is_admitted(row.page, &request, poll).and_then(|is_admitted| {
@@ -147,7 +153,8 @@ impl JoinWorkers {
 
 /// Trusts the page of an invitation, and withdraws the trust if the user has cancelled the request in the meantime.
 fn trust_while_requested(client: &mut Client, page: Id, line: &str) -> Result<()> {
-    let is_requested = |client: &Client| client.read_join_reminders().iter().any(|row| row.page == page);
+    let is_requested =
+        |client: &Client| client.read_join_reminders().iter().any(|row| row.page == page);
     // The user may ask again while the trust is being withdrawn.
     while is_requested(client) {
         client.trust_and_start_fetch(line, false)?;

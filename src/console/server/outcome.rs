@@ -18,12 +18,22 @@ pub(crate) fn describe_new_proposal(client: &mut Client, page: &str, id: Id) -> 
 }
 
 /// A headline, and what became of the proposal or batch.
-pub(crate) fn describe_with_vote_status(client: &mut Client, page: &str, id: Id, headline: &str) -> String {
+pub(crate) fn describe_with_vote_status(
+    client: &mut Client,
+    page: &str,
+    id: Id,
+    headline: &str,
+) -> String {
     describe_outcome(client, page, id, headline, &|_| headline.into())
 }
 
 /// "You approved ben's proposal to …", and what became of the proposal or batch.
-pub(crate) fn describe_cast_vote(client: &mut Client, page: &str, id: Id, choice: Choice) -> String {
+pub(crate) fn describe_cast_vote(
+    client: &mut Client,
+    page: &str,
+    id: Id,
+    choice: Choice,
+) -> String {
     let verb = match choice {
         Choice::Approve => "You approved ",
         Choice::Reject => "You rejected ",

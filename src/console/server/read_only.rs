@@ -23,5 +23,7 @@ pub(crate) fn serve_path(
     let mut client = Client::new_inside_daemon(session);
     let known = KeyNames::load(&mut client);
     let mut console = Console::read_only(&mut client, known.people(), asked.host, now);
-    console.render_path(asked.path, &FormFields::from_urlencoded(asked.query.as_bytes())).map(response::build_page_response)
+    console
+        .render_path(asked.path, &FormFields::from_urlencoded(asked.query.as_bytes()))
+        .map(response::build_page_response)
 }

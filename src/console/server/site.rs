@@ -16,7 +16,7 @@ use hyper::{
 use super::{
     actions, dismissed,
     form_ui::{self, FormUi},
-    gate::{AccessGate, AccessDecision},
+    gate::{AccessDecision, AccessGate},
     hooks::ServerHooks,
     joins::JoinWorkers,
     limits::UPLOAD_REQUEST_BYTES_MAX,
@@ -27,10 +27,11 @@ use crate::{
     client::{Client, Options, SystemOptions, petition::equal_grants, signing::KeyNames},
     clock,
     console::{
-        ActionReport, Console, FormFields, OwnKey, HtmlPage, RefusedForm, recovery, response, uninstall,
+        ActionReport, Console, FormFields, HtmlPage, OwnKey, RefusedForm, recovery, response,
+        uninstall,
     },
     hooks::Features,
-    http::{SiteHandler, request_host, plain_text_response, refuse_bad_host_or_prefetch},
+    http::{SiteHandler, plain_text_response, refuse_bad_host_or_prefetch, request_host},
     limits::HTTP_BODY_BYTES_MAX,
     time::{Tick, Timestamp},
     util::mutex::lock,
@@ -83,8 +84,13 @@ impl ConsoleSite {
         clock::monotonic_now().since(*lock(&self.used))
     }
 
-    fn serve_page(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
-        let query = FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes());
+    fn serve_page(
+        &self,
+        path: &str,
+        request: &HttpRequest<Bytes>,
+    ) -> Option<Response<Full<Bytes>>> {
+        let query =
+            FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = lock(&self.reader);
         // After a failure, the next view tries again.
         let _ = client.finish_key_replacements();
@@ -97,8 +103,8 @@ impl ConsoleSite {
         let known = KeyNames::load(&mut client);
         let machine = if path.is_empty() { Features::machine_dns_setup(&mut client) } else { None };
         let joins = self.joins.pending_joins(&mut client);
-        let installation =
-            (path == uninstall::PATH).then(|| client.inspect_installation(&SystemOptions::default()));
+        let installation = (path == uninstall::PATH)
+            .then(|| client.inspect_installation(&SystemOptions::default()));
         let unmerged = client.merge_machines_silently();
         // A live update must not take the outcome that the next view is about to show.
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
@@ -138,9 +144,14 @@ impl ConsoleSite {
     }
 
     /// The download of a feature, or a page with the reason why it fails. `None` if no download has this path.
-    fn serve_download(&self, path: &str, request: &HttpRequest<Bytes>) -> Option<Response<Full<Bytes>>> {
+    fn serve_download(
+        &self,
+        path: &str,
+        request: &HttpRequest<Bytes>,
+    ) -> Option<Response<Full<Bytes>>> {
         let (_, download) = Features::DOWNLOADS.iter().find(|(known, _)| *known == path)?;
-        let query = FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes());
+        let query =
+            FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = Client::new(self.options.clone());
         Some(download(&mut client, &query).unwrap_or_else(|error| {
             let report = ActionReport { result: error.to_string(), ..ActionReport::default() };
@@ -197,7 +208,11 @@ impl ConsoleSite {
                 (message, Some(Arc::new(refused)))
             }
         };
-        let sort = if form.folds_notes { form_ui::group_notes_for_beginners } else { form_ui::group_notes };
+        let sort = if form.folds_notes {
+            form_ui::group_notes_for_beginners
+        } else {
+            form_ui::group_notes
+        };
         let notes = sort(&lock(&notes));
         let succeeded = refused.is_none();
         let recovery_code = form.recovery_code;
@@ -218,9 +233,12 @@ fn referring_view(request: &HttpRequest<Bytes>, folder: &str) -> Option<String> 
 impl SiteHandler for ConsoleSite {
     fn body_bytes_max(&self, head: &HttpRequest<()>) -> usize {
         // Only a POST, which never uses up the gate's token.
-        let passage = (head.method() == Method::POST).then(|| lock(&self.gate).authorize_request(head));
+        let passage =
+            (head.method() == Method::POST).then(|| lock(&self.gate).authorize_request(head));
         match passage {
-            Some(AccessDecision::Inside(path)) if Uploads::is_upload_path(&path) => UPLOAD_REQUEST_BYTES_MAX,
+            Some(AccessDecision::Inside(path)) if Uploads::is_upload_path(&path) => {
+                UPLOAD_REQUEST_BYTES_MAX
+            }
             _ => HTTP_BODY_BYTES_MAX,
         }
     }
@@ -253,13 +271,18 @@ impl SiteHandler for ConsoleSite {
             AccessDecision::Inside(path) => match *request.method() {
                 Method::POST if path == "do" => self.handle_form_post(request),
                 Method::POST if path == recovery::RECOVERY_CODE_FILE => {
-                    actions::recovery::download_recovery_code(&FormFields::from_urlencoded(request.body()))
+                    actions::recovery::download_recovery_code(&FormFields::from_urlencoded(
+                        request.body(),
+                    ))
                 }
                 Method::GET if let Some(download) = self.serve_download(&path, request) => download,
                 Method::GET | Method::HEAD => response::build_asset_response(&path)
                     .or_else(|| self.serve_page(&path, request))
                     .unwrap_or_else(|| {
-                        plain_text_response(StatusCode::NOT_FOUND, "The console has no such page.\n".to_owned())
+                        plain_text_response(
+                            StatusCode::NOT_FOUND,
+                            "The console has no such page.\n".to_owned(),
+                        )
                     }),
                 _ => plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned()),
             },

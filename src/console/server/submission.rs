@@ -19,7 +19,8 @@ use crate::{
 };
 
 /// The action of a valid form. It returns the result in plain sentences, one on each line.
-pub(crate) type FormAction = Box<dyn FnOnce(&mut Client, &mut FormSubmission<'_>) -> Result<String, FormRefusal>>;
+pub(crate) type FormAction =
+    Box<dyn FnOnce(&mut Client, &mut FormSubmission<'_>) -> Result<String, FormRefusal>>;
 
 /// A form as one part of the console has parsed it. `None`: the form's `act` belongs to another part.
 pub(crate) type FormParseResult = Result<Option<FormAction>, FormRefusal>;
@@ -132,7 +133,8 @@ impl<'f> FormSubmission<'f> {
     }
 
     pub(crate) fn required_field(&self, name: &'static str) -> Result<String, FormRefusal> {
-        self.optional_field(name).ok_or_else(|| FormRefusal::for_field(name, format!("the field `{name}` is empty")))
+        self.optional_field(name)
+            .ok_or_else(|| FormRefusal::for_field(name, format!("the field `{name}` is empty")))
     }
 
     /// Whether a checkbox is checked.
@@ -175,7 +177,11 @@ impl<'f> FormSubmission<'f> {
     }
 
     pub(crate) fn propose_options(&self) -> ProposeOptions {
-        ProposeOptions { key: self.signing_key_name(), reason: self.reason(), ..ProposeOptions::default() }
+        ProposeOptions {
+            key: self.signing_key_name(),
+            reason: self.reason(),
+            ..ProposeOptions::default()
+        }
     }
 
     /// The equivalent command, as it is typed in a shell. Empty if the action has none.
@@ -184,6 +190,9 @@ impl<'f> FormSubmission<'f> {
             return String::new();
         }
         let mut command = self.command.clone();
-        command.add_option("as", self.get("as")).add_option(self.reason_option, self.get("reason")).to_shell_line()
+        command
+            .add_option("as", self.get("as"))
+            .add_option(self.reason_option, self.get("reason"))
+            .to_shell_line()
     }
 }

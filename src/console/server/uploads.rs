@@ -25,7 +25,9 @@ use http_body_util::Full;
 use hyper::{Method, Request, Response, StatusCode, body::Bytes};
 
 use super::limits::{UPLOAD_IDLE_TIMEOUT, UPLOADS_MAX};
-use crate::{console::FormFields, http::plain_text_response, random, time::Tick, util::mutex::lock};
+use crate::{
+    console::FormFields, http::plain_text_response, random, time::Tick, util::mutex::lock,
+};
 
 /// The uploads of one console.
 pub(crate) struct Uploads {
@@ -88,11 +90,17 @@ impl Uploads {
     }
 
     /// Answers a request for a path that [`Uploads::is_upload_path`] accepts.
-    pub(crate) fn handle_request(&self, path: &str, request: &Request<Bytes>, now: Tick) -> Response<Full<Bytes>> {
+    pub(crate) fn handle_request(
+        &self,
+        path: &str,
+        request: &Request<Bytes>,
+        now: Tick,
+    ) -> Response<Full<Bytes>> {
         let result = match (request.method(), path.strip_prefix("upload/")) {
-            (&Method::POST, None) => {
-                self.begin_upload(&FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes()), now)
-            }
+            (&Method::POST, None) => self.begin_upload(
+                &FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes()),
+                now,
+            ),
             (&Method::POST, Some(id)) => self.write_pieces(id, request.body(), now),
             (&Method::GET, Some(id)) => {
                 Ok(self.get(id).map(|upload| lock(&upload.progress).clone()).unwrap_or_default())
@@ -101,7 +109,12 @@ impl Uploads {
                 self.discard(id);
                 Ok(String::new())
             }
-            _ => return plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "Use POST.\n".to_owned()),
+            _ => {
+                return plain_text_response(
+                    StatusCode::METHOD_NOT_ALLOWED,
+                    "Use POST.\n".to_owned(),
+                );
+            }
         };
         match result {
             Ok(text) => plain_text_response(StatusCode::OK, text),
@@ -146,7 +159,8 @@ mod tests {
     fn uploads_are_few_and_expire() {
         let dir = tempfile::tempdir().unwrap();
         let uploads = Uploads::new(dir.path());
-        let begin = |now| uploads.begin_upload(&FormFields::from_urlencoded(b"files=1&bytes=1"), Tick(now));
+        let begin =
+            |now| uploads.begin_upload(&FormFields::from_urlencoded(b"files=1&bytes=1"), Tick(now));
         let ids: Vec<String> = (0..UPLOADS_MAX).map(|_| begin(0).unwrap()).collect();
         assert!(begin(0).unwrap_err().contains("other folders"));
         let in_action = uploads.get(&ids[0]);

@@ -104,7 +104,14 @@ struct SpareCopy {
 impl ReplicaHolder {
     /// An online node without files and without free space.
     pub(crate) fn new(key: PublicKey, copies: usize) -> ReplicaHolder {
-        ReplicaHolder { key, copies, room: 0, is_online: true, is_member: false, claims: BTreeMap::new() }
+        ReplicaHolder {
+            key,
+            copies,
+            room: 0,
+            is_online: true,
+            is_member: false,
+            claims: BTreeMap::new(),
+        }
     }
 
     pub(crate) fn claim_for(&self, root: &Id) -> FileClaim {
@@ -138,12 +145,18 @@ pub(crate) fn count_member_copies(root: &Id, peers: &[ReplicaHolder]) -> usize {
 }
 
 /// Decides what this node does next.
-pub(crate) fn plan_replication(me: &ReplicaHolder, capacity: ReplicaCapacity, files: &[ListedFile], peers: &[ReplicaHolder]) -> ReplicationPlan {
+pub(crate) fn plan_replication(
+    me: &ReplicaHolder,
+    capacity: ReplicaCapacity,
+    files: &[ListedFile],
+    peers: &[ReplicaHolder],
+) -> ReplicationPlan {
     let mut share = ReplicationPlan::default();
     let mut kept = me.replica_bytes(files);
 
     // The most common files give way first.
-    let mut spares: Vec<SpareCopy> = files.iter().filter_map(|file| find_spare_copy(me, file, peers)).collect();
+    let mut spares: Vec<SpareCopy> =
+        files.iter().filter_map(|file| find_spare_copy(me, file, peers)).collect();
     spares.order_by_key(|spare| Reverse(spare.others));
 
     let mut exchangeable = VecDeque::new();
@@ -174,11 +187,20 @@ pub(crate) fn plan_replication(me: &ReplicaHolder, capacity: ReplicaCapacity, fi
     }
     // Keepers that start together break ties differently, so they take different files.
     queue.sort_by_cached_key(|wanted| {
-        (wanted.copies, !wanted.file.is_cover, wanted.other_holders, rendezvous_hash(me, &wanted.file))
+        (
+            wanted.copies,
+            !wanted.file.is_cover,
+            wanted.other_holders,
+            rendezvous_hash(me, &wanted.file),
+        )
     });
 
     for wanted in queue {
-        let disk = if wanted.copies < RARE_COPIES_THRESHOLD { capacity.disk_for_rare } else { capacity.disk };
+        let disk = if wanted.copies < RARE_COPIES_THRESHOLD {
+            capacity.disk_for_rare
+        } else {
+            capacity.disk
+        };
         let size = wanted.file.size;
         let lacking = kept.saturating_add(size).saturating_sub(capacity.limit.min(disk));
         if lacking > 0 {
@@ -200,9 +222,16 @@ pub(crate) fn plan_replication(me: &ReplicaHolder, capacity: ReplicaCapacity, fi
 }
 
 /// Selects the copies to delete so that the rest fits in `limit` bytes. The most common files go first.
-pub(crate) fn select_excess_copies(me: &ReplicaHolder, limit: u64, files: &[ListedFile], peers: &[ReplicaHolder]) -> ExcessCopies {
+pub(crate) fn select_excess_copies(
+    me: &ReplicaHolder,
+    limit: u64,
+    files: &[ListedFile],
+    peers: &[ReplicaHolder],
+) -> ExcessCopies {
     let mut copies = Vec::new();
-    for file in files.iter().filter(|file| me.claim_for(&file.root) == FileClaim::Copy && !file.is_shared) {
+    for file in
+        files.iter().filter(|file| me.claim_for(&file.root) == FileClaim::Copy && !file.is_shared)
+    {
         copies.push((count_member_copies(&file.root, peers), file));
     }
     copies.order_by_key(|(others, file)| (Reverse(*others), file.is_cover));
@@ -223,7 +252,11 @@ pub(crate) fn select_excess_copies(me: &ReplicaHolder, limit: u64, files: &[List
 }
 
 /// `None` if this node has promised the file, cannot get it, or leaves it to other keepers.
-fn find_wanted_copy(me: &ReplicaHolder, file: &ListedFile, peers: &[ReplicaHolder]) -> Option<WantedCopy> {
+fn find_wanted_copy(
+    me: &ReplicaHolder,
+    file: &ListedFile,
+    peers: &[ReplicaHolder],
+) -> Option<WantedCopy> {
     let has_source = match me.claim_for(&file.root) {
         FileClaim::Cached => true,
         FileClaim::Absent => {
@@ -253,7 +286,11 @@ fn find_wanted_copy(me: &ReplicaHolder, file: &ListedFile, peers: &[ReplicaHolde
 }
 
 /// `None` unless this node has a copy of the file, and may drop it.
-fn find_spare_copy(me: &ReplicaHolder, file: &ListedFile, peers: &[ReplicaHolder]) -> Option<SpareCopy> {
+fn find_spare_copy(
+    me: &ReplicaHolder,
+    file: &ListedFile,
+    peers: &[ReplicaHolder],
+) -> Option<SpareCopy> {
     if me.claim_for(&file.root) != FileClaim::Copy || file.is_shared {
         return None;
     }

@@ -2,7 +2,10 @@
 
 use crate::{
     api::{
-        carry_over::{CarryOverReport, CarryOverAnswer, CarryOverRequest, PredecessorPresence, PredecessorAndSuccessor},
+        carry_over::{
+            CarryOverAnswer, CarryOverReport, CarryOverRequest, PredecessorAndSuccessor,
+            PredecessorPresence,
+        },
         internal::{InternalAnswer, InternalRequest},
     },
     control::calls::declare_calls,

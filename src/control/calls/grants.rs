@@ -2,7 +2,10 @@
 
 use crate::{
     api::{
-        grants::{GrantList, GrantFilter, MemberGrants, RemovedMemberGrants, MemberGrantsAnswer, MemberGrantsRequest},
+        grants::{
+            GrantFilter, GrantList, MemberGrants, MemberGrantsAnswer, MemberGrantsRequest,
+            RemovedMemberGrants,
+        },
         internal::{InternalAnswer, InternalRequest},
     },
     control::calls::declare_calls,

@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        people::{ProposalWithSetback, PeopleAnswer, PeopleRequest, ProposedChange},
+        people::{PeopleAnswer, PeopleRequest, ProposalWithSetback, ProposedChange},
         request::{Answer, Request},
     },
     control::calls::declare_calls,

@@ -3,7 +3,10 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        plan::{EntryDraft, DuplicateProposal, RetainedOperation, NextSealEffects, PageToChange, PlanAnswer, PlanRequest},
+        plan::{
+            DuplicateProposal, EntryDraft, NextSealEffects, PageToChange, PlanAnswer, PlanRequest,
+            RetainedOperation,
+        },
     },
     control::calls::declare_calls,
     id::Id,

@@ -3,7 +3,10 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        seats::{DepartureForecast, DepartureKind, SeatAnswer, SeatOverview, SeatLoanPreview, SeatRequest},
+        seats::{
+            DepartureForecast, DepartureKind, SeatAnswer, SeatLoanPreview, SeatOverview,
+            SeatRequest,
+        },
     },
     control::calls::declare_calls,
     key::PublicKey,

@@ -4,7 +4,8 @@ use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
         successors::{
-            SuccessorDetailLevel, RecordDifference, TruncatedList, Succession, SuccessorAnswer, SuccessorRequest,
+            RecordDifference, Succession, SuccessorAnswer, SuccessorDetailLevel, SuccessorRequest,
+            TruncatedList,
         },
     },
     control::calls::declare_calls,

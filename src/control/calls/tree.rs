@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        tree::{PageHierarchy, UnservedRootNames, TreeRequest},
+        tree::{PageHierarchy, TreeRequest, UnservedRootNames},
     },
     control::calls::declare_calls,
     id::Id,

@@ -4,7 +4,7 @@ use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
         links::NewLink,
-        trust::{KnownSealComparison, HistoryGap, TrustAnswer, TrustRequest},
+        trust::{HistoryGap, KnownSealComparison, TrustAnswer, TrustRequest},
     },
     control::calls::declare_calls,
     governance::known_seal::KnownSeal,

@@ -3,7 +3,7 @@
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
-        vote_flow::{VoteDistribution, VoteFlowAnswer, VoteFlowRequest, LoanSummary},
+        vote_flow::{LoanSummary, VoteDistribution, VoteFlowAnswer, VoteFlowRequest},
     },
     control::calls::declare_calls,
     key::PublicKey,

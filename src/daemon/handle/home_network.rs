@@ -50,11 +50,16 @@ impl DaemonHandle {
         Some(match self.dns_runtime.block_on(self.forward.check_dns64_use(name))? {
             Dns64Use::Synthesized(nat64) => {
                 let prefixes = to_strings(&nat64.prefixes);
-                AnswerReason::Extended(answer_source::describe_dns64(&prefixes, nat64.from.as_deref()))
+                AnswerReason::Extended(answer_source::describe_dns64(
+                    &prefixes,
+                    nat64.from.as_deref(),
+                ))
             }
             Dns64Use::AwaitingConsent(resolvers) => {
                 let resolvers = to_strings(resolvers);
-                AnswerReason::Problem(to_problem(HomeNetworkProblem::Dns64NeedsConsent { resolvers }))
+                AnswerReason::Problem(to_problem(HomeNetworkProblem::Dns64NeedsConsent {
+                    resolvers,
+                }))
             }
         })
     }

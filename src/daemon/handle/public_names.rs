@@ -21,7 +21,8 @@ impl DaemonHandle {
     pub(crate) fn upstream_problems(&self) -> Vec<Problem> {
         let settings = self.upstreams_in_use();
         let faults = self.forward.validation_faults();
-        let mut problems = diagnose_upstreams(&settings, &self.forward.upstreams(), &faults, ClockReading::read());
+        let mut problems =
+            diagnose_upstreams(&settings, &self.forward.upstreams(), &faults, ClockReading::read());
 
         if may_be_captive_portal(&settings, &problems)
             && self.forward.can_start_portal()
@@ -214,8 +215,11 @@ mod tests {
     #[test]
     fn unsigned_root_keys_are_no_reason_to_update() {
         let pool = Pool::new(upstreams(&["192.0.2.1"]));
-        let bogus =
-            BogusError { name: Name::root(), rtype: RecordType::DNSKEY, fault: ValidationFault::NoTrustedKey };
+        let bogus = BogusError {
+            name: Name::root(),
+            rtype: RecordType::DNSKEY,
+            fault: ValidationFault::NoTrustedKey,
+        };
         let mut faults = ValidationFaults { root_failure: Some(bogus), ..Default::default() };
         let (text, may_be_portal) = report(&pool, &faults);
         assert!(text.starts_with(CUT_OFF) && text.contains("update djdns"), "{text}");

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     api::{
-        absence::{LockRisk, LockRemedy, LockWarning},
+        absence::{LockRemedy, LockRisk, LockWarning},
         problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy},
     },
     governance::{
@@ -54,21 +54,32 @@ pub(super) struct Absences(BTreeMap<PublicKey, Absence>);
 
 impl Absences {
     /// Empty until this node has listened for the nodes of the page.
-    pub(crate) fn find(page: &Governance, attendance: &NodeAttendance<'_>, now: Timestamp) -> Absences {
+    pub(crate) fn find(
+        page: &Governance,
+        attendance: &NodeAttendance<'_>,
+        now: Timestamp,
+    ) -> Absences {
         if page.seating().power() == 0 {
             return Absences::default();
         }
         let Some(listened) = attendance.listening_since(page) else { return Absences::default() };
 
-        let last_seen = |key: &PublicKey| attendance.member_last_seen(page, key).unwrap_or_default();
+        let last_seen =
+            |key: &PublicKey| attendance.member_last_seen(page, key).unwrap_or_default();
 
-        let found = Absences::from_last_seen(page, &attendance.lost_nodes(page), &last_seen, listened, now);
-        if found.is_empty() { found } else { found.with_gone_threshold(attendance.gone_threshold(page)) }
+        let found =
+            Absences::from_last_seen(page, &attendance.lost_nodes(page), &last_seen, listened, now);
+        if found.is_empty() {
+            found
+        } else {
+            found.with_gone_threshold(attendance.gone_threshold(page))
+        }
     }
 
     fn with_gone_threshold(mut self, silence: Option<Duration>) -> Absences {
         for absence in self.0.values_mut() {
-            absence.is_gone = absence.is_away && silence.is_some_and(|threshold| absence.time >= threshold);
+            absence.is_gone =
+                absence.is_away && silence.is_some_and(|threshold| absence.time >= threshold);
         }
         self
     }
@@ -147,7 +158,11 @@ impl Absences {
         let roster = page.page().roster();
         let voters = roster.iter().filter(|(key, _)| !page.is_away(key) && self.is_present(key));
         voters.count() < voters_needed(page.page().parameters(), roster.len())
-            || page.trace_lent_vote(key, &|_| false).ends.iter().any(|(end, _)| !self.is_present(end))
+            || page
+                .trace_lent_vote(key, &|_| false)
+                .ends
+                .iter()
+                .any(|(end, _)| !self.is_present(end))
     }
 
     pub(crate) fn is_present(&self, key: &PublicKey) -> bool {
@@ -167,7 +182,11 @@ impl Absences {
     }
 
     /// The members whose votes or seats are out of reach. `has_votes`: the present members can still change the members.
-    fn list_unreachable_members(&self, page: &Governance, has_votes: bool) -> Vec<(PublicKey, Duration)> {
+    fn list_unreachable_members(
+        &self,
+        page: &Governance,
+        has_votes: bool,
+    ) -> Vec<(PublicKey, Duration)> {
         // A present member's lent seat is missing because of her delegate, who is listed.
         let seatless = self.0.iter().filter(|(_, absence)| {
             absence.is_seat_out && (absence.is_away || !absence.is_seat_lent)
@@ -210,7 +229,11 @@ impl Absences {
 
     /// The members who are away without a ballot, if a proposal cannot pass with the approval of all present members who have
     /// not voted. The order is that of a warning.
-    pub(crate) fn find_needed_absent_voters(&self, page: &Governance, proposal: &Proposal) -> Vec<(PublicKey, Duration)> {
+    pub(crate) fn find_needed_absent_voters(
+        &self,
+        page: &Governance,
+        proposal: &Proposal,
+    ) -> Vec<(PublicKey, Duration)> {
         if self.0.is_empty() {
             return Vec::new();
         }
@@ -228,13 +251,14 @@ impl Absences {
         }
 
         // A lender whose vote is cast is needed only if the proposal lacks ballots.
-        let needed: BTreeSet<PublicKey> = if (best.approvers as usize)
-            < voters_needed(parameters, members)
-        {
-            self.0.keys().copied().filter(|key| choice(key).is_none()).collect_tree()
-        } else {
-            self.find_uncast_absentees(page, &|key| choice(key).is_some(), BASIS_POINTS).into_iter().collect_tree()
-        };
+        let needed: BTreeSet<PublicKey> =
+            if (best.approvers as usize) < voters_needed(parameters, members) {
+                self.0.keys().copied().filter(|key| choice(key).is_none()).collect_tree()
+            } else {
+                self.find_uncast_absentees(page, &|key| choice(key).is_some(), BASIS_POINTS)
+                    .into_iter()
+                    .collect_tree()
+            };
 
         let (with_absent, _) = page.tally_choices(&|key| {
             choice(key).or_else(|| needed.contains(key).then_some(Choice::Approve))
@@ -276,7 +300,8 @@ impl Absences {
         let times = members.into_iter().filter_map(|key| Some((key, self.0.get(&key)?.time)));
         let mut times: Vec<(PublicKey, Duration)> = times.collect();
 
-        let is_lender = |key: &PublicKey| self.0.get(key).is_some_and(|absence| absence.is_seat_lent);
+        let is_lender =
+            |key: &PublicKey| self.0.get(key).is_some_and(|absence| absence.is_seat_lent);
         times.order_by_key(|(key, time)| (is_lender(key), Reverse(*time)));
         times
     }
@@ -384,7 +409,8 @@ impl Absences {
 /// [`Absences::should_ask_to_vote`], which searches for absences only for a lender.
 pub(super) fn should_ask_to_vote(api: Api<'_>, page: &Governance, key: &PublicKey) -> bool {
     page.should_ask_to_vote(key)
-        || Absences::find(page, &NodeAttendance::collect(api), api.node.timestamp()).should_ask_to_vote(page, key)
+        || Absences::find(page, &NodeAttendance::collect(api), api.node.timestamp())
+            .should_ask_to_vote(page, key)
 }
 
 /// The power of a page's seats.
@@ -420,14 +446,17 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     for page in survey.votable_pages().filter(|page| page.seating().includes_node(&own_node)) {
         let Some(presumed) = survey.attendance.assume_no_peer_news(page) else {
             let absences = Absences::find(page, &survey.attendance, now);
-            problems.extend(absences.lockout_warning(page).map(|warning| warning_to_problem(page, warning)));
+            problems.extend(
+                absences.lockout_warning(page).map(|warning| warning_to_problem(page, warning)),
+            );
             continue;
         };
 
         // It is too early to blame a member, and also too early for "all is well".
         let absences = Absences::find(page, &presumed, now);
         let is_doubtful = !absences.is_empty()
-            && (absences.lockout_warning(page).is_some() || !SeatAvailability::new(page, &presumed).can_reach_quorum());
+            && (absences.lockout_warning(page).is_some()
+                || !SeatAvailability::new(page, &presumed).can_reach_quorum());
         if is_doubtful {
             problems
                 .push(InternalProblem::AwaitingNews { page: page.page().name().clone() }.into());
@@ -560,8 +589,9 @@ mod tests {
         let week = Duration::from_secs(7 * DAY);
         let lost = BTreeMap::from([(key(101).public(), week)]);
         let last_seen = |_: &PublicKey| Timestamp(NOW - 300 * DAY);
-        let found = Absences::from_last_seen(&club, &lost, &last_seen, Timestamp::EPOCH, Timestamp(NOW))
-            .with_gone_threshold(Some(NODE_LOST_AFTER));
+        let found =
+            Absences::from_last_seen(&club, &lost, &last_seen, Timestamp::EPOCH, Timestamp(NOW))
+                .with_gone_threshold(Some(NODE_LOST_AFTER));
         assert_eq!(found.absence_duration(&lender), Some(week));
         assert_eq!(found.list_gone_members(&club), [delegate, lender]);
         assert!(found.should_ask_to_vote(&club, &lender));

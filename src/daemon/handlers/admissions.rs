@@ -3,7 +3,7 @@
 use super::survey::NodeSurvey;
 use crate::{
     api::{
-        admissions::{OpenAddition, OpenAdmissions, DelayedAdmissions},
+        admissions::{DelayedAdmissions, OpenAddition, OpenAdmissions},
         problem::{InternalProblem, Problem},
     },
     governance::{
@@ -22,8 +22,9 @@ pub(crate) fn list_open_admissions(page: &Governance) -> OpenAdmissions {
         |proposal: &&Proposal| matches!(proposal.operation().change, Change::SetRoster(_));
     let open = || page.proposals().filter(of_roster).filter(is_open);
     let handover = open().find(|proposal| page.is_founder_handover(proposal));
-    let additions =
-        open().filter(|proposal| page.has_founders_approval(proposal)).filter_map(as_member_addition);
+    let additions = open()
+        .filter(|proposal| page.has_founders_approval(proposal))
+        .filter_map(as_member_addition);
     OpenAdmissions {
         additions: additions.take(ROSTER_CHAIN_MAX).collect(),
         handover: handover.map(|proposal| proposal.statement().id()),

@@ -4,7 +4,7 @@ use super::{Api, grants, hooks::HandlerHooks, survey::NodeSurvey};
 use crate::{
     api::{
         files::{OldMachineSetup, is_system_nameserver},
-        grants::{GrantProblem, GrantFilter, GrantHolder, SEARCHED_PAGE_SIZE_MAX, GrantedRight},
+        grants::{GrantFilter, GrantHolder, GrantProblem, GrantedRight, SEARCHED_PAGE_SIZE_MAX},
         problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy, RestoreStep},
         seats::SeatProblem,
     },
@@ -62,7 +62,9 @@ pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachineSetup) -> V
         steps.push(step_to_problem(RestoreStep::SecretMissing { file }, Remedy::RepairFromBackup));
     }
     steps.extend(
-        Features::restore_steps(api).into_iter().map(|(step, remedy)| step_to_problem(step, remedy)),
+        Features::restore_steps(api)
+            .into_iter()
+            .map(|(step, remedy)| step_to_problem(step, remedy)),
     );
     if old.had_daemon && api.daemon.is_none() {
         steps.push(step_to_problem(RestoreStep::NoDaemon, Remedy::StartAtLogin));
@@ -111,7 +113,11 @@ fn find_old_machine_listings(api: Api<'_>, old: PublicKey) -> Vec<Problem> {
 }
 
 /// The step for a page whose participants still name the old node.
-fn check_old_node_hosting(survey: &NodeSurvey<'_>, old: &OldMachineSetup, page: &Governance) -> Option<Problem> {
+fn check_old_node_hosting(
+    survey: &NodeSurvey<'_>,
+    old: &OldMachineSetup,
+    page: &Governance,
+) -> Option<Problem> {
     let api = survey.api;
     let own = api.node.key();
     let old =
@@ -137,7 +143,11 @@ fn check_old_node_hosting(survey: &NodeSurvey<'_>, old: &OldMachineSetup, page: 
 }
 
 /// The problem of a page in which a later machine has replaced an old node. Its loss may be the reason for the restore.
-fn check_replacement_machine(survey: &NodeSurvey<'_>, old: &[PublicKey], page: &Governance) -> Option<Problem> {
+fn check_replacement_machine(
+    survey: &NodeSurvey<'_>,
+    old: &[PublicKey],
+    page: &Governance,
+) -> Option<Problem> {
     if survey.node.is_hosted(page) {
         return None;
     }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use super::{Api, survey::NodeSurvey};
 use crate::{
     api::{
-        page::{PageFreshness, FreshnessReason},
+        page::{FreshnessReason, PageFreshness},
         problem::{InternalProblem, Problem, ProblemKind, Remedy, StaleReason},
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     },
@@ -47,7 +47,11 @@ pub(crate) fn build_report(api: Api<'_>, governance: &Governance) -> (FieldRepor
 }
 
 /// Why the page is served as stale, or `None` if it is not.
-pub(crate) fn find_stale_reason(api: Api<'_>, page: &Governance, picture: &Picture) -> Option<StaleReason> {
+pub(crate) fn find_stale_reason(
+    api: Api<'_>,
+    page: &Governance,
+    picture: &Picture,
+) -> Option<StaleReason> {
     let node = api.node;
     let id = page.page().id();
     let forked = node.forked_at(&id).map(|height| StaleReason::Forked { height });
@@ -62,8 +66,9 @@ pub(crate) fn find_stale_reason(api: Api<'_>, page: &Governance, picture: &Pictu
             let Head { height, time, .. } = page.page().head();
             return Some(StaleReason::Ahead { height, sealed: Timestamp(time) });
         }
-        let last_seen =
-            matches!(reason, Stale::Behind(_)).then(|| find_last_confirming_node(api, picture)).flatten();
+        let last_seen = matches!(reason, Stale::Behind(_))
+            .then(|| find_last_confirming_node(api, picture))
+            .flatten();
         Some(StaleReason::Unconfirmed { reason, last_seen })
     })
 }
@@ -78,8 +83,11 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
             return None;
         }
         let reason = find_stale_reason(survey.api, page, &node.picture(page))?;
-        let kind =
-            ProblemKind::PageStale { page: name.clone(), is_ahead: is_seal_dated_ahead(node, page), reason };
+        let kind = ProblemKind::PageStale {
+            page: name.clone(),
+            is_ahead: is_seal_dated_ahead(node, page),
+            reason,
+        };
         Some(Problem::new(kind).with_remedy(Remedy::ShowAttestations { page: name.clone() }))
     };
 
@@ -116,7 +124,11 @@ fn find_last_confirming_node(api: Api<'_>, picture: &Picture) -> Option<(PublicK
 }
 
 /// Why the page is fresh or stale.
-pub(crate) fn explain_freshness(api: Api<'_>, page: &Governance, picture: &Picture) -> PageFreshness {
+pub(crate) fn explain_freshness(
+    api: Api<'_>,
+    page: &Governance,
+    picture: &Picture,
+) -> PageFreshness {
     // The text about a stale page already names its own seal.
     let peers = api.peers().filter(|_| !is_seal_dated_ahead(api.node, page));
     let postponed = peers.and_then(|peers| peers.postponed(&page.page().id()));

@@ -9,7 +9,7 @@ use super::sealed_nodes::SealedNodeTracker;
 use crate::{
     api::{
         change::OperationSubject,
-        history::{HistoryRowContents, HistoryRow, SealEffect, SealSignatures},
+        history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
         report::history::RowKind,
         request::Failure,
     },
@@ -84,8 +84,9 @@ pub(crate) fn read_rows_before(
     }
     for (id, contents) in missing {
         let statement = node.stored_statement(page, id);
-        *contents =
-            statement.and_then(|statement| summarize_applied(&statement)).unwrap_or(HistoryRowContents::Unknown);
+        *contents = statement
+            .and_then(|statement| summarize_applied(&statement))
+            .unwrap_or(HistoryRowContents::Unknown);
     }
     // One note dates all records of an import, which fill many frames.
     if rows.first().is_some_and(|row| row.time.is_none())
@@ -167,7 +168,10 @@ impl RowBuilder {
             kind: RowKind::Founded,
             id: genesis.id(),
             author: None,
-            contents: HistoryRowContents::Founding { name: raw.name.clone(), participants: raw.roster.len() },
+            contents: HistoryRowContents::Founding {
+                name: raw.name.clone(),
+                participants: raw.roster.len(),
+            },
             seal: None,
             diff: Vec::new(),
         });
@@ -219,7 +223,8 @@ impl RowBuilder {
         let contents = &record.contents;
         self.needs_earlier |= is_fork || record.certificate.is_short();
         let ids = contents.presences.iter().chain(&contents.operations);
-        let line = |id: &Id| (*id, self.applied.get(id).cloned().unwrap_or(HistoryRowContents::Unknown));
+        let line =
+            |id: &Id| (*id, self.applied.get(id).cloned().unwrap_or(HistoryRowContents::Unknown));
         let applied: Vec<(Id, HistoryRowContents)> = ids.map(line).collect();
         let nodes = record.certificate.commits.iter().filter_map(|c| PublicKey::admit(c.node).ok());
         let signers = self.nodes.signers(&record.certificate);
@@ -233,7 +238,8 @@ impl RowBuilder {
             self.seals.insert(height, (seal.id(), signed.clone()));
             self.nodes.on_seal(contents);
         }
-        let sealed = SealEffect { height, time, signed, applied, contradicts, voted_twice: Vec::new() };
+        let sealed =
+            SealEffect { height, time, signed, applied, contradicts, voted_twice: Vec::new() };
         let operations = contents.operations.len();
         let presences = contents.presences.len();
         self.push_row(
@@ -255,7 +261,16 @@ impl RowBuilder {
     ) {
         let time = self.note.as_ref().map(|note| Timestamp(note.time));
         let cause = self.note.as_ref().map_or(String::new(), |note| note.what.clone());
-        self.rows.push(HistoryRow { time, cause, kind, id, author, contents, seal, diff: Vec::new() });
+        self.rows.push(HistoryRow {
+            time,
+            cause,
+            kind,
+            id,
+            author,
+            contents,
+            seal,
+            diff: Vec::new(),
+        });
     }
 }
 
@@ -263,7 +278,9 @@ impl RowBuilder {
 fn summarize_applied(statement: &Statement) -> Option<HistoryRowContents> {
     match statement.body() {
         Body::Operation(operation) => Some(summarize_with_records(operation)),
-        Body::Presence(presence) => Some(HistoryRowContents::SealedPresence(Box::new(presence.clone()))),
+        Body::Presence(presence) => {
+            Some(HistoryRowContents::SealedPresence(Box::new(presence.clone())))
+        }
         _ => None,
     }
 }
@@ -284,5 +301,8 @@ fn summarize_with_records(operation: &Operation) -> HistoryRowContents {
         _ => Vec::new(),
     };
     let records = truncate_with_length(records.join(", "), RECORDS_CHARS_MAX);
-    HistoryRowContents::Operation { subject: OperationSubject::of(&operation.change, None), records }
+    HistoryRowContents::Operation {
+        subject: OperationSubject::of(&operation.change, None),
+        records,
+    }
 }

@@ -32,18 +32,25 @@ pub(crate) fn report_agenda_items<'i>(
             Some(batch) => {
                 batches.push(report_batch(node, page, seats, item.statement, &batch.operations));
             }
-            None => proposals.extend(operations::report_open_or_ended(node, page, seats, &item.id())),
+            None => {
+                proposals.extend(operations::report_open_or_ended(node, page, seats, &item.id()))
+            }
         }
     }
     (batches, proposals)
 }
 
 /// All batches that a page remembers, also the withdrawn and the closed. The set has their ids, and the ids of their operations.
-pub(crate) fn report_all_batches(node: &Node, page: &Governance, seats: &SeatAvailability) -> (Vec<Batch>, HashSet<Id>) {
+pub(crate) fn report_all_batches(
+    node: &Node,
+    page: &Governance,
+    seats: &SeatAvailability,
+) -> (Vec<Batch>, HashSet<Id>) {
     let mut reports = Vec::new();
     let mut batched = HashSet::new();
     let closed = page.closed().filter(|(_, ended)| ended.tally.is_none());
-    let closed: Vec<Statement> = closed.filter_map(|(id, _)| find_statement(node, page, id)).collect();
+    let closed: Vec<Statement> =
+        closed.filter_map(|(id, _)| find_statement(node, page, id)).collect();
     for batch in page.batches().chain(&closed) {
         let Some(ids) = batch.as_batch().map(|batch| &batch.operations) else { continue };
         reports.push(report_batch(node, page, seats, batch, ids));
@@ -78,8 +85,10 @@ pub(crate) fn report_batch(
     };
     let open = || ids.iter().filter_map(|id| page.proposal(id));
     let expires = open().map(|p| Timestamp(p.base_time()) + OPERATION_LIFE).min();
-    let first =
-        ids.iter().take(LISTED_OPERATIONS_MAX).filter_map(|id| operations::report_open_or_ended(node, page, seats, id));
+    let first = ids
+        .iter()
+        .take(LISTED_OPERATIONS_MAX)
+        .filter_map(|id| operations::report_open_or_ended(node, page, seats, id));
     let item = AgendaItem::find(page, &batch.id());
     let is_stranded = item.as_ref().is_some_and(AgendaItem::is_stranded);
     Batch {

@@ -52,7 +52,9 @@ impl Api<'_> {
 pub fn named(node: &Node, name: &Name) -> Vec<Beacon> {
     let view = node.view().load_full();
     match select::find_answering_page(node, &view, name) {
-        Some((page, owner)) if owner.wire().is_empty() => beacons_of(&page, &mut node.verified_beacons()),
+        Some((page, owner)) if owner.wire().is_empty() => {
+            beacons_of(&page, &mut node.verified_beacons())
+        }
         Some((page, owner)) => beacons_at(&page, &owner, &mut node.verified_beacons()),
         None => Vec::new(),
     }

@@ -6,8 +6,8 @@ use super::{Api, grants, light, survey::NodeSurvey};
 use crate::{
     api::{
         carry_over::{
-            PageBoundItem, CarryOverReport, CarryOverAnswer, CarryOverRequest, PredecessorPresence, PredecessorAndSuccessor,
-            CarryOverLeftovers, PageReplacement, SealingMachine,
+            CarryOverAnswer, CarryOverLeftovers, CarryOverReport, CarryOverRequest, PageBoundItem,
+            PageReplacement, PredecessorAndSuccessor, PredecessorPresence, SealingMachine,
         },
         grants::GrantPage,
         light::LightCopyRequest,
@@ -41,26 +41,40 @@ pub(super) fn handle(
 
     Ok(match request {
         CarryOverRequest::Carry { old, new } => {
-            let carried =
-                move_to_successor(api, node.select_stored_page(&old)?, node.select_stored_page(&new)?, progress)?;
+            let carried = move_to_successor(
+                api,
+                node.select_stored_page(&old)?,
+                node.select_stored_page(&new)?,
+                progress,
+            )?;
             CarryOverAnswer::Carried(Some(Box::new(carried)))
         }
         CarryOverRequest::CarryIfRenewed { old, new } => {
             let is_meant = node.is_renewal(&old, &new) && !demo::is_demo_page(&old);
-            let carried = if is_meant { Some(move_to_successor(api, old, new, progress)?) } else { None };
+            let carried =
+                if is_meant { Some(move_to_successor(api, old, new, progress)?) } else { None };
             CarryOverAnswer::Carried(carried.map(Box::new))
         }
-        CarryOverRequest::Neighbors { page } => CarryOverAnswer::Neighbors(PredecessorAndSuccessor {
-            predecessor: node.migrated_from(&page).map(|(old, _)| old.page().id()),
-            successor: node.active_migration_target(&page).and_then(|new| find_page_label(node, new)),
-        }),
-        CarryOverRequest::EarlierPresence { page, member } => {
-            CarryOverAnswer::EarlierPresence(find_predecessor_presence(api, &page, &member).map(Box::new))
+        CarryOverRequest::Neighbors { page } => {
+            CarryOverAnswer::Neighbors(PredecessorAndSuccessor {
+                predecessor: node.migrated_from(&page).map(|(old, _)| old.page().id()),
+                successor: node
+                    .active_migration_target(&page)
+                    .and_then(|new| find_page_label(node, new)),
+            })
         }
+        CarryOverRequest::EarlierPresence { page, member } => CarryOverAnswer::EarlierPresence(
+            find_predecessor_presence(api, &page, &member).map(Box::new),
+        ),
     })
 }
 
-fn move_to_successor(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Result<CarryOverReport, Failure> {
+fn move_to_successor(
+    api: Api<'_>,
+    old: Id,
+    new: Id,
+    progress: Progress,
+) -> Result<CarryOverReport, Failure> {
     let node = api.node;
     let pages = describe_replacement(node, old, new)
         .ok_or_else(|| Failure::refused("a page has not arrived yet, or is damaged"))?;
@@ -109,7 +123,11 @@ fn move_to_successor(api: Api<'_>, old: Id, new: Id, progress: Progress) -> Resu
 }
 
 /// Copies how the old page is followed. Returns whether the user had set anything.
-fn copy_settings(api: Api<'_>, pages: &PageReplacement, progress: Progress) -> Result<bool, Failure> {
+fn copy_settings(
+    api: Api<'_>,
+    pages: &PageReplacement,
+    progress: Progress,
+) -> Result<bool, Failure> {
     let node = api.node;
     let PageReplacement { old, new } = pages;
 
@@ -144,8 +162,8 @@ fn list_bindings(api: Api<'_>, pages: &PageReplacement) -> Vec<PageBoundItem> {
         let keys = api.node.name_keys().unwrap_or_default();
         let claimed: Vec<_> = keys.iter().map(|key| key.name().clone()).collect();
         let below = claimed.iter().filter(|name| name.parent().as_ref() == Some(&old.name));
-        let unclaimed =
-            below.filter(|name| pages.map_to_new_name(name).is_none_or(|new| !claimed.contains(&new)));
+        let unclaimed = below
+            .filter(|name| pages.map_to_new_name(name).is_none_or(|new| !claimed.contains(&new)));
         found.extend(unclaimed.map(|name| PageBoundItem::ClaimedName { name: name.clone() }));
 
         if let Some(rules) = api.daemon.and_then(|daemon| daemon.notifier()?.transfers.rules())
@@ -174,7 +192,8 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
                 earlier.page().name() == page.page().name() && node.is_linked(earlier.page())
             })
         };
-        let new = node.page_role(page.page()).successor().or_else(|| Some(returned()?.0.page().id()))?;
+        let new =
+            node.page_role(page.page()).successor().or_else(|| Some(returned()?.0.page().id()))?;
         let pages = describe_replacement(node, old, new)?;
 
         let mut left = list_bindings(survey.api, &pages);
@@ -197,7 +216,11 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 }
 
 /// A member's name and machines on the predecessor of a page. Loans are signed for one page, and do not move.
-fn find_predecessor_presence(api: Api<'_>, page: &Id, member: &PublicKey) -> Option<PredecessorPresence> {
+fn find_predecessor_presence(
+    api: Api<'_>,
+    page: &Id,
+    member: &PublicKey,
+) -> Option<PredecessorPresence> {
     let node = api.node;
     let (old, _) = node.migrated_from(page)?;
     let new = node.page(page)?;

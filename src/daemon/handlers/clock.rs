@@ -12,7 +12,9 @@ use crate::{
 
 pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let ahead = survey.own.iter().filter_map(|page| check_own_seal_ahead(survey, page));
-    let mut far_ahead = Vec::from_iter(survey.votable_pages().filter_map(|page| check_seal_far_ahead(survey, page)));
+    let mut far_ahead = Vec::from_iter(
+        survey.votable_pages().filter_map(|page| check_seal_far_ahead(survey, page)),
+    );
 
     // A clock that is behind is one problem, however many pages show it.
     let mut is_reported = false;
@@ -72,7 +74,10 @@ fn check_seal_far_ahead(survey: &NodeSurvey<'_>, governance: &Governance) -> Opt
     }
 
     let remedy = Remedy::RenewPage { selector: node.name_selector(page), without: Vec::new() };
-    Some(Problem::new(ProblemKind::SealFarAhead { page: page.name().clone(), ahead }).with_remedy(remedy))
+    Some(
+        Problem::new(ProblemKind::SealFarAhead { page: page.name().clone(), ahead })
+            .with_remedy(remedy),
+    )
 }
 
 /// Whether no single node can seal a page.

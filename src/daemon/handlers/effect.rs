@@ -47,7 +47,9 @@ pub(crate) fn report_effect(
         && let Some(version) = site_version::find_by_prefix(node, page, prefix)?
     {
         return match version {
-            SiteVersionMatch::PublishedBy(id) => report_effect(node, page, &id.to_string(), after, progress),
+            SiteVersionMatch::PublishedBy(id) => {
+                report_effect(node, page, &id.to_string(), after, progress)
+            }
             SiteVersionMatch::Earlier(effect) => Ok(*effect),
         };
     }
@@ -98,8 +100,8 @@ pub(crate) fn report_effect(
             let before = before.as_ref().map(Governance::page);
             let entry = versions.entry_change(id).and_then(|changed| changed.before);
             let previous = Box::new(find_previous_value(change, before, entry.as_ref()));
-            let why =
-                find_subject(&versions, id).map(|subject| IrreversibleReason::NotNames(subject, previous));
+            let why = find_subject(&versions, id)
+                .map(|subject| IrreversibleReason::NotNames(subject, previous));
             effect.others.extend(why.map(|why| (*id, why)));
             continue;
         };
@@ -146,7 +148,11 @@ fn estimate_entry_bytes(sets: &RecordSets) -> usize {
     records.map(|rdata| rdata.0.len() + 16).sum::<usize>() + 64
 }
 
-fn find_id_by_prefix(page: &Governance, versions: &EntryVersionLog, prefix: &str) -> Result<Id, Failure> {
+fn find_id_by_prefix(
+    page: &Governance,
+    versions: &EntryVersionLog,
+    prefix: &str,
+) -> Result<Id, Failure> {
     match &versions.ids_with_prefix(prefix)[..] {
         [id] => Ok(*id),
         [] => Err(ProposalError::NotInHistory {
@@ -163,11 +169,18 @@ fn find_id_by_prefix(page: &Governance, versions: &EntryVersionLog, prefix: &str
 fn find_subject(versions: &EntryVersionLog, id: &Id) -> Option<OperationSubject> {
     let change = &versions.operation(id)?.change;
     let changed = versions.entry_change(id).filter(|_| matches!(change, Change::SetEntry(_)));
-    Some(changed.map_or_else(|| OperationSubject::of(change, None), |changed| OperationSubject::of_entry(&changed)))
+    Some(changed.map_or_else(
+        || OperationSubject::of(change, None),
+        |changed| OperationSubject::of_entry(&changed),
+    ))
 }
 
 /// `before` is the page before the change, and `entry` the entry that it relinked, if they are known.
-fn find_previous_value(change: &Change, before: Option<&Page>, entry: Option<&RecordSets>) -> PreviousValues {
+fn find_previous_value(
+    change: &Change,
+    before: Option<&Page>,
+    entry: Option<&RecordSets>,
+) -> PreviousValues {
     let key = match change {
         Change::SetRoster(set) => match &set.change {
             RosterChange::Remove(key) => Some(*key),
@@ -202,7 +215,12 @@ fn explain_nothing_to_undo(page: &Governance, versions: &EntryVersionLog, id: &I
 }
 
 /// The newest changes of a value since an operation, newest first.
-fn list_later_changes(page: &Governance, versions: &EntryVersionLog, register: &Register, id: &Id) -> Vec<LaterChange> {
+fn list_later_changes(
+    page: &Governance,
+    versions: &EntryVersionLog,
+    register: &Register,
+    id: &Id,
+) -> Vec<LaterChange> {
     let mut later = Vec::new();
     let mut version = page.version(register);
     while version != *id

@@ -3,7 +3,7 @@
 use super::{Api, history, keys};
 use crate::{
     api::{
-        excerpt::{PageExcerpt, ExcerptQuery, NameRow, RecordRow, ExcerptSubject},
+        excerpt::{ExcerptQuery, ExcerptSubject, NameRow, PageExcerpt, RecordRow},
         page::PageAnswer,
         request::{Answer, Failure},
     },
@@ -29,7 +29,11 @@ const LISTED_RECORDS_MAX: usize = 8;
 ///
 /// # Errors
 /// [`Failure`] when the history cannot be read.
-pub(crate) fn read_excerpt(api: Api<'_>, page: &Governance, of: &ExcerptQuery) -> Result<Answer, Failure> {
+pub(crate) fn read_excerpt(
+    api: Api<'_>,
+    page: &Governance,
+    of: &ExcerptQuery,
+) -> Result<Answer, Failure> {
     let node = api.node;
     let mut excerpt = PageExcerpt::default();
     let mut details = None;
@@ -41,7 +45,9 @@ pub(crate) fn read_excerpt(api: Api<'_>, page: &Governance, of: &ExcerptQuery) -
             (excerpt.sealed_by, excerpt.sealed_by_count) = list_seal_signers(node, page);
             details = Some(Box::new(api.page_details(page, of.participants)));
         }
-        ExcerptSubject::History(part) => return history::read_history_part(node, page, part).map(Answer::HistoryRows),
+        ExcerptSubject::History(part) => {
+            return history::read_history_part(node, page, part).map(Answer::HistoryRows);
+        }
         ExcerptSubject::People => excerpt.people = Some(keys::list_key_names_on_page(node, page)),
     }
     Ok(PageAnswer::Excerpt(Box::new(excerpt), details).into())
@@ -57,7 +63,8 @@ fn list_names(page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow>, usize) {
         .map(|(owner, _, entry)| (owner, entry))
         .collect();
     let more = found.len().saturating_sub(of.names);
-    let by_name = |first: &(Owner, Ratified), other: &(Owner, Ratified)| canonical(&first.0, &other.0);
+    let by_name =
+        |first: &(Owner, Ratified), other: &(Owner, Ratified)| canonical(&first.0, &other.0);
     if more > 0 {
         found.select_nth_unstable_by(of.names - 1, by_name);
     }
@@ -144,7 +151,8 @@ fn build_name_row(owner: Owner, entry: &Ratified) -> NameRow {
 /// Some of the participants whose seats signed the newest seal, and their number.
 fn list_seal_signers(node: &Node, page: &Governance) -> (Vec<String>, usize) {
     let certificates = node.lock_state().certificates(page);
-    let newest = certificates.newest_seal_signers().filter(|(seal, _)| seal.id() == page.page().seal());
+    let newest =
+        certificates.newest_seal_signers().filter(|(seal, _)| seal.id() == page.page().seal());
     let signers = newest.map_or(&[][..], |(_, signers)| signers);
 
     let strongest = page.strongest_participants(signers.iter().copied(), LISTED_SIGNERS_MAX);

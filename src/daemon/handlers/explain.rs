@@ -5,11 +5,16 @@ use super::{
     hooks::ReviewHooks,
     operations,
     quorum::{NodeAttendance, SeatAvailability},
-    resolve::{to_response_code, fetch_missing_pages, light_copy_caveat, page_source, find_answering_entry, list_lookup_steps},
+    resolve::{
+        fetch_missing_pages, find_answering_entry, light_copy_caveat, list_lookup_steps,
+        page_source, to_response_code,
+    },
 };
 use crate::{
     api::{
-        lookup::{AnswerStatus, NameExplanation, AnswerNote, AnswerReason, LookupPathPage, DnssecVerdict},
+        lookup::{
+            AnswerNote, AnswerReason, AnswerStatus, DnssecVerdict, LookupPathPage, NameExplanation,
+        },
         problem::{FetchProgress, InternalProblem, Problem, ProblemKind},
         proposal::{Proposal as Reported, ProposalState},
     },
@@ -52,7 +57,9 @@ fn explain_missing_consent(api: Api<'_>, name: &Name) -> Option<AnswerReason> {
     let would_be_forwarded = match Answer::look_up(&view, &name, RecordType::A).source {
         Source::Nowhere => true,
         // A special single label, such as `localhost`, belongs to no network.
-        Source::Special => name.labels() > 1 && !view.is_page_name_with_search_domain(&name, RecordType::A),
+        Source::Special => {
+            name.labels() > 1 && !view.is_page_name_with_search_domain(&name, RecordType::A)
+        }
         _ => false,
     };
     would_be_forwarded.then_some(reason)
@@ -98,11 +105,12 @@ fn explain_hidden_root_entry(node: &Node, explained: &mut NameExplanation) {
     let mut names = node.view().load().entries_in_public_domains(&root);
     names.retain(|entry| explained.name.is_at_or_below(entry));
     let Some(entry) = names.first() else { return };
-    let problem = Problem::from(if root_names::find_unserved_entries(node, root).offered.contains(entry) {
-        InternalProblem::ReverseNamesOffered { names }
-    } else {
-        InternalProblem::RootNamesHidden { names }
-    });
+    let problem =
+        Problem::from(if root_names::find_unserved_entries(node, root).offered.contains(entry) {
+            InternalProblem::ReverseNamesOffered { names }
+        } else {
+            InternalProblem::RootNamesHidden { names }
+        });
     explained.reasons.insert(0, AnswerReason::Problem(problem));
 }
 
@@ -118,7 +126,9 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
     }
     let answer = Answer::look_up(&view, &path, RecordType::ANY);
     let errors = answer.errors.iter().map(|error| match &*error.text {
-        NOT_ASKED if api.daemon.is_none() => AnswerReason::Extended(answer_source::NO_DAEMON_MESSAGE.to_owned()),
+        NOT_ASKED if api.daemon.is_none() => {
+            AnswerReason::Extended(answer_source::NO_DAEMON_MESSAGE.to_owned())
+        }
         text => AnswerReason::Extended(text.to_owned()),
     });
     let name = name.clone();
@@ -134,7 +144,10 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
     if answer.source == Source::Override
         && let Some(entry) = view.local_overrides().find_entry(&outside.name)
     {
-        let reasons = vec![AnswerReason::Extended(answer_source::describe_local_entry(&outside.name, &entry))];
+        let reasons = vec![AnswerReason::Extended(answer_source::describe_local_entry(
+            &outside.name,
+            &entry,
+        ))];
         return NameExplanation { code: Some(to_response_code(answer.rcode)), reasons, ..outside };
     }
     let mut way = list_lookup_steps(api, &view, &outside.name);
@@ -147,7 +160,8 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
         let first = AnswerReason::LightCopy { page: light.name.clone(), has_records };
         let status = if has_records { AnswerStatus::Final } else { AnswerStatus::NotFound };
         let doubt = light_copy_caveat(api, light, &explained.name, &answer);
-        let wildcard = matches!(doubt, Some(AnswerNote::FarWildcard)).then_some(AnswerReason::FarWildcard);
+        let wildcard =
+            matches!(doubt, Some(AnswerNote::FarWildcard)).then_some(AnswerReason::FarWildcard);
         return NameExplanation {
             status,
             reasons: [first].into_iter().chain(wildcard).chain(errors).collect(),
@@ -158,9 +172,11 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
     let is_special = answer.source == Source::Special
         && !answer.errors.is_empty()
         && suffix::strip(&path).is_none();
-    let place = find_answering_page(node, &view, &explained.name).filter(|_| has_answer(&answer) && !is_special);
+    let place = find_answering_page(node, &view, &explained.name)
+        .filter(|_| has_answer(&answer) && !is_special);
     let Some((governance, owner)) = place else {
-        let missing = answer.lacking.as_ref().and_then(|lacking| explain_missing_page(api, lacking));
+        let missing =
+            answer.lacking.as_ref().and_then(|lacking| explain_missing_page(api, lacking));
         return NameExplanation { reasons: errors.chain(missing).collect(), ..explained };
     };
     let source = find_answering_entry(&view, &governance, &owner);
@@ -209,7 +225,9 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
 
     let is_contested = entry().any(|proposal| matches!(page.state(proposal), State::Outvoted(_)));
     let (status, reason) = entry_state(page, owner.clone(), is_contested);
-    let is_live = |operation: &Reported| matches!(operation.state, ProposalState::Open | ProposalState::Passed);
+    let is_live = |operation: &Reported| {
+        matches!(operation.state, ProposalState::Open | ProposalState::Passed)
+    };
     let of_entry = operations.len();
     operations.extend(on(Register::Roster).map(report).filter(is_live));
     let reasons = &mut explained.reasons;
@@ -226,11 +244,14 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
         } else {
             Some(ProblemKind::SealBlocked(Box::new(seats.list_unable_signers(page))))
         };
-        let here =
-            forks::missing_chosen_seal_problem(page, &node.decisions(&id)).or_else(|| node.seal_held_back_problem(&id));
+        let here = forks::missing_chosen_seal_problem(page, &node.decisions(&id))
+            .or_else(|| node.seal_held_back_problem(&id));
         reasons.extend(seal.map(Problem::new).into_iter().chain(here).map(AnswerReason::Problem));
     }
-    Features::add_proposal_details(api, operations.iter_mut().map(|operation| (page, operation)).collect());
+    Features::add_proposal_details(
+        api,
+        operations.iter_mut().map(|operation| (page, operation)).collect(),
+    );
     (explained.status, explained.owner, explained.operations) = (status, Some(owner), operations);
 }
 
@@ -262,8 +283,9 @@ fn explain_ancestor_pages(node: &Node, way: &[LookupPathPage], explained: &mut N
     let steps = way.iter().chain(page.as_ref());
     let is_on_way = |problem: &Problem| matches!(problem.kind, ProblemKind::PageForked { page, .. } if steps.clone().any(|step| step.page == page));
     reasons.extend(node.fork_problems().into_iter().filter(is_on_way).map(AnswerReason::Problem));
-    let stale =
-        |step: &LookupPathPage| Some(AnswerReason::Stale { page: step.name.clone(), reason: step.stale.clone()? });
+    let stale = |step: &LookupPathPage| {
+        Some(AnswerReason::Stale { page: step.name.clone(), reason: step.stale.clone()? })
+    };
     reasons.extend(steps.filter(|step| step.forked.is_none()).filter_map(stale));
     for step in way.iter().filter(|step| step.operation.is_some()) {
         reasons.push(AnswerReason::LinkNotFinal { page: step.name.clone() });
@@ -274,7 +296,11 @@ fn explain_ancestor_pages(node: &Node, way: &[LookupPathPage], explained: &mut N
 }
 
 /// Explains that upstream resolvers answer a name, or returns `None` if the pages do.
-fn explain_upstream_answer(api: Api<'_>, answer: &Answer, path: &QueryName) -> Option<Vec<AnswerReason>> {
+fn explain_upstream_answer(
+    api: Api<'_>,
+    answer: &Answer,
+    path: &QueryName,
+) -> Option<Vec<AnswerReason>> {
     answer.outside.filter(|outside| outside.wire() == path.wire() && !has_answer(answer))?;
     let daemon = api.daemon?;
     let mut reasons = Vec::from_iter(explain_unlinked_page(api.node, path));
@@ -310,7 +336,9 @@ fn explain_dnssec_chain(TrustChain { links, verdict }: TrustChain) -> AnswerReas
         dnssec::ValidationVerdict::Ruled => DnssecVerdict::Ruled,
         dnssec::ValidationVerdict::Exempt => DnssecVerdict::Exempt,
         dnssec::ValidationVerdict::Private => DnssecVerdict::Private,
-        dnssec::ValidationVerdict::Bogus(bogus) => DnssecVerdict::Bogus { cause: bogus.to_string() },
+        dnssec::ValidationVerdict::Bogus(bogus) => {
+            DnssecVerdict::Bogus { cause: bogus.to_string() }
+        }
         dnssec::ValidationVerdict::Unanswered => DnssecVerdict::Unanswered,
     };
     AnswerReason::Dnssec {

@@ -18,7 +18,11 @@ use crate::{
 ///
 /// # Errors
 /// [`Failure`] when there is no such page, or the disk fails.
-pub(crate) fn forget_page(api: Api<'_>, selector: &PageSelector, untrust: bool) -> Result<Forgotten, Failure> {
+pub(crate) fn forget_page(
+    api: Api<'_>,
+    selector: &PageSelector,
+    untrust: bool,
+) -> Result<Forgotten, Failure> {
     let node = api.node;
     let stored = node.select_stored_page(selector);
     let is_sound = |id: &&Id| node.page(id).is_some();

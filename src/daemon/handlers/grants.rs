@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Api;
 use crate::{
     api::grants::{
-        GRANTS_MAX, AccessGrant, GrantPage, GrantList, GrantFilter, GrantHolder, SEARCHED_PAGE_SIZE_MAX, GrantedRight,
+        AccessGrant, GRANTS_MAX, GrantFilter, GrantHolder, GrantList, GrantPage, GrantedRight,
+        SEARCHED_PAGE_SIZE_MAX,
     },
     governance::{
         Governance,
@@ -39,7 +40,11 @@ pub(crate) fn list_grants(api: Api<'_>, of: &GrantFilter) -> GrantList {
 }
 
 /// [`list_grants`] without the pages that have more than `size_max` entries and members.
-pub(super) fn list_grants_of_small_pages(api: Api<'_>, of: &GrantFilter, size_max: usize) -> GrantList {
+pub(super) fn list_grants_of_small_pages(
+    api: Api<'_>,
+    of: &GrantFilter,
+    size_max: usize,
+) -> GrantList {
     run(api, GrantSearch::new(api.node, of, size_max))
 }
 
@@ -92,7 +97,8 @@ pub(crate) struct GrantSearch<'a> {
 impl<'a> GrantSearch<'a> {
     fn new(node: &'a Node, of: &'a GrantFilter, size_max: usize) -> GrantSearch<'a> {
         let unchosen = node.unchosen_successors();
-        let counts = |id: Id| !unchosen.contains(&id) && node.active_migration_target(&id).is_none();
+        let counts =
+            |id: Id| !unchosen.contains(&id) && node.active_migration_target(&id).is_none();
 
         let mut pages = node.pages();
         pages.retain(|page| {
@@ -160,12 +166,20 @@ impl<'a> GrantSearch<'a> {
             (Some(person), _) => vec![person],
             (None, GrantHolder::Node(node)) => self.find_machine_owners(&node),
             (None, GrantHolder::Key(key)) => [vec![key], self.find_machine_owners(&key)].concat(),
-            (None, GrantHolder::Anyone | GrantHolder::Unknown) => self.find_machine_owners(&self.node.key()),
+            (None, GrantHolder::Anyone | GrantHolder::Unknown) => {
+                self.find_machine_owners(&self.node.key())
+            }
         };
         let is_sure = person.is_some()
             || (people.len() == 1 && matches!(holder, GrantHolder::Key(_) | GrantHolder::Anyone));
 
-        self.add(AccessGrant { right, page: page.as_ref().map(to_grant_page), holder, people, is_sure });
+        self.add(AccessGrant {
+            right,
+            page: page.as_ref().map(to_grant_page),
+            holder,
+            people,
+            is_sure,
+        });
     }
 
     fn add(&mut self, grant: AccessGrant) {
@@ -180,7 +194,13 @@ impl<'a> GrantSearch<'a> {
         }
     }
 
-    fn add_with_known_person(&mut self, page: &Governance, right: GrantedRight, holder: GrantHolder, person: PublicKey) {
+    fn add_with_known_person(
+        &mut self,
+        page: &Governance,
+        right: GrantedRight,
+        holder: GrantHolder,
+        person: PublicKey,
+    ) {
         let page = Some(to_grant_page(page));
         self.add(AccessGrant { right, page, holder, people: vec![person], is_sure: true });
     }
@@ -201,7 +221,12 @@ impl<'a> GrantSearch<'a> {
 
         for key in &members {
             let Some(power) = roster.power(key) else { continue };
-            self.add_with_known_person(page, GrantedRight::Vote { power }, GrantHolder::Key(*key), *key);
+            self.add_with_known_person(
+                page,
+                GrantedRight::Vote { power },
+                GrantHolder::Key(*key),
+                *key,
+            );
 
             let Some(presence) = presence_of(page, key) else { continue };
             let listed = MachineList::from_presence(presence);
@@ -227,7 +252,9 @@ impl<'a> GrantSearch<'a> {
     }
 
     fn add_borrowed_seats(&mut self, page: &Governance) {
-        for (node, seats) in page.seats_by_node().into_iter().filter(|(_, seats)| seats.borrowed > 0) {
+        for (node, seats) in
+            page.seats_by_node().into_iter().filter(|(_, seats)| seats.borrowed > 0)
+        {
             let people = self.find_machine_owners(&node);
             self.add(AccessGrant {
                 right: GrantedRight::BorrowedSeats { count: seats.borrowed },
@@ -284,22 +311,29 @@ impl<'a> GrantSearch<'a> {
     fn add_owned_names(&mut self, page: &Governance) {
         for (record, sets) in entries_with_type(page, RecordType::TXT) {
             let Some(owner) = owned_name_for_record(&record) else { continue };
-            let Some(OwnerRecord { key, .. }) = OwnerRecord::from_record_sets(sets.as_slice()) else {
+            let Some(OwnerRecord { key, .. }) = OwnerRecord::from_record_sets(sets.as_slice())
+            else {
                 continue;
             };
 
             if nearest_owner_key(page, &owner) == Some(key)
                 && let Ok(name) = owner.at(page.page().name())
             {
-                self.add_with_known_person(page, GrantedRight::OwnedName { name }, GrantHolder::Key(key), key);
+                self.add_with_known_person(
+                    page,
+                    GrantedRight::OwnedName { name },
+                    GrantHolder::Key(key),
+                    key,
+                );
             }
         }
     }
 
     /// The members and removed members who list a machine.
     fn find_machine_owners(&mut self, node: &PublicKey) -> Vec<PublicKey> {
-        let former =
-            self.former_listing.get_or_insert_with(|| map_removed_members_machines(self.node, &self.pages));
+        let former = self
+            .former_listing
+            .get_or_insert_with(|| map_removed_members_machines(self.node, &self.pages));
         let mut people = former.get(node).cloned().unwrap_or_default();
 
         for page in self.pages.iter().filter(|page| !is_claimed_name_page(page)) {
@@ -390,7 +424,10 @@ fn is_claimed_name_page(page: &Governance) -> bool {
         && parameters.soft_ttl_max == FOLLOW_TTL_SECONDS
 }
 
-fn map_removed_members_machines(node: &Node, pages: &[Governance]) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
+fn map_removed_members_machines(
+    node: &Node,
+    pages: &[Governance],
+) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
     let mut listing: BTreeMap<PublicKey, BTreeSet<PublicKey>> = BTreeMap::new();
 
     for page in pages.iter().filter(|page| !is_claimed_name_page(page)) {

@@ -6,8 +6,8 @@ use super::audit_log;
 use crate::{
     api::{
         change::{EntryChange, OperationSubject},
-        excerpt::{HistoryQuery, HistoryCursor},
-        history::{HistoryRowContents, HistoryRow, HistoryRows},
+        excerpt::{HistoryCursor, HistoryQuery},
+        history::{HistoryRow, HistoryRowContents, HistoryRows},
         report::history::{AuditRow, Decided, Event, RowKind},
         request::{Answer, Failure},
     },
@@ -29,14 +29,22 @@ pub(crate) fn read_full_history(node: &Node, page: &Governance) -> Result<Vec<Ev
     let id = page.page().id();
     let rows = audit_log::read_all_rows(node, &id)?;
     let contradicting = node.double_voters(&id);
-    Ok(rows.into_iter().rev().map(|row| add_row_details(row, &contradicting, None).into()).collect())
+    Ok(rows
+        .into_iter()
+        .rev()
+        .map(|row| add_row_details(row, &contradicting, None).into())
+        .collect())
 }
 
 /// A part of the history, oldest first, with the records that each operation removes and adds.
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub(crate) fn read_history_with_diffs(node: &Node, page: &Governance, after: usize) -> Result<Answer, Failure> {
+pub(crate) fn read_history_with_diffs(
+    node: &Node,
+    page: &Governance,
+    after: usize,
+) -> Result<Answer, Failure> {
     let id = page.page().id();
     let versions = EntryVersionLog::read(node, page.page())?;
     let contradicting = node.double_voters(&id);
@@ -57,7 +65,11 @@ pub(crate) fn read_history_with_diffs(node: &Node, page: &Governance, after: usi
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read, or was replaced since the previous part.
-pub(crate) fn read_history_part(node: &Node, page: &Governance, of: &HistoryQuery) -> Result<HistoryRows, Failure> {
+pub(crate) fn read_history_part(
+    node: &Node,
+    page: &Governance,
+    of: &HistoryQuery,
+) -> Result<HistoryRows, Failure> {
     let id = page.page().id();
     let log = node.store.log_id(&id).map_err(sentence)?;
     let newest = || HistoryCursor { log, end: node.store.bytes(&id).unwrap_or(0), sent: 0 };
@@ -68,7 +80,8 @@ pub(crate) fn read_history_part(node: &Node, page: &Governance, of: &HistoryQuer
             page.page().name()
         )));
     }
-    let rows = read_rows_before(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
+    let rows =
+        read_rows_before(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
     let versions = of.diff.then(|| {
         let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect_tree();
         EntryVersionLog::read_for_operations(node, page.page(), &Vec::from_iter(ids))
@@ -100,7 +113,8 @@ fn read_rows_before(
     let mut next = Some(from);
     let mut bytes = count * EVENT_BYTES;
     while let Some(from) = next.filter(|_| rows.len() < count) {
-        let (found, start) = audit_log::read_rows_before(node, page, Cursor::at(from.end), bytes as u64)?;
+        let (found, start) =
+            audit_log::read_rows_before(node, page, Cursor::at(from.end), bytes as u64)?;
         let total = found.len();
         let earlier =
             HistoryCursor { end: start.offset(), sent: from.sent.saturating_sub(total), ..from };
@@ -120,14 +134,19 @@ fn operations_in(row: &HistoryRow) -> impl Iterator<Item = Id> {
 }
 
 /// Adds the nodes that voted twice, and with `versions` the records that an operation removes and adds.
-fn add_row_details(mut row: HistoryRow, contradicting: &[(PublicKey, u64)], versions: Option<&EntryVersionLog>) -> HistoryRow {
+fn add_row_details(
+    mut row: HistoryRow,
+    contradicting: &[(PublicKey, u64)],
+    versions: Option<&EntryVersionLog>,
+) -> HistoryRow {
     let changed = |id: &Id| versions?.entry_change(id);
     let with_types = |changed: &EntryChange| HistoryRowContents::Operation {
         subject: OperationSubject::of_entry(changed),
         records: String::new(),
     };
     if let Some(changed) = changed(&row.id) {
-        (row.contents, row.diff) = (with_types(&changed), diff::diff_records(&changed, false, true));
+        (row.contents, row.diff) =
+            (with_types(&changed), diff::diff_records(&changed, false, true));
     }
     if let Some(seal) = &mut row.seal {
         let twice = contradicting.iter().filter(|(_, height)| *height == seal.height);
@@ -145,7 +164,8 @@ fn estimate_row_bytes(row: &HistoryRow) -> usize {
     let (applied, keys) = row.seal.as_ref().map_or((0, 0), |seal| {
         (seal.applied.len(), seal.signed.signers.len() + seal.signed.nodes.len())
     });
-    let votes = if let HistoryRowContents::Ballot { rows, .. } = &row.contents { rows.len() } else { 0 };
+    let votes =
+        if let HistoryRowContents::Ballot { rows, .. } = &row.contents { rows.len() } else { 0 };
     let diff: usize = row.diff.iter().map(|line| line.text.len()).sum();
     EVENT_BYTES * (1 + applied) + KEY_BYTES * (keys + votes) + diff
 }
@@ -161,7 +181,11 @@ const AUDIT_ROWS_MAX: usize = 20_000;
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub(crate) fn read_audit_rows(node: &Node, page: &Governance, after: u64) -> Result<Answer, Failure> {
+pub(crate) fn read_audit_rows(
+    node: &Node,
+    page: &Governance,
+    after: u64,
+) -> Result<Answer, Failure> {
     let mut rows: Vec<AuditRow> = Vec::new();
     for (number, row) in (1..).zip(audit_log::read_all_rows(node, &page.page().id())?) {
         let by = to_strings(row.signers());

@@ -11,7 +11,9 @@ use crate::{
 
 /// The daemon has no participant's key, so it cannot write the addresses itself.
 pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
-    let Some(configured) = survey.api.peers().map(PeersService::addresses_for_presence) else { return Vec::new() };
+    let Some(configured) = survey.api.peers().map(PeersService::addresses_for_presence) else {
+        return Vec::new();
+    };
     let node = survey.node;
     let key = node.key();
 
@@ -21,17 +23,22 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     {
         // A presence lists the machines on which the participant's key was used.
         let members = page.members_with_machine(&key);
-        let presences =
-            members.iter().filter_map(|member| page.presence(member)).filter_map(Statement::as_presence);
+        let presences = members
+            .iter()
+            .filter_map(|member| page.presence(member))
+            .filter_map(Statement::as_presence);
         let own = presences.filter(|presence| {
-            presence.own_node() == Some(key) && MachineList::from_presence(presence).get(&key.raw()).is_some()
+            presence.own_node() == Some(key)
+                && MachineList::from_presence(presence).get(&key.raw()).is_some()
         });
-        let is_current = own.map(|presence| are_addresses_current(node, presence, &configured)).max();
+        let is_current =
+            own.map(|presence| are_addresses_current(node, presence, &configured)).max();
 
         if is_current == Some(false) {
             let page = page.page().name().clone();
             let remedy = Remedy::Host { selector: display_domain_ascii(&page) };
-            problems.push(Problem::from(PeerProblem::HostAddressOutdated { page }).with_remedy(remedy));
+            problems
+                .push(Problem::from(PeerProblem::HostAddressOutdated { page }).with_remedy(remedy));
         }
     }
     problems

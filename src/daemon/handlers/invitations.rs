@@ -12,7 +12,11 @@ use crate::{
 /// Notes that the user has done something that concerns other machines. Demonstration pages concern none.
 ///
 /// With `is_shared`, the page is announced unless the user has said otherwise, so that other members' invitations lead here.
-pub(crate) fn permit_public_dht(api: Api<'_>, page: Option<Id>, is_shared: bool) -> Result<Answer, Failure> {
+pub(crate) fn permit_public_dht(
+    api: Api<'_>,
+    page: Option<Id>,
+    is_shared: bool,
+) -> Result<Answer, Failure> {
     let node = api.node;
     let held = page.and_then(|page| node.page(&page));
     if held.is_some_and(|held| held.page().is_demonstration()) {
@@ -22,7 +26,9 @@ pub(crate) fn permit_public_dht(api: Api<'_>, page: Option<Id>, is_shared: bool)
         node.announce_by_default(&page)?;
     }
     let Some(peers) = api.peers() else {
-        node.update_dht_memory(|own| own.permission = own.permission.max(PublicDhtPermission::Given))?;
+        node.update_dht_memory(|own| {
+            own.permission = own.permission.max(PublicDhtPermission::Given)
+        })?;
         return Ok(Answer::EnteredDht { notice: None, is_joined: false });
     };
     let notice = peers.permit_public_dht()?.map(str::to_owned);
@@ -65,7 +71,8 @@ pub(crate) fn accept_invitation(api: Api<'_>, line: &str) -> Result<Answer, Fail
     }
     let Some(peers) = api.peers() else { return Ok(Answer::Accepted { is_searching: false }) };
 
-    let mut is_searching = peers.accept_invitation(&invitation, ConnectionHints::find_in_text(line));
+    let mut is_searching =
+        peers.accept_invitation(&invitation, ConnectionHints::find_in_text(line));
     if let Some(address) = WebAddress::find_in_text(line) {
         peers.add_invited_address(address);
         is_searching = true;

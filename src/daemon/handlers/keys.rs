@@ -56,7 +56,10 @@ pub(crate) fn list_key_names(node: &Node) -> Vec<(String, String)> {
 pub(crate) fn list_key_names_on_page(node: &Node, page: &Governance) -> Vec<(String, String)> {
     let named = node.named_participants(page).into_iter();
     let named = named.map(|(key, name)| (key.to_string(), name));
-    merge_former_members(named.chain(newcomers::list_newcomer_names(node, page)).collect(), list_former_member_names(node, page))
+    merge_former_members(
+        named.chain(newcomers::list_newcomer_names(node, page)).collect(),
+        list_former_member_names(node, page),
+    )
 }
 
 fn list_former_member_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
@@ -72,7 +75,8 @@ fn merge_former_members(
 ) -> Vec<(String, String)> {
     if !former.is_empty() {
         let mut keys: HashSet<String> = names.iter().map(|(key, _)| key.clone()).collect();
-        let mut in_use: HashSet<String> = names.iter().map(|(_, name)| fold_lookalikes(name)).collect();
+        let mut in_use: HashSet<String> =
+            names.iter().map(|(_, name)| fold_lookalikes(name)).collect();
 
         for (key, name) in former {
             let Ok(key) = PublicKey::admit(key).map(|key| key.to_string()) else { continue };

@@ -3,10 +3,10 @@
 use super::{Api, survey::NodeSurvey};
 use crate::{
     api::{
-        error::page::{PageError, FullCopyReason},
+        error::page::{FullCopyReason, PageError},
         light::{LightCopyAnswer, LightCopyDetails, LightCopyReport, LightCopyRequest},
         lookup::{LinkProofResult, LookupPathPage},
-        page::{PageCopyState, PageAnswer},
+        page::{PageAnswer, PageCopyState},
         problem::{Problem, ProblemKind, Remedy, StaleReason},
         report::{PageSummary, peers::JoinState},
         request::{Answer, Failure},
@@ -44,7 +44,10 @@ pub(super) fn handle(
             return Ok(PageAnswer::CopyChosen { before, copy }.into());
         }
         LightCopyRequest::OwnKeys { keys } => {
-            return api.node.add_own_keys(&keys).map(|()| Answer::Light(LightCopyAnswer::KeysStored));
+            return api
+                .node
+                .add_own_keys(&keys)
+                .map(|()| Answer::Light(LightCopyAnswer::KeysStored));
         }
         LightCopyRequest::Restore { page, is_light } => {
             api.node.set_light_choice(&page, is_light)?;
@@ -87,7 +90,11 @@ fn store_light_choice(api: Api<'_>, id: &Id) -> Result<(), Failure> {
     Ok(())
 }
 
-fn convert_to_light_copy(api: Api<'_>, id: &Id, name: Option<&Name>) -> Result<PageCopyState, Failure> {
+fn convert_to_light_copy(
+    api: Api<'_>,
+    id: &Id,
+    name: Option<&Name>,
+) -> Result<PageCopyState, Failure> {
     check_light_copy_allowed(api, name)?;
     let Some(whole) = api.node.page(id) else {
         store_light_choice(api, id)?;
@@ -111,7 +118,9 @@ fn reason_to_stay_whole(api: Api<'_>, whole: &Governance) -> Option<FullCopyReas
     drop(state);
     let has_peers = || {
         let progress = api.peers().and_then(|peers| peers.progress(&id));
-        progress.is_some_and(|progress| progress.peers.iter().any(|peer| peer.height >= whole.page().height()))
+        progress.is_some_and(|progress| {
+            progress.peers.iter().any(|peer| peer.height >= whole.page().height())
+        })
     };
     Some(if whole.page().is_demonstration() {
         FullCopyReason::Demonstration
@@ -182,7 +191,9 @@ fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> (LightCopyReport, Option
         chosen: node.light_choice(&id) == Some(true),
         stale: None,
         peers: progress.as_ref().map_or(0, |progress| progress.peers.len()),
-        whole_thousandths: progress.filter(|progress| progress.is_snapshot).map(|progress| progress.fetched_thousandths),
+        whole_thousandths: progress
+            .filter(|progress| progress.is_snapshot)
+            .map(|progress| progress.fetched_thousandths),
     };
     let following = follow_policy::following(Some(summary.name.clone()), &id, node.wishes.of(&id));
     (LightCopyReport { summary, light, following }, stale)
@@ -194,7 +205,8 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     let copies = api.node.light_copies();
     // Any query can bring a copy of a stranger's page, whose peers do not concern the user.
-    let chosen = copies.iter().map(LightCopy::id).filter(|id| api.node.who_chose_page(id).is_chosen());
+    let chosen =
+        copies.iter().map(LightCopy::id).filter(|id| api.node.who_chose_page(id).is_chosen());
     let without_peer = match (api.peers(), api.daemon) {
         (Some(peers), _) => peers.pages_without_peer(chosen.collect()),
         (None, Some(_)) => chosen.collect(),
@@ -217,7 +229,11 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 }
 
 /// A light copy on the way to a name. Its support is the power that signed its seal.
-pub(super) fn build_lookup_step(api: Api<'_>, copy: &LightCopy, proof: LinkProofResult) -> LookupPathPage {
+pub(super) fn build_lookup_step(
+    api: Api<'_>,
+    copy: &LightCopy,
+    proof: LinkProofResult,
+) -> LookupPathPage {
     let stale = copy.staleness(api.node.timestamp());
     let (power, total) = copy.seal.signed();
     let share = power * u64::from(BASIS_POINTS) / total.max(1);

@@ -2,16 +2,20 @@
 
 use super::{
     Api, petitions,
-    successor_summary::{ITEMS_MAX, compare_with_genesis, summarize_light_copy, light_copy_selector, member_vote_shares},
+    successor_summary::{
+        ITEMS_MAX, compare_with_genesis, light_copy_selector, member_vote_shares,
+        summarize_light_copy,
+    },
 };
 use crate::{
     api::{
         error::page::PageError,
-        reader_news::{SuccessorCandidate, MemberActivity, SuccessorNews, SuccessorSupport},
+        reader_news::{MemberActivity, SuccessorCandidate, SuccessorNews, SuccessorSupport},
         request::Failure,
         shares::PowerShares,
         successors::{
-            TruncatedList, StoredSuccessor, Succession, Successor, SuccessorAnswer, SuccessorRequest,
+            StoredSuccessor, Succession, Successor, SuccessorAnswer, SuccessorRequest,
+            TruncatedList,
         },
     },
     governance::{seal::quorum, successors::EndorsedPage},
@@ -38,7 +42,8 @@ pub(super) fn handle(
     let Some(copy) = copy else { return Ok(None) };
 
     let id = copy.id();
-    let genesis = |successor: &Id| node.endorsement_report(&id)?.successor_genesis(successor).cloned();
+    let genesis =
+        |successor: &Id| node.endorsement_report(&id)?.successor_genesis(successor).cloned();
     Ok(match request {
         SuccessorRequest::Show { .. } => {
             if let Some(peers) = api.peers() {
@@ -48,7 +53,11 @@ pub(super) fn handle(
         }
         SuccessorRequest::Fetch { successor, .. } => {
             if let Some(genesis) = genesis(successor) {
-                petitions::light::fetch_page_for_request(api, genesis.raw().name.clone(), *successor)?;
+                petitions::light::fetch_page_for_request(
+                    api,
+                    genesis.raw().name.clone(),
+                    *successor,
+                )?;
             }
             Some(SuccessorAnswer::Fetched(stored_name(node, successor).is_some()))
         }
@@ -58,8 +67,10 @@ pub(super) fn handle(
             Some(SuccessorAnswer::Done)
         }
         SuccessorRequest::Decline { successor, .. } => {
-            let endorsed = node.endorsement_report(&id).map(|report| report.endorsed_successors(&id));
-            let endorsed = endorsed.into_iter().flatten().find(|endorsed| endorsed.page == *successor);
+            let endorsed =
+                node.endorsement_report(&id).map(|report| report.endorsed_successors(&id));
+            let endorsed =
+                endorsed.into_iter().flatten().find(|endorsed| endorsed.page == *successor);
             node.decline_successor(id, *successor, endorsed.map_or(0, |endorsed| endorsed.power))?;
             Some(SuccessorAnswer::Done)
         }
@@ -75,7 +86,12 @@ pub(super) fn build_reader_news(node: &Node, id: &Id) -> Option<SuccessorNews> {
 
     let is_news = |candidate: &SuccessorCandidate| {
         news.support_for(candidate) != SuccessorSupport::Few
-            && !node.is_declined_for_light_copy(id, &candidate.page, candidate.power, report.total_power())
+            && !node.is_declined_for_light_copy(
+                id,
+                &candidate.page,
+                candidate.power,
+                report.total_power(),
+            )
     };
     news.successors.iter().any(is_news).then_some(news)
 }
@@ -88,16 +104,24 @@ fn report_succession(node: &Node, copy: &LightCopy) -> Succession {
     let total_power = report.map_or(copy.seal.signed().1, EndorsementReport::total_power);
     let parameters = report.map_or(&copy.seal.parameters, EndorsementReport::parameters);
     let unknown = || MemberActivity::unknown(total_power, parameters);
-    let hearing = report.map_or_else(unknown, |report| node.light_copy_member_activity(copy, report));
+    let hearing =
+        report.map_or_else(unknown, |report| node.light_copy_member_activity(copy, report));
 
-    let endorsed = hearing.rank(report.map(|report| report.endorsed_successors(&id)).unwrap_or_default());
+    let endorsed =
+        hearing.rank(report.map(|report| report.endorsed_successors(&id)).unwrap_or_default());
     let successor = |endorsed: &EndorsedPage| Successor {
         page: endorsed.page,
         endorsers: TruncatedList::new(endorsed.endorsers.iter().copied(), ITEMS_MAX),
         power: endorsed.power,
         is_endorsed_by_user: false,
-        is_declined: node.is_declined_for_light_copy(&id, &endorsed.page, endorsed.power, total_power),
-        stored: report.and_then(|report| report_stored_successor(node, copy, report, &endorsed.page)),
+        is_declined: node.is_declined_for_light_copy(
+            &id,
+            &endorsed.page,
+            endorsed.power,
+            total_power,
+        ),
+        stored: report
+            .and_then(|report| report_stored_successor(node, copy, report, &endorsed.page)),
     };
     let first = endorsed.iter().take(SUCCESSORS_MAX).map(successor).collect();
 
@@ -120,7 +144,12 @@ fn report_succession(node: &Node, copy: &LightCopy) -> Succession {
 }
 
 /// A successor as it was founded. Who hosts it is not known.
-fn report_stored_successor(node: &Node, copy: &LightCopy, report: &EndorsementReport, id: &Id) -> Option<StoredSuccessor> {
+fn report_stored_successor(
+    node: &Node,
+    copy: &LightCopy,
+    report: &EndorsementReport,
+    id: &Id,
+) -> Option<StoredSuccessor> {
     let genesis = report.successor_genesis(id)?;
     let name = &genesis.raw().name;
     let roster = genesis.roster();

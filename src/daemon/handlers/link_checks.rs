@@ -50,7 +50,8 @@ pub(super) fn check_requested_links(api: Api<'_>, parent: &Governance, requests:
         }
 
         let links = request.parts.iter().filter_map(|part| {
-            let stored = petition_changes::find_stored_petition(api.node, parent, &part.id).ok()??;
+            let stored =
+                petition_changes::find_stored_petition(api.node, parent, &part.id).ok()??;
             find_new_link(parent, &part.owner, &stored.requested_record_sets(parent))
         });
         links.collect()

@@ -2,12 +2,12 @@
 
 use super::{
     Api,
-    successor_summary::{summarize_light_copy, summarize_full_page},
+    successor_summary::{summarize_full_page, summarize_light_copy},
 };
 use crate::{
     api::{
         links::{CheckedLink, LinkCheck},
-        reader_news::{SuccessorCandidate, SuccessorNews, ReplacedPage},
+        reader_news::{ReplacedPage, SuccessorCandidate, SuccessorNews},
     },
     dns::Lacking,
     governance::Governance,
@@ -50,7 +50,12 @@ fn fetch_endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<Succe
         return Some(summarize_light_copy(node, &copy, &*node.endorsement_report(&old)?));
     };
 
-    if whole.endorsed_successors().iter().take(SUCCESSORS_MAX).any(|endorsed| endorsed.page == link.page) {
+    if whole
+        .endorsed_successors()
+        .iter()
+        .take(SUCCESSORS_MAX)
+        .any(|endorsed| endorsed.page == link.page)
+    {
         fetch(link.page);
         if let Some(peers) = api.peers() {
             peers.refresh_last_seen(old);
@@ -59,7 +64,10 @@ fn fetch_endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<Succe
 
     let mut news = summarize_full_page(node, &whole);
     let is_listed = news.successors.iter().any(|candidate| candidate.page == link.page);
-    let weaker = whole.endorsed_successors().into_iter().find(|endorsed| !is_listed && endorsed.page == link.page);
+    let weaker = whole
+        .endorsed_successors()
+        .into_iter()
+        .find(|endorsed| !is_listed && endorsed.page == link.page);
     news.successors.extend(weaker.map(|endorsed| SuccessorCandidate {
         page: endorsed.page,
         power: endorsed.power,

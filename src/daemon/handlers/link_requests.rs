@@ -30,7 +30,11 @@ pub(super) fn list_due_links(node: &Node) -> Result<Vec<(Id, NewLink)>, Failure>
 }
 
 /// Remembers that a seal was requested or proposed, or that the user does not want that. A refused request is not kept for good.
-pub(super) fn record_requested_seal(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
+pub(super) fn record_requested_seal(
+    node: &Node,
+    page: &Id,
+    known: KnownSeal,
+) -> Result<(), Failure> {
     let text = known.to_string();
     node.store.set_page_file(page, PageFile::AskedSeal, Some(text.as_bytes())).map_err(sentence)
 }
@@ -53,7 +57,9 @@ fn find_due_link(node: &Node, page: &Governance, requests: &[Petition]) -> Optio
         asked: last_requested_seal(node, &link.page),
         own: KnownSeal::in_link(&link.beacons)?,
     };
-    let latest = requests.iter().find(|request| request.page_id == parent && request.link == Some(link.page));
+    let latest = requests
+        .iter()
+        .find(|request| request.page_id == parent && request.link == Some(link.page));
     seals.is_request_due(latest).then_some((parent, link))
 }
 
@@ -76,7 +82,9 @@ impl KnownSeals {
     fn is_request_due(&self, latest: Option<&Petition>) -> bool {
         let Some(asked) = self.asked else { return true };
         if asked == self.own {
-            return latest.is_some_and(|request| request.state == PetitionState::Expired || request.has_lapsed());
+            return latest.is_some_and(|request| {
+                request.state == PetitionState::Expired || request.has_lapsed()
+            });
         }
 
         // Another member's request may have overtaken the open request.
@@ -92,7 +100,8 @@ mod tests {
 
     fn is_due(linked: u64, asked: Option<u64>, own: u64, latest: Option<PetitionState>) -> bool {
         let seal = |height| KnownSeal { height, id: Id::ZERO };
-        let seals = KnownSeals { linked: Some(seal(linked)), asked: asked.map(seal), own: seal(own) };
+        let seals =
+            KnownSeals { linked: Some(seal(linked)), asked: asked.map(seal), own: seal(own) };
         seals.is_request_due(latest.map(|state| Petition::example(1, state)).as_ref())
     }
 

@@ -5,13 +5,13 @@ use std::time::Duration;
 use super::Api;
 use crate::{
     api::{
-        links::{NewLink, ParentPage, KnownSealChange},
+        links::{KnownSealChange, NewLink, ParentPage},
         trust::LinkWeakness,
     },
     dns::Lacking,
     governance::{
         Governance,
-        known_seal::{KnownSealAgreement, KnownSeal, has_former_quorum},
+        known_seal::{KnownSeal, KnownSealAgreement, has_former_quorum},
     },
     id::Id,
     node::{Node, history::holes::last_snapshot_seal, known_seals},
@@ -23,7 +23,10 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The parent that links a page, and its link.
 pub(super) fn find_parent_link(node: &Node, page: &Governance) -> Option<(Id, PageLink)> {
-    let ParentPage::Stored { page: parent, .. } = node.trusted_or_reported_parent(page.page()) else { return None };
+    let ParentPage::Stored { page: parent, .. } = node.trusted_or_reported_parent(page.page())
+    else {
+        return None;
+    };
     Some((parent, known_seals::served_link(&node.lock_state(), &parent, &page.page().id())?))
 }
 
@@ -69,15 +72,19 @@ pub(super) fn find_link_weakness(node: &Node, page: &Governance) -> Option<LinkW
         let roll = ladder.seats_changed_since(excerpt, page.page())?;
         return has_former_quorum(&roll, page).then_some(LinkWeakness::FormerQuorum);
     }
-    if ladder.may_have_dropped_milestone(linked.height) && known_seals::is_proved_locally(node, &id, linked) {
+    if ladder.may_have_dropped_milestone(linked.height)
+        && known_seals::is_proved_locally(node, &id, linked)
+    {
         known_seals::recall::request_milestone(node, &id, linked.height);
         return None;
     }
 
     // This machine may only be behind, or lack the history.
-    let would_know = linked.height <= page.page().height() && last_snapshot_seal(node, &id).is_none();
+    let would_know =
+        linked.height <= page.page().height() && last_snapshot_seal(node, &id).is_none();
     let by_peers = known_seals::compare_with_stored_copy(node, &id, linked);
-    let is_unprovable = matches!(by_peers, Some(KnownSealAgreement::Unproved | KnownSealAgreement::Contradicts));
+    let is_unprovable =
+        matches!(by_peers, Some(KnownSealAgreement::Unproved | KnownSealAgreement::Contradicts));
     (would_know || is_unprovable).then_some(LinkWeakness::Unprovable)
 }
 
@@ -89,7 +96,8 @@ pub(super) fn check_seal_change(
     asks_peers: bool,
 ) -> Option<KnownSealChange> {
     let label = link.name.relative_to(parent.page().name()).ok()?;
-    let present = parent.ratified(&label).0.page_link().filter(|present| present.page == link.page)?;
+    let present =
+        parent.ratified(&label).0.page_link().filter(|present| present.page == link.page)?;
     let old = KnownSeal::in_link(&present.beacons);
 
     let new = match KnownSeal::in_link(&link.beacons) {
@@ -114,7 +122,8 @@ pub(super) fn check_seal_change(
     let is_proved = seals.iter().all(is_proved_here)
         || peers.filter(|_| old.is_some()).is_some_and(|peers| {
             let peers = peers.page_peers(link.page, PEER_TIMEOUT);
-            peers.prove_seals(&seals) && peers.compare_with_known_seal(new) == KnownSealAgreement::Agrees
+            peers.prove_seals(&seals)
+                && peers.compare_with_known_seal(new) == KnownSealAgreement::Agrees
         });
 
     Some(match (is_proved, old) {

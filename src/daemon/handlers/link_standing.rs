@@ -50,8 +50,8 @@ pub(super) fn add_link_standings(
             request.link_standing = Some(LinkRequestStatus::FollowedSeal);
         } else if request.standing.and_then(AuthorRelation::is_from_owner) == Some(true) {
             let mut parts = request.parts.iter();
-            request.link_standing =
-                parts.find_map(|part| judge_owner_request(api, parent, request, &part.id, &part.owner));
+            request.link_standing = parts
+                .find_map(|part| judge_owner_request(api, parent, request, &part.id, &part.owner));
         }
 
         new_seals.extend(seal.map(|seal| (seal, request)));
@@ -102,7 +102,11 @@ fn find_highest_proposed_seals(
 
 impl SealUpdateRequest {
     /// `None` if the request changes anything else, or its seal is not proved.
-    fn from_proved_petition(node: &Node, parent: &Governance, request: &Petition) -> Option<SealUpdateRequest> {
+    fn from_proved_petition(
+        node: &Node,
+        parent: &Governance,
+        request: &Petition,
+    ) -> Option<SealUpdateRequest> {
         let ([part], [link]) = (&request.parts[..], &request.checked_links[..]) else {
             return None;
         };
@@ -124,7 +128,8 @@ impl SealUpdateRequest {
             return false;
         }
         let is_independent = node.who_chose_page(&self.page).is_chosen()
-            || known_seals::log_created_at(node, &self.page).is_some_and(|stored_at| stored_at < request.received);
+            || known_seals::log_created_at(node, &self.page)
+                .is_some_and(|stored_at| stored_at < request.received);
 
         // The link's present seal already rules out the histories that branch off below it.
         let old_height = self.old.map_or(0, |old| old.height);
@@ -145,7 +150,9 @@ fn judge_owner_request(
     let old_seal = KnownSeal::in_link(&present.beacons);
 
     // A new record of the owner keeps the link, and its removal gives the name up.
-    let sets = petition_changes::find_stored_petition(api.node, parent, part).ok()??.requested_record_sets(parent);
+    let sets = petition_changes::find_stored_petition(api.node, parent, part)
+        .ok()??
+        .requested_record_sets(parent);
     let is_handover = name != *owner && !sets.is_empty();
     let requested = if is_handover { Some(present.clone()) } else { find_link(&sets) };
     let moves_link = requested.as_ref().is_some_and(|link| link.page != present.page);

@@ -38,7 +38,9 @@ impl Api<'_> {
             return Ok(());
         };
         let missing = match self.peers() {
-            Some(peers) => peers.fetch_pages_sequentially(JOIN_PATIENCE, &|view| find_next_missing_link(view, &name)),
+            Some(peers) => peers.fetch_pages_sequentially(JOIN_PATIENCE, &|view| {
+                find_next_missing_link(view, &name)
+            }),
             None => self.node.missing_link(&name),
         };
 

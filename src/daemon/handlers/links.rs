@@ -37,14 +37,16 @@ pub(super) fn handle(
     Ok(match request {
         LinksRequest::Parent { name } => LinksAnswer::Parent(fetch_parent(api, &name, progress)),
         LinksRequest::WatchedParent { page } => {
-            let parent = api.node.page(&page).map(|page| api.node.trusted_or_reported_parent(page.page()));
+            let parent =
+                api.node.page(&page).map(|page| api.node.trusted_or_reported_parent(page.page()));
             LinksAnswer::Parent(parent.unwrap_or(ParentPage::None))
         }
         LinksRequest::Beacons { parent, page, invitation } => {
             let fresh = build_link_strings(api, page, invitation.as_deref())?;
             let parent = api.node.select(&parent).ok();
             let proposed = parent.and_then(|parent| proposed_beacons(&parent, page));
-            let proposed = proposed.filter(|texts| !has_unproven_known_seal(api, page, texts, &fresh));
+            let proposed =
+                proposed.filter(|texts| !has_unproven_known_seal(api, page, texts, &fresh));
             LinksAnswer::Beacons(proposed.unwrap_or(fresh))
         }
         LinksRequest::News { keys } => LinksAnswer::News(name_news::collect_news(api.node, &keys)?),
@@ -62,7 +64,10 @@ fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> ParentPage {
         resolve::fetch_missing_pages(api, &QueryName::from(name), RecordType::SOA);
 
         let parent = select::parent_page(api.node, name);
-        if parent != ParentPage::Unavailable || api.peers().is_none() || clock::monotonic_now() >= deadline {
+        if parent != ParentPage::Unavailable
+            || api.peers().is_none()
+            || clock::monotonic_now() >= deadline
+        {
             return parent;
         }
 

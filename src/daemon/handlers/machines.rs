@@ -9,7 +9,9 @@ use super::{
 };
 use crate::{
     api::{
-        report::machines::{MachinesReport, MachinesQuery, NextSealStatus, PageMachines, SealRequirements},
+        report::machines::{
+            MachinesQuery, MachinesReport, NextSealStatus, PageMachines, SealRequirements,
+        },
         request::Failure,
         shares::PowerShares,
     },
@@ -56,7 +58,11 @@ pub(super) fn report_machines(api: Api<'_>, of: &MachinesQuery) -> Result<Machin
     Ok(MachinesReport { node: node.key().to_string(), pages: pages.iter().map(of_page).collect() })
 }
 
-fn report_next_seal(api: Api<'_>, page: &Governance, seats: &SeatAvailability<'_>) -> NextSealStatus {
+fn report_next_seal(
+    api: Api<'_>,
+    page: &Governance,
+    seats: &SeatAvailability<'_>,
+) -> NextSealStatus {
     let accepted = page.proposals().map(|proposal| page.state(proposal));
     let waiting = accepted.filter(|state| matches!(state, State::Ratified | State::Passed)).count();
     let progress = api.node.seal_progress(&page.page().id());
@@ -78,7 +84,8 @@ fn report_next_seal(api: Api<'_>, page: &Governance, seats: &SeatAvailability<'_
         quorum: seats.quorum,
         delay: operations::explain_missing_seal(api.node, page).filter(|_| waiting > 0),
         // The demonstration has no machines, and its reader need not change that.
-        obstacle: (!is_possible && !page.page().is_demonstration()).then(|| seats.list_unable_signers(page)),
+        obstacle: (!is_possible && !page.page().is_demonstration())
+            .then(|| seats.list_unable_signers(page)),
     };
     NextSealStatus {
         waiting,

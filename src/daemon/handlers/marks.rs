@@ -37,7 +37,8 @@ pub(super) fn annotate_requests(
     }
     let rows = inbox::list_rows(node, &page.page().id(), true, now)?;
     let signed: HashMap<_, _> = rows.iter().map(|row| (row.petition.id(), &row.petition)).collect();
-    let parts = requests.iter().filter(|request| is_marked(request)).flat_map(|request| &request.parts);
+    let parts =
+        requests.iter().filter(|request| is_marked(request)).flat_map(|request| &request.parts);
     let registry = OwnerRegistry::load_for_names(page, parts.map(|part| &part.owner));
     let job = zone_sender::last_granted_author(page, &rows);
     for request in requests.iter_mut().filter(|request| is_marked(request)) {
@@ -52,7 +53,8 @@ pub(super) fn annotate_requests(
 /// The defeated proposal that makes the change of a petition.
 fn find_defeated_proposal(registry: &OwnerRegistry, petition: &petition::Petition) -> Option<Id> {
     let asking = petition.asking();
-    let sets = PetitionText::parse(asking).edit?.apply(&asking.sets, registry.record_sets(&asking.owner));
+    let sets =
+        PetitionText::parse(asking).edit?.apply(&asking.sets, registry.record_sets(&asking.owner));
     registry.find_defeated_grant(&asking.owner, &sets, &petition.author())
 }
 
@@ -79,11 +81,13 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
         })
         .collect_tree();
     for (name, all) in &by_name {
-        let above = std::iter::successors(name.parent(), Owner::parent).filter(|ancestor| !ancestor.is_apex());
+        let above = std::iter::successors(name.parent(), Owner::parent)
+            .filter(|ancestor| !ancestor.is_apex());
         for top in above.chain([name.clone()]).filter(|top| by_name.contains_key(top)) {
             for (many, few) in [(all, &hubs[&top]), (&by_name[&top], &hubs[name])] {
-                for (one, other) in
-                    many.iter().flat_map(|position| few.iter().map(move |other| (*position, *other)))
+                for (one, other) in many
+                    .iter()
+                    .flat_map(|position| few.iter().map(move |other| (*position, *other)))
                 {
                     related[one].insert(other);
                     related[other].insert(one);
@@ -102,8 +106,9 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
         }
         let others =
             related[at].iter().filter(|other| **other != at).map(|other| &requests[*other]);
-        let mut others: Vec<RelatedRequest> =
-            others.map(|request| RelatedRequest { id: request.id, author: request.author }).collect();
+        let mut others: Vec<RelatedRequest> = others
+            .map(|request| RelatedRequest { id: request.id, author: request.author })
+            .collect();
         others.order_by_key(|other| other.author == requests[at].author);
         others.truncate(RELATED_REQUESTS_MAX);
         requests[at].related = others;

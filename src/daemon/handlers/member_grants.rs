@@ -6,8 +6,9 @@ use super::{Api, grants, survey::NodeSurvey};
 use crate::{
     api::{
         grants::{
-            RevocationMethod, AccessGrant, GrantProblem, GrantList, GrantFilter, MemberGrants, LEFTOVER_GRANTS_DAYS, RemovedMemberGrants,
-            MemberGrantsAnswer, MemberGrantsRequest, SEARCHED_PAGE_SIZE_MAX, GrantedRight,
+            AccessGrant, GrantFilter, GrantList, GrantProblem, GrantedRight, LEFTOVER_GRANTS_DAYS,
+            MemberGrants, MemberGrantsAnswer, MemberGrantsRequest, RemovedMemberGrants,
+            RevocationMethod, SEARCHED_PAGE_SIZE_MAX,
         },
         problem::{InternalProblem, InternalRemedy, Problem},
         request::Failure,
@@ -17,12 +18,17 @@ use crate::{
     node::state::FormerMember,
 };
 
-pub(super) fn handle(api: Api<'_>, request: MemberGrantsRequest) -> Result<MemberGrantsAnswer, Failure> {
+pub(super) fn handle(
+    api: Api<'_>,
+    request: MemberGrantsRequest,
+) -> Result<MemberGrantsAnswer, Failure> {
     Ok(match request {
         MemberGrantsRequest::Holdings { page, member } => {
             MemberGrantsAnswer::Holdings(find_holdings(api, &api.node.select(&page)?, member))
         }
-        MemberGrantsRequest::Left { page } => MemberGrantsAnswer::Left(list_removed_members_grants(api, &api.node.select(&page)?)),
+        MemberGrantsRequest::Left { page } => {
+            MemberGrantsAnswer::Left(list_removed_members_grants(api, &api.node.select(&page)?))
+        }
     })
 }
 
@@ -35,7 +41,11 @@ pub(super) struct LastingGrants {
 }
 
 /// One search serves all members, because one vote can remove thousands.
-pub(super) fn list_grants_after_removal(api: Api<'_>, page: &Governance, members: &[RawKey]) -> LastingGrants {
+pub(super) fn list_grants_after_removal(
+    api: Api<'_>,
+    page: &Governance,
+    members: &[RawKey],
+) -> LastingGrants {
     let keys: Vec<PublicKey> =
         members.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
     if keys.is_empty() {
@@ -48,7 +58,10 @@ pub(super) fn list_grants_after_removal(api: Api<'_>, page: &Governance, members
     let mut by_member = BTreeMap::new();
     for key in keys.into_iter().filter(|_| !found.listed.is_empty()) {
         let of = build_grant_filter(api, page, vec![key], machines(api, page, &key));
-        by_member.insert(key.raw(), select_member_grants(page, key, &of, &found).grants_surviving_removal());
+        by_member.insert(
+            key.raw(),
+            select_member_grants(page, key, &of, &found).grants_surviving_removal(),
+        );
     }
     LastingGrants { by_member, is_incomplete: found.has_skipped_page || found.unlisted > 0 }
 }
@@ -61,7 +74,9 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         let is_members = page.is_members_machine(&survey.node.key());
 
         for mut left in list_removed_members_grants(survey.api, page) {
-            left.grants.retain(|grant| is_members || grant.right.revocation_method() == RevocationMethod::OnThisMachine);
+            left.grants.retain(|grant| {
+                is_members || grant.right.revocation_method() == RevocationMethod::OnThisMachine
+            });
             if !left.grants.is_empty() {
                 let remedy =
                     InternalRemedy::EndGrants { page: left.page.clone(), member: left.member };
@@ -102,7 +117,12 @@ fn build_grant_filter(
 }
 
 /// One member's part of the grants that a search has found. `of` selects the member and her machines.
-fn select_member_grants(page: &Governance, member: PublicKey, of: &GrantFilter, found: &GrantList) -> MemberGrants {
+fn select_member_grants(
+    page: &Governance,
+    member: PublicKey,
+    of: &GrantFilter,
+    found: &GrantList,
+) -> MemberGrants {
     let is_hers = |grant: &&AccessGrant| {
         grant.people.contains(&member)
             || (matches!(grant.right, GrantedRight::Machine { .. }) && of.matches(grant))
@@ -135,7 +155,11 @@ fn list_removed_members_grants(api: Api<'_>, page: &Governance) -> Vec<RemovedMe
     // One search serves all, because one vote can remove many members.
     let keys = recent.iter().map(|former| former.key).collect();
     let nodes = recent.iter().flat_map(|former| former.machines.iter().copied()).collect();
-    let found = grants::list_grants_of_small_pages(api, &build_grant_filter(api, page, keys, nodes), SEARCHED_PAGE_SIZE_MAX);
+    let found = grants::list_grants_of_small_pages(
+        api,
+        &build_grant_filter(api, page, keys, nodes),
+        SEARCHED_PAGE_SIZE_MAX,
+    );
 
     let left = |former: FormerMember| {
         let of = build_grant_filter(api, page, vec![former.key], former.machines);

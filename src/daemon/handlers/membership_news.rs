@@ -28,7 +28,11 @@ pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
 }
 
 /// The newest recent change of members that concerns one of the keys.
-fn find_newest_member_change(node: &Node, page: &Governance, keys: &[PublicKey]) -> Option<NewsItem> {
+fn find_newest_member_change(
+    node: &Node,
+    page: &Governance,
+    keys: &[PublicKey],
+) -> Option<NewsItem> {
     let now = node.timestamp();
     let recent = page.known_seals().filter(|head| now < Timestamp(head.time) + SUPERSEDED_TOLD);
     let oldest_height = recent.map(|head| head.height).min()?;

@@ -47,7 +47,8 @@ struct NameDecision {
 
 impl NameDecision {
     fn is_news(&self, now: Timestamp) -> bool {
-        let kept = if self.event == NameEvent::Linked { SUPERSEDED_TOLD } else { LOSS_NEWS_LIFETIME };
+        let kept =
+            if self.event == NameEvent::Linked { SUPERSEDED_TOLD } else { LOSS_NEWS_LIFETIME };
         self.time.is_none_or(|time| now < time + kept)
     }
 }
@@ -99,7 +100,11 @@ pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNe
 
     let linked = others.iter().filter(|page| node.is_linked(page.page()));
     for page in chosen.iter().chain(linked).take(PAGES_MAX) {
-        report(page.page().name(), page.page().id(), owned::find_lost_names(node, page, keys, &requests));
+        report(
+            page.page().name(),
+            page.page().id(),
+            owned::find_lost_names(node, page, keys, &requests),
+        );
     }
     for copy in hosts::light_copies_with_outbox(node).iter().take(PAGES_MAX) {
         report(&copy.name, copy.id(), owned::find_lost_names_in_light_copy(copy, &requests));

@@ -4,7 +4,7 @@ use super::Api;
 use crate::{
     api::{
         error::claim::ClaimError,
-        names::{ClaimReport, ClaimState, FollowedName, ClaimedNameRequest, Scope},
+        names::{ClaimReport, ClaimState, ClaimedNameRequest, FollowedName, Scope},
         problem::{NameProblem, Problem, ProblemKind, Remedy},
         request::{Answer, Failure, PageSelector},
     },
@@ -35,18 +35,27 @@ use crate::{
 pub(super) fn handle(api: Api<'_>, request: ClaimedNameRequest) -> Result<Answer, Failure> {
     let node = api.node;
     Ok(Answer::Claims(match request {
-        ClaimedNameRequest::Claim { name, parent } => vec![claim_name(node, &name, parent.as_ref())?],
+        ClaimedNameRequest::Claim { name, parent } => {
+            vec![claim_name(node, &name, parent.as_ref())?]
+        }
         ClaimedNameRequest::Release { name } => vec![release_name(node, &name)?],
-        ClaimedNameRequest::Follow { name, scope } => vec![set_address_following(api, &name, scope)?],
+        ClaimedNameRequest::Follow { name, scope } => {
+            vec![set_address_following(api, &name, scope)?]
+        }
         ClaimedNameRequest::List => {
-            let mut all: Vec<_> = node.name_keys()?.iter().map(|key| report_claim(node, key)).collect();
+            let mut all: Vec<_> =
+                node.name_keys()?.iter().map(|key| report_claim(node, key)).collect();
             all.sort_by_cached_key(|claim| claim.name.to_string());
             all
         }
     }))
 }
 
-fn claim_name(node: &Node, name: &Name, parent: Option<&PageSelector>) -> Result<ClaimReport, Failure> {
+fn claim_name(
+    node: &Node,
+    name: &Name,
+    parent: Option<&PageSelector>,
+) -> Result<ClaimReport, Failure> {
     let _one_at_a_time = node.lock_name_claims();
     if name.is_root() || name.labels().any(|label| label == b"*") {
         return Err(Failure::refused(format!(
@@ -129,7 +138,9 @@ fn release_name(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
         .ok_or_else(|| not_claimed_error(name))?;
     let before = report_claim(node, &key);
     if before.state != ClaimState::Trusted && node.require_hosted_name_page(&key).is_ok() {
-        key.followed_names().keys().try_for_each(|name| node.follow_name(&key.page(), name, None))?;
+        key.followed_names()
+            .keys()
+            .try_for_each(|name| node.follow_name(&key.page(), name, None))?;
         // Waits for a pass that has read the followed names already.
         follower::wait_for_running_update(node);
         delete_page_entries(node, &key)?;
@@ -158,11 +169,18 @@ fn delete_page_entries(node: &Node, key: &NameKey) -> Result<(), Failure> {
     Ok(())
 }
 
-fn set_address_following(api: Api<'_>, name: &Name, scope: Option<Scope>) -> Result<ClaimReport, Failure> {
+fn set_address_following(
+    api: Api<'_>,
+    name: &Name,
+    scope: Option<Scope>,
+) -> Result<ClaimReport, Failure> {
     let node = api.node;
     let key = node.name_key_covering(name)?.ok_or_else(|| not_claimed_error(name))?;
     match scope {
-        Some(_) => check_can_follow_address(&node.require_hosted_name_page(&key).map_err(Failure::refused)?, name)?,
+        Some(_) => check_can_follow_address(
+            &node.require_hosted_name_page(&key).map_err(Failure::refused)?,
+            name,
+        )?,
         None if key.followed_names().contains_key(name) => {}
         None => {
             return Err(ClaimError::NotFollowed { name: name.clone() }.into());
@@ -211,7 +229,9 @@ fn report_claim(node: &Node, key: &NameKey) -> ClaimReport {
     });
     let proposal = parent.as_ref().and_then(|parent| {
         let mut all = parent.proposals().filter(|proposal| proposal.sets().is_some_and(links));
-        let open = all.find(|proposal| matches!(parent.state(proposal), State::Open) && !proposal.is_taken_back());
+        let open = all.find(|proposal| {
+            matches!(parent.state(proposal), State::Open) && !proposal.is_taken_back()
+        });
         Some(open?.statement().id())
     });
     let state = match () {

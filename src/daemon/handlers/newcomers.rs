@@ -27,7 +27,8 @@ pub(super) fn list_newcomer_names(
     node: &Node,
     page: &Governance,
 ) -> impl Iterator<Item = (String, String)> + use<> {
-    let mut names: BTreeMap<RawKey, String> = list_admitted_names(node, page).into_iter().collect_tree();
+    let mut names: BTreeMap<RawKey, String> =
+        list_admitted_names(node, page).into_iter().collect_tree();
     for proposal in page.proposals_on(&Register::Roster) {
         if let Some(RosterChange::Add(new)) = proposal.roster_change() {
             let author = proposal.statement().author();
@@ -75,7 +76,8 @@ fn list_admitted_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> 
         };
         PublicKey::admit(key).ok().filter(is_nameless)?;
         let head = page.known_seals().find(|head| Some(head.height) == sealed.height)?;
-        let ballots = decode_seal_record(&node.store.find_in(&id, &head.seal).ok()??)?.contents.ballots;
+        let ballots =
+            decode_seal_record(&node.store.find_in(&id, &head.seal).ok()??)?.contents.ballots;
         let mut ballots = ballots
             .iter()
             .take(BALLOTS_READ_MAX)

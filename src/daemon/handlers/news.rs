@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     api::{
-        news::{ClubNews, NewsItem, NewsKind, OwnSealingMachine, RequestOutcome, ProposalVerdict},
+        news::{ClubNews, NewsItem, NewsKind, OwnSealingMachine, ProposalVerdict, RequestOutcome},
         petition::{Petition, PetitionState},
         proposal::ProposalState,
         request::Failure,
@@ -73,8 +73,11 @@ pub(crate) fn collect_news(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubN
         {
             continue;
         }
-        let asked: Vec<PublicKey> =
-            own.iter().copied().filter(|key| absences::should_ask_to_vote(api, &page, key)).collect();
+        let asked: Vec<PublicKey> = own
+            .iter()
+            .copied()
+            .filter(|key| absences::should_ask_to_vote(api, &page, key))
+            .collect();
         let mut items = collect_proposal_news(node, &page, &own, &asked);
         items.extend(setbacks.iter().filter(|proposal| proposal.page == id).map(|proposal| {
             NewsItem { id: proposal.change.id, kind: NewsKind::Setback(Box::new(proposal.clone())) }
@@ -94,7 +97,9 @@ pub(crate) fn collect_news(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubN
             items.push(NewsItem { id: request.id, kind });
         }
         let seal = page.page().head().seal;
-        items.extend(news_for_offline_machines(api, &page, &own).map(|kind| NewsItem { id: seal, kind }));
+        items.extend(
+            news_for_offline_machines(api, &page, &own).map(|kind| NewsItem { id: seal, kind }),
+        );
         clubs.push(ClubNews { page: page.page().name().clone(), page_id: id, items });
         if clubs.len() == CLUBS_MAX {
             break;
@@ -105,7 +110,11 @@ pub(crate) fn collect_news(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubN
 }
 
 /// Adds the answers to the requests that these keys have made on this machine.
-fn add_request_answers(node: &Node, keys: &[PublicKey], clubs: &mut Vec<ClubNews>) -> Result<(), Failure> {
+fn add_request_answers(
+    node: &Node,
+    keys: &[PublicKey],
+    clubs: &mut Vec<ClubNews>,
+) -> Result<(), Failure> {
     let now = node.timestamp();
     let mut own = petitions::list_own(node, now)?.petitions;
     own.retain(|request| {
@@ -252,7 +261,11 @@ fn news_for_open_operation(
     news_for_verdict(result, Some(open.tally()), is_author)
 }
 
-fn news_for_ended_operation(page: &Governance, own: &[PublicKey], ended: &Ended) -> Option<NewsKind> {
+fn news_for_ended_operation(
+    page: &Governance,
+    own: &[PublicKey],
+    ended: &Ended,
+) -> Option<NewsKind> {
     let is_author = own.contains(&ended.author?);
     // A proposal that its author has withdrawn has no approval.
     if ended.tally.is_some_and(|tally| tally.approve == 0) {
@@ -285,8 +298,13 @@ fn news_for_non_author(result: ProposalVerdict, ended_at: Option<Timestamp>) -> 
 }
 
 /// An author learns of a failure as a setback, and knows the result of a vote that needed no other member.
-fn news_for_verdict(result: ProposalVerdict, tally: Option<Tally>, is_author: bool) -> Option<NewsKind> {
-    let is_known = result != ProposalVerdict::Accepted || tally.is_some_and(|tally| tally.approvers <= 1);
+fn news_for_verdict(
+    result: ProposalVerdict,
+    tally: Option<Tally>,
+    is_author: bool,
+) -> Option<NewsKind> {
+    let is_known =
+        result != ProposalVerdict::Accepted || tally.is_some_and(|tally| tally.approvers <= 1);
     (!is_author || !is_known).then_some(NewsKind::Decided {
         result,
         is_partial: false,
@@ -296,7 +314,11 @@ fn news_for_verdict(result: ProposalVerdict, tally: Option<Tally>, is_author: bo
 }
 
 /// The news that a change waits for its seal while too few machines are online (S8).
-fn news_for_offline_machines(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> Option<NewsKind> {
+fn news_for_offline_machines(
+    api: Api<'_>,
+    page: &Governance,
+    own: &[PublicKey],
+) -> Option<NewsKind> {
     let node = api.node;
     if api.peers().is_none() || !survey::waits_for_a_seal(page) {
         return None;
@@ -321,7 +343,8 @@ fn news_for_offline_machines(api: Api<'_>, page: &Governance, own: &[PublicKey])
     };
     let machine = own.iter().find_map(machine_of);
     let members = page.page().roster().iter().map(|(key, _)| *key);
-    let is_missing = |key: &PublicKey| !matches!(machine_of(key), None | Some(OwnSealingMachine::This));
+    let is_missing =
+        |key: &PublicKey| !matches!(machine_of(key), None | Some(OwnSealingMachine::This));
     let offline = members.filter(is_missing).take(OFFLINE_MEMBERS_MAX).collect();
     (own.is_empty() || machine.is_some())
         .then_some(NewsKind::MachineNeeded { own: machine, offline })

@@ -29,7 +29,8 @@ pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     for page in clubs_of(node, keys) {
         let mut items = Vec::new();
         for item in agenda::list_items(&page) {
-            let correctable = item.viable_operations().filter(|operation| !item.is_operation_stranded(operation));
+            let correctable =
+                item.viable_operations().filter(|operation| !item.is_operation_stranded(operation));
             let kinds = rejections_to_news(&page, &find_rejecting_ballots(correctable, keys));
             items.extend(kinds.into_iter().map(|kind| NewsItem { id: item.id(), kind }));
         }
@@ -108,7 +109,8 @@ fn find_rejecting_ballots<'p>(
     keys: &[PublicKey],
 ) -> BTreeMap<&'p PublicKey, &'p Statement> {
     let is_own = |operation: &&Proposal| {
-        let approves = |key| operation.vote_by(key).is_some_and(|vote| vote.choice == Choice::Approve);
+        let approves =
+            |key| operation.vote_by(key).is_some_and(|vote| vote.choice == Choice::Approve);
         keys.iter().any(|key| operation.is_proposed_by(key) && approves(key))
     };
 
@@ -121,14 +123,19 @@ fn find_rejecting_ballots<'p>(
     ballots
 }
 
-fn rejections_to_news(page: &Governance, ballots: &BTreeMap<&PublicKey, &Statement>) -> Vec<NewsKind> {
+fn rejections_to_news(
+    page: &Governance,
+    ballots: &BTreeMap<&PublicKey, &Statement>,
+) -> Vec<NewsKind> {
     if !ballots.is_empty() && page.page().roster().len() > SINGLE_OBJECTIONS_ROSTER_MAX {
         return vec![NewsKind::Objections { voters: ballots.len() }];
     }
 
     let mut news = Vec::new();
     for (voter, ballot) in ballots {
-        let reason = ballot.as_ballot().map_or("", |ballot| RequestCitation::strip_from_reason(&ballot.reason));
+        let reason = ballot
+            .as_ballot()
+            .map_or("", |ballot| RequestCitation::strip_from_reason(&ballot.reason));
         news.push(NewsKind::Objection {
             ballot: ballot.id(),
             voter: **voter,

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::{
     api::report::effect::{OpenAlready, fingerprint},
     governance::{
-        Governance, BlockingOperation, Proposal, State,
+        BlockingOperation, Governance, Proposal, State,
         agenda::{self, AgendaItem},
         operation::Change,
         statement::Statement,
@@ -22,8 +22,9 @@ pub(crate) fn find_equal_open_operations(page: &Governance, changes: &[Id]) -> O
         can_substitute_new_operation(page, proposal)
             && (!is_stranded || page.state(proposal) == State::Defeated)
     });
-    let open: HashMap<Id, Id> =
-        open.map(|proposal| (fingerprint(&proposal.operation().change), proposal.statement().id())).collect();
+    let open: HashMap<Id, Id> = open
+        .map(|proposal| (fingerprint(&proposal.operation().change), proposal.statement().id()))
+        .collect();
     let mut operations: Vec<Option<Id>> =
         changes.iter().map(|change| open.get(change).copied()).collect();
     drop_partial_batch_removals(page, &mut operations);
@@ -31,7 +32,8 @@ pub(crate) fn find_equal_open_operations(page: &Governance, changes: &[Id]) -> O
     let all: Option<BTreeSet<Id>> = operations.iter().copied().collect();
     let is_of_these = |ids: &[Id]| all.as_ref().is_some_and(|all| all.iter().eq(ids));
     let mut batches = page.batches().filter(|batch| !page.is_batch_replaced(batch));
-    let batch = batches.find(|statement| statement.as_batch().is_some_and(|batch| is_of_these(&batch.operations)));
+    let batch = batches
+        .find(|statement| statement.as_batch().is_some_and(|batch| is_of_these(&batch.operations)));
     OpenAlready { operations, batch: batch.map(Statement::id) }
 }
 
@@ -49,8 +51,9 @@ fn drop_partial_batch_removals(page: &Governance, operations: &mut [Option<Id>])
         let Some(batch) = agenda::batch_of(page, operation).map(Statement::id) else { continue };
 
         if examined.iter().all(|(id, _)| *id != batch) {
-            let is_whole = AgendaItem::find(page, &batch)
-                .is_some_and(|item| item.votable_operations().all(|proposal| found.contains(&proposal.statement().id())));
+            let is_whole = AgendaItem::find(page, &batch).is_some_and(|item| {
+                item.votable_operations().all(|proposal| found.contains(&proposal.statement().id()))
+            });
             examined.push((batch, is_whole));
         }
         if examined.contains(&(batch, false)) {
@@ -67,7 +70,10 @@ fn can_substitute_new_operation(page: &Governance, proposal: &Proposal) -> bool 
     let is_current = match change {
         // Changes of the roster build on each other.
         Change::SetRoster(_) => {
-            matches!(page.find_blocking_operation(proposal), None | Some(BlockingOperation::OpenParent(_)))
+            matches!(
+                page.find_blocking_operation(proposal),
+                None | Some(BlockingOperation::OpenParent(_))
+            )
         }
         _ => change.parent() == page.version(&change.register()),
     };

@@ -5,9 +5,12 @@ use std::time::Duration;
 use super::{Api, entry_version::find_records_at_version, quorum::SeatAvailability, undone};
 use crate::{
     api::{
-        change::{ChangeDiff, EntryChange, PageContext, OperationSubject},
+        change::{ChangeDiff, EntryChange, OperationSubject, PageContext},
         problem::{Problem, ProblemKind},
-        proposal::{ProposalStateCause, FinalityDelay, Proposal, ProposalState, RivalProposal, Vote, VotesNeeded},
+        proposal::{
+            FinalityDelay, Proposal, ProposalState, ProposalStateCause, RivalProposal, Vote,
+            VotesNeeded,
+        },
         quorum::QuorumWarning,
         report::{Away, Power},
     },
@@ -107,7 +110,8 @@ pub(super) fn add_seal_delay(
         FinalityDelay::NotDue(due.since(now).as_secs())
     } else if !is_due {
         return;
-    } else if seats.own > 0 && node.seal_wait_reason(&page.page().id()) == Some(SealWaitReason::AwaitsResponses)
+    } else if seats.own > 0
+        && node.seal_wait_reason(&page.page().id()) == Some(SealWaitReason::AwaitsResponses)
     {
         FinalityDelay::Recalling
     } else {
@@ -119,7 +123,8 @@ pub(super) fn add_seal_delay(
 /// Why this node does not seal a page although it could.
 pub(crate) fn explain_missing_seal(node: &Node, page: &Governance) -> Option<Problem> {
     let id = page.page().id();
-    forks::missing_chosen_seal_problem(page, &node.decisions(&id)).or_else(|| node.seal_held_back_problem(&id))
+    forks::missing_chosen_seal_problem(page, &node.decisions(&id))
+        .or_else(|| node.seal_held_back_problem(&id))
 }
 
 /// The earliest time of the page's next seal.
@@ -129,7 +134,11 @@ pub(super) fn earliest_seal_time(page: &Governance) -> Timestamp {
 }
 
 /// The report about an open operation.
-pub(crate) fn report_open_operation(page: &Governance, seats: &SeatAvailability, proposal: &Open) -> Proposal {
+pub(crate) fn report_open_operation(
+    page: &Governance,
+    seats: &SeatAvailability,
+    proposal: &Open,
+) -> Proposal {
     let state = page.state(proposal);
     let MissingVoters { named, more } = match state {
         State::Open if !page.is_abandoned(proposal) => summarize_missing_voters(page, proposal),
@@ -194,7 +203,11 @@ fn find_name_change_batch(page: &Governance, proposal: &Open) -> Option<Id> {
 }
 
 /// How an operation that can still take effect would make seals harder.
-fn quorum_warning(page: &Governance, seats: &SeatAvailability, proposal: &Open) -> Option<QuorumWarning> {
+fn quorum_warning(
+    page: &Governance,
+    seats: &SeatAvailability,
+    proposal: &Open,
+) -> Option<QuorumWarning> {
     let Change::SetRoster(set) = &proposal.operation().change else { return None };
     let is_pending = matches!(page.state(proposal), State::Open | State::Passed | State::Waiting);
     is_pending.then(|| seats.quorum_warning(page, &set.change)).flatten()
@@ -232,7 +245,8 @@ fn build_base_report(
         track: track as u8,
         author: statement.author(),
         subject: describe_subject(page, operation),
-        lines: build_record_diff(page, statement.id(), operation).map_or_else(Vec::new, |diff| all_diff_lines(&diff)),
+        lines: build_record_diff(page, statement.id(), operation)
+            .map_or_else(Vec::new, |diff| all_diff_lines(&diff)),
         state,
         cause,
         approving: Power(tally.approve),
@@ -306,7 +320,10 @@ fn summarize_missing_voters(page: &Governance, proposal: &Open) -> MissingVoters
         return MissingVoters { named: Vec::new(), more: page.page().roster().len() - spoken };
     };
     let more = silent.len().saturating_sub(MISSING_VOTERS_MAX);
-    MissingVoters { named: silent.into_iter().take(MISSING_VOTERS_MAX).map(|(key, _)| key).collect(), more }
+    MissingVoters {
+        named: silent.into_iter().take(MISSING_VOTERS_MAX).map(|(key, _)| key).collect(),
+        more,
+    }
 }
 
 /// Participants that have not voted, the strongest first. `None` if the page has too many to list.
@@ -338,12 +355,22 @@ fn report_away_delegates(page: &Governance, key: &PublicKey) -> Option<Away> {
 /// The largest page whose missing voters are listed by name (choice: a longer list is not read).
 const VOTER_LIST_ROSTER_MAX: usize = 200;
 
-fn explain_state(page: &Governance, seats: &SeatAvailability, proposal: &Open, state: &State) -> ProposalStateCause {
+fn explain_state(
+    page: &Governance,
+    seats: &SeatAvailability,
+    proposal: &Open,
+    state: &State,
+) -> ProposalStateCause {
     let shortfall = seats.shortfall;
     match state {
-        State::Open if proposal.is_taken_back() || proposal.is_replaced() => ProposalStateCause::Withdrawn,
+        State::Open if proposal.is_taken_back() || proposal.is_replaced() => {
+            ProposalStateCause::Withdrawn
+        }
         State::Open => ProposalStateCause::NeedsVotes(votes_needed(page, proposal)),
-        State::Ratified => ProposalStateCause::Ratified { undone_by: undone::find_undoing_change(page, proposal), shortfall },
+        State::Ratified => ProposalStateCause::Ratified {
+            undone_by: undone::find_undoing_change(page, proposal),
+            shortfall,
+        },
         State::Passed => ProposalStateCause::Passed { shortfall },
         State::Outvoted(by) => {
             let rival = page.proposal(by).map_or(0, |other| other.tally().approve);
@@ -370,7 +397,11 @@ fn votes_needed(page: &Governance, proposal: &Open) -> VotesNeeded {
 }
 
 /// The fewest of these powers, the greatest first, that make a tally suffice.
-fn count_fewest_votes(powers: &[u32], tally: Tally, suffices: impl Fn(&Tally) -> bool) -> VotesNeeded {
+fn count_fewest_votes(
+    powers: &[u32],
+    tally: Tally,
+    suffices: impl Fn(&Tally) -> bool,
+) -> VotesNeeded {
     let with = |tally: &mut Tally, power: &u32| {
         tally.approve += u128::from(*power) * POWER_UNITS;
         tally.approvers += 1;
@@ -400,16 +431,24 @@ pub(crate) fn describe_subject(page: &Governance, operation: &Operation) -> Oper
     let Change::SetEntry(set) = &operation.change else {
         return OperationSubject::of(&operation.change, None);
     };
-    OperationSubject::of(&operation.change, Some(&find_records_at_version(page, &set.owner, set.parent)))
+    OperationSubject::of(
+        &operation.change,
+        Some(&find_records_at_version(page, &set.owner, set.parent)),
+    )
 }
 
 /// The records that an operation removes, adds and keeps. `None` for an operation on track 2.
-pub(super) fn build_record_diff(page: &Governance, id: Id, operation: &Operation) -> Option<ChangeDiff> {
+pub(super) fn build_record_diff(
+    page: &Governance,
+    id: Id,
+    operation: &Operation,
+) -> Option<ChangeDiff> {
     let Change::SetEntry(set) = &operation.change else { return None };
     let before = Some(find_records_at_version(page, &set.owner, set.parent));
     let after = RecordSets::admit(set.sets.clone(), &set.owner, page.page().name());
     let entry = EntryChange { owner: set.owner.clone(), before, after: after.unwrap_or_default() };
-    let grant = page.proposal(&id).and_then(Open::sets).and_then(|_| link_grant_context(page, &entry));
+    let grant =
+        page.proposal(&id).and_then(Open::sets).and_then(|_| link_grant_context(page, &entry));
     Some(ChangeDiff { id, entry, lists_unchanged: true, grant, site: None })
 }
 

@@ -131,7 +131,12 @@ fn find_overridden_operations(
 }
 
 /// The operations and batches that the voter approves in the ballots of a seal, each with its operations.
-fn read_approvals_in_seal(node: &Node, page: &Id, seal: &Id, voter: &PublicKey) -> BTreeMap<Id, Vec<Id>> {
+fn read_approvals_in_seal(
+    node: &Node,
+    page: &Id,
+    seal: &Id,
+    voter: &PublicKey,
+) -> BTreeMap<Id, Vec<Id>> {
     let mut approvals = BTreeMap::new();
     let stored = node.store.find_in(page, seal).ok().flatten();
     let Some(SealRecord { contents, .. }) = stored.as_ref().and_then(decode_seal_record) else {

@@ -9,7 +9,7 @@ use crate::{
     },
     governance::{
         Governance, State,
-        owners::{OwnerRegistry, direct, nearest_record, nearest_owner_key, owned_name_for_record},
+        owners::{OwnerRegistry, direct, nearest_owner_key, nearest_record, owned_name_for_record},
         petition::{
             Refusal,
             inbox::{Fate, Row},
@@ -34,12 +34,12 @@ pub(super) fn handle(node: &Node, request: OwnersRequest) -> Result<OwnersAnswer
             let page = node.select(&page.to_string())?;
             OwnersAnswer::Registry(Box::new(build_registry(node, &page, &names)))
         }
-        OwnersRequest::Undecided { page } => {
-            OwnersAnswer::Undecided(Box::new(list_undecided_requests(node, &node.select(&page.to_string())?)?))
-        }
-        OwnersRequest::Companions { page, operations } => {
-            OwnersAnswer::Companions(direct::find_owner_record_changes(&node.select(&page)?, &operations))
-        }
+        OwnersRequest::Undecided { page } => OwnersAnswer::Undecided(Box::new(
+            list_undecided_requests(node, &node.select(&page.to_string())?)?,
+        )),
+        OwnersRequest::Companions { page, operations } => OwnersAnswer::Companions(
+            direct::find_owner_record_changes(&node.select(&page)?, &operations),
+        ),
     })
 }
 
@@ -48,13 +48,17 @@ fn build_registry(node: &Node, page: &Governance, names: &[Owner]) -> OwnerRegis
     let mut registry = OwnerRegistry::load_for_names(page, names);
     for open in registry.open.iter_mut().filter(|open| open.is_alive) {
         let proposal = page.proposal(&open.id);
-        open.is_alive = !proposal.is_some_and(|proposal| objections::is_outdated_grant(node, proposal));
+        open.is_alive =
+            !proposal.is_some_and(|proposal| objections::is_outdated_grant(node, proposal));
     }
     registry
 }
 
 /// Requests of strangers cost a few lookups each. The page is walked only if an owner's request is undecided.
-fn list_undecided_requests(node: &Node, page: &Governance) -> Result<UndecidedOwnerPetitions, Failure> {
+fn list_undecided_requests(
+    node: &Node,
+    page: &Governance,
+) -> Result<UndecidedOwnerPetitions, Failure> {
     let now = node.now();
     let is_undecided = |row: &Row| match row.fate(now) {
         Fate::Waiting => true,
@@ -62,10 +66,12 @@ fn list_undecided_requests(node: &Node, page: &Governance) -> Result<UndecidedOw
         Fate::Refused(_) | Fate::Expired => false,
     };
     let objections = objections::list_open(node, page, Timestamp(now));
-    let objected: HashSet<Id> = objections.iter().map(|objection| objection.petition.id()).collect();
+    let objected: HashSet<Id> =
+        objections.iter().map(|objection| objection.petition.id()).collect();
     let is_refused = |row: &Row| row.refusal().is_some() || objected.contains(&row.petition.id());
-    let is_from_owner =
-        |row: &Row| nearest_owner_key(page, &row.petition.asking().owner) == Some(row.petition.author());
+    let is_from_owner = |row: &Row| {
+        nearest_owner_key(page, &row.petition.asking().owner) == Some(row.petition.author())
+    };
     let rows: Vec<Row> = inbox::list_requests(node, page, true, Timestamp(now))?
         .into_iter()
         .map(|request| request.parts)
@@ -84,7 +90,8 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
     let objections = objections::list_open(node, &page, now);
     let is_withdrawn = |row: &Row| {
         let withdraws = |refusal: &Refusal| refusal.withdraws(&row.petition);
-        row.refusal().is_some_and(withdraws) || objections.iter().any(|objection| withdraws(&objection.refusal))
+        row.refusal().is_some_and(withdraws)
+            || objections.iter().any(|objection| withdraws(&objection.refusal))
     };
     let is_handover = |row: &Row| {
         let asking = row.petition.asking();
@@ -105,8 +112,9 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
 
 /// These petitions, with what the rule needs to know of the page.
 fn prepare_rule_input(node: &Node, page: &Governance, rows: &[Row]) -> UndecidedOwnerPetitions {
-    let signed =
-        |row: &Row| Some((Rdata(row.petition.bytes().into()), requested::find_requested_edit(node, page, row)?));
+    let signed = |row: &Row| {
+        Some((Rdata(row.petition.bytes().into()), requested::find_requested_edit(node, page, row)?))
+    };
     let names: Vec<Owner> = rows.iter().map(|row| row.petition.asking().owner.clone()).collect();
 
     UndecidedOwnerPetitions {

@@ -23,7 +23,11 @@ pub(super) fn handle(api: Api<'_>, request: PeopleRequest) -> Result<PeopleAnswe
         }
         PeopleRequest::RosterParent { page, author, change, is_independent } => {
             let page = api.node.select(&page.to_string())?;
-            PeopleAnswer::RosterParent(page.choose_roster_parent(&key(author)?, &change, is_independent))
+            PeopleAnswer::RosterParent(page.choose_roster_parent(
+                &key(author)?,
+                &change,
+                is_independent,
+            ))
         }
         PeopleRequest::Changes { page, id } => PeopleAnswer::Changes(redo::list_changes_to_redo(
             api.node,

@@ -56,9 +56,11 @@ pub(super) fn build_record_diff(
     let owner = &petition.asking().owner;
     // An accepted petition may be ratified already. The diff shows the version that it changed.
     let before = match operation.and_then(|operation| page.proposal(&operation)) {
-        Some(proposal) => {
-            entry_version::find_records_at_version(page, owner, proposal.operation().change.parent())
-        }
+        Some(proposal) => entry_version::find_records_at_version(
+            page,
+            owner,
+            proposal.operation().change.parent(),
+        ),
         None => page.ratified(owner).0,
     };
     let entry = entry_change_for_display(page.page().name(), petition, edit, before);
@@ -109,7 +111,11 @@ impl StoredPetition {
     }
 }
 
-pub(super) fn find_stored_petition(node: &Node, page: &Governance, id: &Id) -> Result<Option<StoredPetition>, Failure> {
+pub(super) fn find_stored_petition(
+    node: &Node,
+    page: &Governance,
+    id: &Id,
+) -> Result<Option<StoredPetition>, Failure> {
     let page_id = page.page().id();
     let now = node.timestamp();
     let sent = outbox::find_row(node, &page_id, id)?;

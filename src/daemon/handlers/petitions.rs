@@ -20,8 +20,8 @@ use crate::{
         error::proposal::ProposalError,
         inbox::{Inbox, PageInbox},
         petition::{
-            HostResponse, PetitionOrigin, Petition as Reported, PetitionList, PetitionState, PetitionPurpose,
-            RequestDraft, RequestPart,
+            HostResponse, Petition as Reported, PetitionList, PetitionOrigin, PetitionPurpose,
+            PetitionState, RequestDraft, RequestPart,
         },
         proposal::ProposalState,
         request::Failure,
@@ -101,8 +101,9 @@ pub(crate) fn prepare_request_draft(
     let sent = outbox::list_rows(node, &draft.page, true, now)?;
     let known =
         sent.iter().map(|row| &row.petition).chain(received.iter().map(|row| &row.petition));
-    let dates =
-        known.filter(|petition| petition.author() == author).map(|petition| Timestamp(petition.asking().created));
+    let dates = known
+        .filter(|petition| petition.author() == author)
+        .map(|petition| Timestamp(petition.asking().created));
     Ok(RequestDraft { newest: dates.fold(draft.newest, Ord::max), ..draft })
 }
 
@@ -148,7 +149,11 @@ pub(crate) fn queue_in_outbox(
 }
 
 /// The petition whose id starts with `prefix`, on any page.
-pub(crate) fn find_by_prefix(node: &Node, prefix: &str, now: Timestamp) -> Result<ProposalAnswer, Failure> {
+pub(crate) fn find_by_prefix(
+    node: &Node,
+    prefix: &str,
+    now: Timestamp,
+) -> Result<ProposalAnswer, Failure> {
     let mut found = Vec::new();
     for page in node.pages() {
         let rows = inbox::find_by_prefix(node, &page.page().id(), prefix)?;
@@ -166,7 +171,8 @@ pub(crate) fn find_by_prefix(node: &Node, prefix: &str, now: Timestamp) -> Resul
         (1, Some(only)) => Ok(only),
         (_, None) => Err(ProposalError::NoPetition { prefix: prefix.to_owned() }.into()),
         (count, Some(last)) => {
-            let ids: Vec<String> = found.iter().chain([&last]).take(5).filter_map(petition_id).collect();
+            let ids: Vec<String> =
+                found.iter().chain([&last]).take(5).filter_map(petition_id).collect();
             Err(Failure::refused(format!(
                 "`{prefix}` matches {count} requests, including {}: give more digits",
                 ids.join(", ")
@@ -189,14 +195,18 @@ pub(crate) fn find_sent_by_prefix(
     prefix: &str,
     now: Timestamp,
 ) -> Result<Vec<ProposalAnswer>, Failure> {
-    let rows = exclude_inbox_petitions(node, outbox::find_and_poll_soon(node, &page.page().id(), prefix)?)?;
+    let rows = exclude_inbox_petitions(
+        node,
+        outbox::find_and_poll_soon(node, &page.page().id(), prefix)?,
+    )?;
     let page = TargetPage::Whole(Box::new(page.clone()));
     rows.iter().map(|row| report_outbox_petition(node, &page, &row.petition, now)).collect()
 }
 
 /// The sent petitions that are not in an inbox here as well.
 fn exclude_inbox_petitions(node: &Node, rows: Vec<Sent>) -> Result<Vec<Sent>, Failure> {
-    let rows = rows.into_iter().map(|row| Ok((inbox::contains_petition(node, &row.petition)?, row)));
+    let rows =
+        rows.into_iter().map(|row| Ok((inbox::contains_petition(node, &row.petition)?, row)));
     let rows = rows.filter(|row| !matches!(row, Ok((true, _))));
     rows.map(|row| row.map(|(_, row)| row)).collect()
 }
@@ -208,7 +218,8 @@ pub(crate) fn list_for_page(
     all: bool,
     now: Timestamp,
 ) -> Result<PetitionList, Failure> {
-    let mut petitions = annotate_requests(node, page, list_inbox_petitions(node, page, all, now)?, now)?;
+    let mut petitions =
+        annotate_requests(node, page, list_inbox_petitions(node, page, all, now)?, now)?;
     petitions.extend(list_sent(node, page, all, now)?);
     Ok(PetitionList { page: page.page().name().to_string(), petitions })
 }
@@ -220,7 +231,8 @@ pub(crate) fn list_sent(
     all: bool,
     now: Timestamp,
 ) -> Result<Vec<Reported>, Failure> {
-    let rows = exclude_inbox_petitions(node, outbox::list_rows(node, &page.page().id(), true, now)?)?;
+    let rows =
+        exclude_inbox_petitions(node, outbox::list_rows(node, &page.page().id(), true, now)?)?;
     let is_listed =
         |row: &Sent| all || !row.is_final(now) && !inbox::has_joined(page, &row.petition);
     let mut requests = request::group_petitions(rows, |row| &row.petition);
@@ -245,7 +257,9 @@ pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Fail
     }
     for copy in hosts::light_copies_with_outbox(node) {
         let requests =
-            request::group_petitions(outbox::list_rows(node, &copy.id(), true, now)?, |sent| &sent.petition);
+            request::group_petitions(outbox::list_rows(node, &copy.id(), true, now)?, |sent| {
+                &sent.petition
+            });
         own.extend(requests.iter().map(|request| light::report_sent_request(&copy, request, now)));
     }
     own.sort_by_key(|petition| (Reverse(petition.received), petition.id));
@@ -263,7 +277,10 @@ pub(crate) fn decline_petition(
 }
 
 /// Records the withdrawal of each part of a request, and reports the request.
-pub(crate) fn withdraw_request(node: &Node, withdrawals: &[Rdata]) -> Result<ProposalAnswer, Failure> {
+pub(crate) fn withdraw_request(
+    node: &Node,
+    withdrawals: &[Rdata],
+) -> Result<ProposalAnswer, Failure> {
     let now = node.timestamp();
     let mut last = None;
 
@@ -306,8 +323,9 @@ impl Api<'_> {
             let is_asked = absences::should_ask_to_vote(self, &page, &key);
             let mut waiting = if is_asked { agenda::list_items(&page) } else { Vec::new() };
             waiting.retain(|item| awaits_vote_of(node, item, &key));
-            let authors =
-                waiting.iter().map(|item| item.votable_operations().next().map(|proposal| proposal.statement().author()));
+            let authors = waiting.iter().map(|item| {
+                item.votable_operations().next().map(|proposal| proposal.statement().author())
+            });
             let listed = crate::util::turns::select_round_robin(authors, INBOX_OPERATIONS_MAX);
             let listed = listed.into_iter().map(|position| &waiting[position]);
             let (batches, proposals) = batch::report_agenda_items(node, &page, &seats, listed);
@@ -316,7 +334,8 @@ impl Api<'_> {
             unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
             let waits_for_host = is_sealed && page.presence(&key).is_none();
             unhosted.extend(waits_for_host.then(|| node.name_selector(page.page())));
-            let requests = if is_asked { list_inbox_petitions(node, &page, false, now)? } else { Vec::new() };
+            let requests =
+                if is_asked { list_inbox_petitions(node, &page, false, now)? } else { Vec::new() };
             let mut awaiting = PageInbox {
                 page: node.name_selector(page.page()),
                 page_id: page.page().id(),
@@ -339,7 +358,8 @@ impl Api<'_> {
 
 /// Whether the participant can vote on this item and has not. A withdrawn ballot can be replaced.
 pub(super) fn awaits_vote_of(node: &Node, item: &AgendaItem<'_>, key: &PublicKey) -> bool {
-    item.votable_operations().any(|proposal| proposal.vote_by(key).is_none() && !is_outdated_grant(node, proposal))
+    item.votable_operations()
+        .any(|proposal| proposal.vote_by(key).is_none() && !is_outdated_grant(node, proposal))
 }
 
 /// The petitions in the inbox of a page: undecided only, or `all`.
@@ -365,7 +385,12 @@ fn report_inbox_petition(
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
     let request = inbox::find_request(node, page, &petition.id(), now)?;
-    let report = report_inbox_request(node, page, &request.ok_or_else(|| petition_gone_error(petition))?, now)?;
+    let report = report_inbox_request(
+        node,
+        page,
+        &request.ok_or_else(|| petition_gone_error(petition))?,
+        now,
+    )?;
     Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
 }
 
@@ -376,7 +401,8 @@ fn report_outbox_petition(
     petition: &Petition,
     now: Timestamp,
 ) -> Result<ProposalAnswer, Failure> {
-    let request = outbox::find_request(node, petition)?.ok_or_else(|| petition_gone_error(petition))?;
+    let request =
+        outbox::find_request(node, petition)?.ok_or_else(|| petition_gone_error(petition))?;
     let report = match page {
         TargetPage::Whole(page) => report_sent_request(page, &request, now),
         TargetPage::Light(copy) => light::report_sent_request(copy, &request, now),
@@ -436,9 +462,10 @@ fn report_inbox_row(
     now: Timestamp,
 ) -> Result<Reported, Failure> {
     let (origin, sent) = match row.source {
-        Source::Local => {
-            (PetitionOrigin::Local, outbox::find_row(node, &row.petition.page(), &row.petition.id())?)
-        }
+        Source::Local => (
+            PetitionOrigin::Local,
+            outbox::find_row(node, &row.petition.page(), &row.petition.id())?,
+        ),
         Source::Address(address) => (PetitionOrigin::Peer(address), None),
     };
     let fate = outbox::effective_outcome(row, sent.as_ref(), now);
@@ -453,11 +480,12 @@ fn report_inbox_row(
     let received = Timestamp(row.received);
     let expires = Timestamp(row.expires());
     let responses = sent.iter().flat_map(host_responses).collect();
-    let progress = PetitionProgress { origin, state, received, operation, refusal, expires, responses };
+    let progress =
+        PetitionProgress { origin, state, received, operation, refusal, expires, responses };
     let edit = requested::find_requested_edit(node, page, row);
     let mut report = report_with_progress(page, &row.petition, edit.as_ref(), progress, now);
-    let is_undecided =
-        inbox::find_admitting_operation(page, &row.petition).is_none() && !inbox::has_joined(page, &row.petition);
+    let is_undecided = inbox::find_admitting_operation(page, &row.petition).is_none()
+        && !inbox::has_joined(page, &row.petition);
     // A rejected proposal ends as superseded or expired, which would offer the request again.
     if let Some(rejected) =
         is_undecided.then(|| decided::find_rejected_admission(node, page, &row.petition)).flatten()
@@ -468,7 +496,11 @@ fn report_inbox_row(
     Ok(report)
 }
 
-fn report_sent_request(page: &Governance, request: &PetitionGroup<Sent>, now: Timestamp) -> Reported {
+fn report_sent_request(
+    page: &Governance,
+    request: &PetitionGroup<Sent>,
+    now: Timestamp,
+) -> Reported {
     let part = |row: &Sent| {
         let mut fate = row.fate(now.0);
         // Two participants may have proposed it. The page shows that before a host reports the other operation.
@@ -481,14 +513,20 @@ fn report_sent_request(page: &Governance, request: &PetitionGroup<Sent>, now: Ti
         }
 
         let edit = PetitionText::parse(row.petition.asking()).edit;
-        let report =
-            report_with_progress(page, &row.petition, edit.as_ref(), sent_progress(row, &fate), now);
+        let report = report_with_progress(
+            page,
+            &row.petition,
+            edit.as_ref(),
+            sent_progress(row, &fate),
+            now,
+        );
         let proposal_state = match (report.proposal_state, state_claimed_by_hosts(row)) {
             (None, claimed) => claimed,
             // The operation that was sealed in its place may grant the request too. Its hosts know that.
             (Some(ProposalState::Superseded), Some(claimed))
                 if claimed == ProposalState::Sealed
-                    || !claimed.has_failed() && taken_up::is_already_in_effect(page, &row.petition) =>
+                    || !claimed.has_failed()
+                        && taken_up::is_already_in_effect(page, &row.petition) =>
             {
                 Some(claimed)
             }
@@ -523,7 +561,15 @@ fn sent_progress<'a>(row: &'a Sent, fate: &'a SentFate) -> PetitionProgress<'a> 
     let received = Timestamp(row.kept);
     let expires = Timestamp(row.expires());
     let responses = host_responses(row).collect();
-    PetitionProgress { origin: PetitionOrigin::Sent, state, received, operation, refusal, expires, responses }
+    PetitionProgress {
+        origin: PetitionOrigin::Sent,
+        state,
+        received,
+        operation,
+        refusal,
+        expires,
+        responses,
+    }
 }
 
 fn host_responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
@@ -571,7 +617,9 @@ pub(crate) fn report_with_progress(
     let operation = proposed.or(status.operation.filter(is_current));
     let joins_as = inbox::applicant_name(page, petition);
     let (purpose, lines, link, message) = match &joins_as {
-        Some(_) if petition.lost_key().is_some() => (PetitionPurpose::ReplaceKey, Vec::new(), None, ""),
+        Some(_) if petition.lost_key().is_some() => {
+            (PetitionPurpose::ReplaceKey, Vec::new(), None, "")
+        }
         Some(name) => (PetitionPurpose::Join(name.clone()), Vec::new(), None, ""),
         None => {
             let diff = petition_changes::build_record_diff(page, petition, edit, operation);

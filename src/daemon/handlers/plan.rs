@@ -16,7 +16,8 @@ use crate::{
     id::Id,
     key::PublicKey,
     node::{
-        Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_grant, select::find_answering_page,
+        Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_grant,
+        select::find_answering_page,
     },
     page::{
         change::RecordUpdate,
@@ -28,15 +29,22 @@ use crate::{
 pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, Failure> {
     let node = api.node;
     Ok(match request {
-        PlanRequest::Page(selector, key) => PlanAnswer::Place(locate_named_page(api, selector, key)?),
+        PlanRequest::Page(selector, key) => {
+            PlanAnswer::Place(locate_named_page(api, selector, key)?)
+        }
         PlanRequest::PageOf(name) => {
             api.fetch_linked_pages(&name.to_string())?;
             let (page, _) = find_page_and_owner(node, &name)?;
-            PlanAnswer::Place(describe_target_page(api, &page, node.name_selector(page.page()), None))
+            PlanAnswer::Place(describe_target_page(
+                api,
+                &page,
+                node.name_selector(page.page()),
+                None,
+            ))
         }
-        PlanRequest::OpenNames(page, author) => {
-            PlanAnswer::Names(entries::names_with_open_changes(&require_stored_page(node, &page)?, &author))
-        }
+        PlanRequest::OpenNames(page, author) => PlanAnswer::Names(
+            entries::names_with_open_changes(&require_stored_page(node, &page)?, &author),
+        ),
         PlanRequest::Entries(page, author, owners) => {
             let page = require_stored_page(node, &page)?;
             let stranded = agenda::stranded_operations(&page);
@@ -44,11 +52,15 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
             PlanAnswer::Entries(owners.iter().map(draft).collect())
         }
         PlanRequest::RestOfBatches { page, author, replaced } => {
-            PlanAnswer::Rest(entries::find_remaining_batch_parts(&require_stored_page(node, &page)?, &author, &replaced))
+            PlanAnswer::Rest(entries::find_remaining_batch_parts(
+                &require_stored_page(node, &page)?,
+                &author,
+                &replaced,
+            ))
         }
-        PlanRequest::RowsToReplace { page, author, replaced, moved } => {
-            PlanAnswer::Ids(require_stored_page(node, &page)?.replacement_ballot_rows(&author, &replaced, &moved))
-        }
+        PlanRequest::RowsToReplace { page, author, replaced, moved } => PlanAnswer::Ids(
+            require_stored_page(node, &page)?.replacement_ballot_rows(&author, &replaced, &moved),
+        ),
         PlanRequest::OutdatedGrants(page, author) => {
             PlanAnswer::Ids(outdated_grants(node, &require_stored_page(node, &page)?, &author))
         }
@@ -58,15 +70,19 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
         PlanRequest::AddedTypes { page, author, proposal } => {
             PlanAnswer::AddedTypes(entries::find_types_added_by(node, &page, &author, proposal))
         }
-        PlanRequest::NextSeal(page, author) => {
-            PlanAnswer::NextSeal(next_seal::assess_next_seal(api, &require_stored_page(node, &page)?, &author))
-        }
+        PlanRequest::NextSeal(page, author) => PlanAnswer::NextSeal(next_seal::assess_next_seal(
+            api,
+            &require_stored_page(node, &page)?,
+            &author,
+        )),
         PlanRequest::References(page, targets) => {
             let references = NameReferences::from_page(&require_stored_page(node, &page)?);
             let found = targets.iter().flat_map(|target| references.find_by_target(target));
             PlanAnswer::References(found.cloned().collect())
         }
-        PlanRequest::Write(page, changes) => PlanAnswer::Ids(write_with_name_key(node, &page, &changes)?),
+        PlanRequest::Write(page, changes) => {
+            PlanAnswer::Ids(write_with_name_key(node, &page, &changes)?)
+        }
     })
 }
 
@@ -75,7 +91,10 @@ fn require_stored_page(node: &Node, page: &Id) -> Result<Governance, Failure> {
 }
 
 /// The page that answers for a name, and the name's owner in it.
-pub(crate) fn find_page_and_owner(node: &Node, name: &Name) -> Result<(Governance, Owner), Failure> {
+pub(crate) fn find_page_and_owner(
+    node: &Node,
+    name: &Name,
+) -> Result<(Governance, Owner), Failure> {
     let Some((page, owner)) = find_answering_page(node, &node.view().load(), name) else {
         return Err(PlanError::NoPage { name: name.clone() }.into());
     };
@@ -89,7 +108,11 @@ pub(crate) fn find_page_and_owner(node: &Node, name: &Name) -> Result<(Governanc
     Ok((page, owner))
 }
 
-fn locate_named_page(api: Api<'_>, selector: String, key: Option<PublicKey>) -> Result<PageToChange, Failure> {
+fn locate_named_page(
+    api: Api<'_>,
+    selector: String,
+    key: Option<PublicKey>,
+) -> Result<PageToChange, Failure> {
     let failure = match api.select_or_fetch_page(&selector) {
         Ok(page) => return Ok(describe_target_page(api, &page, selector, key)),
         Err(failure) => failure,
@@ -107,7 +130,12 @@ fn locate_named_page(api: Api<'_>, selector: String, key: Option<PublicKey>) -> 
     })
 }
 
-fn describe_target_page(api: Api<'_>, page: &Governance, selector: String, key: Option<PublicKey>) -> PageToChange {
+fn describe_target_page(
+    api: Api<'_>,
+    page: &Governance,
+    selector: String,
+    key: Option<PublicKey>,
+) -> PageToChange {
     let id = page.page().id();
     let roster = page.page().roster();
     let name_key = api.node.name_key(&id).filter(|_| roster.len() == 1);
@@ -143,7 +171,11 @@ fn outdated_grants(node: &Node, page: &Governance, author: &PublicKey) -> Vec<Id
 /// Changes entries with the name key, and returns their operations.
 ///
 /// Only the changed types are written, so that a dynamic update of another type is not lost.
-fn write_with_name_key(node: &Node, page: &Id, changes: &[(Owner, EntryDelta)]) -> Result<Vec<Id>, Failure> {
+fn write_with_name_key(
+    node: &Node,
+    page: &Id,
+    changes: &[(Owner, EntryDelta)],
+) -> Result<Vec<Id>, Failure> {
     let origin = require_stored_page(node, page)?.page().name().clone();
 
     let mut updates = Vec::new();

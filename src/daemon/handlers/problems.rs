@@ -64,7 +64,8 @@ const PROBLEM_FINDERS: &[fn(&NodeSurvey<'_>) -> Vec<Problem>] = &[
 
 /// All problems, sorted by area.
 pub(super) fn collect_all(survey: &NodeSurvey<'_>) -> Vec<Problem> {
-    let mut problems: Vec<Problem> = PROBLEM_FINDERS.iter().flat_map(|source| source(survey)).collect();
+    let mut problems: Vec<Problem> =
+        PROBLEM_FINDERS.iter().flat_map(|source| source(survey)).collect();
     stops::add_stalled_page_problems(survey, &mut problems);
     problems.sort_by_key(Problem::area);
     problems
@@ -74,7 +75,13 @@ pub(super) fn collect_all(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 /// follow their remedies.
 pub(crate) fn collect_sealing_problems(node: &Node) -> Vec<Problem> {
     let survey = NodeSurvey::collect(Api::offline(node));
-    let sources = [find_seal_delays, find_pages_behind, after_restore::old_node_problems, clock::find_problems, find_storage_problems];
+    let sources = [
+        find_seal_delays,
+        find_pages_behind,
+        after_restore::old_node_problems,
+        clock::find_problems,
+        find_storage_problems,
+    ];
 
     let mut problems: Vec<Problem> = sources.iter().flat_map(|source| source(&survey)).collect();
     stops::add_stalled_page_problems(&survey, &mut problems);
@@ -163,11 +170,14 @@ fn find_seal_delays(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     // `behind` reports that problem.
     let held_back =
         held_back.filter(|problem| !matches!(problem.kind, ProblemKind::PageBehind { .. }));
-    let chosen =
-        own.iter().filter_map(|page| forks::missing_chosen_seal_problem(page, &node.decisions(&page.page().id())));
+    let chosen = own.iter().filter_map(|page| {
+        forks::missing_chosen_seal_problem(page, &node.decisions(&page.page().id()))
+    });
     let pending = own.iter().filter(|page| waits_for_a_seal(page));
     let pending = pending.filter_map(|page| {
-        Some(SeatAvailability::new(page, attendance)).filter(SeatAvailability::can_reach_quorum)?.seal_progress(page)
+        Some(SeatAvailability::new(page, attendance))
+            .filter(SeatAvailability::can_reach_quorum)?
+            .seal_progress(page)
     });
     let blocked = blocked.map(ProblemKind::SealBlocked);
     let pending = pending.map(ProblemKind::SealPending);
@@ -194,12 +204,16 @@ fn find_waiting_items(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         let selector = || node.name_selector(page.page());
         if let count @ 1.. = proposals_awaiting_votes(page).len() {
             let kind = ProblemKind::VotesAwaited { selector: selector(), count };
-            problems.push(Problem::new(kind).with_remedy(Remedy::ShowProposals { selector: selector() }));
+            problems.push(
+                Problem::new(kind).with_remedy(Remedy::ShowProposals { selector: selector() }),
+            );
         }
         // An unreadable inbox is reported when it is opened.
         if let Ok(count @ 1..) = inbox::waiting(node, page, node.now()) {
             let kind = ProblemKind::RequestsWaiting { selector: selector(), count };
-            problems.push(Problem::new(kind).with_remedy(Remedy::ShowRequests { selector: selector() }));
+            problems.push(
+                Problem::new(kind).with_remedy(Remedy::ShowRequests { selector: selector() }),
+            );
         }
     }
     problems

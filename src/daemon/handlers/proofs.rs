@@ -8,13 +8,16 @@ use crate::{
         error::claim::ClaimError,
         problem::{InternalProblem, Problem},
         request::{Failure, PageSelector},
-        trust::{KnownSealComparison, HistoryGapCause, TrustAnswer, TrustFault, TrustProblem, TrustRequest},
+        trust::{
+            HistoryGapCause, KnownSealComparison, TrustAnswer, TrustFault, TrustProblem,
+            TrustRequest,
+        },
     },
     clock,
     dns::Lacking,
     governance::{
         Governance,
-        known_seal::{KnownSealAgreement, KnownSeal},
+        known_seal::{KnownSeal, KnownSealAgreement},
     },
     id::Id,
     limits::{ASK_PATIENCE, JOIN_PATIENCE},
@@ -40,9 +43,10 @@ pub(super) fn handle(
 ) -> Result<TrustAnswer, Failure> {
     let node = api.node;
     Ok(match request {
-        TrustRequest::KnownSeal(page) => {
-            TrustAnswer::KnownSeal(known_seals::advertised_seal(node, &node.select(&page)?.page().id()))
-        }
+        TrustRequest::KnownSeal(page) => TrustAnswer::KnownSeal(known_seals::advertised_seal(
+            node,
+            &node.select(&page)?.page().id(),
+        )),
         TrustRequest::Offer(page, known) => {
             TrustAnswer::Offered(offer_known_seal(api, &page, known, progress)?)
         }
@@ -53,9 +57,9 @@ pub(super) fn handle(
         TrustRequest::Holes(page) => {
             TrustAnswer::Holes(LogHoles::read(node, &node.select(&page)?.page().id())?.list)
         }
-        TrustRequest::NewerLink(page) => {
-            TrustAnswer::NewerLink(link_seals::build_link_with_newer_seal(node, &node.select(&page)?))
-        }
+        TrustRequest::NewerLink(page) => TrustAnswer::NewerLink(
+            link_seals::build_link_with_newer_seal(node, &node.select(&page)?),
+        ),
         TrustRequest::DueLinks => TrustAnswer::DueLinks(link_requests::list_due_links(node)?),
         TrustRequest::NoteAsked(page, known) => {
             link_requests::record_requested_seal(node, &page, known)?;
@@ -88,16 +92,24 @@ fn offer_known_seal(
     let agreement = compare_with_known_seal(api, page, known, progress);
     match agreement {
         KnownSealAgreement::Agrees => known_seals::store_confirmed_seal(node, &page, known)?,
-        KnownSealAgreement::Behind | KnownSealAgreement::Unproved => known_seals::set_offered_seal(node, &page, known)?,
+        KnownSealAgreement::Behind | KnownSealAgreement::Unproved => {
+            known_seals::set_offered_seal(node, &page, known)?
+        }
         KnownSealAgreement::Contradicts => {}
     }
     Ok(Some(KnownSealComparison { page, name, agreement, is_in_use: node.is_page_in_use(&page) }))
 }
 
 /// Waits some seconds for a peer with the proof, and for a copy that is catching up.
-fn compare_with_known_seal(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> KnownSealAgreement {
+fn compare_with_known_seal(
+    api: Api<'_>,
+    page: Id,
+    known: KnownSeal,
+    progress: Progress,
+) -> KnownSealAgreement {
     let Some(peers) = api.peers() else {
-        return known_seals::compare_with_stored_copy(api.node, &page, known).unwrap_or(KnownSealAgreement::Unproved);
+        return known_seals::compare_with_stored_copy(api.node, &page, known)
+            .unwrap_or(KnownSealAgreement::Unproved);
     };
 
     let deadline = clock::monotonic_now() + JOIN_PATIENCE;
@@ -114,7 +126,12 @@ fn compare_with_known_seal(api: Api<'_>, page: Id, known: KnownSeal, progress: P
     }
 }
 
-fn switch_to_known_history(api: Api<'_>, page: Id, known: KnownSeal, progress: Progress) -> Result<(), Failure> {
+fn switch_to_known_history(
+    api: Api<'_>,
+    page: Id,
+    known: KnownSeal,
+    progress: Progress,
+) -> Result<(), Failure> {
     let node = api.node;
     let Some(name) = stored_name(node, &page) else {
         return known_seals::set_required_seal(node, &page, Some(known));
@@ -181,7 +198,10 @@ pub(super) fn check_history(api: Api<'_>, page: &Governance, is_full: bool) -> R
     }
     if holes.iter().any(|hole| hole.follows_replay) {
         let noted = node.lock_state().pages.get(&id).and_then(|held| Some(held.holes.as_ref()?.1));
-        return fails(TrustFault::Holes { holes, cause: noted.unwrap_or(HistoryGapCause::NoSource) });
+        return fails(TrustFault::Holes {
+            holes,
+            cause: noted.unwrap_or(HistoryGapCause::NoSource),
+        });
     }
     Ok(())
 }
@@ -228,7 +248,8 @@ fn find_history_fault(node: &Node, page: &Id) -> Option<TrustFault> {
     }
 
     let (holes, cause) = node.lock_state().pages.get(page)?.holes.clone()?;
-    (!holes.is_empty() && node.backfills_skipped_seals(page)).then_some(TrustFault::Holes { holes, cause })
+    (!holes.is_empty() && node.backfills_skipped_seals(page))
+        .then_some(TrustFault::Holes { holes, cause })
 }
 
 /// What keeps a stored copy from agreeing with the known seals of the user and of its link.

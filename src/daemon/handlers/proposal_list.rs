@@ -4,7 +4,9 @@ use std::collections::HashSet;
 
 use super::{
     Api, batch,
-    operations::{add_seal_delay, report_ended_operation, report_open_or_ended, report_open_operation},
+    operations::{
+        add_seal_delay, report_ended_operation, report_open_operation, report_open_or_ended,
+    },
     quorum::{NodeAttendance, SeatAvailability},
 };
 use crate::{
@@ -34,7 +36,12 @@ const REPORTED_OF_BATCH_MAX: usize = 20;
 ///
 /// Batches appear as one entry each. A response has at most [`REPORTED_MAX`] operations, starting
 /// after the first `after`. Batches come with the first answer.
-pub(crate) fn list_proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
+pub(crate) fn list_proposals(
+    api: Api<'_>,
+    page: &Governance,
+    all: bool,
+    after: usize,
+) -> ProposalList {
     let attendance = NodeAttendance::collect(api);
     let seats = SeatAvailability::new(page, &attendance);
 
@@ -43,7 +50,9 @@ pub(crate) fn list_proposals(api: Api<'_>, page: &Governance, all: bool, after: 
     let mut alone: Vec<&Open> = Vec::new();
     if all {
         (batches, batched) = batch::report_all_batches(api.node, page, &seats);
-        alone.extend(page.proposals().filter(|proposal| !batched.contains(&proposal.statement().id())));
+        alone.extend(
+            page.proposals().filter(|proposal| !batched.contains(&proposal.statement().id())),
+        );
     } else {
         for item in agenda::list_items(page) {
             let Some(batch) = item.statement.as_batch() else {
@@ -68,8 +77,12 @@ pub(crate) fn list_proposals(api: Api<'_>, page: &Governance, all: bool, after: 
     open.extend(lost);
     let closed = page.closed().filter(|(id, _)| all && !batched.contains(*id));
     let ended_ids: Vec<&Id> = closed.map(|(id, _)| id).collect();
-    let mut operations: Vec<Proposal> =
-        open.iter().skip(after).take(REPORTED_MAX).map(|p| report_open_operation(page, &seats, p)).collect();
+    let mut operations: Vec<Proposal> = open
+        .iter()
+        .skip(after)
+        .take(REPORTED_MAX)
+        .map(|p| report_open_operation(page, &seats, p))
+        .collect();
     let remaining = REPORTED_MAX - operations.len();
     let ended_ones = ended_ids.iter().skip(after.saturating_sub(open.len())).take(remaining);
     operations.extend(ended_ones.filter_map(|id| report_ended_operation(api.node, page, id)));
@@ -82,7 +95,9 @@ pub(crate) fn list_proposals(api: Api<'_>, page: &Governance, all: bool, after: 
 /// The first names whose changes in a batch wait for votes.
 fn names_awaiting_votes(item: &AgendaItem<'_>) -> Vec<Owner> {
     let mut names = Vec::new();
-    for operation in item.votable_operations().filter(|proposal| proposal.sets().is_some()).take(REPORTED_MAX) {
+    for operation in
+        item.votable_operations().filter(|proposal| proposal.sets().is_some()).take(REPORTED_MAX)
+    {
         // The record of an owner only accompanies the change of her name (G15).
         if let Register::Entry(owner) = operation.register()
             && owned_name_for_record(&owner).is_none()
@@ -97,7 +112,11 @@ fn names_awaiting_votes(item: &AgendaItem<'_>) -> Vec<Owner> {
 ///
 /// # Errors
 /// [`Failure`] when none or several match.
-pub(crate) fn find_proposal_by_prefix(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
+pub(crate) fn find_proposal_by_prefix(
+    api: Api<'_>,
+    page: &Governance,
+    prefix: &str,
+) -> Result<ProposalList, Failure> {
     report_by_prefix(api, page, prefix, REPORTED_OF_BATCH_MAX)
 }
 
@@ -105,7 +124,11 @@ pub(crate) fn find_proposal_by_prefix(api: Api<'_>, page: &Governance, prefix: &
 ///
 /// # Errors
 /// [`Failure`] when no batch or several match.
-pub(crate) fn find_full_batch_by_prefix(api: Api<'_>, page: &Governance, prefix: &str) -> Result<ProposalList, Failure> {
+pub(crate) fn find_full_batch_by_prefix(
+    api: Api<'_>,
+    page: &Governance,
+    prefix: &str,
+) -> Result<ProposalList, Failure> {
     match report_by_prefix(api, page, prefix, REPORTED_MAX)? {
         list if list.batches.is_empty() => Err(ProposalError::NoBatch {
             page: page.page().name().clone(),
@@ -147,8 +170,9 @@ fn report_by_prefix(
     let seats = SeatAvailability::new(page, &attendance);
     let members =
         statement.as_ref().and_then(|said| Some((said, &said.as_batch()?.operations[..])));
-    let batches =
-        Vec::from_iter(members.map(|(said, ids)| batch::report_batch(node, page, &seats, said, ids)));
+    let batches = Vec::from_iter(
+        members.map(|(said, ids)| batch::report_batch(node, page, &seats, said, ids)),
+    );
     let ids = members.map_or(std::slice::from_ref(&id), |(_, ids)| ids);
     let mut proposals: Vec<Proposal> = ids
         .iter()

@@ -47,9 +47,9 @@ pub(super) fn handle(api: Api<'_>, request: ProposalRequest) -> Result<ProposalA
             super::link_checks::check_requested_links(api, &page, &mut list.petitions);
             ProposalAnswer::Petitions(list)
         }
-        ProposalRequest::DraftRequest { page, author, owners } => {
-            ProposalAnswer::RequestDraft(petitions::prepare_request_draft(api, &page, author, &owners)?)
-        }
+        ProposalRequest::DraftRequest { page, author, owners } => ProposalAnswer::RequestDraft(
+            petitions::prepare_request_draft(api, &page, author, &owners)?,
+        ),
         ProposalRequest::FetchForRequest { name, page } => {
             ProposalAnswer::Fetched(petitions::light::fetch_page_for_request(api, name, page)?)
         }
@@ -64,7 +64,8 @@ pub(super) fn add_change_details(
     mut list: ProposalList,
 ) -> Result<ProposalList, Failure> {
     let (ended, open): (Vec<&mut Proposal>, Vec<&mut Proposal>) =
-        all_proposals_mut(&mut list.batches, &mut list.proposals).partition(|proposal| proposal.end_height().is_some());
+        all_proposals_mut(&mut list.batches, &mut list.proposals)
+            .partition(|proposal| proposal.end_height().is_some());
     let ids: Vec<Id> = ended.iter().map(|proposal| proposal.id).collect();
     for (one, changed) in ended.into_iter().zip(api.node.find_entry_changes(page.page(), &ids)?) {
         if let Some(changed) = changed {
@@ -72,7 +73,10 @@ pub(super) fn add_change_details(
                 (OperationSubject::of_entry(&changed), diff::diff_records(&changed, false, true));
         }
     }
-    Features::add_proposal_details(api, open.into_iter().map(|proposal| (page, proposal)).collect());
+    Features::add_proposal_details(
+        api,
+        open.into_iter().map(|proposal| (page, proposal)).collect(),
+    );
     Ok(list)
 }
 
@@ -81,8 +85,10 @@ fn add_site_files(api: Api<'_>, mut inbox: Inbox) -> Inbox {
     let mut proposals = Vec::new();
     for (waiting, page) in inbox.pages.iter_mut().zip(&pages) {
         let Some(page) = page else { continue };
-        proposals
-            .extend(all_proposals_mut(&mut waiting.batches, &mut waiting.proposals).map(|proposal| (page, proposal)));
+        proposals.extend(
+            all_proposals_mut(&mut waiting.batches, &mut waiting.proposals)
+                .map(|proposal| (page, proposal)),
+        );
     }
     Features::add_proposal_details(api, proposals);
     inbox

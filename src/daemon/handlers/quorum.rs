@@ -7,7 +7,7 @@ use imbl::OrdSet;
 use super::{Api, seal_progress::SealStatus};
 use crate::{
     api::{
-        quorum::{QuorumObstacle, ParticipantSample, QuorumWarning, SealProgress, QuorumShortfall},
+        quorum::{ParticipantSample, QuorumObstacle, QuorumShortfall, QuorumWarning, SealProgress},
         shares::PowerShares,
     },
     governance::{
@@ -103,7 +103,10 @@ impl NodeAttendance<'_> {
             let signed = liveness.last_signed(node)?;
             // Otherwise the node signed while it was connected, and has left since.
             let is_indirect = met.is_none_or(|met| signed >= met + RECENTLY_SEEN_WINDOW);
-            Some(self.now.since(signed) < RECENTLY_SEEN_WINDOW || is_indirect && liveness.is_signing_on_time(node))
+            Some(
+                self.now.since(signed) < RECENTLY_SEEN_WINDOW
+                    || is_indirect && liveness.is_signing_on_time(node),
+            )
         });
         Some(indirect == Some(true))
     }
@@ -131,7 +134,11 @@ impl NodeAttendance<'_> {
     }
 
     /// When a person was last heard, over all her machines and statements. A machine that has borrowed her seat is not hers.
-    pub(super) fn member_last_seen(&self, page: &Governance, person: &PublicKey) -> Option<Timestamp> {
+    pub(super) fn member_last_seen(
+        &self,
+        page: &Governance,
+        person: &PublicKey,
+    ) -> Option<Timestamp> {
         let row = page.seat_table().row(person)?;
 
         let mut heard = row.signed_at.max(page.last_voted(person));
@@ -152,7 +159,8 @@ impl NodeAttendance<'_> {
     pub(super) fn gone_threshold(&self, page: &Governance) -> Option<Duration> {
         let roster = page.page().roster();
         let own = self.sum_power_where(page, roster, |node| self.is_own(node));
-        let present = self.sum_power_where(page, roster, |node| self.is_there(page, node) == Some(true));
+        let present =
+            self.sum_power_where(page, roster, |node| self.is_there(page, node) == Some(true));
         if present > own && present > roster.total() / 2 {
             return Some(ABSENCE_LONG_AFTER);
         }
@@ -179,7 +187,8 @@ impl NodeAttendance<'_> {
     ) -> Option<T> {
         let id = page.page().id();
         let mut pages = self.heard.borrow_mut();
-        let listened = || self.node.filter(|node| node.has_listened_long_enough(&id))?.last_seen_times(&id);
+        let listened =
+            || self.node.filter(|node| node.has_listened_long_enough(&id))?.last_seen_times(&id);
         read(pages.entry(id).or_insert_with(listened).as_ref()?)
     }
 
@@ -187,8 +196,9 @@ impl NodeAttendance<'_> {
     pub fn lost_for(&self, page: &Governance, node: &PublicKey) -> Option<Duration> {
         let named_at = || page.seat_table().named_at.get(node).copied().unwrap_or_default();
         let since = |heard: &LastSeenTable| heard.listening_since().max(named_at());
-        let heard =
-            self.with_last_seen(page, |heard| Some(heard.last_seen(node).unwrap_or_else(|| since(heard))))?;
+        let heard = self.with_last_seen(page, |heard| {
+            Some(heard.last_seen(node).unwrap_or_else(|| since(heard)))
+        })?;
 
         let silence = self.now.since(heard.max(self.last_met(page, node).unwrap_or_default()));
         (*node != self.own && silence >= NODE_LOST_AFTER).then_some(silence)
@@ -254,7 +264,12 @@ impl NodeAttendance<'_> {
     }
 
     /// The participants of this roster whose nodes cannot sign.
-    fn list_unable_signers(&self, page: &Governance, roster: &Roster, quorum: u64) -> QuorumObstacle {
+    fn list_unable_signers(
+        &self,
+        page: &Governance,
+        roster: &Roster,
+        quorum: u64,
+    ) -> QuorumObstacle {
         let [mut moved, mut lost, mut stranded, mut unnamed] = <[ParticipantSample; 4]>::default();
         let mut newcomers = 0;
         let mut can_remove_lost = false;
@@ -326,7 +341,10 @@ pub(crate) struct SeatAvailability<'a> {
 
 impl SeatAvailability<'_> {
     /// Adds up the seats of a page.
-    pub(crate) fn new<'a>(page: &Governance, attendance: &'a NodeAttendance<'a>) -> SeatAvailability<'a> {
+    pub(crate) fn new<'a>(
+        page: &Governance,
+        attendance: &'a NodeAttendance<'a>,
+    ) -> SeatAvailability<'a> {
         let roster = page.page().roster();
         let total = roster.total();
         let quorum = quorum(page.page().parameters().track2_bp, total);
@@ -351,7 +369,16 @@ impl SeatAvailability<'_> {
             has_quorum_online = attendance.sum_power_where(page, roster, is_online) >= quorum;
         }
         let shortfall = (able < quorum).then(|| attendance.quorum_shortfall(page, roster, quorum));
-        SeatAvailability { attendance, own, held, quorum, shortfall, able, online, has_quorum_online }
+        SeatAvailability {
+            attendance,
+            own,
+            held,
+            quorum,
+            shortfall,
+            able,
+            online,
+            has_quorum_online,
+        }
     }
 
     /// Whether changes become final, if need be by passing the seal from node to node.
@@ -387,7 +414,9 @@ impl SeatAvailability<'_> {
         quorum: u64,
     ) -> Option<QuorumWarning> {
         let now = page.page().roster();
-        if needs_every_signature(page, now, self.quorum) || !needs_every_signature(page, roster, quorum) {
+        if needs_every_signature(page, now, self.quorum)
+            || !needs_every_signature(page, roster, quorum)
+        {
             return None;
         }
         Some(QuorumWarning::AllNeeded {
@@ -414,7 +443,9 @@ impl SeatAvailability<'_> {
         if !is_worse && !adds {
             return None;
         }
-        Some(QuorumWarning::Obstacle(Box::new(self.attendance.list_unable_signers(page, &roster, quorum))))
+        Some(QuorumWarning::Obstacle(Box::new(
+            self.attendance.list_unable_signers(page, &roster, quorum),
+        )))
     }
 }
 
@@ -429,7 +460,11 @@ fn needs_every_signature(page: &Governance, roster: &Roster, quorum: u64) -> boo
 /// A node that may have voted for a participant on the next seal, although the newest seal does not name it (S2).
 ///
 /// Another node that votes there too can fork the page.
-pub(crate) fn find_unsealed_signing_node(node: &Node, page: &Governance, participant: &PublicKey) -> Option<PublicKey> {
+pub(crate) fn find_unsealed_signing_node(
+    node: &Node,
+    page: &Governance,
+    participant: &PublicKey,
+) -> Option<PublicKey> {
     let sealed = page.sealed_presence(participant);
     let named = |statement: &Statement| statement.as_presence().and_then(Presence::node);
     if let Some(speaker) = page.speaker(participant) {
@@ -580,11 +615,17 @@ pub(super) mod tests {
         let page = page(5, &[]);
         let new_pages = OrdSet::unit(page.page().id());
         let found = |met| {
-            SeatAvailability::new(&page, &NodeAttendance { new_pages: new_pages.clone(), ..attendance(&page, met) })
-                .held
+            SeatAvailability::new(
+                &page,
+                &NodeAttendance { new_pages: new_pages.clone(), ..attendance(&page, met) },
+            )
+            .held
         };
         assert_eq!(found(Some(&[(1, 0), (2, 86_400)])), 5);
-        assert_eq!(SeatAvailability::new(&page, &attendance(&page, Some(&[(1, 0), (2, 86_400)]))).held, 2);
+        assert_eq!(
+            SeatAvailability::new(&page, &attendance(&page, Some(&[(1, 0), (2, 86_400)]))).held,
+            2
+        );
     }
 
     #[test]
@@ -601,9 +642,11 @@ pub(super) mod tests {
         page.admit(&Statement::sign(&page.page().id(), presence, &key(0)).unwrap()).unwrap();
         let attendance = NodeAttendance { own: here, ..attendance(&page, Some(&[])) };
         let obstacle = SeatAvailability::new(&page, &attendance).list_unable_signers(&page);
-        let said =
-            crate::text::quorum::describe_obstacle(&obstacle, &crate::text::people::DisplayNames::unnamed())
-                .to_string();
+        let said = crate::text::quorum::describe_obstacle(
+            &obstacle,
+            &crate::text::people::DisplayNames::unnamed(),
+        )
+        .to_string();
         assert!(
             said.contains("--old-node-lost` here") && !said.contains("another machine"),
             "{said}"
@@ -619,8 +662,11 @@ pub(super) mod tests {
             let attendance = attendance(page, Some(met));
             let said = SeatAvailability::new(page, &attendance).quorum_warning(page, &change);
             let said = said.map(|warning| {
-                crate::text::quorum::describe_quorum_warning(&warning, &crate::text::people::DisplayNames::unnamed())
-                    .to_string()
+                crate::text::quorum::describe_quorum_warning(
+                    &warning,
+                    &crate::text::people::DisplayNames::unnamed(),
+                )
+                .to_string()
             });
             assert_eq!(said.is_some(), expect.is_some(), "{said:?}");
             assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())));

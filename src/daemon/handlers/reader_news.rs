@@ -1,8 +1,8 @@
 //! Tells readers of the successors of their trusted pages, and members of a parent that has not followed (G17).
 
 use super::{
-    Api, light_successors, link_checks::proposed_link, petitions, successor_summary::summarize_full_page,
-    survey::NodeSurvey,
+    Api, light_successors, link_checks::proposed_link, petitions,
+    successor_summary::summarize_full_page, survey::NodeSurvey,
 };
 use crate::{
     api::{
@@ -29,17 +29,23 @@ pub(super) fn list_successor_news(api: Api<'_>, keys: &[PublicKey]) -> Vec<Succe
             continue;
         }
 
-        let is_declined = |endorsed: &EndorsedPage| node.is_successor_declined(page, &endorsed.page, endorsed.power);
+        let is_declined = |endorsed: &EndorsedPage| {
+            node.is_successor_declined(page, &endorsed.page, endorsed.power)
+        };
         let hearing = node.member_activity(&old);
-        let is_news =
-            |successor: &EndorsedPage| hearing.classify_support(successor.page, successor.power) != SuccessorSupport::Few && !is_declined(successor);
+        let is_news = |successor: &EndorsedPage| {
+            hearing.classify_support(successor.page, successor.power) != SuccessorSupport::Few
+                && !is_declined(successor)
+        };
         if old.endorsed_successors().iter().any(is_news) {
             all.push(summarize_full_page(node, &old));
         }
     }
 
     all.extend(
-        node.anchored_light_copies().iter().filter_map(|id| light_successors::build_reader_news(node, id)),
+        node.anchored_light_copies()
+            .iter()
+            .filter_map(|id| light_successors::build_reader_news(node, id)),
     );
     all
 }
@@ -59,10 +65,11 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         let remedy = InternalRemedy::ShowSuccessors { selector: news.selector.clone() };
         Problem::from(InternalProblem::ReaderNews(Box::new(news))).with_remedy(remedy)
     });
-    let links = replaced.iter().filter_map(|old| find_outdated_parent_link(node, old)).map(|link| {
-        let remedy = InternalRemedy::AskForLink { page: link.name.clone() };
-        Problem::from(InternalProblem::OutdatedLink(link)).with_remedy(remedy)
-    });
+    let links =
+        replaced.iter().filter_map(|old| find_outdated_parent_link(node, old)).map(|link| {
+            let remedy = InternalRemedy::AskForLink { page: link.name.clone() };
+            Problem::from(InternalProblem::OutdatedLink(link)).with_remedy(remedy)
+        });
     news.chain(links).collect()
 }
 
@@ -75,7 +82,9 @@ fn find_outdated_parent_link(node: &Node, old: &Governance) -> Option<OutdatedLi
         return None;
     }
 
-    let ParentPage::Stored { page: parent, linked } = node.trusted_or_reported_parent(page) else { return None };
+    let ParentPage::Stored { page: parent, linked } = node.trusted_or_reported_parent(page) else {
+        return None;
+    };
     if linked != Some(page.id()) {
         return None;
     }
@@ -86,7 +95,9 @@ fn find_outdated_parent_link(node: &Node, old: &Governance) -> Option<OutdatedLi
     });
     let is_requested = || {
         let own = petitions::list_own(node, node.timestamp()).map(|list| list.petitions);
-        own.unwrap_or_default().iter().any(|petition| petition.link == Some(successor) && petition.is_undecided())
+        own.unwrap_or_default()
+            .iter()
+            .any(|petition| petition.link == Some(successor) && petition.is_undecided())
     };
     Some(OutdatedLink { name: page.name().clone(), is_asked: is_proposed || is_requested() })
 }

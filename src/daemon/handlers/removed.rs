@@ -21,7 +21,12 @@ use crate::{
 };
 
 /// The newest operation that removed this key from a page in the last days. `now` is in seconds since 1970.
-pub(crate) fn find_recent_removal(node: &Node, page: &Governance, key: &PublicKey, now: u64) -> Option<Removed> {
+pub(crate) fn find_recent_removal(
+    node: &Node,
+    page: &Governance,
+    key: &PublicKey,
+    now: u64,
+) -> Option<Removed> {
     if page.page().roster().power(key).is_some() {
         return None;
     }

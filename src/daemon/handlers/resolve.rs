@@ -3,7 +3,8 @@
 use super::{Api, attestations, light};
 use crate::{
     api::lookup::{
-        AnswerRecord, AnswerStatus, ForwardTrace, LookupResult, AnswerNote, AnswerOrigin, LinkProofResult, ResponseCode, LookupPathPage,
+        AnswerNote, AnswerOrigin, AnswerRecord, AnswerStatus, ForwardTrace, LinkProofResult,
+        LookupPathPage, LookupResult, ResponseCode,
     },
     dns::{
         Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
@@ -24,7 +25,12 @@ use crate::{
 };
 
 /// Resolves a name as the DNS server does. With `offline`, only with the pages stored here.
-pub(crate) fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> LookupResult {
+pub(crate) fn resolve_name(
+    api: Api<'_>,
+    name: &Name,
+    rtype: RecordType,
+    offline: bool,
+) -> LookupResult {
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
     if !offline {
         fetch_missing_pages(api, &path, rtype);
@@ -50,7 +56,11 @@ pub(crate) fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline
         text => AnswerNote::Extended(text.to_owned()),
     };
     let mut notes: Vec<AnswerNote> = answer.errors.iter().map(note).collect();
-    notes.extend(is_left.then_some(if offline { AnswerNote::Offline } else { AnswerNote::NoDaemon }));
+    notes.extend(is_left.then_some(if offline {
+        AnswerNote::Offline
+    } else {
+        AnswerNote::NoDaemon
+    }));
     let forwarded = report_forwarding(&answer);
     let pages = list_lookup_steps(api, &view, name);
     let doubt = pages.last().and_then(|page| light_copy_caveat(api, page, name, &answer));
@@ -82,7 +92,12 @@ pub(crate) fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline
 }
 
 /// What a light copy cannot know about a name without an entry, because it does not see the names below a name (N12).
-pub(super) fn light_copy_caveat(api: Api<'_>, page: &LookupPathPage, name: &Name, answer: &Answer) -> Option<AnswerNote> {
+pub(super) fn light_copy_caveat(
+    api: Api<'_>,
+    page: &LookupPathPage,
+    name: &Name,
+    answer: &Answer,
+) -> Option<AnswerNote> {
     let copy = api.node.light_copy(&page.page).filter(|_| page.is_light)?;
     let owner = name.relative_to(&page.name).ok()?;
     let has_entry =
@@ -100,7 +115,8 @@ pub(super) fn light_copy_caveat(api: Api<'_>, page: &LookupPathPage, name: &Name
     let parent = owner.parent()?;
     let wildcard = Owner::from_wire(&[b"\x01*", parent.wire()].concat()).ok()?;
     let is_redirected = answer.answer.iter().any(|part| part.rtype == RecordType::DNAME);
-    (!has_entry(&parent) && !has_entry(&wildcard) && !is_redirected).then_some(AnswerNote::FarWildcard)
+    (!has_entry(&parent) && !has_entry(&wildcard) && !is_redirected)
+        .then_some(AnswerNote::FarWildcard)
 }
 
 pub(super) fn to_response_code(rcode: Rcode) -> ResponseCode {
@@ -123,7 +139,9 @@ fn is_fresh(answer: &Answer) -> bool {
 /// Fetches missing pages on the way to a name, and waits for them as a DNS query does.
 pub(super) fn fetch_missing_pages(api: Api<'_>, path: &QueryName, rtype: RecordType) {
     if let Some(peers) = api.peers() {
-        peers.fetch_pages_sequentially(MISS_PATIENCE, &|view| Answer::look_up(view, path, rtype).lacking);
+        peers.fetch_pages_sequentially(MISS_PATIENCE, &|view| {
+            Answer::look_up(view, path, rtype).lacking
+        });
     }
 }
 
@@ -142,13 +160,17 @@ fn report_forwarding(answer: &Answer) -> Option<ForwardTrace> {
         Source::Stale => AnswerOrigin::Expired,
         Source::Failed => AnswerOrigin::Failed,
     };
-    Some(ForwardTrace { origin, by: answer.told.as_ref().map(|sent| (sent.by.to_string(), sent.age)) })
+    Some(ForwardTrace {
+        origin,
+        by: answer.told.as_ref().map(|sent| (sent.by.to_string(), sent.age)),
+    })
 }
 
 /// The name servers of a delegation, if the name is below one.
 fn referral_name_servers(answer: &Answer) -> Vec<String> {
     let servers = answer.authority.iter().filter(|part| part.rtype == RecordType::NS);
-    let names = servers.flat_map(Part::iter).map(|record| format_rdata(RecordType::NS, record.rdata));
+    let names =
+        servers.flat_map(Part::iter).map(|record| format_rdata(RecordType::NS, record.rdata));
     if answer.authoritative { Vec::new() } else { names.collect() }
 }
 
@@ -170,9 +192,11 @@ fn to_answer_records<'a>(
 fn has_non_final_entry(api: Api<'_>, view: &View, answer: &Answer, name: &Name) -> bool {
     let owners = answer.answer.iter().filter_map(|part| part.owner.as_ref());
     let names = owners.filter_map(|wire| Name::from_wire(wire).ok());
-    let mut entries = names.chain([name.clone()]).filter_map(|name| find_answering_page(api.node, view, &name));
-    entries
-        .any(|(page, owner)| !page.chain(&Register::Entry(find_answering_entry(view, &page, &owner))).is_empty())
+    let mut entries =
+        names.chain([name.clone()]).filter_map(|name| find_answering_page(api.node, view, &name));
+    entries.any(|(page, owner)| {
+        !page.chain(&Register::Entry(find_answering_entry(view, &page, &owner))).is_empty()
+    })
 }
 
 /// The entry that answers for an owner: a delegation or DNAME above it, its own, or the wildcard at
@@ -222,7 +246,8 @@ fn build_page_step(
     next: &Name,
 ) -> LookupPathPage {
     let page = governance.page();
-    let owner = next.relative_to(page.name()).map(|owner| find_answering_entry(view, governance, &owner));
+    let owner =
+        next.relative_to(page.name()).map(|owner| find_answering_entry(view, governance, &owner));
     let operation =
         owner.ok().and_then(|owner| governance.chain(&Register::Entry(owner)).last().copied());
     let picture = api.node.picture(governance);
@@ -250,7 +275,9 @@ fn verify_link_proof(api: Api<'_>, page: &PageMeta, above: Option<&PageMeta>) ->
     let parent = above.name.clone();
     // The view has only buckets that were verified on arrival.
     let Some(above) = api.node.page(&above.id) else { return LinkProofResult::InBucket { parent } };
-    let Ok(owner) = page.name.relative_to(&parent) else { return LinkProofResult::NoParent { parent } };
+    let Ok(owner) = page.name.relative_to(&parent) else {
+        return LinkProofResult::NoParent { parent };
+    };
     let (sets, is_soft) = above.ratified(&owner);
     if sets.page_link().map(|link| link.page) != Some(page.id) {
         return LinkProofResult::OtherPage { parent };

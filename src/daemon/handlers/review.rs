@@ -33,8 +33,11 @@ use super::{
 };
 use crate::{
     api::{
-        change::{ChangeDetails, ChangeContent, ChangeDiff, EntryChange, VoterWarning, ChangeTense, ThresholdChanges, WithdrawalKind},
-        links::{CheckedLink, LinkCheck, NewLink, KnownSealChange},
+        change::{
+            ChangeContent, ChangeDetails, ChangeDiff, ChangeTense, EntryChange, ThresholdChanges,
+            VoterWarning, WithdrawalKind,
+        },
+        links::{CheckedLink, KnownSealChange, LinkCheck, NewLink},
         request::{Answer, ChangeReviewAnswer, Failure},
         review::{ReplacedKey, ReviewAnswer, ReviewRequest},
         sentence::ChangeReview,
@@ -51,7 +54,9 @@ use crate::{
     hooks::Features,
     id::Id,
     key::{PublicKey, RawKey},
-    limits::{CONTROL_MESSAGE_BYTES_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX},
+    limits::{
+        CONTROL_MESSAGE_BYTES_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX,
+    },
     node::{
         Node,
         log::versions::EntryVersionLog,
@@ -95,7 +100,10 @@ pub(super) fn describe_changes(
 }
 
 /// The data for a request.
-pub(crate) fn collect_changes(api: Api<'_>, request: ReviewRequest) -> Result<ChangeReviewAnswer, Failure> {
+pub(crate) fn collect_changes(
+    api: Api<'_>,
+    request: ReviewRequest,
+) -> Result<ChangeReviewAnswer, Failure> {
     let keys = |keys: Vec<RawKey>| -> Result<Vec<PublicKey>, Failure> {
         keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
     };
@@ -108,30 +116,41 @@ pub(crate) fn collect_changes(api: Api<'_>, request: ReviewRequest) -> Result<Ch
             let page = api.node.select(&page)?;
             let mut reviewer = ChangeDescriber::new(api, &page);
             let statement = reviewer.find_statement(&batch);
-            let ids = statement.as_ref().and_then(Statement::as_batch).map(|batch| &batch.operations);
+            let ids =
+                statement.as_ref().and_then(Statement::as_batch).map(|batch| &batch.operations);
             let ids = ids.ok_or_else(|| Failure::not_found("this page has no such batch"))?;
             let part: Vec<Id> =
                 ids.iter().skip(from).take(count.min(REVIEWS_MAX)).copied().collect();
             ReviewAnswer::Members { reviews: reviewer.describe_all(&part, &[])?, total: ids.len() }
         }
-        ReviewRequest::Waiting { viewers } => ReviewAnswer::Waiting(count_waiting_items(api, &keys(viewers)?)?),
-        ReviewRequest::Voted { viewers } => ReviewAnswer::Voted(past::list_voted_proposals(api, &keys(viewers)?)?),
+        ReviewRequest::Waiting { viewers } => {
+            ReviewAnswer::Waiting(count_waiting_items(api, &keys(viewers)?)?)
+        }
+        ReviewRequest::Voted { viewers } => {
+            ReviewAnswer::Voted(past::list_voted_proposals(api, &keys(viewers)?)?)
+        }
         ReviewRequest::Timeline { page, below, count, is_recent } => {
             let page = api.node.select(&page)?;
             ReviewAnswer::Timeline(past::build_timeline(api, &page, below, count, is_recent)?)
         }
         ReviewRequest::Requested { page, petition } => {
             let page = api.node.select(&page.to_string())?;
-            let row = inbox::find_by_prefix(api.node, &page.page().id(), &petition.to_string())?.pop();
+            let row =
+                inbox::find_by_prefix(api.node, &page.page().id(), &petition.to_string())?.pop();
             let row = row.ok_or_else(|| Failure::not_found("this node has no such request"))?;
             let edit = requested::find_requested_edit(api.node, &page, &row);
-            ReviewAnswer::Requested(edit.ok_or_else(|| requested::ambiguous_petition_error(&row).message))
+            ReviewAnswer::Requested(
+                edit.ok_or_else(|| requested::ambiguous_petition_error(&row).message),
+            )
         }
     })
 }
 
 /// The current pages in which one of these keys takes part, each with its participating keys.
-fn pages_with_participants(node: &Node, viewers: &[PublicKey]) -> Vec<(Governance, Vec<PublicKey>)> {
+fn pages_with_participants(
+    node: &Node,
+    viewers: &[PublicKey],
+) -> Vec<(Governance, Vec<PublicKey>)> {
     let with_keys = |page: Governance| {
         let takes_part = |key: &&PublicKey| page.page().roster().power(key).is_some();
         let keys: Vec<PublicKey> = viewers.iter().filter(takes_part).copied().collect();
@@ -151,8 +170,9 @@ fn count_waiting_items(api: Api<'_>, viewers: &[PublicKey]) -> Result<usize, Fai
             continue;
         }
 
-        let awaits =
-            |item: &&AgendaItem<'_>| keys.iter().any(|key| petitions::awaits_vote_of(node, item, key));
+        let awaits = |item: &&AgendaItem<'_>| {
+            keys.iter().any(|key| petitions::awaits_vote_of(node, item, key))
+        };
         count += agenda::list_items(&page).iter().filter(awaits).count();
         count += petitions::list_inbox_petitions(node, &page, false, node.timestamp())?.len();
     }
@@ -221,7 +241,13 @@ impl<'a> ChangeDescriber<'a> {
         self.powers.get_or_init(|| self.page.page().roster().iter().map(|(_, own)| own).collect())
     }
 
-    fn build_change(&self, id: Id, author: PublicKey, tense: ChangeTense, content: ChangeContent) -> ChangeDetails {
+    fn build_change(
+        &self,
+        id: Id,
+        author: PublicKey,
+        tense: ChangeTense,
+        content: ChangeContent,
+    ) -> ChangeDetails {
         let author = author.raw();
         let page = operations::build_page_context(self.page);
         let previews = Default::default();
@@ -249,14 +275,23 @@ impl<'a> ChangeDescriber<'a> {
         }
     }
 
-    fn describe_all(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<ChangeDetails>, Failure> {
-        let statements: Vec<Option<Statement>> = ids.iter().map(|id| self.find_statement(id)).collect();
+    fn describe_all(
+        &mut self,
+        ids: &[Id],
+        viewers: &[PublicKey],
+    ) -> Result<Vec<ChangeDetails>, Failure> {
+        let statements: Vec<Option<Statement>> =
+            ids.iter().map(|id| self.find_statement(id)).collect();
         let ballots = statements.iter().flatten().filter_map(Statement::as_ballot);
         let cited: Vec<Id> = ballots.clone().flat_map(cited_operations).collect();
-        let targets: Vec<Statement> = ballots.filter_map(|ballot| self.single_ballot_target(ballot)).collect();
+        let targets: Vec<Statement> =
+            ballots.filter_map(|ballot| self.single_ballot_target(ballot)).collect();
         let described = statements.iter().flatten().chain(&targets);
-        let members = described.flat_map(|statement| self.covered_operations(statement)).chain(cited);
-        self.load_ended_operations(members.chain(statements.iter().flatten().flat_map(first_operations)).collect())?;
+        let members =
+            described.flat_map(|statement| self.covered_operations(statement)).chain(cited);
+        self.load_ended_operations(
+            members.chain(statements.iter().flatten().flat_map(first_operations)).collect(),
+        )?;
         let mut changes = Vec::new();
         for (id, statement) in ids.iter().zip(statements) {
             changes.extend(match statement {
@@ -276,12 +311,21 @@ impl<'a> ChangeDescriber<'a> {
     }
 
     /// [`ChangeDescriber::describe_all`] with the changed files of sites, after asking peers about linked pages.
-    fn describe_with_details(&mut self, ids: &[Id], viewers: &[PublicKey]) -> Result<Vec<ChangeDetails>, Failure> {
+    fn describe_with_details(
+        &mut self,
+        ids: &[Id],
+        viewers: &[PublicKey],
+    ) -> Result<Vec<ChangeDetails>, Failure> {
         let open = ids.iter().filter_map(|id| {
             self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id))
         });
-        let operations: Vec<Id> = open.flat_map(|statement| self.covered_operations(statement)).collect();
-        link_checks::look_up_linked_pages(self.api, &self.new_links(&operations), LookupPurpose::Proposal);
+        let operations: Vec<Id> =
+            open.flat_map(|statement| self.covered_operations(statement)).collect();
+        link_checks::look_up_linked_pages(
+            self.api,
+            &self.new_links(&operations),
+            LookupPurpose::Proposal,
+        );
 
         let mut changes = self.describe_all(ids, viewers)?;
         Features::add_change_details(self.api, self.page, &mut changes);
@@ -295,7 +339,8 @@ impl<'a> ChangeDescriber<'a> {
     }
 
     fn checked_links(&self, operations: &[Id]) -> Vec<CheckedLink> {
-        let mut checked = link_checks::check_links(self.api, Some(self.page), self.new_links(operations));
+        let mut checked =
+            link_checks::check_links(self.api, Some(self.page), self.new_links(operations));
         checked.order_by_key(|link| match link.check {
             _ if link.seal.is_some_and(KnownSealChange::is_risky) => 0,
             LinkCheck::Failed(_) => 0,
@@ -357,7 +402,8 @@ impl<'a> ChangeDescriber<'a> {
     fn load_ended_operations(&mut self, mut ids: Vec<Id>) -> Result<(), Failure> {
         ids.retain(|id| self.page.proposal(id).is_none());
         if !ids.is_empty() {
-            self.versions = Some(EntryVersionLog::read_for_operations(self.api.node, self.page.page(), &ids)?);
+            self.versions =
+                Some(EntryVersionLog::read_for_operations(self.api.node, self.page.page(), &ids)?);
         }
         Ok(())
     }
@@ -381,7 +427,8 @@ impl<'a> ChangeDescriber<'a> {
             || self.page.proposal(&set.parent).is_some();
         KnownOperation::Entry(EntryChange {
             owner: set.owner.clone(),
-            before: is_known.then(|| entry_version::find_records_at_version(self.page, &set.owner, set.parent)),
+            before: is_known
+                .then(|| entry_version::find_records_at_version(self.page, &set.owner, set.parent)),
             after: proposal.sets().cloned().unwrap_or_default(),
         })
     }
@@ -395,15 +442,21 @@ impl<'a> ChangeDescriber<'a> {
         }
     }
 
-    fn describe_statement(&self, statement: &Statement, viewers: &[PublicKey]) -> Option<ChangeDetails> {
+    fn describe_statement(
+        &self,
+        statement: &Statement,
+        viewers: &[PublicKey],
+    ) -> Option<ChangeDetails> {
         let size = match statement.as_batch() {
             Some(batch) => batch.operations.len(),
             None => statement.as_operation().map(|_| 1)?,
         };
         let members = self.covered_operations(statement);
         let all = statement.as_batch().filter(|_| members.is_empty());
-        let tenses =
-            all.map_or(&members, |batch| &batch.operations).iter().map(|id| self.tense_for_operation(id));
+        let tenses = all
+            .map_or(&members, |batch| &batch.operations)
+            .iter()
+            .map(|id| self.tense_for_operation(id));
         let tense = tenses.reduce(|first, other| match (first, other) {
             _ if first == other => first,
             (ChangeTense::Wants, _) | (_, ChangeTense::Wants) => ChangeTense::Wants,
@@ -459,7 +512,9 @@ impl<'a> ChangeDescriber<'a> {
     /// `None` for other statements.
     fn describe_ballot(&self, statement: &Statement) -> Option<ChangeDetails> {
         let ballot = statement.as_ballot()?;
-        let target = self.single_ballot_target(ballot).and_then(|target| self.describe_statement(&target, &[]));
+        let target = self
+            .single_ballot_target(ballot)
+            .and_then(|target| self.describe_statement(&target, &[]));
         let is_all = |meant: &Choice| ballot.rows.iter().all(|(_, choice)| choice == meant);
         let content = ChangeContent::Ballot {
             votes: ballot.rows.len(),
@@ -467,12 +522,20 @@ impl<'a> ChangeDescriber<'a> {
             target: target.map(Box::new),
             reason: RequestCitation::strip_from_reason(&ballot.reason).to_owned(),
         };
-        let requests = self.find_cited_requests(&cited_operations(ballot), &[statement], ChangeTense::Done);
-        let change = self.build_change(statement.id(), statement.author(), ChangeTense::Done, content);
+        let requests =
+            self.find_cited_requests(&cited_operations(ballot), &[statement], ChangeTense::Done);
+        let change =
+            self.build_change(statement.id(), statement.author(), ChangeTense::Done, content);
         Some(ChangeDetails { requests, ..change })
     }
 
-    fn describe_operations(&self, id: Id, author: PublicKey, tense: ChangeTense, ids: &[Id]) -> ChangeDetails {
+    fn describe_operations(
+        &self,
+        id: Id,
+        author: PublicKey,
+        tense: ChangeTense,
+        ids: &[Id],
+    ) -> ChangeDetails {
         let found: Vec<KnownOperation> = ids.iter().map(|id| self.find_operation(id)).collect();
         let mut ranked = batch::rank_operations(self, &author, &found);
         let is_foreign = |id: &&Id| self.author_of(id).is_some_and(|other| other != author);
@@ -513,7 +576,8 @@ impl<'a> ChangeDescriber<'a> {
         else {
             return Ok(None);
         };
-        let change = |content| self.build_change(*id, petition.author(), ChangeTense::Wants, content);
+        let change =
+            |content| self.build_change(*id, petition.author(), ChangeTense::Wants, content);
         if petition.joining().is_some() {
             return Ok(Some(change(match petition.lost_key() {
                 Some(lost) => ChangeContent::Rejoin { lost: lost.raw() },
@@ -556,7 +620,8 @@ impl<'a> ChangeDescriber<'a> {
 
 /// The operations of a ballot that cites a request. Empty for other ballots.
 fn cited_operations(ballot: &Ballot) -> Vec<Id> {
-    let rows = RequestCitation::parse_ballot_reason(&ballot.reason).map_or(&[][..], |_| &ballot.rows);
+    let rows =
+        RequestCitation::parse_ballot_reason(&ballot.reason).map_or(&[][..], |_| &ballot.rows);
     rows.iter().map(|(id, _)| *id).collect()
 }
 

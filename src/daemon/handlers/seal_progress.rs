@@ -79,7 +79,11 @@ fn find_node_owners(page: &Governance, nodes: &[RawKey]) -> Option<AlternativeSi
     let mut nodes: BTreeSet<RawKey> = nodes.iter().copied().collect_tree();
     let speakers = page.speakers_owners_first().filter(|speaker| nodes.remove(&speaker.node.raw()));
     let mut first: Vec<_> = speakers.map(|speaker| speaker.participant).collect();
-    let more = if first.len() > NAMED_PARTICIPANTS_MAX + 1 { first.split_off(NAMED_PARTICIPANTS_MAX).len() } else { 0 };
+    let more = if first.len() > NAMED_PARTICIPANTS_MAX + 1 {
+        first.split_off(NAMED_PARTICIPANTS_MAX).len()
+    } else {
+        0
+    };
     (!first.is_empty()).then_some(AlternativeSigners { first, more })
 }
 
@@ -107,7 +111,10 @@ mod tests {
         let report =
             SealStatus { progress, own: node(0), online: online.as_ref(), has_quorum_online }
                 .report(&page(9, &[]));
-        let said = crate::text::quorum::describe_seal_progress(&report, &crate::text::people::DisplayNames::unnamed());
+        let said = crate::text::quorum::describe_seal_progress(
+            &report,
+            &crate::text::people::DisplayNames::unnamed(),
+        );
         (0..9).fold(said, |said, n| said.replace(&key(n).public().to_string(), &n.to_string()))
     }
 

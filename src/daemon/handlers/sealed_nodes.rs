@@ -61,7 +61,11 @@ impl SealedNodeTracker {
 
     /// Takes what the next seal applies.
     pub(crate) fn on_seal(&mut self, contents: &Contents) {
-        contents.presences.iter().chain(&contents.operations).for_each(|id| self.apply_statement(id));
+        contents
+            .presences
+            .iter()
+            .chain(&contents.operations)
+            .for_each(|id| self.apply_statement(id));
     }
 
     /// The participants whose seats signed the next seal, sorted.

@@ -15,13 +15,13 @@ use crate::{
         problem::{InternalProblem, Problem},
         request::Failure,
         seats::{
-            SeatLoanProblem, NodePower, OwnSeatLoan, SeatAnswer, SeatLoanObstacle, SeatOverview, SeatLoanPreview,
-            SeatProblem, SeatRequest,
+            NodePower, OwnSeatLoan, SeatAnswer, SeatLoanObstacle, SeatLoanPreview, SeatLoanProblem,
+            SeatOverview, SeatProblem, SeatRequest,
         },
     },
     governance::{
         Governance,
-        lent_seats::{NodeSeats, SingleNodeRisk, SeatRow},
+        lent_seats::{NodeSeats, SeatRow, SingleNodeRisk},
         presence::Presence,
         statement::Statement,
     },
@@ -38,12 +38,14 @@ const NODES_NAMED_MAX: usize = 4;
 
 pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, Failure> {
     Ok(match request {
-        SeatRequest::Preview { page, lender, delegate } => {
-            SeatAnswer::Preview(Box::new(preview_seat_loan(api, &api.select_or_fetch_page(&page)?, lender, delegate)))
-        }
-        SeatRequest::Overview { page, own } => {
-            SeatAnswer::Overview(Box::new(build_overview(api, &api.select_or_fetch_page(&page)?, &own)))
-        }
+        SeatRequest::Preview { page, lender, delegate } => SeatAnswer::Preview(Box::new(
+            preview_seat_loan(api, &api.select_or_fetch_page(&page)?, lender, delegate),
+        )),
+        SeatRequest::Overview { page, own } => SeatAnswer::Overview(Box::new(build_overview(
+            api,
+            &api.select_or_fetch_page(&page)?,
+            &own,
+        ))),
         SeatRequest::Departure { page, members, lends_to, loss } => {
             let page = api.select_or_fetch_page(&page)?;
             let members = members.into_iter().collect_tree();
@@ -58,9 +60,9 @@ pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, F
         SeatRequest::AcceptForkRisk { page } => SeatAnswer::ForkRiskAccepted(
             api.node.accept_fork_risk(&api.select_or_fetch_page(&page)?.page().id())?,
         ),
-        SeatRequest::Vanished { page, author } => {
-            SeatAnswer::Vanished(departure::list_gone_members(api, &api.select_or_fetch_page(&page)?, author))
-        }
+        SeatRequest::Vanished { page, author } => SeatAnswer::Vanished(
+            departure::list_gone_members(api, &api.select_or_fetch_page(&page)?, author),
+        ),
     })
 }
 
@@ -68,7 +70,9 @@ pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, F
 pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
 
-    for page in survey.votable_pages().filter(|page| page.seating().includes_node(&survey.node.key())) {
+    for page in
+        survey.votable_pages().filter(|page| page.seating().includes_node(&survey.node.key()))
+    {
         let mut borrowers = nodes_by_power(page);
         borrowers.retain(|(_, seats)| seats.borrowed > 0);
 
@@ -88,7 +92,8 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
             }
         });
         let found = found.take(NODES_NAMED_MAX);
-        problems.extend(found.map(|problem| Problem::from(InternalProblem::Seats(Box::new(problem)))));
+        problems
+            .extend(found.map(|problem| Problem::from(InternalProblem::Seats(Box::new(problem)))));
     }
 
     problems
@@ -123,7 +128,11 @@ fn build_overview(api: Api<'_>, page: &Governance, own: &[PublicKey]) -> SeatOve
         concentrated: Vec::new(),
         here: None,
         own: own.iter().filter_map(|lender| report_own_loan(api, page, *lender)).collect(),
-        stuck: own.iter().copied().filter(|member| is_seat_stuck_on_lost_node(api, page, member)).collect(),
+        stuck: own
+            .iter()
+            .copied()
+            .filter(|member| is_seat_stuck_on_lost_node(api, page, member))
+            .collect(),
         heard: list_last_seen_times(api, page),
     };
 
@@ -158,7 +167,8 @@ fn is_seat_stuck_on_lost_node(api: Api<'_>, page: &Governance, member: &PublicKe
     }
 
     let attendance = NodeAttendance::collect(api);
-    attendance.lost_for(page, &speaker.node).is_some() && !SeatAvailability::new(page, &attendance).can_reach_quorum()
+    attendance.lost_for(page, &speaker.node).is_some()
+        && !SeatAvailability::new(page, &attendance).can_reach_quorum()
 }
 
 /// When members were last heard whose seat is moving, or whose node this node has not met.
@@ -172,7 +182,9 @@ fn list_last_seen_times(api: Api<'_>, page: &Governance) -> Vec<(RawKey, Timesta
     for &SeatRow { member, speaker, chosen, .. } in page.seat_table().rows() {
         let (Some((speaker, _)), Some((chosen, false))) = (speaker, chosen) else { continue };
         if chosen != speaker || attendance.last_met(page, &chosen).is_none() {
-            heard.extend(attendance.member_last_seen(page, &member).map(|time| (member.raw(), time)));
+            heard.extend(
+                attendance.member_last_seen(page, &member).map(|time| (member.raw(), time)),
+            );
         }
     }
     heard
@@ -217,7 +229,12 @@ fn is_needed_for_quorum(page: &Governance, node: &PublicKey) -> bool {
     electorate.power.values().sum::<u64>() < electorate.quorum
 }
 
-fn preview_seat_loan(api: Api<'_>, page: &Governance, lender: PublicKey, delegate: PublicKey) -> SeatLoanPreview {
+fn preview_seat_loan(
+    api: Api<'_>,
+    page: &Governance,
+    lender: PublicKey,
+    delegate: PublicKey,
+) -> SeatLoanPreview {
     let target = find_loan_target_node(api, page, lender, delegate);
     let present = presence_of(page, &lender).and_then(Presence::node);
     let needs_consent =
@@ -238,7 +255,8 @@ fn find_loan_target_node(
         return Err(SeatLoanObstacle::NotMember);
     }
 
-    let node = presence_of(page, &delegate).and_then(Presence::node).ok_or(SeatLoanObstacle::NoNode)?;
+    let node =
+        presence_of(page, &delegate).and_then(Presence::node).ok_or(SeatLoanObstacle::NoNode)?;
     let presence = presence_of(page, &lender);
     if node == api.node.key() || presence.is_some_and(|presence| presence.lists_machine(&node)) {
         return Err(SeatLoanObstacle::OwnMachine);
@@ -249,7 +267,8 @@ fn find_loan_target_node(
     if NodeAttendance::collect(api).lost_for(page, &node).is_some() {
         return Err(SeatLoanObstacle::NodeLost);
     }
-    if find_unsealed_signing_node(api.node, page, &lender).is_some_and(|unsealed| unsealed != node) {
+    if find_unsealed_signing_node(api.node, page, &lender).is_some_and(|unsealed| unsealed != node)
+    {
         return Err(SeatLoanObstacle::Unsealed);
     }
 
@@ -266,7 +285,12 @@ fn find_loan_target_node(
     Ok(report_node_power(api, page, node, &seats))
 }
 
-fn report_node_power(api: Api<'_>, page: &Governance, node: PublicKey, seats: &NodeSeats) -> NodePower {
+fn report_node_power(
+    api: Api<'_>,
+    page: &Governance,
+    node: PublicKey,
+    seats: &NodeSeats,
+) -> NodePower {
     let total = page.page().roster().total();
 
     NodePower {

@@ -14,11 +14,11 @@ use crate::{
         copied_home::CopiedHomeAnswer,
         error::daemon::DaemonError,
         internal::{InternalAnswer, InternalRequest},
-        page::{ForkChoiceResult, PageCondition, PageAnswer, PageRow},
+        page::{ForkChoiceResult, PageAnswer, PageCondition, PageRow},
         report::{
             Carried,
             connections::ConnectionsReport,
-            peers::{PEERS_OFF_MESSAGE, OfferedPage},
+            peers::{OfferedPage, PEERS_OFF_MESSAGE},
         },
         request::{Answer, Failure, PageSelector, Request},
     },
@@ -120,8 +120,12 @@ impl NodeSession {
                 node.confirm_clock()?;
                 Answer::Problems(Box::new(api.node_status()))
             }
-            Request::Stats => Answer::Stats(Box::new(stats::collect_stats(&node, require_daemon(api)?))),
-            Request::Day => Answer::Day(crate::daemon::hours::report_last_day(require_daemon(api)?, node.now())),
+            Request::Stats => {
+                Answer::Stats(Box::new(stats::collect_stats(&node, require_daemon(api)?)))
+            }
+            Request::Day => {
+                Answer::Day(crate::daemon::hours::report_last_day(require_daemon(api)?, node.now()))
+            }
             Request::PeerList => Answer::PeerList(Box::new(require_peers(api)?.peers()?)),
             Request::Connections => Answer::Connections(report_connections(require_peers(api)?)),
             Request::Connect { to } => {
@@ -141,20 +145,24 @@ impl NodeSession {
                 let patience = if wait { LOG_WAIT } else { Duration::ZERO };
                 Answer::Log(require_daemon(api)?.recent.read(from, patience))
             }
-            Request::FlushCache => {
-                Answer::CacheFlushed { removed: require_daemon(api)?.forward().flush_cache() as u64 }
-            }
+            Request::FlushCache => Answer::CacheFlushed {
+                removed: require_daemon(api)?.forward().flush_cache() as u64,
+            },
             Request::Pages => Answer::PageRows(api.page_rows()),
             Request::Page { page } => {
                 PageAnswer::Details(Box::new(api.page_details(&node.select(&page)?, usize::MAX)))
                     .into()
             }
             Request::Excerpt(of) => excerpt::read_excerpt(api, &node.select(&of.page)?, &of)?,
-            Request::History { page } => Answer::History(history::read_full_history(&node, &node.select(&page)?)?),
+            Request::History { page } => {
+                Answer::History(history::read_full_history(&node, &node.select(&page)?)?)
+            }
             Request::HistoryDiff { page, after } => {
                 history::read_history_with_diffs(&node, &node.select(&page)?, after)?
             }
-            Request::Audit { page, after } => history::read_audit_rows(&node, &node.select(&page)?, after)?,
+            Request::Audit { page, after } => {
+                history::read_audit_rows(&node, &node.select(&page)?, after)?
+            }
             Request::Verify { page, full } => {
                 let page = node.select(&page)?;
                 super::proofs::check_history(api, &page, full)?;
@@ -164,27 +172,28 @@ impl NodeSession {
                 let fork = node.fork_problem(&id).map(Box::new);
                 PageAnswer::Verified { report, cut, fork }.into()
             }
-            Request::Contents { page, after } => self.read_contents_part(&page, None, after, progress)?,
+            Request::Contents { page, after } => {
+                self.read_contents_part(&page, None, after, progress)?
+            }
             Request::ContentsAt { page, height, after } => {
                 self.read_contents_part(&page, Some(height), after, progress)?
             }
-            Request::Bundle { page, from } => self.export_bundle_part(&node.select(&page)?, from)?,
+            Request::Bundle { page, from } => {
+                self.export_bundle_part(&node.select(&page)?, from)?
+            }
             Request::Snapshot { page, from } => self.export_snapshot_part(&page, from)?,
-            Request::Draft { page, author, owners, slots } => Answer::Draft(statements::prepare_draft(
-                &node,
-                &node.select(&page)?,
-                author,
-                &owners,
-                slots,
-            )?),
+            Request::Draft { page, author, owners, slots } => Answer::Draft(
+                statements::prepare_draft(&node, &node.select(&page)?, author, &owners, slots)?,
+            ),
             Request::Decisions(request) => Answer::Decisions(proposals::handle(api, request)?),
             Request::Effect { page, prefix, after } => {
-                let effect = effect::report_effect(&node, &node.select(&page)?, &prefix, after, progress)?;
+                let effect =
+                    effect::report_effect(&node, &node.select(&page)?, &prefix, after, progress)?;
                 Answer::EffectData(Box::new(effect))
             }
-            Request::OpenAlready { page, changes } => {
-                Answer::OpenAlready(open_already::find_equal_open_operations(&node.select(&page)?, &changes))
-            }
+            Request::OpenAlready { page, changes } => Answer::OpenAlready(
+                open_already::find_equal_open_operations(&node.select(&page)?, &changes),
+            ),
             Request::Submit { statements } => {
                 let statements = statements::verify_statements(&node, &statements)?;
                 report_submission(&statements, node.try_submit(&statements)?)
@@ -210,9 +219,12 @@ impl NodeSession {
             Request::Machines(of) => Answer::Machines(super::machines::report_machines(api, &of)?),
             Request::Light(request) => super::light::handle(api, request, progress)?,
             Request::Trace { name } => Answer::Trace(Features::browser_destination(api, &name)),
-            Request::Undo { page, authors } => {
-                Answer::Undo(super::undo::find_latest_undoable(api, page.as_deref(), &authors, progress)?)
-            }
+            Request::Undo { page, authors } => Answer::Undo(super::undo::find_latest_undoable(
+                api,
+                page.as_deref(),
+                &authors,
+                progress,
+            )?),
             Request::AwaitChange { known, milliseconds } => {
                 Answer::ChangeCount(super::news::await_change(&node, known, milliseconds))
             }
@@ -220,13 +232,16 @@ impl NodeSession {
             Request::Owners(request) => Answer::Owners(super::owners::handle(&node, request)?),
             Request::People(request) => Answer::People(super::people::handle(api, request)?),
             Request::OfferedPages { keys } => Answer::OfferedPages(offered_pages(api, keys)?),
-            Request::Stage { genesis, entries, said } => self.stage_upload(genesis, entries, said)?,
+            Request::Stage { genesis, entries, said } => {
+                self.stage_upload(genesis, entries, said)?
+            }
             Request::Commit => {
                 let page = node.admit_page(std::mem::take(&mut self.staged), progress)?;
                 PageAnswer::Committed(Box::new(api.page_row(&page))).into()
             }
             Request::Carry => {
-                let (carried, condition) = import_and_report(api, std::mem::take(&mut self.staged), progress)?;
+                let (carried, condition) =
+                    import_and_report(api, std::mem::take(&mut self.staged), progress)?;
                 PageAnswer::Carried(Box::new(carried), condition).into()
             }
             Request::Follow { page, change } => {
@@ -243,18 +258,24 @@ impl NodeSession {
                 PageAnswer::Committed(Box::new(api.page_row(&page))).into()
             }
             Request::Join { name, page } => trust::trust_and_fetch_page(api, name, page, progress)?,
-            Request::Compare { name, page } => trust::compare_with_current_page(api, &name, page, progress)?,
+            Request::Compare { name, page } => {
+                trust::compare_with_current_page(api, &name, page, progress)?
+            }
             Request::Replace { name, page, current } => {
                 trust::replace_trust_anchor(api, &name, page, current)?;
                 Answer::Joined
             }
-            Request::EnterDht { page, is_shared } => invitations::permit_public_dht(api, page, is_shared)?,
+            Request::EnterDht { page, is_shared } => {
+                invitations::permit_public_dht(api, page, is_shared)?
+            }
             Request::Invite { page } => invitations::create_invitation(api, &page)?,
             Request::Accept { line } => invitations::accept_invitation(api, &line)?,
             Request::Lookup { name, rtype, offline } => {
                 Answer::Lookup(Box::new(resolve::resolve_name(api, &name, rtype, offline)))
             }
-            Request::Reasons { name } => Answer::Reasons(Box::new(explain::explain_name(api, &name))),
+            Request::Reasons { name } => {
+                Answer::Reasons(Box::new(explain::explain_name(api, &name)))
+            }
             Request::Field { page } => {
                 let (report, freshness) = attestations::build_report(api, &node.select(&page)?);
                 PageAnswer::Attestations(Box::new(report), freshness).into()
@@ -305,13 +326,15 @@ fn respond_internal(
         InternalRequest::WithdrawnHandovers(page) => {
             return Ok(Answer::Owners(super::owners::withdrawn_handovers(api.node, &page)?));
         }
-        InternalRequest::BatchToApprove(page, newcomer) => {
-            InternalAnswer::BatchToApprove(api.select_or_fetch_page(&page)?.batch_to_approve(&newcomer))
-        }
+        InternalRequest::BatchToApprove(page, newcomer) => InternalAnswer::BatchToApprove(
+            api.select_or_fetch_page(&page)?.batch_to_approve(&newcomer),
+        ),
         InternalRequest::CarryOver(request) => {
             InternalAnswer::CarryOver(super::carry_over::handle(api, request, progress)?)
         }
-        InternalRequest::Connections => InternalAnswer::Connections(api.peers().map(report_connections)),
+        InternalRequest::Connections => {
+            InternalAnswer::Connections(api.peers().map(report_connections))
+        }
         InternalRequest::Copy(request) => {
             InternalAnswer::Copy(CopiedHomeAnswer(api.node.apply_copy_answer(request)?))
         }
@@ -325,9 +348,9 @@ fn respond_internal(
         InternalRequest::Links(request) => {
             InternalAnswer::Links(super::links::handle(api, request, progress)?)
         }
-        InternalRequest::Portal(request) => {
-            InternalAnswer::Portal(require_daemon(api)?.handle_portal_request(request).map_err(Failure::refused)?)
-        }
+        InternalRequest::Portal(request) => InternalAnswer::Portal(
+            require_daemon(api)?.handle_portal_request(request).map_err(Failure::refused)?,
+        ),
         InternalRequest::Plan(request) => InternalAnswer::Plan(super::plan::handle(api, request)?),
         InternalRequest::Seats(request) => {
             InternalAnswer::Seats(super::seats::handle(api, request)?)
@@ -380,8 +403,13 @@ pub(crate) fn resolve_fork_and_report(
     page: &PageSelector,
     digits: &str,
 ) -> Result<ForkChoiceResult, Failure> {
-    let ForkResolution { page, decision, gone } = resolve_fork::resolve_fork(api.node, page, digits)?;
-    Ok(ForkChoiceResult { page: api.page_row(&page), at: history::report_fork_decision(&decision), gone })
+    let ForkResolution { page, decision, gone } =
+        resolve_fork::resolve_fork(api.node, page, digits)?;
+    Ok(ForkChoiceResult {
+        page: api.page_row(&page),
+        at: history::report_fork_decision(&decision),
+        gone,
+    })
 }
 
 impl NodeSession {
@@ -458,7 +486,11 @@ impl NodeSession {
     }
 
     /// The next part of a bundle without history. All parts come from the same state.
-    fn export_snapshot_part(&mut self, selector: &PageSelector, from: u64) -> Result<Answer, Failure> {
+    fn export_snapshot_part(
+        &mut self,
+        selector: &PageSelector,
+        from: u64,
+    ) -> Result<Answer, Failure> {
         let page = self.node.select(selector)?;
         let mut rest = match self.exporting.take() {
             Some(rest) if from > 0 => rest,
@@ -489,7 +521,8 @@ impl NodeSession {
         progress: Progress,
     ) -> Result<Answer, Failure> {
         // A client that reads a part again gets it from the page as it is now.
-        let goes_on = |reading: &PageContentsCursor| reading.continues_at(selector, height, after.as_ref());
+        let goes_on =
+            |reading: &PageContentsCursor| reading.continues_at(selector, height, after.as_ref());
         let mut reading = match self.reading.take().filter(goes_on) {
             Some(reading) => reading,
             None => {

@@ -43,7 +43,9 @@ pub(super) fn warning(node: &Node, page: &Governance, absences: &Absences) -> Op
     let Turnout { expired, since, silent, is_locked } = turnout(node, page)?;
 
     let are_all_away = !silent.iter().any(|key| absences.is_present(key));
-    if are_all_away || absences.lockout_warning(page).is_some_and(|lock| lock.risk == LockRisk::Locked) {
+    if are_all_away
+        || absences.lockout_warning(page).is_some_and(|lock| lock.risk == LockRisk::Locked)
+    {
         return None;
     }
 

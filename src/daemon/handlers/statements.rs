@@ -25,7 +25,10 @@ pub(super) fn prepare_drafts(
 ) -> Vec<Result<Draft, Failure>> {
     let mut drafts = Vec::new();
     for (page, author) in authors {
-        drafts.push(api.select_or_fetch_page(&page).and_then(|page| prepare_draft(api.node, &page, author, &[], 0)));
+        drafts.push(
+            api.select_or_fetch_page(&page)
+                .and_then(|page| prepare_draft(api.node, &page, author, &[], 0)),
+        );
     }
     drafts
 }
@@ -78,7 +81,8 @@ pub(super) fn prepare_draft(
         presence_sequence: page.next_presence(&author).max(time),
         delegates_gone,
         sealed_node: sealed_node.and_then(Presence::node).map(|node| node.raw()),
-        unsealed_node: quorum::find_unsealed_signing_node(node, page, &author).map(|node| node.raw()),
+        unsealed_node: quorum::find_unsealed_signing_node(node, page, &author)
+            .map(|node| node.raw()),
         node: node.nameable_key().map(|key| key.raw()),
         seal_time: page.page().head().time,
         roster_version: page.version(&Register::Roster),
@@ -104,7 +108,10 @@ fn count_occupied_slots(page: &Governance, author: &PublicKey) -> Vec<(String, u
 }
 
 /// Verifies submitted statements.
-pub(super) fn verify_statements(node: &Node, statements: &[Rdata]) -> Result<Vec<Statement>, Failure> {
+pub(super) fn verify_statements(
+    node: &Node,
+    statements: &[Rdata],
+) -> Result<Vec<Statement>, Failure> {
     let bytes: Vec<&[u8]> = statements.iter().map(|bytes| &*bytes.0).collect();
     let statements = admit_all(&node.known_keys(), &bytes).map_err(|(_, refusal)| {
         Failure::refused(format!(

@@ -21,8 +21,10 @@ use crate::{
 pub(crate) fn collect_stats(node: &Node, running: &DaemonHandle) -> Stats {
     let counted = running.witness.counted();
     let day = hours::report_last_day(running, node.now());
-    let hours =
-        day.iter().map(|hour| HourStats { start: hour.start, queries: hour.count_queries() }).collect();
+    let hours = day
+        .iter()
+        .map(|hour| HourStats { start: hour.start, queries: hour.count_queries() })
+        .collect();
     let of_day = |word: &str| day.iter().map(|hour| hour.count_responses(&[word])).sum::<u64>();
     let day_sources =
         counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect_tree();

@@ -98,7 +98,9 @@ impl Api<'_> {
         let name = |damage: &DamagedPage| damage.name.clone().unwrap_or(Name::root());
         let damaged = damaged.iter().map(|damage| (name(damage), damage.row()));
         let mut rows: Vec<(Name, PageRow)> = sound.chain(damaged).collect();
-        rows.sort_by_cached_key(|(name, row)| (labels_from_root(name), row.summary.page_id.clone()));
+        rows.sort_by_cached_key(|(name, row)| {
+            (labels_from_root(name), row.summary.page_id.clone())
+        });
         rows.into_iter().map(|(_, row)| row).collect()
     }
 
@@ -204,7 +206,8 @@ fn build_page_row(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> 
         forked: node.forked_at(&page.id()),
         damaged: None,
         demonstration: page.is_demonstration(),
-        stale: attestations::find_stale_reason(api, governance, &node.picture(governance)).is_some(),
+        stale: attestations::find_stale_reason(api, governance, &node.picture(governance))
+            .is_some(),
         awaited: None,
         alongside: None,
         kept,
@@ -224,7 +227,8 @@ fn most_powerful_participants(page: &Governance, most: usize) -> Vec<(PublicKey,
         return Vec::new();
     }
     if roster.len() > most.max(LARGE_PAGE_MEMBERS) {
-        let strongest = page.strongest_participants(roster.iter().map(|(key, _)| *key), most).into_iter();
+        let strongest =
+            page.strongest_participants(roster.iter().map(|(key, _)| *key), most).into_iter();
         return strongest.filter_map(|key| Some((key, roster.power(&key)?))).collect();
     }
 

@@ -26,7 +26,8 @@ pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut 
 
         for proposal in page.oversized_operations() {
             let operation = proposal.statement().id();
-            problems.push(stop_to_problem(PageStall::TooManyBallots { page: name.clone(), operation }));
+            problems
+                .push(stop_to_problem(PageStall::TooManyBallots { page: name.clone(), operation }));
         }
 
         let witness_problem = survey.node.witness_problem(&id);
@@ -46,7 +47,8 @@ pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut 
 
         // A page that does not catch up cannot seal either.
         if let Some((_, stall)) = stalls.iter().find(|(stalled, _)| *stalled == id) {
-            problems.push(stop_to_problem(describe_stall(page, *stall)).with_remedy(Remedy::ShowPeers));
+            problems
+                .push(stop_to_problem(describe_stall(page, *stall)).with_remedy(Remedy::ShowPeers));
         } else if let Some(duration) = survey.node.seal_overdue_for(&id)
             && !awaits_witnesses
             && !has_cause(explains_seal_stall)
@@ -85,7 +87,10 @@ fn describe_stall(page: &Governance, Stall { peer, duration }: Stall) -> PageSta
 fn overdue_seal_problem(survey: &NodeSurvey<'_>, page: &Governance, duration: Duration) -> Problem {
     stop_to_problem(PageStall::SealOverdue {
         page: page.page().name().clone(),
-        selector: page.endorsed_successors().is_empty().then(|| survey.node.name_selector(page.page())),
+        selector: page
+            .endorsed_successors()
+            .is_empty()
+            .then(|| survey.node.name_selector(page.page())),
         duration,
         progress: SeatAvailability::new(page, &survey.attendance).seal_progress(page),
     })

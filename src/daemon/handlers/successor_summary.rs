@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        reader_news::{SuccessorCandidate, DifferenceCounts, SuccessorNews},
+        reader_news::{DifferenceCounts, SuccessorCandidate, SuccessorNews},
         shares::PowerShares,
         successors::{SuccessorComparison, TruncatedList},
     },
@@ -20,7 +20,8 @@ pub(super) fn summarize_full_page(node: &Node, old: &Governance) -> SuccessorNew
     let page = old.page();
     let candidate = |endorsed: &EndorsedPage| {
         let new = node.page(&endorsed.page).filter(|new| !new.page().is_demonstration());
-        let compared = new.map(|new| (new.page().name().clone(), node.successor_differences(old, &new)));
+        let compared =
+            new.map(|new| (new.page().name().clone(), node.successor_differences(old, &new)));
         SuccessorCandidate { page: endorsed.page, power: endorsed.power, compared }
     };
 
@@ -41,7 +42,11 @@ pub(super) fn summarize_full_page(node: &Node, old: &Governance) -> SuccessorNew
 }
 
 /// The successors of a light copy's page.
-pub(super) fn summarize_light_copy(node: &Node, copy: &LightCopy, report: &EndorsementReport) -> SuccessorNews {
+pub(super) fn summarize_light_copy(
+    node: &Node,
+    copy: &LightCopy,
+    report: &EndorsementReport,
+) -> SuccessorNews {
     let candidate = |endorsed: &EndorsedPage| {
         let compared = report.successor_genesis(&endorsed.page).and_then(|new| {
             let differences = DifferenceCounts::from(&compare_with_genesis(report, new)?);
@@ -67,7 +72,10 @@ pub(super) fn summarize_light_copy(node: &Node, copy: &LightCopy, report: &Endor
 }
 
 /// Compares the founders and parameters of a successor with the old page. `None` if peers have not shown all old participants.
-pub(super) fn compare_with_genesis(report: &EndorsementReport, new: &Genesis) -> Option<SuccessorComparison> {
+pub(super) fn compare_with_genesis(
+    report: &EndorsementReport,
+    new: &Genesis,
+) -> Option<SuccessorComparison> {
     let old = report.all_members()?;
     let founders = new.roster();
 
@@ -98,7 +106,9 @@ pub(super) fn compare_with_genesis(report: &EndorsementReport, new: &Genesis) ->
 
 pub(super) fn member_vote_shares(report: &EndorsementReport) -> PowerShares {
     let members = report.all_members();
-    members.map_or(PowerShares::from_total_power(report.total_power()), |all| PowerShares::of(all.into_values()))
+    members.map_or(PowerShares::from_total_power(report.total_power()), |all| {
+        PowerShares::of(all.into_values())
+    })
 }
 
 pub(super) fn light_copy_selector(node: &Node, copy: &LightCopy) -> String {

@@ -9,12 +9,13 @@ use crate::{
         request::Failure,
         shares::PowerShares,
         successors::{
-            SuccessorComparison, SuccessorDetailLevel, TruncatedList, StoredSuccessor, Succession, Successor, SuccessorAnswer,
-            SuccessorRequest,
+            StoredSuccessor, Succession, Successor, SuccessorAnswer, SuccessorComparison,
+            SuccessorDetailLevel, SuccessorRequest, TruncatedList,
         },
     },
     governance::{
-        Governance, machines::MachineList, seal::quorum, statement::Statement, successors::EndorsedPage,
+        Governance, machines::MachineList, seal::quorum, statement::Statement,
+        successors::EndorsedPage,
     },
     id::Id,
     key::PublicKey,
@@ -39,19 +40,27 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
     let node = api.node;
     match request {
         SuccessorRequest::ReaderNews { keys } => {
-            return Ok(SuccessorAnswer::ReaderNews(super::reader_news::list_successor_news(api, &keys)));
+            return Ok(SuccessorAnswer::ReaderNews(super::reader_news::list_successor_news(
+                api, &keys,
+            )));
         }
         SuccessorRequest::Show { page, keys, detail } => {
             let page = resolve_predecessor(node, node.select(&page)?);
-            return Ok(SuccessorAnswer::Successions(vec![report_succession(api, &page, &keys, detail)]));
+            return Ok(SuccessorAnswer::Successions(vec![report_succession(
+                api, &page, &keys, detail,
+            )]));
         }
         SuccessorRequest::List { keys, detail } => {
             return Ok(SuccessorAnswer::Successions(list_successions(api, &keys, detail)));
         }
-        SuccessorRequest::Unlisted => return Ok(SuccessorAnswer::Unlisted(list_non_current_pages(node))),
+        SuccessorRequest::Unlisted => {
+            return Ok(SuccessorAnswer::Unlisted(list_non_current_pages(node)));
+        }
         SuccessorRequest::AbleMembers { page } => {
             let old = require_stored_page(node, page)?;
-            let able = recently_active_members(api, &old).into_iter().filter(|key| signs_with_own_node(&old, key));
+            let able = recently_active_members(api, &old)
+                .into_iter()
+                .filter(|key| signs_with_own_node(&old, key));
             return Ok(SuccessorAnswer::AbleMembers(able.collect()));
         }
         SuccessorRequest::LastHeard { page, members } => {
@@ -93,14 +102,19 @@ pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<Successo
             ));
         }
         SuccessorRequest::Switch { page, successor: Some(successor) } => {
-            node.switch_to_successor(require_stored_page(node, page)?.page(), require_stored_page(node, successor)?.page())?;
+            node.switch_to_successor(
+                require_stored_page(node, page)?.page(),
+                require_stored_page(node, successor)?.page(),
+            )?;
         }
         SuccessorRequest::Switch { page, successor: None } => {
             node.switch_back_to_old_page(require_stored_page(node, page)?.page())?;
         }
         SuccessorRequest::Decline { page, successor } => {
-            let endorsed =
-                require_stored_page(node, page)?.endorsed_successors().into_iter().find(|endorsed| endorsed.page == successor);
+            let endorsed = require_stored_page(node, page)?
+                .endorsed_successors()
+                .into_iter()
+                .find(|endorsed| endorsed.page == successor);
             node.decline_successor(page, successor, endorsed.map_or(0, |endorsed| endorsed.power))?;
         }
         SuccessorRequest::DismissChanges { page } => {
@@ -157,7 +171,11 @@ fn resolve_predecessor(node: &Node, page: Governance) -> Governance {
 }
 
 /// The pages that the user chose and that have successors.
-pub(crate) fn list_successions(api: Api<'_>, keys: &[PublicKey], detail: SuccessorDetailLevel) -> Vec<Succession> {
+pub(crate) fn list_successions(
+    api: Api<'_>,
+    keys: &[PublicKey],
+    detail: SuccessorDetailLevel,
+) -> Vec<Succession> {
     let pages = api.node.pages_with_successors();
     pages.iter().take(PAGES_MAX).map(|page| report_succession(api, page, keys, detail)).collect()
 }
@@ -176,7 +194,8 @@ pub(crate) fn report_succession(
     let switched_to = node.chosen_successor(page);
 
     let mut endorsed = old.endorsed_successors();
-    if let Some(id) = switched_to.filter(|id| endorsed.iter().all(|endorsed| endorsed.page != *id)) {
+    if let Some(id) = switched_to.filter(|id| endorsed.iter().all(|endorsed| endorsed.page != *id))
+    {
         endorsed.push(EndorsedPage { page: id, endorsers: Vec::new(), power: 0 });
     }
 
@@ -252,7 +271,9 @@ fn inactive_members(api: Api<'_>, old: &Governance) -> Option<Vec<PublicKey>> {
     // A member who has lost her sealing machine signs for the successor on the machine that she uses now.
     let is_heard = |key: &PublicKey| {
         heard.contains(key)
-            || attendance.member_last_seen(old, key).is_some_and(|time| now.since(time) < NODE_LOST_AFTER)
+            || attendance
+                .member_last_seen(old, key)
+                .is_some_and(|time| now.since(time) < NODE_LOST_AFTER)
     };
     let is_active = |key: &PublicKey| {
         let will_vote = !silent.contains(key) || old.successor_endorsed_by(key).is_some();
@@ -267,8 +288,12 @@ fn inactive_members(api: Api<'_>, old: &Governance) -> Option<Vec<PublicKey>> {
 fn signs_with_own_node(old: &Governance, member: &PublicKey) -> bool {
     let seals_herself = || {
         let presence = old.presence(member).and_then(Statement::as_presence);
-        presence
-            .is_some_and(|presence| presence.node.iter().any(|node| MachineList::from_presence(presence).get(node).is_some()))
+        presence.is_some_and(|presence| {
+            presence
+                .node
+                .iter()
+                .any(|node| MachineList::from_presence(presence).get(node).is_some())
+        })
     };
     let is_lender = old.is_away(member) || old.is_seat_lent(member);
 
@@ -301,7 +326,11 @@ impl SuccessorDescriber<'_> {
                 .keys
                 .iter()
                 .any(|key| endorsed.endorsers.binary_search(key).is_ok()),
-            is_declined: self.node.is_successor_declined(self.old.page(), &endorsed.page, endorsed.power),
+            is_declined: self.node.is_successor_declined(
+                self.old.page(),
+                &endorsed.page,
+                endorsed.power,
+            ),
             stored: new.map(|new| self.describe_stored_successor(&new)),
         }
     }
@@ -314,8 +343,9 @@ impl SuccessorDescriber<'_> {
         };
         let is_hosted = |key: &PublicKey| new.speaker(key).is_some();
 
-        let (comparison, last_seen) =
-            (self.detail != SuccessorDetailLevel::Summary).then(|| self.compare_with_old_page(new)).unzip();
+        let (comparison, last_seen) = (self.detail != SuccessorDetailLevel::Summary)
+            .then(|| self.compare_with_old_page(new))
+            .unzip();
 
         StoredSuccessor {
             name: page.name().clone(),
@@ -336,7 +366,10 @@ impl SuccessorDescriber<'_> {
     /// The comparison, and when each listed member who is left out was last seen.
     ///
     /// The members who were seen last come first, so that a long list of absent members cannot hide an active member.
-    fn compare_with_old_page(&self, new: &Governance) -> (SuccessorComparison, Vec<Option<Timestamp>>) {
+    fn compare_with_old_page(
+        &self,
+        new: &Governance,
+    ) -> (SuccessorComparison, Vec<Option<Timestamp>>) {
         let members = self.old.page().roster().iter();
         let mut left_out: Vec<_> = members
             .filter(|(key, _)| new.page().roster().power(key).is_none())
@@ -345,7 +378,8 @@ impl SuccessorDescriber<'_> {
         left_out.order_by_key(|(seen, _)| Reverse(*seen));
 
         let mut comparison = SuccessorComparison::new(self.old, new, self.list_limit());
-        comparison.left_out = TruncatedList::new(left_out.iter().map(|(_, member)| *member), self.list_limit());
+        comparison.left_out =
+            TruncatedList::new(left_out.iter().map(|(_, member)| *member), self.list_limit());
         let last_seen = left_out.iter().take(self.list_limit()).map(|(seen, _)| *seen).collect();
 
         (comparison, last_seen)

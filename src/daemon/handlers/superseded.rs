@@ -37,11 +37,15 @@ pub(crate) fn list_superseded(
     let own = || page.proposals().filter(|proposal| proposal.statement().author() == *author);
     let about_to_be = own().filter(|proposal| !proposal.is_replaced()).filter_map(|proposal| {
         let by = find_winning_rival(page, proposal)?;
-        let is_settled = author_approves(page, author, &by) && is_alternative(node, proposal.statement(), &by)
+        let is_settled = author_approves(page, author, &by)
+            && is_alternative(node, proposal.statement(), &by)
             || has_open_duplicate(page, author, proposal.statement());
         (!is_settled).then(|| build_report_row(node, page, proposal.statement(), &by, None))?
     });
-    about_to_be.chain(list_ended_superseded(node, page, author, now)).take(SUPERSEDED_TOLD_MAX).collect()
+    about_to_be
+        .chain(list_ended_superseded(node, page, author, now))
+        .take(SUPERSEDED_TOLD_MAX)
+        .collect()
 }
 
 /// Superseded operations, newest first.
@@ -149,8 +153,8 @@ pub(super) fn read_last_votes<T: Clone>(
     // Without a readable log all of them are reported.
     let _ = node.store.read(page, Cursor::START, &mut |record| {
         let kind = Kind::from_tag(record.kind);
-        let is_meant =
-            kind == Some(Kind::Batch) || kind == Some(Kind::Ballot) && contains_key_bytes(&record.bytes, author);
+        let is_meant = kind == Some(Kind::Batch)
+            || kind == Some(Kind::Ballot) && contains_key_bytes(&record.bytes, author);
         let Some(said) = is_meant.then(|| Statement::reopen(&record.bytes).ok()).flatten() else {
             return;
         };

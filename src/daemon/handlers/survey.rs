@@ -33,7 +33,9 @@ impl<'a> NodeSurvey<'a> {
         let node = api.node;
         let pages = api.node.pages();
         let mut served = pages.clone();
-        served.retain(|page| node.page_role(page.page()).is_current() && !node.is_stored_only_as_subpage(page));
+        served.retain(|page| {
+            node.page_role(page.page()).is_current() && !node.is_stored_only_as_subpage(page)
+        });
         let own = served.iter().filter(|page| concerns_user(node, page)).cloned().collect();
         let (peers, peer_problems) = api.peers().map(PeersService::summary).unzip();
         let attendance = NodeAttendance::collect(api);
@@ -65,12 +67,16 @@ pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
 /// reported if this node votes on the page, or a change waits.
 pub fn unsealed_page(page: &Governance, attendance: &NodeAttendance) -> Option<String> {
     find_seal_obstacle(page, attendance).map(|obstacle| {
-        text::quorum::describe_obstacle(&obstacle, &text::people::DisplayNames::unnamed()).to_string()
+        text::quorum::describe_obstacle(&obstacle, &text::people::DisplayNames::unnamed())
+            .to_string()
     })
 }
 
 /// [`unsealed_page`] as data.
-pub(super) fn find_seal_obstacle(page: &Governance, attendance: &NodeAttendance) -> Option<QuorumObstacle> {
+pub(super) fn find_seal_obstacle(
+    page: &Governance,
+    attendance: &NodeAttendance,
+) -> Option<QuorumObstacle> {
     let waits = !page.page().is_demonstration() && waits_for_a_seal(page);
     let seats = SeatAvailability::new(page, attendance);
     // A seat that moves to this node waits for a seal too.

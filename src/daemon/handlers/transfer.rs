@@ -17,14 +17,21 @@ use crate::{
 /// The attestations of one page in a file (choice: they fit in one message).
 const ATTESTATIONS_MAX: usize = 1024;
 
-pub(super) fn handle(api: Api<'_>, request: PageTransferRequest) -> Result<PageTransferAnswer, Failure> {
+pub(super) fn handle(
+    api: Api<'_>,
+    request: PageTransferRequest,
+) -> Result<PageTransferAnswer, Failure> {
     let node = api.node;
     Ok(match request {
-        PageTransferRequest::CutOff => PageTransferAnswer::CutOff(api.peers().and_then(PeersService::isolation_problem)),
+        PageTransferRequest::CutOff => {
+            PageTransferAnswer::CutOff(api.peers().and_then(PeersService::isolation_problem))
+        }
         PageTransferRequest::HostAddresses => {
             PageTransferAnswer::HostAddresses(api.peers().map(PeersService::addresses_for_presence))
         }
-        PageTransferRequest::IsUnsent(id) => PageTransferAnswer::IsUnsent(has_unsent_statements(api, id)),
+        PageTransferRequest::IsUnsent(id) => {
+            PageTransferAnswer::IsUnsent(has_unsent_statements(api, id))
+        }
         PageTransferRequest::Branch(id) => {
             let mut links = Vec::new();
             for link in scan_linked_pages(&node.select(&id.to_string())?) {
@@ -44,9 +51,9 @@ pub(super) fn handle(api: Api<'_>, request: PageTransferRequest) -> Result<PageT
             });
             PageTransferAnswer::UnprovedSubpages(links.into_iter().map(|link| link.name).collect())
         }
-        PageTransferRequest::FollowsLink(id) => {
-            PageTransferAnswer::FollowsLink(node.is_history_decided_by_link(&node.lock_state(), &id))
-        }
+        PageTransferRequest::FollowsLink(id) => PageTransferAnswer::FollowsLink(
+            node.is_history_decided_by_link(&node.lock_state(), &id),
+        ),
         PageTransferRequest::NoteInTree(id) => {
             node.record_imported_with_tree(&id)?;
             PageTransferAnswer::Added
@@ -57,7 +64,8 @@ pub(super) fn handle(api: Api<'_>, request: PageTransferRequest) -> Result<PageT
             PageTransferAnswer::Added
         }
         PageTransferRequest::ExportIncrement(page, since) => {
-            let (file, report) = visit::export_increment(node, node.select(&page)?.page().id(), since)?;
+            let (file, report) =
+                visit::export_increment(node, node.select(&page)?.page().id(), since)?;
             PageTransferAnswer::Exported(Rdata(file.into()), Box::new(report))
         }
         PageTransferRequest::ImportIncrement(file) => {

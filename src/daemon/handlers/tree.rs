@@ -77,7 +77,11 @@ fn tree_name(api: Api<'_>, selector: &str) -> Result<Name, Failure> {
     Ok(name)
 }
 
-fn set_tree_size_limit(api: Api<'_>, name: &Name, bytes_max: Option<u64>) -> Result<PageHierarchy, Failure> {
+fn set_tree_size_limit(
+    api: Api<'_>,
+    name: &Name,
+    bytes_max: Option<u64>,
+) -> Result<PageHierarchy, Failure> {
     // A lower limit removes only pages that the tree has kept.
     api.node.ensure_initial_tree_selection();
     api.node.set_tree_limit(name, bytes_max)?;
@@ -125,7 +129,8 @@ fn build_tree_row(api: Api<'_>, branch: &PageSubtree, depth: usize, plan: &TreeP
     match row.storage {
         PageStorageState::Whole if let Some(page) = node.page(&id) => {
             row.bytes = Some(branch.size.bytes);
-            row.is_fresh = Some(attestations::find_stale_reason(api, &page, &node.picture(&page)).is_none());
+            row.is_fresh =
+                Some(attestations::find_stale_reason(api, &page, &node.picture(&page)).is_none());
             row.sealed_at = Some(Timestamp(page.page().head().time));
             row.is_demonstration = page.page().is_demonstration();
         }

@@ -8,7 +8,7 @@ use crate::{
         error::page::PageError,
         page::{JoinProgress, PageAnswer},
         problem::FetchProgress,
-        report::replacement::{ReplacementComparison, NameSource, RosterComparison, KeySample},
+        report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
         request::{Answer, Failure},
     },
     daemon::handle::DaemonHandle,
@@ -30,7 +30,12 @@ use crate::{
 const LISTED_KEYS_MAX: usize = 12;
 
 /// Trusts a page, and fetches it if it is missing.
-pub(crate) fn trust_and_fetch_page(api: Api<'_>, name: Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
+pub(crate) fn trust_and_fetch_page(
+    api: Api<'_>,
+    name: Name,
+    page: Id,
+    progress: Progress,
+) -> Result<Answer, Failure> {
     let node = api.node;
     node.make_anchor_permanent(&name, page)?;
 
@@ -59,7 +64,12 @@ pub(crate) fn trust_and_fetch_page(api: Api<'_>, name: Name, page: Id, progress:
 /// Compares a page with the page that its name comes from, and fetches both if they are missing. Changes no anchor.
 ///
 /// Responds with no comparison if the page would replace no other page.
-pub(crate) fn compare_with_current_page(api: Api<'_>, name: &Name, page: Id, progress: Progress) -> Result<Answer, Failure> {
+pub(crate) fn compare_with_current_page(
+    api: Api<'_>,
+    name: &Name,
+    page: Id,
+    progress: Progress,
+) -> Result<Answer, Failure> {
     let node = api.node;
     let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
     let needs_consent = |current: &Id| !node.hides_only_demonstration(current, name);
@@ -81,20 +91,34 @@ pub(crate) fn compare_with_current_page(api: Api<'_>, name: &Name, page: Id, pro
     let fetch = fetch.transpose();
     let fetch = fetch.map_err(|why| Failure::refused(format!("{page} is not trusted: {why}")))?;
     let rosters = match (node.page(&current), node.page(&page)) {
-        (Some(old), Some(new)) => {
-            Some(compare_rosters(old.page(), new.page(), &find_old_member_signers(node, &old, &new)?))
-        }
+        (Some(old), Some(new)) => Some(compare_rosters(
+            old.page(),
+            new.page(),
+            &find_old_member_signers(node, &old, &new)?,
+        )),
         _ => None,
     };
     let peers = api.peers();
-    let is_temporary = peers.is_some_and(|all| all.is_candidate(&page)) && node.is_page_unused(&page);
-    let comparison =
-        ReplacementComparison { current, source, needs_consent, fetch: None, is_temporary, rosters };
+    let is_temporary =
+        peers.is_some_and(|all| all.is_candidate(&page)) && node.is_page_unused(&page);
+    let comparison = ReplacementComparison {
+        current,
+        source,
+        needs_consent,
+        fetch: None,
+        is_temporary,
+        rosters,
+    };
     Ok(PageAnswer::Compared(Box::new(comparison), fetch).into())
 }
 
 /// Trusts a page in place of `current`, to which the user has agreed. A missing page is fetched later.
-pub(crate) fn replace_trust_anchor(api: Api<'_>, name: &Name, page: Id, current: Id) -> Result<(), Failure> {
+pub(crate) fn replace_trust_anchor(
+    api: Api<'_>,
+    name: &Name,
+    page: Id,
+    current: Id,
+) -> Result<(), Failure> {
     let node = api.node;
     if let Some((other, _)) = node.name_source(name).filter(|(id, _)| ![current, page].contains(id))
     {
@@ -261,7 +285,8 @@ mod tests {
 
     #[test]
     fn long_rosters_are_counted_and_cut() {
-        let found = compare_rosters(&page(1..=40, 7), &page(39..=41, 6), &[key(40).public()].into());
+        let found =
+            compare_rosters(&page(1..=40, 7), &page(39..=41, 6), &[key(40).public()].into());
         assert_eq!(found.signed, KeySample { count: 1, first: vec![key(40).public().to_string()] });
         assert_eq!((found.unsigned.count, found.unsigned.first.len()), (39, LISTED_KEYS_MAX));
         assert_eq!((found.listed, found.shared, found.is_older), (3, 2, true));

@@ -7,7 +7,7 @@ use crate::{
     api::{
         report::effect::{ChangedEntry, undo_entry_change},
         request::Failure,
-        undo::{UndoBlocker, UNDO_BALLOT_REASON, Undo, UndoStep},
+        undo::{UNDO_BALLOT_REASON, Undo, UndoBlocker, UndoStep},
     },
     governance::{
         Governance, Proposal, State,
@@ -41,7 +41,11 @@ pub(super) fn find_latest_undoable(
     let node = api.node;
     let pages = match page {
         Some(page) => vec![node.select(&page.to_owned())?],
-        None => node.pages().into_iter().filter(|page| node.page_role(page.page()).is_user_asked_to_vote()).collect(),
+        None => node
+            .pages()
+            .into_iter()
+            .filter(|page| node.page_role(page.page()).is_user_asked_to_vote())
+            .collect(),
     };
     let mut found = Vec::new();
     for page in &pages {
@@ -49,7 +53,10 @@ pub(super) fn find_latest_undoable(
         let members: Vec<PublicKey> =
             keys.filter(|key| page.page().roster().power(key).is_some()).collect();
         if !members.is_empty() {
-            found.extend(find_newest_proposal_on_page(node, page, &members)?.map(|(time, statement)| (time, page, statement)));
+            found.extend(
+                find_newest_proposal_on_page(node, page, &members)?
+                    .map(|(time, statement)| (time, page, statement)),
+            );
         }
     }
     let Some((_, page, statement)) = found.into_iter().max_by_key(|(time, ..)| *time) else {
@@ -77,7 +84,8 @@ fn plan(
     statement: &Statement,
     progress: Progress,
 ) -> Result<Option<Box<Undo>>, Failure> {
-    let Some(proposal) = review::describe_changes(api, page, vec![statement.id()], &[])?.pop() else {
+    let Some(proposal) = review::describe_changes(api, page, vec![statement.id()], &[])?.pop()
+    else {
         return Ok(None);
     };
     let step = plan_undo_step(api.node, page, statement, progress)?;
@@ -111,16 +119,22 @@ fn find_newest_proposal_on_page(
             } else if matches!(Kind::from_tag(record.kind), Some(Kind::Operation | Kind::Batch)) {
                 let statement = Statement::reopen(&record.bytes).ok();
                 own.extend(
-                    statement.filter(|statement| members.contains(&statement.author())).map(|statement| (time, statement)),
+                    statement
+                        .filter(|statement| members.contains(&statement.author()))
+                        .map(|statement| (time, statement)),
                 );
             }
         });
         end = read.map_err(sentence)?;
         let batches = own.iter().map(|(_, statement)| statement).chain(page.batches());
         let batches = batches.filter(|batch| members.contains(&batch.author()));
-        let batched: HashSet<Id> =
-            batches.filter_map(Statement::as_batch).flat_map(|batch| batch.operations.clone()).collect();
-        let is_meant = |statement: &Statement| !batched.contains(&statement.id()) && !is_taken_back(page, statement);
+        let batched: HashSet<Id> = batches
+            .filter_map(Statement::as_batch)
+            .flat_map(|batch| batch.operations.clone())
+            .collect();
+        let is_meant = |statement: &Statement| {
+            !batched.contains(&statement.id()) && !is_taken_back(page, statement)
+        };
         for (time, statement) in own.into_iter().rev().filter(|(_, statement)| is_meant(statement))
         {
             let has_failed = |id: &Id| {
@@ -159,7 +173,8 @@ fn has_passed(page: &Governance, proposal: &Proposal) -> bool {
 }
 
 fn is_taken_back(page: &Governance, statement: &Statement) -> bool {
-    let is_back = |proposal: &Proposal| page.is_withdrawn_by_author(proposal) && !has_passed(page, proposal);
+    let is_back =
+        |proposal: &Proposal| page.is_withdrawn_by_author(proposal) && !has_passed(page, proposal);
     operation_ids(statement).iter().all(|id| page.proposal(id).is_some_and(is_back))
 }
 
@@ -223,7 +238,8 @@ fn plan_revert_step(
         next = effect.next.filter(|next| *next > after);
     }
     if entries.is_empty() {
-        let hindrance = if has_others { UndoBlocker::HistoryMissing } else { UndoBlocker::NeverPassed };
+        let hindrance =
+            if has_others { UndoBlocker::HistoryMissing } else { UndoBlocker::NeverPassed };
         return Ok(UndoStep::Impossible(hindrance));
     }
     let present = |entry: ChangedEntry| (page.ratified(&entry.owner).0.into_vec(), entry);

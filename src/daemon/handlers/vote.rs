@@ -17,8 +17,8 @@ use crate::{
         request::{Failure, FailureKind},
         sentence::ChangeReview,
         vote::{
-            BallotDraft, NameScope, NotVotableReason, TallyOverview, ReviewPayload, TallyReport, TallyRequest,
-            VoteAnswer, VoteRequest,
+            BallotDraft, NameScope, NotVotableReason, ReviewPayload, TallyOverview, TallyReport,
+            TallyRequest, VoteAnswer, VoteRequest,
         },
     },
     governance::{Governance, agenda, owners::direct},
@@ -28,17 +28,20 @@ use crate::{
 
 pub(super) fn handle(api: Api<'_>, request: VoteRequest) -> Result<VoteAnswer, Failure> {
     Ok(match request {
-        VoteRequest::Prepare { page, voter, prefixes } => {
-            VoteAnswer::Prepared(prepare_ballot(api, &api.select_or_fetch_page(&page)?, voter, &prefixes)?)
-        }
+        VoteRequest::Prepare { page, voter, prefixes } => VoteAnswer::Prepared(prepare_ballot(
+            api,
+            &api.select_or_fetch_page(&page)?,
+            voter,
+            &prefixes,
+        )?),
         VoteRequest::Cast { ballots, report } => {
             let ballots = statements::verify_statements(api.node, &ballots)?;
             match api.node.try_submit(&ballots)? {
                 Ok(()) => {
                     let mut tally = report_tally(api, report)?;
-                    tally.is_unsent = ballots
-                        .first()
-                        .is_some_and(|ballot| super::transfer::has_unsent_statements(api, ballot.page()));
+                    tally.is_unsent = ballots.first().is_some_and(|ballot| {
+                        super::transfer::has_unsent_statements(api, ballot.page())
+                    });
                     VoteAnswer::Cast(Ok(tally))
                 }
                 Err(error) => VoteAnswer::Cast(Err(Box::new(error))),
@@ -68,7 +71,8 @@ fn prepare_ballot(
     for prefix in prefixes {
         let found = match proposal_list::find_proposal_by_prefix(api, page, prefix) {
             Err(unknown) if unknown.kind == FailureKind::NotFound => {
-                let obstacle = find_mistaken_petition(api, prefix).or_else(|| forgotten(api, page, prefix));
+                let obstacle =
+                    find_mistaken_petition(api, prefix).or_else(|| forgotten(api, page, prefix));
                 return obstacle.map(Err).ok_or(unknown);
             }
             found => found?,
@@ -161,7 +165,8 @@ fn report_tally(api: Api<'_>, request: TallyRequest) -> Result<Box<TallyReport>,
     }
     let list = proposals::add_change_details(api, &page, list)?;
 
-    let overview = request.names.map(|scope| build_overview(api, &page, &list, scope)).transpose()?;
+    let overview =
+        request.names.map(|scope| build_overview(api, &page, &list, scope)).transpose()?;
     Ok(Box::new(TallyReport { is_unsent: false, list, overview }))
 }
 
@@ -176,7 +181,11 @@ fn build_overview(
     // A change of participants may name a person who is known only from another page.
     let has_all_names =
         scope == NameScope::All || !list.proposals.iter().all(Proposal::changes_records);
-    let names = if has_all_names { keys::list_key_names(api.node) } else { keys::list_key_names_on_page(api.node, page) };
+    let names = if has_all_names {
+        keys::list_key_names(api.node)
+    } else {
+        keys::list_key_names_on_page(api.node, page)
+    };
 
     let ids = proposal::vote_target_ids(&list.batches, &list.proposals).collect();
     let changes = review::describe_changes(api, page, ids, &[])?;

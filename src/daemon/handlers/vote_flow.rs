@@ -7,14 +7,15 @@ use std::{
 };
 
 use super::{
-    Api, absences::Absences, problems::proposals_awaiting_votes, quorum::NodeAttendance, silent_voters, survey,
+    Api, absences::Absences, problems::proposals_awaiting_votes, quorum::NodeAttendance,
+    silent_voters, survey,
 };
 use crate::{
     api::{
         request::Failure,
         vote_flow::{
-            DelegatedVotes, VoteHolder, VoteDistribution, VoteFlowAnswer, VoteFlowRequest, OutgoingLoan, LoanFault, IncomingLoan,
-            LoanSummary,
+            DelegatedVotes, IncomingLoan, LoanFault, LoanSummary, OutgoingLoan, VoteDistribution,
+            VoteFlowAnswer, VoteFlowRequest, VoteHolder,
         },
     },
     governance::{Governance, Proposal},
@@ -32,7 +33,9 @@ const PAGES_MAX: usize = 32;
 
 pub(super) fn handle(api: Api<'_>, request: VoteFlowRequest) -> Result<VoteFlowAnswer, Failure> {
     Ok(match request {
-        VoteFlowRequest::Standings(keys) => VoteFlowAnswer::Standings(list_loan_summaries(api, &keys)),
+        VoteFlowRequest::Standings(keys) => {
+            VoteFlowAnswer::Standings(list_loan_summaries(api, &keys))
+        }
         VoteFlowRequest::Carriers(page) => {
             let page = api.node.select(&page)?;
             let flows = PageFlows::new(&page, &NodeAttendance::collect(api), api.node.timestamp());
@@ -58,8 +61,10 @@ fn list_loan_summaries(api: Api<'_>, keys: &[PublicKey]) -> Vec<LoanSummary> {
     for page in pages.iter().take(PAGES_MAX) {
         let flows = PageFlows::new(page, &attendance, node.timestamp());
         let own = keys.iter().filter(|key| page.page().roster().power(key).is_some());
-        let loans: Vec<OutgoingLoan> = own.clone().filter_map(|key| flows.report_loan(key)).collect();
-        let carried: Vec<DelegatedVotes> = own.clone().filter_map(|key| flows.report_borrowed_votes(key)).collect();
+        let loans: Vec<OutgoingLoan> =
+            own.clone().filter_map(|key| flows.report_loan(key)).collect();
+        let carried: Vec<DelegatedVotes> =
+            own.clone().filter_map(|key| flows.report_borrowed_votes(key)).collect();
         let lock = flows.absences.lockout_warning(page);
         let silent = silent_voters::warning(node, page, &flows.absences);
         if loans.is_empty() && carried.is_empty() && lock.is_none() && silent.is_none() {
@@ -119,7 +124,8 @@ impl<'p> PageFlows<'p> {
             return Some(LoanFault::Unseen(*delegate, time));
         }
 
-        let (_, time) = self.overdue.iter().find(|(proposal, _)| proposal.vote_by(delegate).is_none())?;
+        let (_, time) =
+            self.overdue.iter().find(|(proposal, _)| proposal.vote_by(delegate).is_none())?;
         Some(LoanFault::NotVoting(*delegate, *time))
     }
 
@@ -147,7 +153,10 @@ impl<'p> PageFlows<'p> {
             .filter_map(|raw| PublicKey::admit(raw).ok());
         let departed = departed.take(LOAN_NAMES_MAX).map(LoanFault::Departed);
 
-        let silent = voters.iter().filter_map(|voter| self.check_silent_delegate(voter)).take(LOAN_NAMES_MAX);
+        let silent = voters
+            .iter()
+            .filter_map(|voter| self.check_silent_delegate(voter))
+            .take(LOAN_NAMES_MAX);
         circles.chain(departed).chain(silent).collect()
     }
 
@@ -203,8 +212,10 @@ impl<'p> PageFlows<'p> {
         let page = self.page;
         let lenders: Vec<PublicKey> = page.lenders().collect();
         let mut lenders_of: BTreeMap<RawKey, usize> = BTreeMap::new();
-        for (delegate, _) in
-            lenders.iter().filter_map(|lender| page.lending_presence(lender)).flat_map(|loan| &loan.away)
+        for (delegate, _) in lenders
+            .iter()
+            .filter_map(|lender| page.lending_presence(lender))
+            .flat_map(|loan| &loan.away)
         {
             *lenders_of.entry(*delegate).or_default() += 1;
         }
@@ -245,7 +256,11 @@ impl<'p> PageFlows<'p> {
             abstains: self.share_of_votes(total.saturating_sub(sum(&voters))),
             names_need: page.page().parameters().track1_bp,
             members_need: page.page().parameters().track2_bp,
-            faults: self.list_loan_faults(page.find_loan_cycles(None, LOAN_NAMES_MAX), &lenders, &delegates),
+            faults: self.list_loan_faults(
+                page.find_loan_cycles(None, LOAN_NAMES_MAX),
+                &lenders,
+                &delegates,
+            ),
         }
     }
 }

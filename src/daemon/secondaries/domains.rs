@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::{PageChanges, Notifier};
+use super::{Notifier, PageChanges};
 use crate::{
     api::problem::DaemonProblem,
     dns::{
@@ -14,10 +14,10 @@ use crate::{
         transfer::{
             Rules, Sealed,
             public_serial::PublishedSerial,
-            public_zone::{self, SubpageAbsenceReason, PublicZone},
+            public_zone::{self, PublicZone, SubpageAbsenceReason},
         },
     },
-    limits::{NOTE_BYTES_MAX, PUBLIC_SUBPAGE_FETCHES_MAX, PUBLIC_SAVED_NAMES_BYTES_MAX},
+    limits::{NOTE_BYTES_MAX, PUBLIC_SAVED_NAMES_BYTES_MAX, PUBLIC_SUBPAGE_FETCHES_MAX},
     node::{Node, sentence, transferred::IntendedPage},
     page::{apex::Nameservers, codec, entry::Rdata, name::Name},
     store::files::{self, FileSpec},
@@ -56,7 +56,8 @@ impl PublicDomains {
         let mut offers = Vec::new();
         let mut has_new_names = false;
         for (name, servers) in rules.public_domains() {
-            let domain = self.all.entry(name.clone()).or_insert_with(|| PublicDomainZone::load(node, name));
+            let domain =
+                self.all.entry(name.clone()).or_insert_with(|| PublicDomainZone::load(node, name));
             let is_related =
                 |other: &Name| other.is_at_or_below(name) || name.is_at_or_below(other);
             let mut change = public_zone::ZoneChangeScope::Nothing;
@@ -68,8 +69,11 @@ impl PublicDomains {
             let continues = domain.offered.as_ref() == Some(servers);
             let now = node.timestamp();
             let before = domain.serial;
-            if change != public_zone::ZoneChangeScope::Nothing || domain.offered.is_some() && !continues {
-                domain.serial = Some(before.map_or(PublishedSerial::initial(now), |serial| serial.next(now)));
+            if change != public_zone::ZoneChangeScope::Nothing
+                || domain.offered.is_some() && !continues
+            {
+                domain.serial =
+                    Some(before.map_or(PublishedSerial::initial(now), |serial| serial.next(now)));
                 domain.offered = Some(servers.clone());
             }
             let mut is_raised = false;
@@ -97,7 +101,8 @@ impl PublicDomains {
             notifier.transfers.update_public_domain(name, sealed, continues);
             notifier.begin(name, serial);
         }
-        notifier.set_domain_problems(self.all.values().flat_map(PublicDomainZone::problems).collect());
+        notifier
+            .set_domain_problems(self.all.values().flat_map(PublicDomainZone::problems).collect());
     }
 
     /// Whether a page is missing whose return may come without notice.
@@ -107,8 +112,11 @@ impl PublicDomains {
 
     /// Requests the next few missing subpages. A host keeps only some subpages by itself.
     pub(super) fn request_missing_subpages(&mut self, fetch: &dyn Fetch) {
-        let missing: Vec<Lacking> =
-            self.all.values().flat_map(|domain| domain.missing_subpages(SubpageAbsenceReason::Missing)).collect();
+        let missing: Vec<Lacking> = self
+            .all
+            .values()
+            .flat_map(|domain| domain.missing_subpages(SubpageAbsenceReason::Missing))
+            .collect();
         for _ in 0..missing.len().min(PUBLIC_SUBPAGE_FETCHES_MAX) {
             self.requests = self.requests.wrapping_add(1);
             fetch.is_worth_waiting(&missing[self.requests % missing.len()]);
@@ -139,18 +147,24 @@ impl PublicDomains {
 impl PublicDomainZone {
     fn load(node: &Node, name: &Name) -> PublicDomainZone {
         let entries: Option<Vec<Rdata>> = load_domain_row(node, files::PUBLIC_NAMES, name);
-        let serial = load_domain_row(node, files::SERIALS, name).map(|(number, lead)| PublishedSerial { number, lead });
+        let serial = load_domain_row(node, files::SERIALS, name)
+            .map(|(number, lead)| PublishedSerial { number, lead });
         let zone = PublicZone::new(name.clone(), &entries.unwrap_or_default());
         PublicDomainZone { zone, serial, offered: None, problem: None }
     }
 
     /// Takes the newest seals into the zone. A zone that is not offered yet counts as changed.
-    fn refresh_from_seals(&mut self, node: &Node, notifier: &Notifier, name: &Name) -> public_zone::ZoneChangeScope {
+    fn refresh_from_seals(
+        &mut self,
+        node: &Node,
+        notifier: &Notifier,
+        name: &Name,
+    ) -> public_zone::ZoneChangeScope {
         let meant = node.find_intended_page(name);
         let domain = name.clone();
         let IntendedPage::Page(id) = meant else {
-            self.problem =
-                (meant == IntendedPage::Unclear).then_some(DaemonProblem::DomainAmbiguous { domain });
+            self.problem = (meant == IntendedPage::Unclear)
+                .then_some(DaemonProblem::DomainAmbiguous { domain });
             self.offered = None;
             notifier.withdraw_zone(name);
             return public_zone::ZoneChangeScope::Nothing;
@@ -169,8 +183,9 @@ impl PublicDomainZone {
     }
 
     fn missing_subpages(&self, absence: SubpageAbsenceReason) -> impl Iterator<Item = Lacking> {
-        let is_it =
-            move |(_, other): &(Lacking, SubpageAbsenceReason)| self.offered.is_some() && *other == absence;
+        let is_it = move |(_, other): &(Lacking, SubpageAbsenceReason)| {
+            self.offered.is_some() && *other == absence
+        };
         self.zone.missing_subpages().filter(is_it).map(|(subpage, _)| subpage)
     }
 
@@ -180,16 +195,18 @@ impl PublicDomainZone {
     }
 
     fn problems(&self) -> impl Iterator<Item = DaemonProblem> {
-        let of_subpages = [SubpageAbsenceReason::Missing, SubpageAbsenceReason::TooLarge].into_iter().filter_map(|absence| {
-            let mut absent = self.missing_subpages(absence);
-            let subpage = absent.next()?.name;
-            let is_too_large = absence == SubpageAbsenceReason::TooLarge;
-            Some(DaemonProblem::SubpageNotTransferred {
-                subpage,
-                more: absent.count(),
-                is_too_large,
-            })
-        });
+        let of_subpages = [SubpageAbsenceReason::Missing, SubpageAbsenceReason::TooLarge]
+            .into_iter()
+            .filter_map(|absence| {
+                let mut absent = self.missing_subpages(absence);
+                let subpage = absent.next()?.name;
+                let is_too_large = absence == SubpageAbsenceReason::TooLarge;
+                Some(DaemonProblem::SubpageNotTransferred {
+                    subpage,
+                    more: absent.count(),
+                    is_too_large,
+                })
+            });
         self.problem.clone().into_iter().chain(of_subpages)
     }
 }

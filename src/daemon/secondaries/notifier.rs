@@ -112,7 +112,9 @@ impl Notifier {
         let now = clock::monotonic_now();
         match event {
             TransferEvent::Asked(serial) => self.secondaries().asked(from, page, serial, now.0),
-            TransferEvent::Transferred(serial) => lock(&self.checks).on_transfer_completed(from, page, serial, now),
+            TransferEvent::Transferred(serial) => {
+                lock(&self.checks).on_transfer_completed(from, page, serial, now)
+            }
             TransferEvent::Refused(refusal) => {
                 let fault =
                     SecondaryFault::Refused { page: page.clone(), from, refusal: refusal.clone() };

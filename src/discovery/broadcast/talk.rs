@@ -140,7 +140,9 @@ mod tests {
                 let Some(packet) = nodes[at].0.take_due_datagram(Tick(ticks)) else { continue };
                 let (other, met) = &mut nodes[1 - at];
                 if ticks >= [second_at, first_at][at] && !lost() {
-                    *met |= other.on_datagram(&packet, ip(at as u8), Timestamp(0), Tick(ticks)).is_some();
+                    *met |= other
+                        .on_datagram(&packet, ip(at as u8), Timestamp(0), Tick(ticks))
+                        .is_some();
                 }
             }
             if nodes.iter().all(|(_, met)| *met) {
@@ -193,7 +195,9 @@ mod tests {
     fn idle_nodes_rarely_send() {
         let mut talk = BroadcastSchedule::new(beacon(1), 1, Tick(0));
         let hour = 3600 * 1000;
-        let spoken = (0..hour).filter(|ticks| talk.take_due_datagram(Tick(*ticks)).is_some()).count() as u128;
+        let spoken = (0..hour)
+            .filter(|ticks| talk.take_due_datagram(Tick(*ticks)).is_some())
+            .count() as u128;
         let expected = u128::from(hour) / LAN_TELL_INTERVAL.as_millis();
         assert!(spoken > expected / 2 && spoken < expected * 2, "{spoken}");
         talk.restart(Some(beacon(3)), Tick(hour));

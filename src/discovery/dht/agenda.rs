@@ -196,7 +196,10 @@ impl Agenda {
     pub(crate) fn on_peer_lost(&mut self, page: &PageFacts, now: Moment) {
         let is_findable = page.is_announced && now.tick() >= self.moved_at + DOORBELL_EAGER_TIME;
         let rounds = if is_findable { SKIPPED_ROUNDS } else { 0 };
-        self.searches.insert(SearchTopic::Page(page.page), SearchSchedule { rounds, ..SearchSchedule::default() });
+        self.searches.insert(
+            SearchTopic::Page(page.page),
+            SearchSchedule { rounds, ..SearchSchedule::default() },
+        );
     }
 
     /// The number of the last phase of this node. It changes once in each slot.
@@ -207,7 +210,8 @@ impl Agenda {
     fn topics_to_announce(&self, now: Moment, facts: &Facts) -> Vec<Topic> {
         let slot = Topic::slot(now.unix);
         // A node appears in a slot at its phase, and in its first one earlier (D4).
-        let is_there = slot == Topic::Slot(self.current_round(now.unix)) || now.tick() >= self.appears_at;
+        let is_there =
+            slot == Topic::Slot(self.current_round(now.unix)) || now.tick() >= self.appears_at;
         let pages = facts.pages.iter().filter(|page| page.is_announced).take(DHT_PAGES_MAX);
         let pages = pages.map(|page| Topic::Page(page.page));
         let slot = (is_there && self.is_reachable).then_some(slot);
@@ -252,7 +256,8 @@ impl Agenda {
             let first = search.rounds as usize * DHT_NODES_SOUGHT % nodes.len().max(1);
             let nodes = nodes.iter().cycle().skip(first).take(DHT_NODES_SOUGHT.min(nodes.len()));
             tasks.extend(nodes.map(|key| Task::FindBeacon(*key)));
-            let pause = Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).nth_delay(search.rounds);
+            let pause =
+                Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).nth_delay(search.rounds);
             search.next = now.tick() + pause;
             search.rounds += 1;
         }
@@ -351,7 +356,10 @@ mod tests {
         agenda.on_announce_failed(all[1], at(begin));
         assert_eq!(agenda.wait(at(begin)), DHT_ANNOUNCE_RETRY_DELAY);
         assert_eq!(agenda.next(at(begin + 1), &facts, 100), []);
-        assert_eq!(agenda.next(at(begin + DHT_ANNOUNCE_RETRY_DELAY.as_secs()), &facts, 100), all[1..]);
+        assert_eq!(
+            agenda.next(at(begin + DHT_ANNOUNCE_RETRY_DELAY.as_secs()), &facts, 100),
+            all[1..]
+        );
         agenda.restart(at(begin + 60));
         assert_eq!(agenda.next(at(begin + 60), &facts, 100), all);
     }

@@ -24,7 +24,10 @@ pub(crate) fn key_to_poll(ip: Ipv4Addr, unix: u64) -> DhtKey {
 
 /// The one or two keys under which a caller announces itself at this time.
 pub(crate) fn keys_to_announce(ip: Ipv4Addr, unix: u64) -> Vec<DhtKey> {
-    let times = [unix.saturating_sub(DOORBELL_RING_PAST_MARGIN.as_secs()), unix + DOORBELL_RING_FUTURE_MARGIN.as_secs()];
+    let times = [
+        unix.saturating_sub(DOORBELL_RING_PAST_MARGIN.as_secs()),
+        unix + DOORBELL_RING_FUTURE_MARGIN.as_secs(),
+    ];
     let mut keys = times.map(|time| key_to_poll(ip, time)).to_vec();
     keys.dedup();
     keys

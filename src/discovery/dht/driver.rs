@@ -11,7 +11,7 @@ use std::{
 use tokio::sync::mpsc;
 
 use super::{
-    engine::{DhtEngine, JobId, DhtOutput},
+    engine::{DhtEngine, DhtOutput, JobId},
     krpc::KrpcBody,
     lookup::RespondingNode,
 };
@@ -51,7 +51,11 @@ pub(super) struct JobHandle<'d> {
 }
 
 impl EngineDriver {
-    pub(crate) fn start(socket: UdpSocket, engine: DhtEngine, clock: MonotonicClock) -> io::Result<EngineDriver> {
+    pub(crate) fn start(
+        socket: UdpSocket,
+        engine: DhtEngine,
+        clock: MonotonicClock,
+    ) -> io::Result<EngineDriver> {
         socket.set_nonblocking(true)?;
         udp::report_local_addresses(&socket)?;
         let port = socket.local_addr()?.port();
@@ -68,7 +72,10 @@ impl EngineDriver {
     }
 
     /// Starts a job. `start` gets the engine and the time.
-    pub(crate) fn start_job(&self, start: impl FnOnce(&mut DhtEngine, Tick) -> JobId) -> JobHandle<'_> {
+    pub(crate) fn start_job(
+        &self,
+        start: impl FnOnce(&mut DhtEngine, Tick) -> JobId,
+    ) -> JobHandle<'_> {
         let (sender, outputs) = mpsc::unbounded_channel();
         let mut state = lock(&self.state);
         let id = start(&mut state.engine, self.clock.now());
@@ -86,7 +93,10 @@ impl EngineDriver {
 
 impl JobHandle<'_> {
     /// Passes on each response as it arrives. Returns the closest nodes of a lookup.
-    pub(crate) async fn wait_for_responses(mut self, mut responded: impl FnMut(&KrpcBody)) -> Vec<RespondingNode> {
+    pub(crate) async fn wait_for_responses(
+        mut self,
+        mut responded: impl FnMut(&KrpcBody),
+    ) -> Vec<RespondingNode> {
         loop {
             match self.outputs.recv().await {
                 Some(DhtOutput::Response(_, body)) => responded(&body),
@@ -105,7 +115,12 @@ impl Drop for JobHandle<'_> {
     }
 }
 
-fn run_event_loop(socket: &UdpSocket, mut waiter: Waiter, state: &Mutex<EngineDriverState>, clock: MonotonicClock) {
+fn run_event_loop(
+    socket: &UdpSocket,
+    mut waiter: Waiter,
+    state: &Mutex<EngineDriverState>,
+    clock: MonotonicClock,
+) {
     let mut buffer = [0; DATAGRAM_BYTES_MAX];
     loop {
         let timeout = lock(state).engine.next_timeout();

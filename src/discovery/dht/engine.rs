@@ -153,9 +153,17 @@ impl DhtEngine {
     }
 
     /// Starts a lookup that sends `query` to ever closer nodes.
-    pub(crate) fn start_lookup(&mut self, key: DhtKey, query: KrpcQuery, priority: JobPriority, now: Tick) -> JobId {
+    pub(crate) fn start_lookup(
+        &mut self,
+        key: DhtKey,
+        query: KrpcQuery,
+        priority: JobPriority,
+        now: Tick,
+    ) -> JobId {
         let mut lookup = IterativeLookup::new(key);
-        for contact in self.recent_closest_nodes(&key).into_iter().chain(self.table.closest_nodes(&key, true)) {
+        for contact in
+            self.recent_closest_nodes(&key).into_iter().chain(self.table.closest_nodes(&key, true))
+        {
             lookup.add_candidate(Some(contact.id), contact.address);
         }
         let is_join = matches!(query, KrpcQuery::FindNode(_));
@@ -165,13 +173,18 @@ impl DhtEngine {
             entries.for_each(|entry| lookup.add_candidate(None, *entry));
         }
         let job = self.add_job(DhtJob::Lookup(lookup, Box::new(query)), priority);
-        let stored = self.server.as_ref().map(|own| own.add_stored_values(&key, KrpcBody::default(), now));
+        let stored =
+            self.server.as_ref().map(|own| own.add_stored_values(&key, KrpcBody::default(), now));
         self.outputs.extend(stored.map(|body| DhtOutput::Response(job, Box::new(body))));
         job
     }
 
     /// Starts a job that sends each query to its node.
-    pub(crate) fn start_query_batch(&mut self, queries: Vec<(SocketAddr, KrpcQuery)>, priority: JobPriority) -> JobId {
+    pub(crate) fn start_query_batch(
+        &mut self,
+        queries: Vec<(SocketAddr, KrpcQuery)>,
+        priority: JobPriority,
+    ) -> JobId {
         self.add_job(DhtJob::Batch(queries), priority)
     }
 
@@ -189,7 +202,9 @@ impl DhtEngine {
         if self.pending.get(&transaction).is_none_or(|pending| pending.to != from) {
             return;
         }
-        let Some(OutstandingQuery { job, sent_at, .. }) = self.pending.remove(&transaction) else { return };
+        let Some(OutstandingQuery { job, sent_at, .. }) = self.pending.remove(&transaction) else {
+            return;
+        };
         self.round_trip = (self.round_trip * 7 + now.since(sent_at)) / 8;
         let seen_as = message.observed_address();
         let Some((id, mut body)) = message.r.and_then(|body| Some((*body.id?, body))) else {
@@ -204,7 +219,8 @@ impl DhtEngine {
         let is_allowed =
             |ip: IpAddr| ip.is_ipv4() == from.is_ipv4() && (is_global(ip) || !is_global(from.ip()));
         if let Some(values) = &mut body.values {
-            values.retain(|value| parse_compact_address(value).is_some_and(|at| is_allowed(at.ip())));
+            values
+                .retain(|value| parse_compact_address(value).is_some_and(|at| is_allowed(at.ip())));
         }
         let own = self.table.own_id();
         let Some((id, (job, _))) = job.and_then(|id| Some((id, self.jobs.get_mut(&id)?))) else {
@@ -270,7 +286,9 @@ impl DhtEngine {
         match job {
             DhtJob::Lookup(lookup, query) => {
                 let overdue_at = now + (3 * self.round_trip).max(DHT_OVERDUE_AFTER_MIN);
-                for to in lookup.take_nodes_to_query(now, overdue_at, |to| self.take_rate_limit_permit(to, priority, now)) {
+                for to in lookup.take_nodes_to_query(now, overdue_at, |to| {
+                    self.take_rate_limit_permit(to, priority, now)
+                }) {
                     self.send_query(Some(id), to, query, now);
                 }
                 let closest = lookup.is_done(now).then(|| lookup.closest_responders())?;
@@ -332,8 +350,11 @@ impl DhtEngine {
         if message.t.len() > DHT_TRANSACTION_BYTES_MAX {
             return;
         }
-        let Some(result) = server.answer_query((name, query), from, &self.table, now) else { return };
-        self.outputs.push(DhtOutput::Send(from, KrpcMessage::new_reply(message.t, from, result).encode()));
+        let Some(result) = server.answer_query((name, query), from, &self.table, now) else {
+            return;
+        };
+        self.outputs
+            .push(DhtOutput::Send(from, KrpcMessage::new_reply(message.t, from, result).encode()));
         // The source address may be forged, so the sender is listed only after it has answered a ping.
         let sender = query.id.filter(|_| message.ro != Some(1));
         if sender.is_some_and(|id| self.table.would_add(&DhtContact { id: *id, address: from }))

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 
 use super::{
-    engine::{DhtEngine, DhtOutput, JobPriority, DhtRole},
-    krpc::{MutableItem, KrpcMessage, KrpcQuery},
+    engine::{DhtEngine, DhtOutput, DhtRole, JobPriority},
+    krpc::{KrpcMessage, KrpcQuery, MutableItem},
 };
 use crate::{id::Id, time::Tick};
 
@@ -26,7 +26,11 @@ pub(crate) fn run(bytes: &[u8]) {
     // No fuzzer guesses a transaction id or a token, so they are filled in.
     if let Some(mut message) = KrpcMessage::decode(bytes) {
         for body in message.a.iter().chain(&message.r) {
-            let _ = (body.contacts().count(), body.peer_addresses().count(), MutableItem::from_body(body, b"salt"));
+            let _ = (
+                body.contacts().count(),
+                body.peer_addresses().count(),
+                MutableItem::from_body(body, b"salt"),
+            );
         }
         engine.on_datagram(&KrpcQuery::Get([7; 20]).encode(b"aa", [1; 20], false), from, Tick(1));
         let token = sent(&mut engine, Tick(1)).into_iter().find_map(|response| response.r?.token);

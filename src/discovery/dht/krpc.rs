@@ -85,8 +85,13 @@ impl KrpcMessage {
     }
 
     /// The response to a query that came from `from`, or an error with its code.
-    pub(crate) fn new_reply(t: ByteBuf, from: SocketAddr, result: Result<KrpcBody, (i64, &str)>) -> KrpcMessage {
-        let message = KrpcMessage { t, ip: Some(octets::from_socket(from).into()), ..KrpcMessage::default() };
+    pub(crate) fn new_reply(
+        t: ByteBuf,
+        from: SocketAddr,
+        result: Result<KrpcBody, (i64, &str)>,
+    ) -> KrpcMessage {
+        let message =
+            KrpcMessage { t, ip: Some(octets::from_socket(from).into()), ..KrpcMessage::default() };
         match result {
             Ok(body) => KrpcMessage { y: "r".to_owned(), r: Some(body), ..message },
             Err((code, text)) => {
@@ -108,7 +113,9 @@ impl KrpcQuery {
         let (name, body) = match self.clone() {
             KrpcQuery::Ping => ("ping", own),
             KrpcQuery::FindNode(key) => ("find_node", KrpcBody { target: Some(key.into()), ..own }),
-            KrpcQuery::GetPeers(key) => ("get_peers", KrpcBody { info_hash: Some(key.into()), ..own }),
+            KrpcQuery::GetPeers(key) => {
+                ("get_peers", KrpcBody { info_hash: Some(key.into()), ..own })
+            }
             KrpcQuery::Get(key) => ("get", KrpcBody { target: Some(key.into()), ..own }),
             KrpcQuery::Announce { key, port, token } => {
                 let info_hash = Some(key.into());
@@ -149,7 +156,12 @@ impl KrpcBody {
 }
 
 impl MutableItem {
-    pub(crate) fn sign(signer: &SecretKey, salt: &[u8], sequence: i64, value: &[u8]) -> MutableItem {
+    pub(crate) fn sign(
+        signer: &SecretKey,
+        salt: &[u8],
+        sequence: i64,
+        value: &[u8],
+    ) -> MutableItem {
         let signature = signer.sign_item(salt, sequence, value).0;
         let signer = *signer.public().as_bytes();
         let salt = salt.to_vec();
@@ -246,6 +258,9 @@ mod tests {
         let body = item.add_to_body(KrpcBody::default());
         assert_eq!(MutableItem::from_body(&body, b"salt"), Some(item));
         assert_eq!(MutableItem::from_body(&body, b"pepper"), None);
-        assert_eq!(MutableItem::from_body(&KrpcBody { seq: Some(i64::MAX), ..body }, b"salt"), None);
+        assert_eq!(
+            MutableItem::from_body(&KrpcBody { seq: Some(i64::MAX), ..body }, b"salt"),
+            None
+        );
     }
 }

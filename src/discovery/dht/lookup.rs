@@ -58,7 +58,8 @@ impl IterativeLookup {
         self.candidates.push(CandidateNode { id, address, state: CandidateState::New });
         self.sort_by_distance();
         if self.candidates.len() > DHT_LOOKUP_CANDIDATES_MAX
-            && let Some(at) = self.candidates.iter().rposition(|known| known.state == CandidateState::New)
+            && let Some(at) =
+                self.candidates.iter().rposition(|known| known.state == CandidateState::New)
         {
             self.candidates.remove(at);
         }
@@ -71,12 +72,18 @@ impl IterativeLookup {
         overdue_at: Tick,
         mut may_send: impl FnMut(SocketAddr) -> bool,
     ) -> Vec<SocketAddr> {
-        let is_awaited = |state: &CandidateState| matches!(state, CandidateState::Queried(at) if *at > now);
+        let is_awaited =
+            |state: &CandidateState| matches!(state, CandidateState::Queried(at) if *at > now);
         let awaited = self.candidates.iter().filter(|known| is_awaited(&known.state)).count();
         let permits = DHT_LOOKUP_PARALLEL.saturating_sub(awaited);
         let permits = permits.min(DHT_LOOKUP_QUERIES_MAX - self.queries);
-        let front = self.candidates.iter_mut().filter(|known| known.is_responsive_or_pending(now)).take(DHT_BUCKET_SIZE);
-        let chosen = front.filter(|known| known.state == CandidateState::New && may_send(known.address));
+        let front = self
+            .candidates
+            .iter_mut()
+            .filter(|known| known.is_responsive_or_pending(now))
+            .take(DHT_BUCKET_SIZE);
+        let chosen =
+            front.filter(|known| known.state == CandidateState::New && may_send(known.address));
         let query = |known: &mut CandidateNode| {
             known.state = CandidateState::Queried(overdue_at);
             known.address
@@ -96,18 +103,28 @@ impl IterativeLookup {
 
     /// Records a timeout or an error.
     pub(crate) fn record_failure(&mut self, address: SocketAddr) {
-        self.candidate_mut(address).into_iter().for_each(|known| known.state = CandidateState::Failed);
+        self.candidate_mut(address)
+            .into_iter()
+            .for_each(|known| known.state = CandidateState::Failed);
     }
 
     /// Whether the closest nodes have responded. Overdue responses are awaited only while few nodes have.
     pub(crate) fn is_done(&self, now: Tick) -> bool {
-        let front = || self.candidates.iter().filter(|known| known.is_responsive_or_pending(now)).take(DHT_BUCKET_SIZE);
-        let has_responded = |known: &CandidateNode| matches!(known.state, CandidateState::Responded(_));
+        let front = || {
+            self.candidates
+                .iter()
+                .filter(|known| known.is_responsive_or_pending(now))
+                .take(DHT_BUCKET_SIZE)
+        };
+        let has_responded =
+            |known: &CandidateNode| matches!(known.state, CandidateState::Responded(_));
         let responded = front().filter(|known| has_responded(known)).count();
-        let can_query =
-            self.queries < DHT_LOOKUP_QUERIES_MAX && front().any(|known| known.state == CandidateState::New);
+        let can_query = self.queries < DHT_LOOKUP_QUERIES_MAX
+            && front().any(|known| known.state == CandidateState::New);
         let is_awaited = |known: &CandidateNode| match known.state {
-            CandidateState::Queried(overdue_at) => overdue_at > now || responded < DHT_BUCKET_SIZE / 2,
+            CandidateState::Queried(overdue_at) => {
+                overdue_at > now || responded < DHT_BUCKET_SIZE / 2
+            }
             _ => false,
         };
         responded == DHT_BUCKET_SIZE || !can_query && !self.candidates.iter().any(is_awaited)
@@ -165,11 +182,15 @@ mod tests {
         (1..=20).for_each(|n| lookup.add_candidate(Some(contact(n).id), contact(n).address));
         let mut now = 0;
         while !lookup.is_done(Tick(now)) {
-            let queried = lookup.take_nodes_to_query(Tick(now), Tick(now + 500), |_| true).into_iter().map(number);
+            let queried = lookup
+                .take_nodes_to_query(Tick(now), Tick(now + 500), |_| true)
+                .into_iter()
+                .map(number);
             queried.filter(|n| n % 2 == 0).for_each(|n| lookup.record_response(contact(n), None));
             now += 100;
         }
-        let closest: Vec<u32> = lookup.closest_responders().iter().map(|(c, _)| number(c.address)).collect();
+        let closest: Vec<u32> =
+            lookup.closest_responders().iter().map(|(c, _)| number(c.address)).collect();
         assert_eq!(closest, [2, 4, 6, 8, 10, 12, 14, 16]);
         assert!(now < crate::limits::DHT_QUERY_TIMEOUT.as_millis() as u64, "{now}");
     }

@@ -82,7 +82,9 @@ impl DhtServer {
                 })
             }
             ("put", _) if has_token => self.store_item(query, now).map(|()| own),
-            ("find_node" | "get_peers" | "get" | "announce_peer" | "put", _) => Err(MALFORMED_ERROR),
+            ("find_node" | "get_peers" | "get" | "announce_peer" | "put", _) => {
+                Err(MALFORMED_ERROR)
+            }
             _ => Err((204, "unknown method")),
         })
     }
@@ -94,7 +96,8 @@ impl DhtServer {
         }
         let rows = self.announced.peek(key).into_iter().flatten();
         let fresh = rows.filter(|(_, at)| now < *at + DHT_ANNOUNCEMENT_LIFETIME);
-        let values: Vec<_> = fresh.map(|(address, _)| octets::from_socket(*address).into()).collect();
+        let values: Vec<_> =
+            fresh.map(|(address, _)| octets::from_socket(*address).into()).collect();
         KrpcBody { values: (!values.is_empty()).then_some(values), ..body }
     }
 

@@ -74,7 +74,11 @@ impl SearchNote {
 
 impl VerifiedNote {
     /// Reads the item of the nodes at `from`. `None` unless its note is signed for `own`, and names that IP address.
-    pub(crate) fn parse_and_verify(item: &[u8], from: Ipv4Addr, own: &PublicKey) -> Option<VerifiedNote> {
+    pub(crate) fn parse_and_verify(
+        item: &[u8],
+        from: Ipv4Addr,
+        own: &PublicKey,
+    ) -> Option<VerifiedNote> {
         let (body, signature) = item.split_last_chunk()?;
         let rest = &mut &*body;
         let sender = PublicKey::admit(RawKey(take_bytes(rest)?)).ok()?;

@@ -28,7 +28,10 @@ impl Node {
     fn new(n: u8, is_symmetric: bool) -> Node {
         Node {
             key: SecretKey::from_seed(&[n; 32]),
-            place: NatEndpoint { address: SocketAddrV4::new([192, 0, 2, n].into(), 31415), is_symmetric },
+            place: NatEndpoint {
+                address: SocketAddrV4::new([192, 0, 2, n].into(), 31415),
+                is_symmetric,
+            },
             ties: PeerRelation { pages: vec![PAGE], ..PeerRelation::default() },
             searches: PortSearches::default(),
             nonces: 0,
@@ -52,11 +55,16 @@ impl Node {
         node
     }
 
-    fn act(&mut self, now: Tick, act: impl FnOnce(&mut PortSearches, &PeerRelation, OwnSearchContext<'_>) -> bool) -> bool {
+    fn act(
+        &mut self,
+        now: Tick,
+        act: impl FnOnce(&mut PortSearches, &PeerRelation, OwnSearchContext<'_>) -> bool,
+    ) -> bool {
         self.nonces += 1;
         let mut nonce = [self.key.seed()[0]; 16];
         nonce[0] = self.nonces;
-        let own = OwnSearchContext { key: &self.key, place: self.place, nonce, date: date(now), now };
+        let own =
+            OwnSearchContext { key: &self.key, place: self.place, nonce, date: date(now), now };
         act(&mut self.searches, &self.ties, own)
     }
 
@@ -70,8 +78,14 @@ impl Node {
     }
 
     fn hear(&mut self, from: &Node, now: Tick) -> bool {
-        let signed = VerifiedNote::parse_and_verify(&from.item, *from.place.address.ip(), &self.key.public());
-        signed.is_some_and(|signed| self.act(now, |searches, ties, own| searches.on_note(signed, ties, own)))
+        let signed = VerifiedNote::parse_and_verify(
+            &from.item,
+            *from.place.address.ip(),
+            &self.key.public(),
+        );
+        signed.is_some_and(|signed| {
+            self.act(now, |searches, ties, own| searches.on_note(signed, ties, own))
+        })
     }
 
     /// Carries out the steps of a span of time.
@@ -137,7 +151,10 @@ fn friends_search_within_the_limits() {
         let (prober, opener) = if is_symmetric { (callee, caller) } else { (caller, callee) };
         assert!(prober.opened.is_empty() && opener.probed.is_empty());
         assert_eq!((opener.opened.len(), prober.probed.len()), (2000, 400));
-        assert_eq!([&opener.opened, &prober.probed].map(|packets| most_in_a_second(packets)), [100, 50]);
+        assert_eq!(
+            [&opener.opened, &prober.probed].map(|packets| most_in_a_second(packets)),
+            [100, 50]
+        );
         assert!(prober.probed.iter().all(|(_, to)| *to == opener.place.address));
         let (first, second) = opener.opened.split_at(PORT_SEARCH_PORTS);
         for ((at, to), (again_at, again)) in first.iter().zip(second) {
@@ -159,7 +176,9 @@ fn a_stranger_begins_no_search() {
     assert!(!ann.offer(&eve, now) && ann.item.is_empty());
     assert!(eve.offer(&ann, now) && !ann.hear(&eve, now));
     assert!(ben.offer(&ann, now));
-    let read = VerifiedNote::parse_and_verify(&ben.item, *ben.place.address.ip(), &ann.key.public()).unwrap();
+    let read =
+        VerifiedNote::parse_and_verify(&ben.item, *ben.place.address.ip(), &ann.key.public())
+            .unwrap();
     eve.item = SearchNote { place: eve.place, ..read.note }.sign(&eve.key, &ann.key.public());
     assert!(!ann.hear(&eve, now));
     ann.ties.pages.clear();
@@ -179,11 +198,18 @@ fn a_note_cannot_be_redirected() {
     let victim = Ipv4Addr::new(192, 0, 2, 3);
     assert!(VerifiedNote::parse_and_verify(&ben.item, from, &own).is_some());
     assert_eq!(VerifiedNote::parse_and_verify(&ben.item, victim, &own), None);
-    assert_eq!(VerifiedNote::parse_and_verify(&ben.item, from, &Node::new(3, true).key.public()), None);
+    assert_eq!(
+        VerifiedNote::parse_and_verify(&ben.item, from, &Node::new(3, true).key.public()),
+        None
+    );
     for at in 0..ben.item.len() {
         let mut changed = ben.item.clone();
         changed[at] ^= 1;
-        assert_eq!([from, victim].map(|ip| VerifiedNote::parse_and_verify(&changed, ip, &own)), [None; 2], "{at}");
+        assert_eq!(
+            [from, victim].map(|ip| VerifiedNote::parse_and_verify(&changed, ip, &own)),
+            [None; 2],
+            "{at}"
+        );
         assert_eq!(VerifiedNote::parse_and_verify(&ben.item[..at], from, &own), None);
     }
 }
@@ -201,7 +227,10 @@ fn a_replayed_note_causes_no_probe() {
     assert!(ann.offer(&ben, Tick(180_000)) && !ann.hear(&ben, Tick(180_000)));
     ann.run(&[&ben], Tick(180_000), Tick(270_000));
     assert_eq!(ann.probed, []);
-    assert!(!ben.hear(&ann, Tick(181_000) + PORT_SEARCH_NOTE_SKEW_MAX), "an old note opens nothing");
+    assert!(
+        !ben.hear(&ann, Tick(181_000) + PORT_SEARCH_NOTE_SKEW_MAX),
+        "an old note opens nothing"
+    );
 }
 
 /// D10 refuses: private addresses, low ports, the own address, and two routers of one kind.
@@ -272,10 +301,17 @@ fn the_budget_of_an_hour_holds() {
         ann.searches.end_search(&other.key.public());
         has_begun
     };
-    assert_eq!((0..10).filter(|_| begins(&mut ann, 2, Tick(0))).count(), PORT_SEARCHES_PER_NODE_MAX);
-    let guests = PORT_SEARCHES_PER_NODE_MAX + (10..30).filter(|n| begins(&mut ann, *n, Tick(0))).count();
+    assert_eq!(
+        (0..10).filter(|_| begins(&mut ann, 2, Tick(0))).count(),
+        PORT_SEARCHES_PER_NODE_MAX
+    );
+    let guests =
+        PORT_SEARCHES_PER_NODE_MAX + (10..30).filter(|n| begins(&mut ann, *n, Tick(0))).count();
     assert_eq!(guests, PORT_SEARCHES_OF_GUESTS_MAX);
     ann.ties.has_seat = true;
-    assert_eq!(guests + (30..50).filter(|n| begins(&mut ann, *n, Tick(0))).count(), PORT_SEARCHES_MAX);
+    assert_eq!(
+        guests + (30..50).filter(|n| begins(&mut ann, *n, Tick(0))).count(),
+        PORT_SEARCHES_MAX
+    );
     assert!(!begins(&mut ann, 50, Tick(3_599_999)) && begins(&mut ann, 50, Tick(3_600_000)));
 }

@@ -21,7 +21,7 @@ use tokio::{
 use tokio_rustls::server::TlsStream;
 
 use super::{
-    AnswerWithPermit, Handshaker, ClientSession, StreamContext,
+    AnswerWithPermit, ClientSession, Handshaker, StreamContext,
     cork::{CorkHandle, CorkedStream},
     write_timeout::WriteTimeout,
 };
@@ -42,8 +42,14 @@ const DNS_MESSAGE_CONTENT_TYPE: &str = "application/dns-message";
 type Http2Connection = Connection<WriteTimeout<TlsStream<CorkedStream>>, Bytes>;
 
 /// Serves a connection until the client closes it, it is evicted, or the server shuts down.
-pub(in crate::dns) async fn serve_connection(mut session: ClientSession, stream: TcpStream, handshaker: Handshaker) {
-    let Some((mut line, cork)) = perform_handshakes(stream, &handshaker, &session).await else { return };
+pub(in crate::dns) async fn serve_connection(
+    mut session: ClientSession,
+    stream: TcpStream,
+    handshaker: Handshaker,
+) {
+    let Some((mut line, cork)) = perform_handshakes(stream, &handshaker, &session).await else {
+        return;
+    };
     let streams = StreamContext::for_session(&session, DNS_HTTP_TURNS);
     let mut in_flight = FuturesUnordered::new();
     let mut shutdown = session.shutdown.clone();
@@ -116,7 +122,11 @@ async fn perform_handshakes(
 }
 
 /// Answers one request. Errors are ignored, because the client has gone or does not read.
-async fn answer_request(streams: StreamContext, request: Request<RecvStream>, respond: SendResponse<Bytes>) {
+async fn answer_request(
+    streams: StreamContext,
+    request: Request<RecvStream>,
+    respond: SendResponse<Bytes>,
+) {
     let (head, mut body) = request.into_parts();
     // HEAD gets the headers alone (RFC 9110 section 9.3.2).
     let is_bare = head.method == Method::HEAD;
@@ -151,7 +161,8 @@ impl DohError {
         DohError(StatusCode::BAD_REQUEST, "The content is not a DNS query.\n");
     const TOO_LONG: DohError =
         DohError(StatusCode::PAYLOAD_TOO_LARGE, "The DNS query is too long.\n");
-    const INCOMPLETE_BODY: DohError = DohError(StatusCode::REQUEST_TIMEOUT, "The DNS query is incomplete.\n");
+    const INCOMPLETE_BODY: DohError =
+        DohError(StatusCode::REQUEST_TIMEOUT, "The DNS query is incomplete.\n");
 }
 
 /// Reads the DNS message of a request.
@@ -316,6 +327,9 @@ mod tests {
         }
         let text = |len| format!("dns={}", BASE64URL_NOPAD.encode(&vec![0; len]));
         assert!(decode_query_string(&text(DNS_STREAM_QUERY_BYTES_MAX)).is_ok());
-        assert_eq!(decode_query_string(&text(DNS_STREAM_QUERY_BYTES_MAX + 1)), Err(DohError::TOO_LONG));
+        assert_eq!(
+            decode_query_string(&text(DNS_STREAM_QUERY_BYTES_MAX + 1)),
+            Err(DohError::TOO_LONG)
+        );
     }
 }

@@ -16,10 +16,11 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{AnswerWithPermit, Handshaker, ClientSession, StreamContext};
+use super::{AnswerWithPermit, ClientSession, Handshaker, StreamContext};
 use crate::{
     dns::{
-        Service, Transport, connection_limit::ConnectionLimit, options::Client, shutdown::ShutdownSignal,
+        Service, Transport, connection_limit::ConnectionLimit, options::Client,
+        shutdown::ShutdownSignal,
     },
     limits::{
         DNS_FAREWELL, DNS_FAREWELL_SENDING, DNS_QUIC_IDLE, DNS_QUIC_TURNS, DNS_QUIC_UNREAD_BYTES,
@@ -113,7 +114,9 @@ fn server_config(handshaker: &Handshaker) -> ServerConfig {
     transport
         .max_concurrent_bidi_streams(DNS_STREAMS_MAX.into())
         .max_concurrent_uni_streams(VarInt::from_u32(0))
-        .stream_receive_window(VarInt::from_u32((LENGTH_PREFIX_BYTES + DNS_STREAM_QUERY_BYTES_MAX) as u32))
+        .stream_receive_window(VarInt::from_u32(
+            (LENGTH_PREFIX_BYTES + DNS_STREAM_QUERY_BYTES_MAX) as u32,
+        ))
         .receive_window(VarInt::from_u32(RECEIVE_WINDOW_BYTES))
         .send_window(DNS_QUIC_UNREAD_BYTES)
         .datagram_receive_buffer_size(None)
@@ -124,7 +127,8 @@ fn server_config(handshaker: &Handshaker) -> ServerConfig {
 }
 
 /// Flow control window of a connection: octets of all queries that were not read yet.
-const RECEIVE_WINDOW_BYTES: u32 = DNS_STREAMS_MAX * (LENGTH_PREFIX_BYTES + DNS_STREAM_QUERY_BYTES_MAX) as u32;
+const RECEIVE_WINDOW_BYTES: u32 =
+    DNS_STREAMS_MAX * (LENGTH_PREFIX_BYTES + DNS_STREAM_QUERY_BYTES_MAX) as u32;
 
 /// A violation of RFC 9250, as text for the client's operator.
 struct ProtocolViolation(&'static str);
@@ -216,7 +220,9 @@ fn extract_message(content: &[u8]) -> Result<&[u8], ProtocolViolation> {
         return Err(ProtocolViolation("the QUIC stream ended without a DNS query"));
     };
     if usize::from(u16::from_be_bytes(*length)) != message.len() {
-        return Err(ProtocolViolation("each QUIC stream must carry exactly one complete DNS query"));
+        return Err(ProtocolViolation(
+            "each QUIC stream must carry exactly one complete DNS query",
+        ));
     }
     if message.first_chunk::<2>().is_none_or(|id| *id != [0, 0]) {
         return Err(ProtocolViolation("a DNS query over QUIC must have the message ID 0"));

@@ -1,6 +1,6 @@
 //! The OPT record of common queries and of their answers (RFC 6891), with at most a cookie (RFC 7873).
 
-use super::{EDE_STALE, EDE_STALE_NXDOMAIN, STALE_PAGE_TEXT, AnswerWriter};
+use super::{AnswerWriter, EDE_STALE, EDE_STALE_NXDOMAIN, STALE_PAGE_TEXT};
 use crate::{
     dns::{
         Rcode,
@@ -70,7 +70,8 @@ impl QueryOpt {
 
     #[inline]
     fn options_len(&self, stale: Option<u16>) -> usize {
-        self.given.map_or(0, |given| given.len()) + stale.map_or(0, |_| EDE_HEADER_BYTES + STALE_PAGE_TEXT.len())
+        self.given.map_or(0, |given| given.len())
+            + stale.map_or(0, |_| EDE_HEADER_BYTES + STALE_PAGE_TEXT.len())
     }
 }
 
@@ -82,7 +83,8 @@ fn read_cookie(option: &[u8]) -> Option<Cookie> {
 }
 
 /// The first octets of a COOKIE option in a response.
-const COOKIE_OPTION_HEADER: [u8; OPTION_HEADER_BYTES] = encode_option_header(cookie::OPTION, cookie::ANSWER as u16);
+const COOKIE_OPTION_HEADER: [u8; OPTION_HEADER_BYTES] =
+    encode_option_header(cookie::OPTION, cookie::ANSWER as u16);
 
 const fn encode_option_header(code: u16, len: u16) -> [u8; OPTION_HEADER_BYTES] {
     let [code_high, code_low] = code.to_be_bytes();

@@ -21,7 +21,7 @@ use super::follow_aliases_within_limits;
 use crate::{
     dns::{
         Answer, Fetch, Rcode, Resolver, Source, View, Wanted,
-        referral::{Referral, NameServerTarget, extract_addresses, is_host_or_link_local},
+        referral::{NameServerTarget, Referral, extract_addresses, is_host_or_link_local},
         zone_resolver::AttemptBudget,
     },
     limits::*,
@@ -73,7 +73,10 @@ impl<'a> RecursionContext<'a> {
 
     /// The same limits, with the shorter deadline of a delegation that is followed from now on.
     pub(crate) fn with_delegation_deadline(&self) -> RecursionContext<'a> {
-        RecursionContext { deadline: self.deadline.min(sleep(DELEGATION_TIMEOUT).deadline()), ..self.clone() }
+        RecursionContext {
+            deadline: self.deadline.min(sleep(DELEGATION_TIMEOUT).deadline()),
+            ..self.clone()
+        }
     }
 
     /// Follows a page's referral down to the zone that answers.
@@ -172,7 +175,9 @@ impl<'a> RecursionContext<'a> {
         servers: Vec<SocketAddr>,
     ) -> Result<Answer<'static>, DelegationError> {
         match self.resolver.zones() {
-            Some(zones) => Ok(zones.query_servers(wanted, &referral.zone, &servers, &self.queries).await?),
+            Some(zones) => {
+                Ok(zones.query_servers(wanted, &referral.zone, &servers, &self.queries).await?)
+            }
             None => Ok(self.resolver.resolve_at(*wanted, servers).await),
         }
     }
@@ -211,9 +216,12 @@ impl<'a> RecursionContext<'a> {
         let wanted = address_query(target);
         let mut begun = Answer::look_up(view, &target.name, target.rtype);
         let answer = match Referral::take_from_answer(view, &mut begun, &target.name) {
-            Some(referral) => {
-                resolve_from_cache(view, &Wanted { name: referral.name, ..wanted }, referral, self.resolver)?
-            }
+            Some(referral) => resolve_from_cache(
+                view,
+                &Wanted { name: referral.name, ..wanted },
+                referral,
+                self.resolver,
+            )?,
             None => self.resolver.at_once(&Wanted { name: begun.outside?, ..wanted })?,
         };
 
@@ -276,8 +284,9 @@ pub(super) fn resolve_from_cache(
     }
 
     while referral.depth <= REFERRALS_MAX {
-        let response =
-            zones.cached_response(wanted, &referral.zone).filter(|response| response.source != Source::Stale)?;
+        let response = zones
+            .cached_response(wanted, &referral.zone)
+            .filter(|response| response.source != Source::Stale)?;
         match referral.next_referral(view, &response) {
             Some(next) => referral = next,
             None => return Some(referral.finalize_answer(response)),
@@ -290,12 +299,16 @@ fn address_query(target: &NameServerTarget) -> Wanted {
     Wanted { name: target.name, qtype: target.rtype, dnssec_ok: false, checking_disabled: false }
 }
 
-fn addresses_from_answer(mut answer: Answer<'_>, target: &NameServerTarget) -> Result<Vec<IpAddr>, DelegationError> {
+fn addresses_from_answer(
+    mut answer: Answer<'_>,
+    target: &NameServerTarget,
+) -> Result<Vec<IpAddr>, DelegationError> {
     match answer.rcode {
         Rcode::NOERROR | Rcode::NXDOMAIN => {
             // Another server has answered, and only a page may lead to a local address.
             let found = extract_addresses(&answer.answer, target.rtype).into_iter();
-            let (local, remote): (Vec<IpAddr>, Vec<IpAddr>) = found.partition(|ip| is_host_or_link_local(*ip));
+            let (local, remote): (Vec<IpAddr>, Vec<IpAddr>) =
+                found.partition(|ip| is_host_or_link_local(*ip));
             match local.first() {
                 Some(ip) if remote.is_empty() => Err(DelegationError::Forbidden(*ip)),
                 _ => Ok(remote),

@@ -29,7 +29,11 @@ impl Bailiwick {
 
     /// [`reply::read`] without records outside the zone. [`Fault::Referral`] is a referral that does not lead down to
     /// the name.
-    pub(crate) fn parse_response(&self, message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
+    pub(crate) fn parse_response(
+        &self,
+        message: &mut [u8],
+        asked: &Asked,
+    ) -> Result<Response, Fault> {
         let answer = match reply::read_with_referrals(message, asked) {
             Ok(Response::Whole(kept)) => Some(kept),
             Err(Fault::Referral) => None,

@@ -127,7 +127,12 @@ impl Cache {
         self.bytes += estimate_entry_size(&key, &kept);
         self.entries.put(
             key,
-            AnswerCacheEntry { kept, since: Tick(now), until: Tick(now) + ttl, overdue_until: Tick::START },
+            AnswerCacheEntry {
+                kept,
+                since: Tick(now),
+                until: Tick(now) + ttl,
+                overdue_until: Tick::START,
+            },
         );
 
         while self.bytes > self.bytes_max {

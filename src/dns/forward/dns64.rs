@@ -26,7 +26,9 @@ use crate::{
         Answer, Rcode, Resolver, Source, Upstream, Wanted, answer::EDE_NO_REACHABLE_AUTHORITY,
         query_name::QueryName,
     },
-    limits::{DNS64_REFRESH_WITHOUT_PREFIX, DNS64_REFRESH_MAX, DNS64_REFRESH_MIN, FORWARD_STALE_AFTER},
+    limits::{
+        DNS64_REFRESH_MAX, DNS64_REFRESH_MIN, DNS64_REFRESH_WITHOUT_PREFIX, FORWARD_STALE_AFTER,
+    },
     page::record::RecordType,
     time::Tick,
     util::{mutex::lock, plural::to_strings},
@@ -35,7 +37,10 @@ use crate::{
 mod synthesis;
 
 pub(crate) use synthesis::Nat64Prefix;
-use synthesis::{has_translatable_address, lacks_ipv6, synthesize_reverse_cname, parse_reverse_name, synthesize_aaaa};
+use synthesis::{
+    has_translatable_address, lacks_ipv6, parse_reverse_name, synthesize_aaaa,
+    synthesize_reverse_cname,
+};
 
 const IPV4ONLY_ARPA: &[u8] = b"\x08ipv4only\x04arpa\0";
 
@@ -110,24 +115,32 @@ impl Forward {
         if nat64.prefixes.is_empty() {
             return Some(answer);
         }
-        let ipv4 =
-            network.answer_without_upstream(&Wanted { qtype: RecordType::A, ..*wanted }, &self.0.counters)?;
+        let ipv4 = network.answer_without_upstream(
+            &Wanted { qtype: RecordType::A, ..*wanted },
+            &self.0.counters,
+        )?;
         Some(synthesize_or_pass_error(answer, ipv4, &nat64))
     }
 
     /// [`Resolver::resolve`] with DNS64. All steps share one timeout.
     pub(super) async fn answer_with_dns64(&self, wanted: Wanted) -> Answer<'static> {
         let started = self.0.ambient.current_tick();
-        let time_left = || CLIENT_TIMEOUT.saturating_sub(self.0.ambient.current_tick().since(started));
+        let time_left =
+            || CLIENT_TIMEOUT.saturating_sub(self.0.ambient.current_tick().since(started));
 
         if let Some(address) = reverse_query_address(&wanted) {
             let reverse = async {
-                match synthesize_reverse_cname(address, &self.get_or_discover_nat64().await.prefixes) {
+                match synthesize_reverse_cname(
+                    address,
+                    &self.get_or_discover_nat64().await.prefixes,
+                ) {
                     Some(alias) => alias,
                     None => self.answer_query(&wanted).await,
                 }
             };
-            return timeout(time_left(), Box::pin(reverse)).await.unwrap_or_else(|_| timeout_answer());
+            return timeout(time_left(), Box::pin(reverse))
+                .await
+                .unwrap_or_else(|_| timeout_answer());
         }
 
         let answer = Box::pin(self.answer_query(&wanted)).await;
@@ -183,7 +196,8 @@ impl Forward {
 
     /// The resolvers of an IPv6-only network that may not be asked yet, unless an upstream has named a prefix.
     pub(crate) fn dns64_resolvers_needing_consent(&self) -> Vec<Upstream> {
-        let has_prefix = self.last_discovered_nat64().is_some_and(|nat64| !nat64.prefixes.is_empty());
+        let has_prefix =
+            self.last_discovered_nat64().is_some_and(|nat64| !nat64.prefixes.is_empty());
         if has_prefix || !self.0.dns64.is_needed() {
             return Vec::new();
         }
@@ -229,7 +243,8 @@ impl Forward {
             return nat64.clone();
         }
 
-        let (nat64, lifetime) = match Box::pin(query_nat64_prefixes(&self.current_network())).await {
+        let (nat64, lifetime) = match Box::pin(query_nat64_prefixes(&self.current_network())).await
+        {
             Some((nat64, lifetime)) => (Arc::new(nat64), lifetime),
             None => (previous.unwrap_or_default(), DNS64_REFRESH_MIN),
         };
@@ -237,7 +252,8 @@ impl Forward {
         let refresh_at = self.0.ambient.current_tick() + lifetime;
         let known = DiscoveredPrefixes { nat64: nat64.clone(), epoch, refresh_at };
         let before = lock(&self.0.dns64.known).replace(known);
-        if !nat64.prefixes.is_empty() && before.is_none_or(|previous| previous.nat64.prefixes != nat64.prefixes)
+        if !nat64.prefixes.is_empty()
+            && before.is_none_or(|previous| previous.nat64.prefixes != nat64.prefixes)
         {
             let prefixes = to_strings(&nat64.prefixes).join(", ");
             tracing::info!("there is no IPv4 route, so DNS64 makes addresses in {prefixes}");
@@ -287,7 +303,11 @@ fn reverse_query_address(wanted: &Wanted) -> Option<Ipv6Addr> {
 }
 
 /// The answer for a name without IPv6 addresses. If its IPv4 addresses are bogus or unavailable, the client gets that error.
-fn synthesize_or_pass_error(denial: Answer<'static>, ipv4: Answer<'static>, nat64: &Nat64Prefixes) -> Answer<'static> {
+fn synthesize_or_pass_error(
+    denial: Answer<'static>,
+    ipv4: Answer<'static>,
+    nat64: &Nat64Prefixes,
+) -> Answer<'static> {
     if ipv4.rcode == Rcode::SERVFAIL {
         return ipv4;
     }

@@ -57,7 +57,8 @@ impl ValidationSettings {
         text: Option<&str>,
         clock: fn() -> Timestamp,
     ) -> Result<ValidationSettings, AnchorError> {
-        let mut all: DsRecordsByZone = text.map(anchors::parse_anchors).transpose()?.unwrap_or_default();
+        let mut all: DsRecordsByZone =
+            text.map(anchors::parse_anchors).transpose()?.unwrap_or_default();
         all.entry(Name::root()).or_insert_with(anchors::built_in_root_anchors);
 
         let domains: BTreeMap<Box<[u8]>, DomainTrust> = all
@@ -136,7 +137,10 @@ impl BogusError {
     /// The error for clients (RFC 8914 sections 4.7 to 4.13).
     fn extended_error(&self) -> ExtendedError {
         let code = match self.fault {
-            ValidationFault::WrongSignature | ValidationFault::FromWildcard | ValidationFault::TooLarge | ValidationFault::Unanswered => 6,
+            ValidationFault::WrongSignature
+            | ValidationFault::FromWildcard
+            | ValidationFault::TooLarge
+            | ValidationFault::Unanswered => 6,
             ValidationFault::Expired => 7,
             ValidationFault::NotYetValid => 8,
             ValidationFault::UnknownKey(_) | ValidationFault::NoTrustedKey => 9,
@@ -151,17 +155,29 @@ impl fmt::Display for BogusError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let BogusError { name, rtype, fault } = self;
         match fault {
-            ValidationFault::Unsigned => write!(f, "{name} {rtype} has no signature, but its zone is signed"),
+            ValidationFault::Unsigned => {
+                write!(f, "{name} {rtype} has no signature, but its zone is signed")
+            }
             ValidationFault::Expired => write!(f, "the signature of {name} {rtype} has expired"),
-            ValidationFault::NotYetValid => write!(f, "the signature of {name} {rtype} is not valid yet"),
-            ValidationFault::UnknownKey(zone) => write!(f, "{name} {rtype} is signed by no key of {zone}"),
-            ValidationFault::WrongSignature => write!(f, "the signature of {name} {rtype} is wrong"),
+            ValidationFault::NotYetValid => {
+                write!(f, "the signature of {name} {rtype} is not valid yet")
+            }
+            ValidationFault::UnknownKey(zone) => {
+                write!(f, "{name} {rtype} is signed by no key of {zone}")
+            }
+            ValidationFault::WrongSignature => {
+                write!(f, "the signature of {name} {rtype} is wrong")
+            }
             ValidationFault::NoTrustedKey if name.is_root() => {
                 f.write_str("no key of the root zone matches the trust anchor")
             }
             ValidationFault::NoTrustedKey => write!(f, "no key of {name} matches its DS records"),
-            ValidationFault::NoProof => write!(f, "the answer for {name} {rtype} has no proof of absence"),
-            ValidationFault::FromWildcard => write!(f, "{name} {rtype} must not come from a wildcard"),
+            ValidationFault::NoProof => {
+                write!(f, "the answer for {name} {rtype} has no proof of absence")
+            }
+            ValidationFault::FromWildcard => {
+                write!(f, "{name} {rtype} must not come from a wildcard")
+            }
             ValidationFault::TooLarge => write!(f, "{name} {rtype} has too many records to verify"),
             ValidationFault::Unanswered => write!(f, "no upstream resolver answers {name} {rtype}"),
         }

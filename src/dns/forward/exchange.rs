@@ -108,7 +108,8 @@ impl Question {
     fn build_message(&self, id: u16, question: &[u8], options: &[u8]) -> Vec<u8> {
         // RD. AD requests the validation status (RFC 6840 section 5.7).
         let flags = [0x01, 0x20 | u8::from(self.checking_disabled) << 4];
-        let mut message = Vec::with_capacity(HEADER_BYTES + question.len() + EMPTY_OPT_BYTES + options.len());
+        let mut message =
+            Vec::with_capacity(HEADER_BYTES + question.len() + EMPTY_OPT_BYTES + options.len());
         message.extend_from_slice(&id.to_be_bytes());
         message.extend_from_slice(&flags);
         message.extend_from_slice(&[0, 1, 0, 0, 0, 0, 0, 1]);

@@ -9,7 +9,7 @@ use foldhash::quality::RandomState;
 use tokio::sync::{oneshot, watch};
 
 use super::{
-    cache::{Key, FailureReason},
+    cache::{FailureReason, Key},
     reply::Kept,
 };
 use crate::util::mutex::lock;
@@ -81,7 +81,12 @@ impl InFlightQueries {
         running.insert(key.clone(), Vec::new());
         let flights = self.clone();
         let ended = self.ended.clone();
-        Some(LeaderOrFollower::First(InFlightQuery { key: key.clone(), flights, is_finished: false, ended }))
+        Some(LeaderOrFollower::First(InFlightQuery {
+            key: key.clone(),
+            flights,
+            is_finished: false,
+            ended,
+        }))
     }
 
     /// Cancels all running questions.
@@ -97,7 +102,10 @@ impl InFlightQuery {
     }
 
     /// Runs the query, and sends its result to all clients that have joined. Returns `None` after [`InFlightQueries::cancel_all`].
-    pub(crate) async fn run_and_notify_waiters(&mut self, query: impl Future<Output = SharedQueryResult>) -> Option<SharedQueryResult> {
+    pub(crate) async fn run_and_notify_waiters(
+        &mut self,
+        query: impl Future<Output = SharedQueryResult>,
+    ) -> Option<SharedQueryResult> {
         let result = tokio::select! {
             biased;
             result = query => result,
@@ -123,7 +131,9 @@ impl Drop for InFlightQuery {
     }
 }
 
-fn add_waiter(waiting: &mut Vec<oneshot::Sender<SharedQueryResult>>) -> oneshot::Receiver<SharedQueryResult> {
+fn add_waiter(
+    waiting: &mut Vec<oneshot::Sender<SharedQueryResult>>,
+) -> oneshot::Receiver<SharedQueryResult> {
     let (sender, receiver) = oneshot::channel();
     waiting.push(sender);
     receiver

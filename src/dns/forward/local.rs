@@ -8,7 +8,10 @@ use crate::{
 };
 
 /// Answers from the overrides, or returns `None` if they do not decide about records of this type.
-pub(crate) fn answer_from_overrides(overrides: &Overrides, wanted: &Wanted) -> Option<Answer<'static>> {
+pub(crate) fn answer_from_overrides(
+    overrides: &Overrides,
+    wanted: &Wanted,
+) -> Option<Answer<'static>> {
     let (rtype, rdata) = overrides.find_records(wanted.name.wire(), wanted.qtype)?;
     let answer = rdata.iter().map(|rdata| Part::made(None, rtype, OWN_NAME_TTL, rdata)).collect();
     Some(Answer { answer, source: Source::Override, ..Answer::default() })
@@ -30,7 +33,8 @@ mod tests {
         let check = |name: &str, qtype, expect: Option<usize>| {
             let name = QueryName::read(Name::parse(name).unwrap().wire()).unwrap();
             let wanted = Wanted { name, qtype, dnssec_ok: false, checking_disabled: false };
-            let found = answer_from_overrides(&overrides, &wanted).map(|answer| answer.answer.len());
+            let found =
+                answer_from_overrides(&overrides, &wanted).map(|answer| answer.answer.len());
             assert_eq!(found, expect);
         };
         check("printer.lan", RecordType::A, Some(1));

@@ -23,16 +23,18 @@ use tokio::{
 
 use super::{
     Ambient, Counters, Rules, answer_from_cache,
-    cache::{Cache, Freshness, Hit, Key, FailureReason},
+    cache::{Cache, FailureReason, Freshness, Hit, Key},
     dnssec::Validator,
     exchange::{LetterCase, Plain, Question},
-    flights::{InFlightQuery, SharedQueryResult, InFlightQueries, LeaderOrFollower, NoAnswerReason},
+    flights::{
+        InFlightQueries, InFlightQuery, LeaderOrFollower, NoAnswerReason, SharedQueryResult,
+    },
     local,
     loops::Probes,
     pool::Server,
     reply::Kept,
     secure::{Line, Roots},
-    servers::{UpstreamProtocol, ServerSet},
+    servers::{ServerSet, UpstreamProtocol},
     signals::ResendSignals,
 };
 use crate::{
@@ -95,7 +97,9 @@ impl ForwardingState {
             (files / 2 / all.len().max(1)).clamp(UPSTREAM_SOCKETS_MIN, Semaphore::MAX_PERMITS);
 
         let protocol = |upstream: &Upstream| {
-            if let Some(line) = Line::with_upstreams(upstream, &rules.upstreams, &rules.roots, ambient) {
+            if let Some(line) =
+                Line::with_upstreams(upstream, &rules.upstreams, &rules.roots, ambient)
+            {
                 return UpstreamProtocol::Secure(Arc::new(line));
             }
 
@@ -113,7 +117,9 @@ impl ForwardingState {
             ambient,
             validator: validation.map(|settings| Validator::new(settings, all.len(), clock)),
             home: home::HomeResolverState::new(&rules.upstreams, protocol, ambient),
-            servers: Arc::new(ServerSet::new(&all, protocol, ambient).with_settings(&rules.upstreams)),
+            servers: Arc::new(
+                ServerSet::new(&all, protocol, ambient).with_settings(&rules.upstreams),
+            ),
             zone_servers: Mutex::new(LruCache::unbounded()),
             roots: rules.roots,
             trusted: all.iter().map(|upstream| rules.upstreams.trusts_ad_from(upstream)).collect(),
@@ -140,7 +146,8 @@ impl ForwardingState {
 
         cache.outdate((self.ambient.now)(), |key| {
             [self, old].iter().all(|network| {
-                !network.upstreams.has_rule(key.name_without_scope()) && !network.is_private_to_network(key)
+                !network.upstreams.has_rule(key.name_without_scope())
+                    && !network.is_private_to_network(key)
             })
         });
         *lock(&self.cache) = cache;
@@ -184,7 +191,8 @@ impl ForwardingState {
 
     /// Asks one upstream for a short time, which does not count in its statistics.
     pub(crate) async fn query_one_upstream(&self, n: usize, question: Question) -> Option<Kept> {
-        let exchange = self.servers.query_one_server(n, &question, Arc::new(ResendSignals::without_driver()));
+        let exchange =
+            self.servers.query_one_server(n, &question, Arc::new(ResendSignals::without_driver()));
         let kept = timeout(FORWARD_ATTEMPT, Box::pin(exchange)).await.ok()?.ok()?;
         Some(kept).filter(Kept::is_answer)
     }
@@ -332,7 +340,9 @@ impl ForwardingState {
     ) -> Option<SharedQueryResult> {
         let receiver = match self.flights.join_or_start(key)? {
             // The flight ends before this client's timeout, so it needs neither a timer nor a task. Validation may take longer.
-            LeaderOrFollower::First(flight) if wait >= UPSTREAM_QUERY_TIMEOUT && self.validator.is_none() => {
+            LeaderOrFollower::First(flight)
+                if wait >= UPSTREAM_QUERY_TIMEOUT && self.validator.is_none() =>
+            {
                 return self.run_shared_query(flight).await;
             }
             LeaderOrFollower::First(flight) => match self.background.clone().try_acquire_owned() {
@@ -504,7 +514,10 @@ impl ForwardingState {
             return Box::pin(self.query_home_resolvers(key)).await;
         }
 
-        let validator = self.validator.as_ref().filter(|validator| !validator.is_exempt_by_rule(self, &key.name));
+        let validator = self
+            .validator
+            .as_ref()
+            .filter(|validator| !validator.is_exempt_by_rule(self, &key.name));
         if let Some(validator) = validator
             && !key.checking_disabled
         {
@@ -542,7 +555,11 @@ impl ForwardingState {
     }
 
     /// The verdict of a validating upstream, with the upstream's name.
-    fn upstream_bogus_error(&self, n: usize, ExtendedError { code, text }: &ExtendedError) -> NoAnswerReason {
+    fn upstream_bogus_error(
+        &self,
+        n: usize,
+        ExtendedError { code, text }: &ExtendedError,
+    ) -> NoAnswerReason {
         let colon = if text.is_empty() { "" } else { ": " };
         let text =
             format!("DNSSEC validation failed at {}{colon}{text}", self.servers.names[n]).into();

@@ -22,7 +22,7 @@ use std::{mem, time::Duration};
 use super::{
     exchange::{ExchangeError, Question},
     flights::NoAnswerReason,
-    pool::{UpstreamFailureKind, Pool},
+    pool::{Pool, UpstreamFailureKind},
     secure::Trouble,
 };
 use crate::{dns::zone_resolver::AttemptBudget, limits::*, time::Tick};
@@ -158,7 +158,9 @@ impl<'a> RetryState<'a> {
         if now >= self.deadline {
             return RetryAction::GiveUp(self.give_up_at_deadline(pool));
         }
-        if let Some(action) = self.start_next_server(pool, now).or_else(|| self.resend_if_due(pool, now)) {
+        if let Some(action) =
+            self.start_next_server(pool, now).or_else(|| self.resend_if_due(pool, now))
+        {
             return action;
         }
 
@@ -178,8 +180,10 @@ impl<'a> RetryState<'a> {
         let Some(exchange) = &target.exchange else { return false };
 
         // Another server's response shows that the link works.
-        let has_response =
-            matches!(self.failure, Some(NoAnswerReason::Upstreams | NoAnswerReason::BareRefusal(_)));
+        let has_response = matches!(
+            self.failure,
+            Some(NoAnswerReason::Upstreams | NoAnswerReason::BareRefusal(_))
+        );
         let is_gone =
             exchange.was_failing && exchange.overdue_at == Tick::NEVER && target.is_silent(pool);
         !(has_response && is_gone)
@@ -205,7 +209,8 @@ impl<'a> RetryState<'a> {
             pool.outrun(other.server, age);
 
             // A spare had to replace this upstream. That counts now, since its answer is not awaited any longer.
-            let is_replaced = pool.uses_listed_order() && other_place < place && age >= SPARE_UPSTREAM_DELAY;
+            let is_replaced =
+                pool.uses_listed_order() && other_place < place && age >= SPARE_UPSTREAM_DELAY;
             let is_recorded = exchange.overdue_at == Tick::NEVER;
             if is_replaced && !is_recorded && other.is_silent(pool) {
                 self.record_silence(pool, other.server, &ExchangeError::Timeout, now);
@@ -214,7 +219,13 @@ impl<'a> RetryState<'a> {
     }
 
     /// Records the error that has ended an exchange.
-    pub(crate) fn on_error(&mut self, pool: &mut Pool, server: usize, error: &ServerError, now: Tick) {
+    pub(crate) fn on_error(
+        &mut self,
+        pool: &mut Pool,
+        server: usize,
+        error: &ServerError,
+        now: Tick,
+    ) {
         let Some(place) = self.target_index(server) else { return };
         let Some(exchange) = self.targets[place].exchange.take() else { return };
         self.targets[place].errors += 1;
@@ -236,13 +247,25 @@ impl<'a> RetryState<'a> {
                 let failure = NoAnswerReason::BareRefusal(format!("{upstream}: {text}"));
                 pool.record_response(server, now);
                 if pool.record_bare_refusal(server, self.question) {
-                    self.record_failure(pool, server, UpstreamFailureKind::BareRefusal(*rcode), &error.cause, now);
+                    self.record_failure(
+                        pool,
+                        server,
+                        UpstreamFailureKind::BareRefusal(*rcode),
+                        &error.cause,
+                        now,
+                    );
                 }
                 failure
             }
             ExchangeError::Io(_)
             | ExchangeError::Secure(Trouble::Connect(_) | Trouble::Machine(_)) => {
-                self.record_failure(pool, server, UpstreamFailureKind::Unreachable, &error.cause, now);
+                self.record_failure(
+                    pool,
+                    server,
+                    UpstreamFailureKind::Unreachable,
+                    &error.cause,
+                    now,
+                );
                 // A handshake, or the search for the router, has taken all the time that it may.
                 if now >= exchange.started_at + FORWARD_ATTEMPT {
                     self.record_timeout(pool, server);
@@ -263,7 +286,13 @@ impl<'a> RetryState<'a> {
     }
 
     /// Records that a server has left the query unanswered.
-    pub(crate) fn record_silence(&self, pool: &mut Pool, server: usize, cause: &ExchangeError, now: Tick) {
+    pub(crate) fn record_silence(
+        &self,
+        pool: &mut Pool,
+        server: usize,
+        cause: &ExchangeError,
+        now: Tick,
+    ) {
         // A lookup weighs as much as one that fails with errors.
         for _ in 0..self.tries_max() {
             self.record_failure(pool, server, UpstreamFailureKind::Silence, cause, now);
@@ -341,7 +370,8 @@ impl<'a> RetryState<'a> {
         let server = self.targets[place].server;
         let server_pause = pool.health(server).first_retry_delay();
         let may_be_filter = pool.uses_listed_order() && place == 0 && self.targets.len() > 1;
-        let pause = if may_be_filter { server_pause.min(SPARE_UPSTREAM_DELAY / 2) } else { server_pause };
+        let pause =
+            if may_be_filter { server_pause.min(SPARE_UPSTREAM_DELAY / 2) } else { server_pause };
         let exchange = ExchangeTimers {
             started_at: now,
             sent_at: now,
@@ -396,7 +426,8 @@ impl<'a> RetryState<'a> {
         let are_others_first = is_delegated && self.handover_at != Tick::NEVER;
 
         for place in 0..self.targets.len() {
-            let TargetServer { server, sends, exchange: Some(exchange), .. } = &mut self.targets[place]
+            let TargetServer { server, sends, exchange: Some(exchange), .. } =
+                &mut self.targets[place]
             else {
                 continue;
             };
@@ -531,7 +562,8 @@ pub(super) fn select_upstreams_to_probe(
 ) -> Vec<(usize, Duration)> {
     // An upstream is back once it would answer before the spare.
     let spare_takes = pool.servers()[spare].round_trip.unwrap_or_default();
-    let lifetime = (SPARE_UPSTREAM_DELAY + spare_takes).clamp(FORWARD_ATTEMPT, UPSTREAM_QUERY_TIMEOUT);
+    let lifetime =
+        (SPARE_UPSTREAM_DELAY + spare_takes).clamp(FORWARD_ATTEMPT, UPSTREAM_QUERY_TIMEOUT);
 
     let mut copies = Vec::new();
     for &server in preferred {

@@ -261,7 +261,8 @@ mod tests {
     }
 
     fn order(pool: &mut Pool, now: u64) -> Vec<usize> {
-        let all: Vec<Upstream> = pool.servers().iter().map(|server| server.upstream.clone()).collect();
+        let all: Vec<Upstream> =
+            pool.servers().iter().map(|server| server.upstream.clone()).collect();
         pool.order(&all, now)
     }
 

@@ -177,7 +177,10 @@ pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<R
     let zones = authority_zones(&authority, &names);
     let has_queried_type = |record: &Record| record.rtype == qtype || qtype == RecordType::ANY;
     let authority = authority.into_iter().filter(|record| is_relevant_proof(record, &zones));
-    let opt = additional.into_iter().next().filter(|opt| errors::parse_extended_errors(opt).next().is_some());
+    let opt = additional
+        .into_iter()
+        .next()
+        .filter(|opt| errors::parse_extended_errors(opt).next().is_some());
     let kept = Kept {
         rcode,
         authentic: header[3] & 0x20 != 0,
@@ -391,7 +394,8 @@ fn read_rdata(message: &[u8], mut at: usize, end: usize, rtype: RecordType) -> O
     // A name must not extend beyond the record.
     let rest = message.get(at..end)?;
     rdata.extend_from_slice(rest);
-    (rdata.len() <= usize::from(u16::MAX) && has_valid_rdata_size(rtype, rest.len())).then_some(rdata)
+    (rdata.len() <= usize::from(u16::MAX) && has_valid_rdata_size(rtype, rest.len()))
+        .then_some(rdata)
 }
 
 /// Record data with its names in lower case, as it is signed (RFC 4034 section 6.2, RFC 6840 section 5.1).
@@ -526,7 +530,12 @@ impl Kept {
         self.to_answer_with_ttls(name, age, |_| ttl)
     }
 
-    fn to_answer_with_ttls(&self, name: &QueryName, age: u32, ttl: impl Fn(u32) -> u32) -> Answer<'static> {
+    fn to_answer_with_ttls(
+        &self,
+        name: &QueryName,
+        age: u32,
+        ttl: impl Fn(u32) -> u32,
+    ) -> Answer<'static> {
         let parts = |records: &[Record]| -> Vec<Part<'static>> {
             let same = |a: &Record, b: &Record| a.rtype == b.rtype && a.owner == b.owner;
             records.chunk_by(same).map(|set| to_answer_part(set, name, &ttl)).collect()
@@ -749,7 +758,8 @@ mod tests {
         let verdict = |rcode: u8, options: &[u8]| {
             let opt =
                 [&b"\0\0\x29\x04\xd0\0\0\0\0\0"[..], &[options.len() as u8], options].concat();
-            let verdict = whole(&response([0x81, 0x80 | rcode], [0, 0, 1], &[&opt])).validation_error();
+            let verdict =
+                whole(&response([0x81, 0x80 | rcode], [0, 0, 1], &[&opt])).validation_error();
             verdict.map(|error| (error.code, error.text.into_owned()))
         };
         let unreachable = b"\0\x0f\0\x02\0\x16";

@@ -84,7 +84,12 @@ impl Line {
         let channel = |dates| {
             let meeting = UpstreamTlsClient::new(name, protocols, roots, dates);
             let bootstrap = bootstrap.clone();
-            UpstreamConnectionPool::new(Connector { upstream: upstream.clone(), meeting, bootstrap, ambient })
+            UpstreamConnectionPool::new(Connector {
+                upstream: upstream.clone(),
+                meeting,
+                bootstrap,
+                ambient,
+            })
         };
         let checked = channel(CertificateDateCheck::Checked);
         let undated = channel(CertificateDateCheck::Ignored);
@@ -106,7 +111,9 @@ impl Line {
     /// [`Trouble`].
     pub async fn ask(&self, question: &Question, patience: Duration) -> Result<Kept, Trouble> {
         let signals = ResendSignals::without_driver();
-        timeout(patience, self.query_with_resends(question, &signals)).await.unwrap_or(Err(Trouble::Silence))
+        timeout(patience, self.query_with_resends(question, &signals))
+            .await
+            .unwrap_or(Err(Trouble::Silence))
     }
 
     /// Asks, and resends when `signals` says so.
@@ -117,7 +124,9 @@ impl Line {
     ) -> Result<Kept, Trouble> {
         match self.checked.query_until_answered(question, signals).await {
             Err(Trouble::Connect(_)) if self.may_ignore_dates(question) => {
-                Box::pin(self.undated.query_until_answered(question, signals)).await.map(limit_ttl_and_trust)
+                Box::pin(self.undated.query_until_answered(question, signals))
+                    .await
+                    .map(limit_ttl_and_trust)
             }
             result => result,
         }

@@ -17,7 +17,7 @@ use super::{
     Ambient,
     exchange::{ExchangeError, Plain, Question},
     flights::NoAnswerReason,
-    policy::{self, RetryAction, QueryPurpose, RetryState, ServerError},
+    policy::{self, QueryPurpose, RetryAction, RetryState, ServerError},
     pool::Pool,
     reply::Kept,
     secure::Line,
@@ -78,8 +78,11 @@ impl ServerSet {
     /// Takes over the addresses that were found for encrypted upstreams in the previous network.
     pub(crate) fn inherit_addresses(&self, old: &ServerSet) {
         for (name, protocol) in self.names.iter().zip(&self.protocols) {
-            let before = old.names.iter().position(|old_name| old_name == name).map(|n| &old.protocols[n]);
-            if let (UpstreamProtocol::Secure(line), Some(UpstreamProtocol::Secure(before))) = (protocol, before) {
+            let before =
+                old.names.iter().position(|old_name| old_name == name).map(|n| &old.protocols[n]);
+            if let (UpstreamProtocol::Secure(line), Some(UpstreamProtocol::Secure(before))) =
+                (protocol, before)
+            {
                 line.inherit_address(before);
             }
         }
@@ -89,7 +92,10 @@ impl ServerSet {
         let plain = |&address: &SocketAddr| Upstream { address, transport: Transport::Plain };
         let all: Vec<Upstream> = addresses.iter().map(plain).collect();
         let protocol = |server: &Upstream| {
-            UpstreamProtocol::Plain(Arc::new(Plain::for_authoritative(server.address, zone.clone())))
+            UpstreamProtocol::Plain(Arc::new(Plain::for_authoritative(
+                server.address,
+                zone.clone(),
+            )))
         };
 
         ServerSet { zone: Some(zone.clone()), ..ServerSet::new(&all, protocol, ambient) }
@@ -137,7 +143,8 @@ impl ServerSet {
         let mut order = lock(&self.pool).order(candidates, (self.ambient.now)());
         order.retain(|n| !skipped.contains(n));
 
-        let (n, mut kept) = self.query_until_answered(&order, question, QueryPurpose::Lookup).await?;
+        let (n, mut kept) =
+            self.query_until_answered(&order, question, QueryPurpose::Lookup).await?;
 
         let mut pool = lock(&self.pool);
         let preferred = pool.listed_before(n, candidates);
@@ -146,7 +153,8 @@ impl ServerSet {
         }
 
         // A spare has answered. The first upstream may be a filter, and should soon decide about the name again.
-        for (other, lifetime) in policy::select_upstreams_to_probe(&mut pool, &preferred, n, self.ambient.current_tick())
+        for (other, lifetime) in
+            policy::select_upstreams_to_probe(&mut pool, &preferred, n, self.ambient.current_tick())
         {
             tokio::spawn(self.clone().send_probe(other, question.clone(), lifetime));
         }
@@ -157,7 +165,12 @@ impl ServerSet {
     }
 
     /// Sends one query, whose only use is to show how an upstream does.
-    pub(crate) async fn send_probe(self: Arc<Self>, n: usize, question: Question, lifetime: Duration) {
+    pub(crate) async fn send_probe(
+        self: Arc<Self>,
+        n: usize,
+        question: Question,
+        lifetime: Duration,
+    ) {
         // The pool has recorded the result.
         let _ = self.query_until_answered(&[n], &question, QueryPurpose::Probe(lifetime)).await;
     }
@@ -226,9 +239,9 @@ impl ServerSet {
             UpstreamProtocol::Plain(plain) => {
                 plain.exchange(question, &self.ambient.random, &signals).await
             }
-            UpstreamProtocol::Secure(line) => {
-                Box::pin(line.query_with_resends(question, &signals)).await.map_err(ExchangeError::from)
-            }
+            UpstreamProtocol::Secure(line) => Box::pin(line.query_with_resends(question, &signals))
+                .await
+                .map_err(ExchangeError::from),
         };
         let kept = result.map_err(|cause| ServerError {
             has_question: !matches!(cause, ExchangeError::Refusal(_)),
@@ -268,7 +281,9 @@ enum ExchangeEvent<T> {
 }
 
 /// Waits for the next event of some exchanges, and returns it with the server. They are few, so that all can be polled.
-async fn next_event<F: Future>(exchanges: &mut Vec<PendingExchange<F>>) -> (usize, ExchangeEvent<F::Output>) {
+async fn next_event<F: Future>(
+    exchanges: &mut Vec<PendingExchange<F>>,
+) -> (usize, ExchangeEvent<F::Output>) {
     poll_fn(|context| {
         // The order stays, so that the preferred server wins a tie.
         for index in 0..exchanges.len() {

@@ -7,7 +7,7 @@
 //! If the name has no entry, the lookup tries the wildcard below each name above it, from the closest name up to the first
 //! name that has an entry.
 
-use super::{PagePosition, LookupState};
+use super::{LookupState, PagePosition};
 use crate::{
     dns::{
         answer::{Answer, EDE_NOT_READY, Lacking, Rcode},
@@ -33,7 +33,10 @@ impl Answer<'_> {
 type MissingBucketOwner = Vec<u8>;
 
 /// The entry at an owner. Empty non-terminals do not count, since only some of them are known.
-fn find_entry<'v>(page: &'v PageView, owner: &[u8]) -> Result<Option<PackedName<'v>>, MissingBucketOwner> {
+fn find_entry<'v>(
+    page: &'v PageView,
+    owner: &[u8],
+) -> Result<Option<PackedName<'v>>, MissingBucketOwner> {
     match page.has_data_for_owner(owner) {
         true => Ok(page.node(owner).filter(|node| !node.is_empty())),
         false => Err(owner.to_vec()),
@@ -52,7 +55,10 @@ impl<'v> LookupState<'v> {
         })
     }
 
-    fn descend_buckets(&mut self, at: &PagePosition<'v, '_>) -> Result<Option<QueryName>, MissingBucketOwner> {
+    fn descend_buckets(
+        &mut self,
+        at: &PagePosition<'v, '_>,
+    ) -> Result<Option<QueryName>, MissingBucketOwner> {
         let PagePosition { page, name, cut, .. } = *at;
         if cut == 0 {
             self.answer_queried_type(at, find_entry(page, b"")?);

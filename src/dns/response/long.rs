@@ -49,7 +49,8 @@ impl RecordSection<'_> {
         let pointer = &Cell::new(None);
         let mut last_owner = None;
         for (count, record) in self.0.iter().enumerate() {
-            let row = SectionRecord { record, repeats_owner: last_owner == Some(&record.name), pointer };
+            let row =
+                SectionRecord { record, repeats_owner: last_owner == Some(&record.name), pointer };
             if row.emit(encoder).is_err() || encoder.offset() > limit {
                 return count;
             }

@@ -60,7 +60,11 @@ impl Face {
         transport: Transport,
     ) -> Option<(Vec<u8>, Source)> {
         let name = request.queries.queries().first().map(|query| Name::clone(query.name()));
-        let call = ListenerRequest(Arc::new(ListenerRequestState { transport, name, response: Mutex::default() }));
+        let call = ListenerRequest(Arc::new(ListenerRequestState {
+            transport,
+            name,
+            response: Mutex::default(),
+        }));
         let face = Face { service: service.clone(), call: Some(call.clone()) };
 
         // With a call, the handler never waits, so it needs no task.
@@ -90,8 +94,11 @@ impl RequestHandler for Face {
         let metadata = Metadata::response_from_request(&request.metadata);
         let nothing = ResponseInfo::from(Header { metadata, counts: HeaderCounts::default() });
         // Both callers drop responses themselves, so this branch is never taken.
-        let Some(query) = Query::from_request(request.as_slice(), Some(request)) else { return nothing };
-        let exchange = self.service.new_request_context(request.as_slice(), self.client_for_request(request));
+        let Some(query) = Query::from_request(request.as_slice(), Some(request)) else {
+            return nothing;
+        };
+        let exchange =
+            self.service.new_request_context(request.as_slice(), self.client_for_request(request));
 
         let found = match &self.call {
             Some(_) => self.service.try_respond_now(&query, &exchange),

@@ -15,8 +15,8 @@ use crate::{
         answer::EDE_NOT_SUPPORTED,
         hooks::DnsHooks,
         transfer::{
-            TransferAction, Transfer, Transfers,
-            tsig::{self, Malformed, Signed, ResponseSigner},
+            Transfer, TransferAction, Transfers,
+            tsig::{self, Malformed, ResponseSigner, Signed},
         },
     },
     hooks::Features,
@@ -73,7 +73,9 @@ impl Service {
             // The FORMERR is signed if the signature can be read.
             None => match tsig::take(message) {
                 Ok(Some(signed)) => Ok(Some(signed)),
-                _ if query.is_update() && fills_datagram_buffer(message, via) => return MessageRoute::TooLong,
+                _ if query.is_update() && fills_datagram_buffer(message, via) => {
+                    return MessageRoute::TooLong;
+                }
                 _ if query.is_update() => Err(Malformed),
                 _ => return MessageRoute::Query,
             },
@@ -94,7 +96,11 @@ impl Service {
 
     /// Sends the client to TCP. A client that ignores TC must not take the response for a success.
     #[cold]
-    pub(super) fn send_client_to_tcp(&self, query: &Query<'_>, exchange: &RequestContext) -> MessageDispatch {
+    pub(super) fn send_client_to_tcp(
+        &self,
+        query: &Query<'_>,
+        exchange: &RequestContext,
+    ) -> MessageDispatch {
         let text = "the update is too long for UDP: send it over TCP";
         let answer = Answer::failed(Rcode::REFUSED, EDE_NOT_SUPPORTED, text);
         let response = self.build_and_count_response(query, &answer, exchange);
@@ -151,7 +157,9 @@ impl Service {
                 exchange.signing = signing;
                 MessageRoute::Answer(answer)
             }
-            TransferAction::Transfer(transfer) if via == TransportKind::Stream => MessageRoute::Transfer(transfer),
+            TransferAction::Transfer(transfer) if via == TransportKind::Stream => {
+                MessageRoute::Transfer(transfer)
+            }
             TransferAction::Transfer(transfer) => {
                 exchange.signing = ResponseSigner::Signer(transfer.into_signer());
                 MessageRoute::refuse_transfer_without_tcp()
@@ -173,7 +181,9 @@ impl RequestContext {
     /// this node serves another page under that name, and with their full TTLs.
     #[inline]
     pub(super) fn view_for_query(&self, view: Arc<View>) -> Arc<View> {
-        let Some(QueryingCredential { credential, unsealed }) = self.reader.as_deref() else { return view };
+        let Some(QueryingCredential { credential, unsealed }) = self.reader.as_deref() else {
+            return view;
+        };
         if view.page(&credential.page).is_none() {
             return view;
         }
@@ -212,7 +222,12 @@ pub(crate) trait SignedMessageHandler: Send + Sync {
     fn signing_time(&self) -> u64;
 
     /// Routes a message that has or needs a signature.
-    fn handle(&self, taken: TsigParseResult, parsed: ParsedMessage<'_>, exchange: &mut RequestContext) -> MessageRoute;
+    fn handle(
+        &self,
+        taken: TsigParseResult,
+        parsed: ParsedMessage<'_>,
+        exchange: &mut RequestContext,
+    ) -> MessageRoute;
 
     /// The answer to an update from a secondary.
     fn refuse_update(&self, parsed: ParsedMessage<'_>, client: Client) -> Answer<'static>;

@@ -12,7 +12,7 @@ use std::{
 use futures_util::future::BoxFuture;
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::{RequestContext, OVERLOADED_TEXT, STOPPING_TEXT, Service};
+use super::{OVERLOADED_TEXT, RequestContext, STOPPING_TEXT, Service};
 use crate::{
     dns::{
         Answer, Client, Query, QueryObserver, Source,
@@ -62,7 +62,8 @@ pub(in crate::dns) enum CompletedResponse {
 }
 
 /// A response that takes time.
-pub(in crate::dns) type PendingResponseFuture = Pin<Box<dyn Future<Output = CompletedResponse> + Send>>;
+pub(in crate::dns) type PendingResponseFuture =
+    Pin<Box<dyn Future<Output = CompletedResponse> + Send>>;
 
 /// The result of [`PendingQuery::start`].
 pub(in crate::dns) enum QueryStartOutcome {
@@ -89,7 +90,13 @@ impl PendingQuery {
         work: PendingWork,
     ) -> Box<PendingQuery> {
         let question = query.question.as_ref().map_or(&[][..], |question| question.raw).into();
-        Box::new(PendingQuery { service, query: query.with_question_bytes(&[]), question, exchange, work })
+        Box::new(PendingQuery {
+            service,
+            query: query.with_question_bytes(&[]),
+            question,
+            exchange,
+            work,
+        })
     }
 
     /// Starts the work, which holds the permit until it ends. Without a permit the response is SERVFAIL, and so it is
@@ -133,7 +140,9 @@ impl PendingQuery {
     /// Whether it is a query for a name outside the pages.
     fn is_forwarded(&self) -> bool {
         let query = self.query.with_question_bytes(&self.question);
-        let (PendingWork::Query, Some(question)) = (&self.work, &query.question) else { return false };
+        let (PendingWork::Query, Some(question)) = (&self.work, &query.question) else {
+            return false;
+        };
 
         let view = self.service.0.views.load();
         Answer::of(&view, &query).outside.is_some_and(|name| name.wire() == question.path.wire())
@@ -155,7 +164,8 @@ impl PendingQuery {
                 JobResult::Answer(answer, signing) => {
                     let response = service.build_and_count_response(&query, &answer, exchange);
                     let signing = signing.as_ref().unwrap_or(&exchange.signing);
-                    let bytes = service.encode_and_sign(&query, &response, exchange.client, signing);
+                    let bytes =
+                        service.encode_and_sign(&query, &response, exchange.client, signing);
                     return CompletedResponse::Response(bytes, answer.source);
                 }
                 JobResult::Transfer(transfer) => {

@@ -3,7 +3,10 @@
 //! Names wait in heaps, each for a few hundred buckets that fit into a processor's cache together. A heap is freed once
 //! its buckets are built, so that a large page is never in memory twice.
 
-use super::{INITIAL_NAMES_PER_BUCKET, NameBucket, TableHasher, RadixVec, PackedNameTable, bucket_index, hash_tag};
+use super::{
+    INITIAL_NAMES_PER_BUCKET, NameBucket, PackedNameTable, RadixVec, TableHasher, bucket_index,
+    hash_tag,
+};
 use crate::{dns::packed_name::PackedName, util::chunks::RecordArena};
 
 /// Buckets for each heap (choice: 4096 names, some 200 kB).
@@ -24,7 +27,13 @@ impl NameTableBuilder {
     /// Starts a table of about this many names.
     pub(crate) fn new(names: usize) -> NameTableBuilder {
         let count = names.div_ceil(INITIAL_NAMES_PER_BUCKET).max(1);
-        let heap = |_| if names > PREALLOCATE_NAMES_MIN { RecordArena::with_large_chunks() } else { RecordArena::default() };
+        let heap = |_| {
+            if names > PREALLOCATE_NAMES_MIN {
+                RecordArena::with_large_chunks()
+            } else {
+                RecordArena::default()
+            }
+        };
         let heaps = (0..count.div_ceil(BUCKETS_PER_PARTITION)).map(heap).collect();
         NameTableBuilder { hashing: TableHasher::new(), count, heaps }
     }

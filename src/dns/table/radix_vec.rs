@@ -80,7 +80,11 @@ impl<T: Clone> FromIterator<T> for RadixVec<T> {
 /// The place of an index on each level.
 #[inline(always)]
 fn index_per_level(n: usize) -> [usize; 3] {
-    [n / BRANCHING_FACTOR / BRANCHING_FACTOR, n / BRANCHING_FACTOR % BRANCHING_FACTOR, n % BRANCHING_FACTOR]
+    [
+        n / BRANCHING_FACTOR / BRANCHING_FACTOR,
+        n / BRANCHING_FACTOR % BRANCHING_FACTOR,
+        n % BRANCHING_FACTOR,
+    ]
 }
 
 #[cfg(test)]

@@ -145,7 +145,9 @@ impl Notifier {
         seconds: u64,
         key: &Key,
     ) -> NotifyOutcome {
-        let Some(header) = message.first_chunk::<HEADER_BYTES>() else { return NotifyOutcome::Nothing };
+        let Some(header) = message.first_chunk::<HEADER_BYTES>() else {
+            return NotifyOutcome::Nothing;
+        };
         let id = u16::from_be_bytes([header[0], header[1]]);
         let is_answer = header[2] & (FLAG_QR | 0x78) == FLAG_QR | NOTIFY_FLAGS;
         let sent = self.pending.iter();
@@ -185,7 +187,8 @@ fn build_notify(page: &Name, serial: u32, id: u16) -> Vec<u8> {
     let question = [page.wire(), &RecordType::SOA.0.to_be_bytes(), &[0, 1]].concat();
     let record = convert::to_hickory_record(page.wire(), soa.rtype, soa.ttl, &soa.rdata);
     // One record always fits.
-    response::write_answer_only_message(&metadata, &question, record.as_slice(), None).unwrap_or_default()
+    response::write_answer_only_message(&metadata, &question, record.as_slice(), None)
+        .unwrap_or_default()
 }
 
 #[cfg(test)]

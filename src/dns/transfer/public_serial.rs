@@ -24,7 +24,10 @@ impl PublishedSerial {
     pub(crate) fn next(self, now: Timestamp) -> PublishedSerial {
         let by_clock = (now.0 as u32).wrapping_add(self.lead);
         let step = self.number.wrapping_add(1);
-        PublishedSerial { number: if is_newer_serial(by_clock, step) { by_clock } else { step }, ..self }
+        PublishedSerial {
+            number: if is_newer_serial(by_clock, step) { by_clock } else { step },
+            ..self
+        }
     }
 
     /// The serial after a secondary has shown that it has `theirs`, if that is higher.

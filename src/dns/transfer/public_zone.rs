@@ -100,7 +100,11 @@ impl PublicZone {
     }
 
     /// Takes the newest seals of the domain's page, and of the subpages that `find` has.
-    pub(crate) fn update(&mut self, top: &Page, find: &dyn Fn(&Id) -> Option<Page>) -> ZoneChangeScope {
+    pub(crate) fn update(
+        &mut self,
+        top: &Page,
+        find: &dyn Fn(&Id) -> Option<Page>,
+    ) -> ZoneChangeScope {
         let pages = self.follow_links(top, find);
         let before = std::mem::replace(&mut self.pages, pages);
         let changed = if link_availability(&before).eq(link_availability(&self.pages)) {
@@ -138,7 +142,10 @@ impl PublicZone {
             for (labels, page) in std::mem::take(&mut level) {
                 let bytes = if labels.is_empty() { 0 } else { page.state().bytes() };
                 let Some(rest) = free.checked_sub(bytes) else {
-                    pages.insert(labels, LinkedSubpage { id: page.id(), copy: Err(SubpageAbsenceReason::TooLarge) });
+                    pages.insert(
+                        labels,
+                        LinkedSubpage { id: page.id(), copy: Err(SubpageAbsenceReason::TooLarge) },
+                    );
                     continue;
                 };
                 free = rest;
@@ -151,7 +158,10 @@ impl PublicZone {
                     match find(id).filter(|page| Some(page.name()) == name.as_ref()) {
                         Some(page) => level.push((below, page)),
                         None => {
-                            pages.insert(below, LinkedSubpage { id: *id, copy: Err(SubpageAbsenceReason::Missing) });
+                            pages.insert(
+                                below,
+                                LinkedSubpage { id: *id, copy: Err(SubpageAbsenceReason::Missing) },
+                            );
                         }
                     }
                 }
@@ -169,10 +179,15 @@ impl PublicZone {
             if old.seal == new.seal {
                 continue;
             }
-            changed =
-                changed.max(if labels.is_empty() { ZoneChangeScope::Page } else { ZoneChangeScope::Subpages });
+            changed = changed.max(if labels.is_empty() {
+                ZoneChangeScope::Page
+            } else {
+                ZoneChangeScope::Subpages
+            });
             old.state.diff(&new.state, &mut |difference| {
-                if let Some(entry) = difference.right.or(difference.left).and_then(decode_leaf_entry) {
+                if let Some(entry) =
+                    difference.right.or(difference.left).and_then(decode_leaf_entry)
+                {
                     // An entry leaves the state only when another history replaces the page.
                     let sets = difference.right.map_or(&[][..], |_| entry.sets.as_slice());
                     copy_entry_into_zone(&mut self.state, &self.pages, labels, &entry, sets);
@@ -229,7 +244,9 @@ impl SubpageCopy {
 }
 
 /// The linked pages, and which of them are available.
-fn link_availability(pages: &BTreeMap<SubpageLabels, LinkedSubpage>) -> impl Iterator<Item = (&SubpageLabels, Id, bool)> {
+fn link_availability(
+    pages: &BTreeMap<SubpageLabels, LinkedSubpage>,
+) -> impl Iterator<Item = (&SubpageLabels, Id, bool)> {
     pages.iter().map(|(labels, linked)| (labels, linked.id, linked.copy.is_ok()))
 }
 

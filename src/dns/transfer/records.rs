@@ -58,7 +58,10 @@ pub(crate) fn build_soa(servers: &Nameservers, zone: &Name, serial: u32) -> Tran
 }
 
 /// The NS records of a page or of a subpage.
-pub(crate) fn build_ns_records(owner: &[u8], servers: &Nameservers) -> impl Iterator<Item = TransferRecord> {
+pub(crate) fn build_ns_records(
+    owner: &[u8],
+    servers: &Nameservers,
+) -> impl Iterator<Item = TransferRecord> {
     servers.ns_rdata().into_iter().map(|server| synthesize_record(owner, RecordType::NS, &server))
 }
 
@@ -73,7 +76,11 @@ fn decode_leaf_entry(value: &[u8]) -> Option<Entry> {
 }
 
 impl<'z> PageAsZone<'z> {
-    pub(crate) fn new(zone: &'z ZoneHistory, state: &'z Trie, servers: &'z Nameservers) -> PageAsZone<'z> {
+    pub(crate) fn new(
+        zone: &'z ZoneHistory,
+        state: &'z Trie,
+        servers: &'z Nameservers,
+    ) -> PageAsZone<'z> {
         let page = zone.name();
         let has_subpages = zone.has_subpages;
         let mut contents = PageAsZone { page, state, servers, is_apex_alias: false, has_subpages };
@@ -103,7 +110,11 @@ impl<'z> PageAsZone<'z> {
     }
 
     /// Records of the next `count` entries after a key, and the key of the last.
-    pub(crate) fn records_after_key(&self, key: Option<&Id>, count: usize) -> Option<(Vec<TransferRecord>, Id)> {
+    pub(crate) fn records_after_key(
+        &self,
+        key: Option<&Id>,
+        count: usize,
+    ) -> Option<(Vec<TransferRecord>, Id)> {
         let server = self.nameserver_entry_key();
         let mut items = Vec::new();
         let mut last = None;
@@ -127,17 +138,27 @@ impl<'z> PageAsZone<'z> {
         }
         let server = self.nameserver_entry_key().filter(|(_, server)| server == key);
         if let Some((owner, _)) = server {
-            self.push_nameserver_addresses(&owner, entry.as_ref().map(|entry| &entry.sets), &mut items);
+            self.push_nameserver_addresses(
+                &owner,
+                entry.as_ref().map(|entry| &entry.sets),
+                &mut items,
+            );
         }
         items
     }
 
     /// Adds the addresses of the synthetic name server. An RRset that an entry shares keeps the entry's TTL.
-    fn push_nameserver_addresses(&self, owner: &Owner, sets: Option<&RecordSets>, items: &mut Vec<TransferRecord>) {
+    fn push_nameserver_addresses(
+        &self,
+        owner: &Owner,
+        sets: Option<&RecordSets>,
+        items: &mut Vec<TransferRecord>,
+    ) {
         for (rtype, rdata) in apex::server_addresses() {
             let set = sets.and_then(|sets| sets.get(rtype));
             let ttl = set.map_or(apex::MADE_TTL, |set| set.ttl);
-            let item = TransferRecord { owner: owner.wire().into(), rtype, ttl, rdata: rdata.into() };
+            let item =
+                TransferRecord { owner: owner.wire().into(), rtype, ttl, rdata: rdata.into() };
             if !items.contains(&item) {
                 items.push(item);
             }

@@ -148,7 +148,9 @@ fn is_decline_rcode(rcode: Rcode) -> bool {
 /// Whether an unsigned answer counts as a decline: it has to be repeated. An answer whose signature is
 /// present but wrong does not count, because then the keys differ.
 fn counts_as_decline(unsigned: Unsigned) -> bool {
-    unsigned.error.is_none() && is_decline_rcode(unsigned.rcode) && unsigned.times >= NOTIFY_UNSIGNED_TAKEN
+    unsigned.error.is_none()
+        && is_decline_rcode(unsigned.rcode)
+        && unsigned.times >= NOTIFY_UNSIGNED_TAKEN
 }
 
 impl Secondaries {
@@ -192,7 +194,8 @@ impl Secondaries {
     /// Records an authenticated request for a page. A silent secondary at that address is back, and is
     /// notified of the page.
     pub fn asked(&mut self, from: IpAddr, page: &Name, serial: u32, now: u64) {
-        for (address, secondary) in self.secondaries.iter_mut().filter(|(address, _)| address.ip() == from)
+        for (address, secondary) in
+            self.secondaries.iter_mut().filter(|(address, _)| address.ip() == from)
         {
             secondary.pages.entry(page.clone()).or_default().requested = true;
             secondary.refused = secondary.refused.take().filter(|refused| refused.page != *page);
@@ -277,7 +280,9 @@ impl Secondaries {
             // Only a silence has lasted for a while when it is reported.
             let is_silent = matches!(secondary.reported, Standing::Silent { .. });
             let since = is_silent.then_some(secondary.reported_since);
-            let problem = secondary.reported_fault(key).map(|fault| now.build_problem(*address, fault, since));
+            let problem = secondary
+                .reported_fault(key)
+                .map(|fault| now.build_problem(*address, fault, since));
             reports.extend(problem.map(SecondaryReport::Problem));
         }
         reports
@@ -286,22 +291,27 @@ impl Secondaries {
     /// Ticks at which the next message or log line is due, if any.
     pub fn next(&self) -> Option<u64> {
         let is_busy = |address: &SocketAddr| self.notifier.waits_for(*address);
-        let lines =
-            self.secondaries.iter().filter_map(|(address, secondary)| secondary.report_due_at(is_busy(address)));
+        let lines = self
+            .secondaries
+            .iter()
+            .filter_map(|(address, secondary)| secondary.report_due_at(is_busy(address)));
         lines.map(|due| due.0).chain(self.notifier.next()).min()
     }
 
     /// The state of each secondary.
     pub(crate) fn all_states(&self, now: Moment, key: &Key) -> Vec<(SocketAddr, SecondaryState)> {
         let state = |(address, secondary): (&SocketAddr, &SecondaryTracker)| {
-            let reported = secondary.reported_fault(key).map(|fault| (fault, secondary.reported_since));
+            let reported =
+                secondary.reported_fault(key).map(|fault| (fault, secondary.reported_since));
             let refused = secondary
                 .refused
                 .as_ref()
                 .filter(|refusal| now.tick() < refusal.last + MIRROR_REFUSED_TOLD);
-            let faults =
-                reported.into_iter().chain(refused.map(|refusal| (refusal.fault.clone(), refusal.since)));
-            let problems = faults.map(|(fault, since)| now.build_problem(*address, fault, Some(since)));
+            let faults = reported
+                .into_iter()
+                .chain(refused.map(|refusal| (refusal.fault.clone(), refusal.since)));
+            let problems =
+                faults.map(|(fault, since)| now.build_problem(*address, fault, Some(since)));
             let took = |answer: &&PageNotifyResponse| answer.answered == Some(Rcode::NOERROR);
             let pages = secondary.pages.values().filter(took).count() as u64;
             let problems = problems.collect();

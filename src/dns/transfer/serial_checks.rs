@@ -100,7 +100,13 @@ impl SerialChecks {
         }
     }
 
-    pub(crate) fn on_transfer_completed(&mut self, to: IpAddr, page: &Name, serial: u32, now: Tick) {
+    pub(crate) fn on_transfer_completed(
+        &mut self,
+        to: IpAddr,
+        page: &Name,
+        serial: u32,
+        now: Tick,
+    ) {
         let is_known = self.newest.contains_key(page);
         for address in self.secondaries.iter().filter(|address| is_known && address.ip() == to) {
             let check = self.checks.entry((page.clone(), *address)).or_default();
@@ -117,7 +123,12 @@ impl SerialChecks {
     }
 
     /// Returns the queries that are due, signed.
-    pub(crate) fn take_due_queries(&mut self, now: Moment, key: &Arc<Key>, id: fn() -> u16) -> Messages {
+    pub(crate) fn take_due_queries(
+        &mut self,
+        now: Moment,
+        key: &Arc<Key>,
+        id: fn() -> u16,
+    ) -> Messages {
         let mut messages = Vec::new();
         for ((page, address), check) in &mut self.checks {
             let Some((_, pause)) = check.due.filter(|(due, _)| due.0 <= now.ticks) else {
@@ -198,7 +209,11 @@ impl SerialChecks {
     }
 
     /// The problem of a secondary that does not take the newest serials.
-    pub(crate) fn find_lag_problem(&self, secondary: SocketAddr, now: Moment) -> Option<SecondaryProblem> {
+    pub(crate) fn find_lag_problem(
+        &self,
+        secondary: SocketAddr,
+        now: Moment,
+    ) -> Option<SecondaryProblem> {
         let checks = self.checks.iter();
         let mut lagging =
             checks.filter(|((_, address), check)| *address == secondary && check.is_reported);

@@ -99,9 +99,17 @@ impl Transfer {
         if reaches_down(&old) || reaches_down(zone.now()) {
             return Transfer::start_axfr(query, (zone, servers), signer, running);
         }
-        let both = [zone.now().serial, old.serial].map(|serial| build_soa(&servers, zone.name(), serial));
+        let both =
+            [zone.now().serial, old.serial].map(|serial| build_soa(&servers, zone.name(), serial));
         let stage = TransferStage::Gone(old, keys, 0);
-        Transfer::start_at_stage(query, (zone, servers), VecDeque::from(both), stage, signer, running)
+        Transfer::start_at_stage(
+            query,
+            (zone, servers),
+            VecDeque::from(both),
+            stage,
+            signer,
+            running,
+        )
     }
 
     fn start_at_stage(
@@ -152,7 +160,8 @@ impl Transfer {
         }
         let edns = self.edns.as_ref();
         let mut message =
-            response::write_answer_only_message(&self.metadata, &self.question, &records, edns).ok()?;
+            response::write_answer_only_message(&self.metadata, &self.question, &records, edns)
+                .ok()?;
         self.signer.sign(&mut message, now);
         self.running.record_message_sent(records.len() as u16, message.len());
         Some(message)
@@ -161,7 +170,8 @@ impl Transfer {
     /// The records of the next message.
     fn next_records(&mut self) -> Vec<Record> {
         let opt = if self.edns.is_some() { EMPTY_OPT_BYTES } else { 0 };
-        let mut free = MESSAGE_BYTES_MAX - HEADER_BYTES - self.question.len() - opt - self.signer.octets();
+        let mut free =
+            MESSAGE_BYTES_MAX - HEADER_BYTES - self.question.len() - opt - self.signer.octets();
         let zone = self.zone.name().wire().len().min(self.question.len());
         let mut records = Vec::with_capacity(COMPRESSED_NAMES_MAX);
         let mut names = 0;
@@ -184,7 +194,9 @@ impl Transfer {
             owner.clear();
             owner.extend_from_slice(&item.owner);
             owner.extend_from_slice(&self.question[..zone]);
-            let Some(record) = convert::to_hickory_record(&owner, item.rtype, item.ttl, &item.rdata) else {
+            let Some(record) =
+                convert::to_hickory_record(&owner, item.rtype, item.ttl, &item.rdata)
+            else {
                 continue;
             };
             free -= octets;
@@ -230,20 +242,25 @@ impl Transfer {
         let now = PageAsZone::new(&self.zone, &self.zone.now().state, servers);
         self.stage = match std::mem::replace(&mut self.stage, TransferStage::Done) {
             TransferStage::Done => return None,
-            TransferStage::Entries(last) => match now.records_after_key(last.as_ref(), TRANSFER_BATCH) {
-                Some((items, last)) => {
-                    self.items.extend(items);
-                    TransferStage::Entries(Some(last))
+            TransferStage::Entries(last) => {
+                match now.records_after_key(last.as_ref(), TRANSFER_BATCH) {
+                    Some((items, last)) => {
+                        self.items.extend(items);
+                        TransferStage::Entries(Some(last))
+                    }
+                    None => {
+                        self.items.push_back(soa);
+                        TransferStage::Done
+                    }
                 }
-                None => {
-                    self.items.push_back(soa);
-                    TransferStage::Done
-                }
-            },
+            }
             TransferStage::Gone(old, keys, at) => {
                 let before = PageAsZone::new(&self.zone, &old.state, servers);
                 for key in next_key_batch(&keys, at) {
-                    self.items.extend(records_missing_from(before.records_at_key(key), &now.records_at_key(key)));
+                    self.items.extend(records_missing_from(
+                        before.records_at_key(key),
+                        &now.records_at_key(key),
+                    ));
                 }
                 match at < keys.len() {
                     true => TransferStage::Gone(old, keys, at + TRANSFER_BATCH),
@@ -256,7 +273,10 @@ impl Transfer {
             TransferStage::New(old, keys, at) => {
                 let before = PageAsZone::new(&self.zone, &old.state, servers);
                 for key in next_key_batch(&keys, at) {
-                    self.items.extend(records_missing_from(now.records_at_key(key), &before.records_at_key(key)));
+                    self.items.extend(records_missing_from(
+                        now.records_at_key(key),
+                        &before.records_at_key(key),
+                    ));
                 }
                 match at < keys.len() {
                     true => TransferStage::New(old, keys, at + TRANSFER_BATCH),
@@ -277,6 +297,9 @@ fn next_key_batch(keys: &[Id], at: usize) -> impl Iterator<Item = &Id> {
 }
 
 /// The items that `others` lacks.
-fn records_missing_from(items: Vec<TransferRecord>, others: &[TransferRecord]) -> impl Iterator<Item = TransferRecord> {
+fn records_missing_from(
+    items: Vec<TransferRecord>,
+    others: &[TransferRecord],
+) -> impl Iterator<Item = TransferRecord> {
     items.into_iter().filter(move |item| !others.contains(item))
 }

@@ -210,7 +210,11 @@ pub(in crate::dns) fn split_off_parsed_tsig(
     split_off_tsig_at(message, wire::find_tsig_offset(message).flatten().ok_or(Malformed)?, record)
 }
 
-fn split_off_tsig_at(message: &[u8], start: usize, record: &rr::Record<TSIG>) -> Result<Signed, Malformed> {
+fn split_off_tsig_at(
+    message: &[u8],
+    start: usize,
+    record: &rr::Record<TSIG>,
+) -> Result<Signed, Malformed> {
     let record = Record::from_hickory(record).ok_or(Malformed)?;
     let mut message = message[..start].to_vec();
     wire::adjust_additional_count(&mut message, -1);
@@ -315,7 +319,10 @@ impl Signed {
             return Err(Fault::Form);
         }
         // A forwarder may have changed the id.
-        if !key.verify_mac(&build_mac_input(asked, *id, &self.message, &self.record.encode_variables()), mac) {
+        if !key.verify_mac(
+            &build_mac_input(asked, *id, &self.message, &self.record.encode_variables()),
+            mac,
+        ) {
             return Err(Fault::BadSignature);
         }
         if time.abs_diff(now) > u64::from(*fudge) {
@@ -404,7 +411,12 @@ impl Signed {
             Fault::BadTruncation => record.time = now,
         }
         if let Some(key) = key {
-            record.mac = key.compute_mac(&build_mac_input(&self.record.mac, id, message, &record.encode_variables()));
+            record.mac = key.compute_mac(&build_mac_input(
+                &self.record.mac,
+                id,
+                message,
+                &record.encode_variables(),
+            ));
         }
         record.append_to_message(message);
     }
@@ -428,14 +440,18 @@ impl Signer {
     /// Octets that a signature adds to a message.
     pub fn octets(&self) -> usize {
         let Key { name, algorithm, .. } = &*self.key;
-        name.wire().len() + algorithm.text_and_wire_name().1.len() + TSIG_FIXED_BYTES + algorithm.mac_len()
+        name.wire().len()
+            + algorithm.text_and_wire_name().1.len()
+            + TSIG_FIXED_BYTES
+            + algorithm.mac_len()
     }
 
     /// Signs the next message and returns its MAC.
     pub fn sign(&mut self, message: &mut Vec<u8>, now: u64) -> &[u8] {
         let mut record = Record {
             key: self.key.name.clone(),
-            algorithm: Name::from_wire(self.key.algorithm.text_and_wire_name().1).unwrap_or_else(|_| Name::root()),
+            algorithm: Name::from_wire(self.key.algorithm.text_and_wire_name().1)
+                .unwrap_or_else(|_| Name::root()),
             time: now,
             fudge: TSIG_FUDGE.as_secs() as u16,
             mac: Vec::new(),
@@ -443,8 +459,10 @@ impl Signer {
             error: 0,
             other: Vec::new(),
         };
-        let variables = if self.is_first { record.encode_variables() } else { record.encode_timers() };
-        record.mac = self.key.compute_mac(&build_mac_input(&self.before, record.id, message, &variables));
+        let variables =
+            if self.is_first { record.encode_variables() } else { record.encode_timers() };
+        record.mac =
+            self.key.compute_mac(&build_mac_input(&self.before, record.id, message, &variables));
         record.append_to_message(message);
         (self.before, self.is_first) = (record.mac, false);
         &self.before

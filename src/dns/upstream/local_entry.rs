@@ -29,7 +29,9 @@ impl Overrides {
     pub(crate) fn find_entry(&self, name: &Name) -> Option<LocalEntry> {
         let owner = self.find_matching_owner(name.wire());
         let data = match self.addresses(owner) {
-            Some(addresses) if addresses.iter().any(IpAddr::is_unspecified) => LocalEntryData::Blocked,
+            Some(addresses) if addresses.iter().any(IpAddr::is_unspecified) => {
+                LocalEntryData::Blocked
+            }
             Some(addresses) => LocalEntryData::Addresses(addresses.to_vec()),
             None => LocalEntryData::Hosts(self.names(owner)?.to_vec()),
         };

@@ -82,7 +82,12 @@ impl PageView {
 
     /// Whether the page's answer for a name is authentic. `cut` and `ttl_max` come from the walk to the page.
     #[inline]
-    pub(in crate::dns) fn is_answer_authentic(&self, name: &QueryName, cut: usize, ttl_max: u32) -> bool {
+    pub(in crate::dns) fn is_answer_authentic(
+        &self,
+        name: &QueryName,
+        cut: usize,
+        ttl_max: u32,
+    ) -> bool {
         if !self.is_trusted() || ttl_max != u32::MAX {
             return false;
         }
@@ -213,7 +218,8 @@ mod tests {
         let view = with(&view, ("ours", "sub"), link(), false);
         assert!(has_ad(&view, "www.sub.ours"));
         assert!(!has_ad(&view.with_fresh(&id("ours"), false), "www.sub.ours"));
-        let below_demonstration = view.with_page_provenance(&id("ours"), PageProvenance::Demonstration);
+        let below_demonstration =
+            view.with_page_provenance(&id("ours"), PageProvenance::Demonstration);
         assert!(!has_ad(&below_demonstration, "www.sub.ours"));
         let anchored = below_demonstration.with_anchor(&name("sub.ours"), id("sub.ours"));
         assert!(has_ad(&anchored, "www.sub.ours"));
@@ -224,7 +230,8 @@ mod tests {
         let names = ["ours", "www.ours", "hosts.ours", "a.hosts.ours", "b.hosts.ours", "x.ours"];
         let check = |owner: &str, record: Option<(RecordType, Vec<u8>)>, expect: &[&str]| {
             let soft = with(&club(), ("ours", owner), record.clone(), true);
-            let without: Vec<&str> = names.into_iter().filter(|name| !has_ad(&soft, name)).collect();
+            let without: Vec<&str> =
+                names.into_iter().filter(|name| !has_ad(&soft, name)).collect();
             assert_eq!(without, expect, "{owner}");
             let sealed = with(&soft, ("ours", owner), record, false);
             assert!(sealed.page(&id("ours")).unwrap().trust.soft.is_empty());
@@ -254,7 +261,9 @@ mod tests {
 
     #[test]
     fn root_servers_are_public_unless_a_root_is_chosen() {
-        for (kind, is_forwarded) in [(PageProvenance::Demonstration, true), (PageProvenance::Real, false)] {
+        for (kind, is_forwarded) in
+            [(PageProvenance::Demonstration, true), (PageProvenance::Real, false)]
+        {
             let view = with_page(&View::new().with_anchor(&Name::root(), id(".")), ".", kind);
             for qtype in [RecordType::NS, RecordType::SOA] {
                 let answer = Answer::look_up(&view, &QueryName::ROOT, qtype);

@@ -12,7 +12,7 @@
 
 use bytes::Bytes;
 
-use super::{ChildCounts, PageMeta, PageView, visit_parents_bottom_up, count_at_parent};
+use super::{ChildCounts, PageMeta, PageView, count_at_parent, visit_parents_bottom_up};
 use crate::{
     dns::{
         packed_name::PackedName,
@@ -93,7 +93,8 @@ impl PageView {
             start = end;
         }
         let is_all = start == rest.len();
-        let nodes = is_all.then(|| PackedNameTable::from_buckets(seeds, buckets.into_iter())).flatten();
+        let nodes =
+            is_all.then(|| PackedNameTable::from_buckets(seeds, buckets.into_iter())).flatten();
         Ok(PageView::new(meta, nodes.ok_or(ImageFault::Names)?))
     }
 

@@ -27,7 +27,11 @@ impl View {
 
     /// Replaces the generated NS record of an answer by the page's public nameservers. Without any, the resolver gets no NS
     /// record, and keeps the parent's delegation.
-    pub(in crate::dns) fn substitute_public_nameservers(&self, answer: &mut Answer<'_>, name: &QueryName) {
+    pub(in crate::dns) fn substitute_public_nameservers(
+        &self,
+        answer: &mut Answer<'_>,
+        name: &QueryName,
+    ) {
         let is_page = answer.source == Source::Page;
         let Some(made) =
             answer.answer.last().filter(|part| is_page && part.rtype == RecordType::NS)

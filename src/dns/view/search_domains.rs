@@ -44,7 +44,11 @@ impl View {
 
     /// Whether a query is for a page's name with a search domain appended, as `www.ourclub.lan`. The network
     /// would learn the name, and could answer in place of the page.
-    pub(crate) fn is_page_name_with_search_domain(&self, name: &QueryName, qtype: RecordType) -> bool {
+    pub(crate) fn is_page_name_with_search_domain(
+        &self,
+        name: &QueryName,
+        qtype: RecordType,
+    ) -> bool {
         let mut cuts =
             (1..name.labels()).filter(|cut| self.search_domains.contains(name.suffix(*cut)));
         let follows_page_name = |cut: usize| {

@@ -60,7 +60,10 @@ impl Asked {
     /// Why the task has failed at its deadline, with the last reason that an agent gave.
     fn describe_missed_deadline(&self) -> String {
         let failed = self.attempts.iter().rfind(|past| past.state == Some(TaskState::Failed));
-        failed.map_or_else(|| DEADLINE_REASON.to_owned(), |past| format!("{DEADLINE_REASON}; {}", past.describe_outcome()))
+        failed.map_or_else(
+            || DEADLINE_REASON.to_owned(),
+            |past| format!("{DEADLINE_REASON}; {}", past.describe_outcome()),
+        )
     }
 }
 
@@ -126,11 +129,17 @@ impl Agents {
         let open = self.asked.values().filter(|asked| !asked.state.is_final());
         for asked in open.cloned().collect::<Vec<_>>() {
             if now.0 >= asked.deadline {
-                self.end_sent_task(&asked, TaskState::Failed, &asked.describe_missed_deadline(), now);
+                self.end_sent_task(
+                    &asked,
+                    TaskState::Failed,
+                    &asked.describe_missed_deadline(),
+                    now,
+                );
                 continue;
             }
-            let tried =
-                |recipient: &Recipient| asked.attempts.iter().any(|past| past.to.agent == recipient.agent);
+            let tried = |recipient: &Recipient| {
+                asked.attempts.iter().any(|past| past.to.agent == recipient.agent)
+            };
             let mut next = match &asked.only {
                 Some(only) => vec![only.clone()],
                 None => offers(&asked.capability),
@@ -242,7 +251,10 @@ impl Agents {
         let Some(asked) = self.asked.get(&id).cloned() else { return };
         // The reason may have waited at a host until after the deadline.
         if asked.missed_deadline() && asked.words != asked.describe_missed_deadline() {
-            return self.store_sent_task(Asked { words: asked.describe_missed_deadline(), ..Asked::clone(&asked) });
+            return self.store_sent_task(Asked {
+                words: asked.describe_missed_deadline(),
+                ..Asked::clone(&asked)
+            });
         }
         if asked.state.is_final() {
             return;
@@ -341,7 +353,8 @@ impl Agents {
 
     /// The stored inputs and results of all tasks that agents of this node gave or got.
     pub(super) fn task_files(&self) -> Vec<Id> {
-        let given = self.asked.values().flat_map(|task| [task.input.as_ref(), task.result.as_ref()]);
+        let given =
+            self.asked.values().flat_map(|task| [task.input.as_ref(), task.result.as_ref()]);
         let got = self.jobs.values().flat_map(|job| [Some(&job.order.input), job.result.as_ref()]);
         let contents = given.chain(got).flatten().filter_map(Attachment::content);
         contents.map(|content| content.content).collect()

@@ -146,7 +146,8 @@ impl Card {
         let mail_key = <[u8; 32]>::try_from(&*raw.mail_key.0)
             .map_err(|_| CardRefusal::Key("the key is not 32 bytes long".to_owned()))?;
         let count = raw.nodes.len();
-        let nodes: Option<Vec<NodeContact>> = raw.nodes.into_iter().map(parse_node_contact).collect();
+        let nodes: Option<Vec<NodeContact>> =
+            raw.nodes.into_iter().map(parse_node_contact).collect();
         let nodes = nodes.filter(|nodes| {
             let is_twice = |at: usize| nodes[..at].iter().any(|other| other.key == nodes[at].key);
             (1..=CARD_NODES_MAX).contains(&count) && !(0..count).any(is_twice)

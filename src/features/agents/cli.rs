@@ -34,14 +34,14 @@ use crate::{
     },
     client::{
         Client, ClientError, Result,
-        input::{InputSource, InputLimit},
+        input::{InputLimit, InputSource},
         propose::plan::EditPlan,
     },
     key::PublicKey,
     os::stdio,
     text::{people::DisplayNames, shell_word::shell_quote, truncate_with_length},
     time::date,
-    util::plural::{singular_or_plural, format_count},
+    util::plural::{format_count, singular_or_plural},
 };
 
 pub(crate) mod confine;
@@ -278,12 +278,16 @@ impl AgentCommand {
             AgentSubcommand::List => list_agents(context),
             AgentSubcommand::Remove { name, yes } => remove_agent(context, &name, yes),
             AgentSubcommand::Find { capability } => find_agents(context, capability.as_deref()),
-            AgentSubcommand::Send { to, text, from } => send_message(context, &to, text, from.name.as_deref()),
+            AgentSubcommand::Send { to, text, from } => {
+                send_message(context, &to, text, from.name.as_deref())
+            }
             AgentSubcommand::Inbox { agent, clear: true, .. } => {
                 let count = context.clear_messages(agent.as_deref())?;
                 print_removed(context, count, "message")
             }
-            AgentSubcommand::Inbox { agent, all, .. } => print_inbox(context, agent.as_deref(), all),
+            AgentSubcommand::Inbox { agent, all, .. } => {
+                print_inbox(context, agent.as_deref(), all)
+            }
             AgentSubcommand::Ask { capability, input, output, to, within, no_wait, from } => {
                 context.require_daemon()?;
                 check_output_path(output.as_deref())?;
@@ -293,9 +297,11 @@ impl AgentCommand {
                 }
                 let options = TaskOptions { to, from: from.name, within };
                 let task = match input {
-                    Some(path) => {
-                        context.start_task_from_stream(&capability, InputSource::open(&path)?, &options)?
-                    }
+                    Some(path) => context.start_task_from_stream(
+                        &capability,
+                        InputSource::open(&path)?,
+                        &options,
+                    )?,
                     None => context.start_task(&capability, TaskInput::Bytes(&[]), &options)?,
                 };
                 if no_wait {
@@ -353,7 +359,11 @@ fn print_removed(context: &CommandContext, count: usize, what: &str) -> Result<(
     if context.json {
         return output::print_json(&serde_json::json!({ "removed": count }));
     }
-    context.show_note(format!("{} {} removed", format_count(count, what), singular_or_plural(count, "is", "are")));
+    context.show_note(format!(
+        "{} {} removed",
+        format_count(count, what),
+        singular_or_plural(count, "is", "are")
+    ));
     Ok(())
 }
 
@@ -365,7 +375,12 @@ struct NewAgentJson {
     operation: Option<OperationReport>,
 }
 
-fn create_agent(context: &mut CommandContext, name: &str, new: &AgentOptions, casting: &ProposerArgs) -> Result<()> {
+fn create_agent(
+    context: &mut CommandContext,
+    name: &str,
+    new: &AgentOptions,
+    casting: &ProposerArgs,
+) -> Result<()> {
     if new.page.is_none() && casting.has_any_option() {
         context.show_note("note: --as, --no-vote and --reason have no effect without --page");
     }
@@ -404,7 +419,9 @@ fn create_agent(context: &mut CommandContext, name: &str, new: &AgentOptions, ca
 fn list_agents(context: &mut CommandContext) -> Result<()> {
     let agents = context.agents()?;
     if context.json {
-        return output::print_json(&agents.into_iter().map(json::agent_to_json).collect::<Vec<_>>());
+        return output::print_json(
+            &agents.into_iter().map(json::agent_to_json).collect::<Vec<_>>(),
+        );
     }
     if agents.is_empty() {
         context.show_note("you have no agents on this node. Create one with `djdns agent new`");
@@ -428,8 +445,13 @@ fn remove_agent(context: &mut CommandContext, name: &str, yes: bool) -> Result<(
         let page = page.trim_end_matches('.');
         let owner = name.strip_suffix(page).unwrap_or(name).trim_end_matches('.');
         let page = if page.is_empty() { "." } else { page };
-        context.show_note(format!("{page} still lists the agent as {name}\nTo propose its removal:"));
-        context.suggest_command(&format!("djdns propose {} delete {} AGENT", shell_quote(page), shell_quote(owner)));
+        context
+            .show_note(format!("{page} still lists the agent as {name}\nTo propose its removal:"));
+        context.suggest_command(&format!(
+            "djdns propose {} delete {} AGENT",
+            shell_quote(page),
+            shell_quote(owner)
+        ));
     }
     print_removed(context, 1, "agent")
 }
@@ -438,7 +460,9 @@ fn find_agents(context: &mut CommandContext, capability: Option<&str>) -> Result
     let offers = context.find_agents(capability)?;
     context.report_omitted_pages()?;
     if context.json {
-        return output::print_json(&offers.into_iter().map(json::offer_to_json).collect::<Vec<_>>());
+        return output::print_json(
+            &offers.into_iter().map(json::offer_to_json).collect::<Vec<_>>(),
+        );
     }
     if offers.is_empty() {
         return Err(ClientError::not_found(match capability {
@@ -459,7 +483,12 @@ fn find_agents(context: &mut CommandContext, capability: Option<&str>) -> Result
     output::print(&table.render(context.style))
 }
 
-fn send_message(context: &mut CommandContext, to: &str, text: String, from: Option<&str>) -> Result<()> {
+fn send_message(
+    context: &mut CommandContext,
+    to: &str,
+    text: String,
+    from: Option<&str>,
+) -> Result<()> {
     let text = match text.as_str() {
         "-" => input::read_stdin_text(InputLimit {
             bytes: MESSAGE_TEXT_BYTES_MAX as u64,
@@ -553,13 +582,21 @@ struct TaskResultJson {
 }
 
 /// Waits for the end of a task, and writes its result.
-fn wait_and_write_result(context: &mut CommandContext, task: Task, output: Option<PathBuf>) -> Result<()> {
+fn wait_and_write_result(
+    context: &mut CommandContext,
+    task: Task,
+    output: Option<PathBuf>,
+) -> Result<()> {
     let mut last = String::new();
     let mut note_change = |client: &Client, task: &Task| {
         let state = match task.other_agents.last() {
             Some(agent) if task.is_agent_offline() => {
                 let nodes = singular_or_plural(task.stored_by, "node keeps", "nodes keep");
-                format!("{} is offline. {} {nodes} the task for it", sanitize(agent), task.stored_by)
+                format!(
+                    "{} is offline. {} {nodes} the task for it",
+                    sanitize(agent),
+                    task.stored_by
+                )
             }
             Some(agent) => format!("{}: {}", sanitize(agent), task.state_name()),
             None => task.state_name().to_owned(),
@@ -602,7 +639,11 @@ fn wait_and_write_result(context: &mut CommandContext, task: Task, output: Optio
 }
 
 /// Writes the result of a task to a file, or to standard output.
-fn write_result(context: &mut CommandContext, result: &Attachment, path: Option<&Path>) -> Result<()> {
+fn write_result(
+    context: &mut CommandContext,
+    result: &Attachment,
+    path: Option<&Path>,
+) -> Result<()> {
     if path.is_none() && io::stdout().is_terminal() {
         return print_short_result(result);
     }
@@ -629,7 +670,10 @@ fn sanitize_line(line: &str) -> String {
 
 /// A reason in one line. A program says in its last line why it has failed.
 fn shorten_reason(reason: &str) -> String {
-    truncate_with_length(sanitize(reason.trim_end().lines().last().unwrap_or_default()), REASON_CHARS_MAX)
+    truncate_with_length(
+        sanitize(reason.trim_end().lines().last().unwrap_or_default()),
+        REASON_CHARS_MAX,
+    )
 }
 
 fn list_tasks(context: &mut CommandContext) -> Result<()> {
@@ -641,7 +685,8 @@ fn list_tasks(context: &mut CommandContext) -> Result<()> {
         context.show_note("there are no tasks. Give a task to an agent with `djdns agent ask`");
         return Ok(());
     }
-    let mut table = TextTable::new(["TASK", "SINCE", "CAPABILITY", "FROM", "TO", "STATE", "REASON"]);
+    let mut table =
+        TextTable::new(["TASK", "SINCE", "CAPABILITY", "FROM", "TO", "STATE", "REASON"]);
     for task in &tasks {
         let others = task.other_agents.iter().map(|other| match PublicKey::parse(other) {
             Ok(key) => key.stub(),
@@ -670,7 +715,7 @@ fn list_tasks(context: &mut CommandContext) -> Result<()> {
 mod tests {
     use super::*;
     use crate::{
-        cli::args::{size_words, format_duration},
+        cli::args::{format_duration, size_words},
         features::agents::limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME, TASK_TIME},
     };
 

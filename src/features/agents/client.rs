@@ -145,7 +145,10 @@ impl Client {
         let Some(program) = &options.program else {
             return agent_from_report(self.call(super::calls::create(new))?);
         };
-        let call = super::calls::create_with_policy(new, self.permissions_to_policy(&program.permissions)?);
+        let call = super::calls::create_with_policy(
+            new,
+            self.permissions_to_policy(&program.permissions)?,
+        );
         let created = agent_from_report(self.call(call)?)?;
         let report = self.send_policy_request(name, None)?;
         self.warn_about_policy_gaps(&created.name, &report);

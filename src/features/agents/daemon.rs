@@ -42,7 +42,7 @@ mod fetch;
 pub(crate) mod launch;
 pub(crate) mod secrets;
 
-use confine::{STDERR_FILE, INPUT_FILE, STDOUT_FILE};
+use confine::{INPUT_FILE, STDERR_FILE, STDOUT_FILE};
 use fetch::fetch_attachment;
 pub(crate) use launch::TaskLauncher;
 use launch::remove_folder;
@@ -56,7 +56,11 @@ const TASKS_DIR: &str = "tasks";
 type ActiveTaskIds = Mutex<BTreeSet<Id>>;
 
 /// Works on tasks for as long as the process runs. Only a task that is being worked on has a thread.
-pub(crate) async fn run_task_loop(node: Arc<Node>, peers: Arc<PeersHandle>, launcher: TaskLauncher) {
+pub(crate) async fn run_task_loop(
+    node: Arc<Node>,
+    peers: Arc<PeersHandle>,
+    launcher: TaskLauncher,
+) {
     // An interrupted run may have left files.
     let folder = node.data_dir().join(TASKS_DIR);
     let _ = spawn_blocking(move || remove_folder(&folder)).await;
@@ -162,7 +166,12 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<ActiveTa
 }
 
 /// Works on a task, in a folder of its own that is removed afterwards.
-fn run_job(node: &Node, peers: &PeersHandle, launcher: &TaskLauncher, assignment: &Assignment) -> Outcome {
+fn run_job(
+    node: &Node,
+    peers: &PeersHandle,
+    launcher: &TaskLauncher,
+    assignment: &Assignment,
+) -> Outcome {
     let folder = node.data_dir().join(TASKS_DIR).join(&assignment.id.to_string()[..16]);
     let worked = run_job_in_folder(node, peers, launcher, assignment, &folder);
     if let Err(error) = remove_folder(&folder) {
@@ -226,7 +235,9 @@ fn run_job_in_folder(
         errors => format!("{words}. It wrote: {errors}"),
     };
     match said.trim().parse::<i32>() {
-        Ok(0 | NEEDS_INPUT_EXIT_CODE) if !fs::symlink_metadata(&output).is_ok_and(|file| file.is_file()) => {
+        Ok(0 | NEEDS_INPUT_EXIT_CODE)
+            if !fs::symlink_metadata(&output).is_ok_and(|file| file.is_file()) =>
+        {
             failed("the agent's program deleted its own output file")
         }
         Ok(0) => {

@@ -6,8 +6,9 @@ use super::{
     Agents, Asked, Attempt, Body, Capability, Job, Outgoing, OwnAgent, Received, Recipient,
     TaskState,
     api::{
-        AgentAnswer, AgentError, AgentInbox, AgentReport, AgentRequest, DELIVERY_STATE_DELIVERED, Delivery,
-        TASK_STATE_FETCHING, DELIVERY_STATE_STORED, Letter, NewAgent, NewProgram, NewTask, Offer, DELIVERY_STATE_PENDING, TaskReport,
+        AgentAnswer, AgentError, AgentInbox, AgentReport, AgentRequest, DELIVERY_STATE_DELIVERED,
+        DELIVERY_STATE_PENDING, DELIVERY_STATE_STORED, Delivery, Letter, NewAgent, NewProgram,
+        NewTask, Offer, TASK_STATE_FETCHING, TaskReport,
     },
     asked::Task,
     attachment::PLAIN_BYTES_MAX,
@@ -75,7 +76,11 @@ impl From<AgentError> for Failure {
 ///
 /// # Errors
 /// A [`Failure`] with a sentence for the user.
-pub(crate) fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<AgentAnswer, Failure> {
+pub(crate) fn handle(
+    node: &Node,
+    user: u32,
+    request: AgentRequest,
+) -> Result<AgentAnswer, Failure> {
     let user = RequestingUser(user);
     Ok(match request {
         AgentRequest::New(new) => {
@@ -84,10 +89,13 @@ pub(crate) fn handle(node: &Node, user: u32, request: AgentRequest) -> Result<Ag
         AgentRequest::NewWithPolicy(new, policy) => {
             AgentAnswer::Agent(Box::new(create_agent(node, user, new, policy)?))
         }
-        AgentRequest::Policy { name, new } => {
-            AgentAnswer::PolicyWithGaps(get_or_replace_policy(node, user, &name, new)?, policy::find_confinement_gaps(node))
+        AgentRequest::Policy { name, new } => AgentAnswer::PolicyWithGaps(
+            get_or_replace_policy(node, user, &name, new)?,
+            policy::find_confinement_gaps(node),
+        ),
+        AgentRequest::Senders(senders) => {
+            AgentAnswer::Senders(policy::report_senders(node, &senders)?)
         }
-        AgentRequest::Senders(senders) => AgentAnswer::Senders(policy::report_senders(node, &senders)?),
         AgentRequest::List => AgentAnswer::Agents(list_own_agents(node, user)?),
         AgentRequest::Remove { name } => {
             let now = node.now();
@@ -145,7 +153,11 @@ fn update_agents<T>(
 }
 
 /// An agent of this user.
-fn find_owned_agent<'a>(agents: &'a Agents, user: RequestingUser, name: &str) -> Result<&'a OwnAgent, Failure> {
+fn find_owned_agent<'a>(
+    agents: &'a Agents,
+    user: RequestingUser,
+    name: &str,
+) -> Result<&'a OwnAgent, Failure> {
     let agent = agents.named(name).map_err(Failure::not_found)?;
     match user.owns(agent) {
         true => Ok(agent),
@@ -186,7 +198,12 @@ pub(crate) fn fetch_pages_for_request(api: Api<'_>, request: &AgentRequest) -> R
     name.filter(|name| name.contains('.')).map_or(Ok(()), |name| api.fetch_linked_pages(name))
 }
 
-fn create_agent(node: &Node, user: RequestingUser, new: NewAgent, policy: Policy) -> Result<AgentReport, Failure> {
+fn create_agent(
+    node: &Node,
+    user: RequestingUser,
+    new: NewAgent,
+    policy: Policy,
+) -> Result<AgentReport, Failure> {
     let NewAgent { name, page, capabilities, words, program } = new;
     let name = name.to_lowercase();
     let page = page.map(|page| node.select(&page)).transpose()?;
@@ -219,7 +236,12 @@ fn create_agent(node: &Node, user: RequestingUser, new: NewAgent, policy: Policy
 }
 
 /// Reports the policy of an agent, after replacing it with `new`.
-fn get_or_replace_policy(node: &Node, user: RequestingUser, name: &str, new: Option<Policy>) -> Result<Policy, Failure> {
+fn get_or_replace_policy(
+    node: &Node,
+    user: RequestingUser,
+    name: &str,
+    new: Option<Policy>,
+) -> Result<Policy, Failure> {
     let name = find_local_name(node, name)?;
     let agent = update_agents(node, |agents| find_owned_agent(agents, user, &name).cloned())?;
     if agent.program.is_none() {
@@ -335,7 +357,8 @@ fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Fail
             let key = agent.entry.agent;
             let card = agents.card_of(&key);
             let words = card.into_iter().flat_map(|card| &card.body().capabilities);
-            let words = words.map(|capability| capability.words.clone()).find(|words| !words.is_empty());
+            let words =
+                words.map(|capability| capability.words.clone()).find(|words| !words.is_empty());
             Offer {
                 name: agent.name.clone(),
                 agent: key.to_string(),
@@ -361,7 +384,11 @@ fn find_local_name(node: &Node, name: &str) -> Result<String, Failure> {
 }
 
 /// The agents of this user: the named one, or all.
-fn select_own_agents(node: &Node, user: RequestingUser, name: Option<&str>) -> Result<Vec<PublicKey>, Failure> {
+fn select_own_agents(
+    node: &Node,
+    user: RequestingUser,
+    name: Option<&str>,
+) -> Result<Vec<PublicKey>, Failure> {
     let name = name.map(|name| find_local_name(node, name)).transpose()?;
     update_agents(node, |agents| match &name {
         Some(name) => find_owned_agent(agents, user, name).map(|agent| vec![agent.public()]),
@@ -373,7 +400,11 @@ fn select_own_agents(node: &Node, user: RequestingUser, name: Option<&str>) -> R
 }
 
 /// The agent that a user sends from: the named one, or the only one without a program, which is made if there is none.
-fn find_or_create_sender(node: &Node, user: RequestingUser, name: Option<&str>) -> Result<PublicKey, Failure> {
+fn find_or_create_sender(
+    node: &Node,
+    user: RequestingUser,
+    name: Option<&str>,
+) -> Result<PublicKey, Failure> {
     let name = name.map(|name| find_local_name(node, name)).transpose()?;
     let seed = node.random();
     let now = node.timestamp();
@@ -412,8 +443,11 @@ fn choose_sender(
         }
     }
     let is_taken = agents.named(DEFAULT_AGENT_NAME).is_ok();
-    let name =
-        if is_taken { format!("{DEFAULT_AGENT_NAME}-{}", user.0) } else { DEFAULT_AGENT_NAME.to_owned() };
+    let name = if is_taken {
+        format!("{DEFAULT_AGENT_NAME}-{}", user.0)
+    } else {
+        DEFAULT_AGENT_NAME.to_owned()
+    };
     let agent = OwnAgent::new(name, user.0, seed, now.0);
     let key = agent.public();
     agents.add(agent).map_err(Failure::refused)?;
@@ -473,7 +507,13 @@ fn look_up_delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
     let id = id.to_string();
     let to = String::new();
     let words = String::new();
-    Ok(row.unwrap_or(Delivery { id, to, state: DELIVERY_STATE_DELIVERED.to_owned(), kept_by: 0, words }))
+    Ok(row.unwrap_or(Delivery {
+        id,
+        to,
+        state: DELIVERY_STATE_DELIVERED.to_owned(),
+        kept_by: 0,
+        words,
+    }))
 }
 
 fn read_inbox(
@@ -611,7 +651,11 @@ fn report_sent_task(node: &Node, agents: &Agents, asked: &Asked) -> TaskReport {
     }
 }
 
-fn report_received_task(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -> TaskReport {
+fn report_received_task(
+    agents: &Agents,
+    job: &Job,
+    names: &BTreeMap<RawKey, Vec<String>>,
+) -> TaskReport {
     let from = names.get(&job.from).and_then(|names| names.first().cloned());
     TaskReport {
         id: job.order.id.to_string(),
@@ -641,7 +685,8 @@ fn list_tasks(node: &Node, user: RequestingUser) -> Result<Vec<TaskReport>, Fail
         let asked = agents.asked().into_iter().filter(|asked| is_owned(&asked.from));
         let jobs = agents.jobs().into_iter().filter(|(_, job)| is_owned(&job.agent));
         let jobs = jobs.map(|(_, job)| report_received_task(agents, &job, &names));
-        let asked = asked.map(|asked| TaskReport { result: None, ..report_sent_task(node, agents, &asked) });
+        let asked = asked
+            .map(|asked| TaskReport { result: None, ..report_sent_task(node, agents, &asked) });
         let mut all: Vec<TaskReport> = asked.chain(jobs).collect();
         all.sort_by(|left, other| (left.created, &left.id).cmp(&(other.created, &other.id)));
         all
@@ -649,7 +694,11 @@ fn list_tasks(node: &Node, user: RequestingUser) -> Result<Vec<TaskReport>, Fail
 }
 
 /// The task that this user assigned to an agent and whose id begins with these digits.
-fn find_task_by_id_prefix(node: &Node, user: RequestingUser, prefix: &str) -> Result<(Id, TaskReport), Failure> {
+fn find_task_by_id_prefix(
+    node: &Node,
+    user: RequestingUser,
+    prefix: &str,
+) -> Result<(Id, TaskReport), Failure> {
     node.with_agents(|agents| {
         let is_meant = |asked: &Arc<Asked>| {
             asked.id.has_hex_prefix(prefix) && is_owned(agents, user, &asked.from)

@@ -51,7 +51,8 @@ impl Agents {
                 codec::encode(&card.into_iter().collect::<Vec<Rdata>>())
             }
             Request::Deliver(messages) => {
-                let verdict = |message: &Rdata| self.accept_or_hold_message(&message.0, client, now);
+                let verdict =
+                    |message: &Rdata| self.accept_or_hold_message(&message.0, client, now);
                 codec::encode(&messages.iter().map(verdict).collect::<Vec<Verdict>>())
             }
             Request::Fetch(wanted) => codec::encode(&self.serve_held_messages(wanted, client)),
@@ -96,9 +97,9 @@ impl Agents {
             );
         }
         let known = self.cards.get(&agent).cloned();
-        let newer = known
-            .as_ref()
-            .filter(|known| !known.card.is_future_dated(now) && known.card.body().issued >= body.issued);
+        let newer = known.as_ref().filter(|known| {
+            !known.card.is_future_dated(now) && known.card.body().issued >= body.issued
+        });
         if let Some(known) = newer.filter(|known| known.is_kept) {
             // Another node passes on the card that it has, to learn whether messages may follow (A6).
             return match known.card == card || client.peer != card.home().key {
@@ -153,7 +154,8 @@ impl Agents {
             return;
         }
         let known = self.cards.get(&agent).cloned();
-        let counting = known.as_ref().map(|known| &known.card).filter(|known| !known.is_future_dated(now));
+        let counting =
+            known.as_ref().map(|known| &known.card).filter(|known| !known.is_future_dated(now));
         if counting.is_some_and(|known| known.body().issued >= card.body().issued) {
             return;
         }
@@ -165,7 +167,12 @@ impl Agents {
             None => {
                 let is_kept = false;
                 let is_listed = false;
-                RemoteAgentCard { card: card.clone(), is_kept, is_listed, source: Rdata(Box::default()) }
+                RemoteAgentCard {
+                    card: card.clone(),
+                    is_kept,
+                    is_listed,
+                    source: Rdata(Box::default()),
+                }
             }
         };
         self.store_card(new);
@@ -185,7 +192,8 @@ impl Agents {
 
     /// Drops the cards to which no message can be sealed any longer, and that no agent renews.
     pub(super) fn expire_cards(&mut self, now: Timestamp) {
-        let is_over = |known: &RemoteAgentCard| now >= Timestamp(known.card.body().until) + MESSAGE_LIFE;
+        let is_over =
+            |known: &RemoteAgentCard| now >= Timestamp(known.card.body().until) + MESSAGE_LIFE;
         let over = self.cards.iter().filter(|(_, known)| is_over(known)).map(|(agent, _)| *agent);
         over.collect::<Vec<_>>().iter().for_each(|agent| self.drop_card(agent));
     }
@@ -222,7 +230,9 @@ impl Agents {
         }
         let wanted = message.quota_units();
         let free = MAIL_PLACES_MAX.saturating_sub(self.held_places);
-        if wanted > free || self.held_from.check(SenderQuotas::from_free_slots(free), peer, source).is_err() {
+        if wanted > free
+            || self.held_from.check(SenderQuotas::from_free_slots(free), peer, source).is_err()
+        {
             return Verdict::Later;
         }
         let source = Rdata(source.octets().into());

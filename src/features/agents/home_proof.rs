@@ -37,12 +37,22 @@ pub(super) fn extract_signature(card: &Card) -> Option<Signature> {
         let mut names = card.body().capabilities.iter().map(|capability| &capability.name);
         BASE64URL_NOPAD.decode(names.find_map(|name| name.strip_prefix(prefix))?.as_bytes()).ok()
     };
-    [half(CAPABILITY_PREFIXES[0])?, half(CAPABILITY_PREFIXES[1])?].concat().try_into().ok().map(Signature)
+    [half(CAPABILITY_PREFIXES[0])?, half(CAPABILITY_PREFIXES[1])?]
+        .concat()
+        .try_into()
+        .ok()
+        .map(Signature)
 }
 
 /// The agent's node, if that node has confirmed it.
 pub(super) fn verified_home_node(card: &Card) -> Option<PublicKey> {
     let node = card.home().key;
-    node.verify(Kind::Card, &signature_subject(&card.agent()), SIGNED_BODY, &extract_signature(card)?).ok()?;
+    node.verify(
+        Kind::Card,
+        &signature_subject(&card.agent()),
+        SIGNED_BODY,
+        &extract_signature(card)?,
+    )
+    .ok()?;
     Some(node)
 }

@@ -53,7 +53,8 @@ impl Agents {
         let from = message.from.raw();
         let agent = message.to;
         let offers = self.own.get(&agent).is_some_and(|own| {
-            let names = own.capabilities.iter().any(|capability| capability.name == order.capability);
+            let names =
+                own.capabilities.iter().any(|capability| capability.name == order.capability);
             own.program.is_some() && names
         });
         if !self.has_capacity_for_job(from) {

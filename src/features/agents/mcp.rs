@@ -21,11 +21,15 @@ use crate::{
     client::{ClientError, Result},
     clock,
     limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
-    mcp::tools::{ToolCall, ToolEffect, ToolParameterType, ToolParameter, Tool, optional_parameter, required_parameter},
+    mcp::tools::{
+        Tool, ToolCall, ToolEffect, ToolParameter, ToolParameterType, optional_parameter,
+        required_parameter,
+    },
     time::date,
 };
 
-const TASK_ID_PARAMETER: ToolParameter = required_parameter("id", ToolParameterType::Text, "The task's id");
+const TASK_ID_PARAMETER: ToolParameter =
+    required_parameter("id", ToolParameterType::Text, "The task's id");
 const WAIT_PARAMETER: ToolParameter = optional_parameter(
     "wait_seconds",
     ToolParameterType::Number(MCP_WAIT_MAX.as_secs()),
@@ -75,9 +79,21 @@ pub(crate) const TOOLS: &[Tool] = &[
             it. Returns the result, or the state `in_progress` with an id for get_task.",
         effect: ToolEffect::Acts,
         parameters: &[
-            required_parameter("capability", ToolParameterType::Text, "A capability from find_agents"),
-            optional_parameter("input", ToolParameterType::Text, "The standard input of the agent's program"),
-            optional_parameter("input_encoding", ENCODINGS, "The encoding of `input`. Default: text"),
+            required_parameter(
+                "capability",
+                ToolParameterType::Text,
+                "A capability from find_agents",
+            ),
+            optional_parameter(
+                "input",
+                ToolParameterType::Text,
+                "The standard input of the agent's program",
+            ),
+            optional_parameter(
+                "input_encoding",
+                ENCODINGS,
+                "The encoding of `input`. Default: text",
+            ),
             optional_parameter(
                 "to",
                 ToolParameterType::Text,
@@ -201,7 +217,8 @@ fn start_task(call: &mut ToolCall) -> Result<Value> {
 
 /// The task that the argument `id` names. It is never a task that one of the user's agents received.
 fn find_task_from_argument(call: &mut ToolCall) -> Result<Task> {
-    let id = crate::client::parse::parse_id_prefix(call.required_argument("id")).map_err(ClientError::invalid)?;
+    let id = crate::client::parse::parse_id_prefix(call.required_argument("id"))
+        .map_err(ClientError::invalid)?;
     call.client.task(&id)
 }
 

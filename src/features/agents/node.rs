@@ -263,7 +263,8 @@ impl Node {
             return IDLE_POLL_INTERVAL;
         }
         let opened = lock(&self.agent_state().opened);
-        let next = opened.as_ref().map_or(Some(checked), |store| store.agents.next_request_time(checked));
+        let next =
+            opened.as_ref().map_or(Some(checked), |store| store.agents.next_request_time(checked));
         let pause = next.map_or(Duration::MAX, |next| next.since(self.timestamp()));
         pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
     }
@@ -276,7 +277,8 @@ impl Node {
         let home = self.home();
         let pages = self.pages();
         let nodes = |page: Option<&Id>| {
-            let page = pages.iter().find(|stored_page| Some(stored_page.page().id()) == page.copied());
+            let page =
+                pages.iter().find(|stored_page| Some(stored_page.page().id()) == page.copied());
             let hosts = page.map(|page| self.page_hosts_by_power(page)).unwrap_or_default();
             let others = hosts.into_iter().filter(|place| place.key != home.key);
             [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_PER_PAGE).collect()

@@ -18,12 +18,15 @@ use super::{
     exchange::{FetchOf, Messages, Request, Verdict},
     limits::{
         AGENTS_MAX, MAIL_FETCH_ATTEMPTS, MAIL_FETCHED_EVERY, MAIL_FETCHED_EVERY_WAITING,
-        MAIL_FETCHED_FULL, MAIL_SLOW_FETCH_INTERVAL, MAIL_FORMER_HOSTS_MAX, MAIL_FULL_PAUSE,
-        MAIL_PLACES_MAX, MAIL_RETRY, MAIL_RETRY_MAX, MAIL_URGENT_PERIOD, MESSAGE_LIFE,
+        MAIL_FETCHED_FULL, MAIL_FORMER_HOSTS_MAX, MAIL_FULL_PAUSE, MAIL_PLACES_MAX, MAIL_RETRY,
+        MAIL_RETRY_MAX, MAIL_SLOW_FETCH_INTERVAL, MAIL_URGENT_PERIOD, MESSAGE_LIFE,
         REPORT_WORDS_BYTES_MAX,
     },
     message::{Body, Message, MessageRefusal, SealedMessage},
-    rows::{AgentRefusal, Change, Outgoing, Recipient, RelayState, Row, EncryptedCopy, bytes_to_quota_units},
+    rows::{
+        AgentRefusal, Change, EncryptedCopy, Outgoing, Recipient, RelayState, Row,
+        bytes_to_quota_units,
+    },
 };
 use crate::{
     id::Id,
@@ -211,15 +214,24 @@ impl Agents {
         let full = Default::default();
         let asked_for_cards = Default::default();
         let introduced = Default::default();
-        let mut round =
-            RequestRound { node, busy, now, errands, deliveries, full, asked_for_cards, introduced };
+        let mut round = RequestRound {
+            node,
+            busy,
+            now,
+            errands,
+            deliveries,
+            full,
+            asked_for_cards,
+            introduced,
+        };
         let rows: Vec<Arc<Outgoing>> = self.outgoing.values().cloned().collect();
         for row in rows {
             self.add_delivery_requests(&row, seal, &mut round);
         }
         self.add_handover_requests(&mut round);
         self.add_relay_requests(&mut round);
-        let asked: BTreeSet<PublicKey> = round.errands.iter().map(|errand| errand.host.key).collect_tree();
+        let asked: BTreeSet<PublicKey> =
+            round.errands.iter().map(|errand| errand.host.key).collect_tree();
         asked.iter().for_each(|host| self.retries.asked(host, RETRY_DELAYS, now));
         round.errands
     }
@@ -255,33 +267,46 @@ impl Agents {
             return self.request_card(&agent, &row.to.hints, round);
         };
         let home = card.home().key;
-        let is_away = self.retries.is_unanswered(&home) || self.is_backing_off(&home, &agent, round.now);
+        let is_away =
+            self.retries.is_unanswered(&home) || self.is_backing_off(&home, &agent, round.now);
         if is_away {
             // It may have moved. During a long absence, that is checked only as often as its node is called.
             if row.is_urgent(round.now) || self.retries.is_due(&home, round.now) {
                 self.request_card(&agent, &hosts, round);
                 self.request_card(&agent, &row.to.hints, round);
             }
-        } else if card.is_likely_superseded(round.now) && !self.card_pauses.contains_key(&(home, agent)) {
+        } else if card.is_likely_superseded(round.now)
+            && !self.card_pauses.contains_key(&(home, agent))
+        {
             // The agent may have deleted the key of this card.
             return self.request_card(&agent, &card.body().nodes, round);
         }
         let mut places = vec![card.home()];
         if is_away {
             places.extend(&card.body().nodes[1..]);
-            places.extend(select_mail_hosts(&hosts, &card).into_iter().filter(|host| !card.lists_node(&host.key)));
+            places.extend(
+                select_mail_hosts(&hosts, &card)
+                    .into_iter()
+                    .filter(|host| !card.lists_node(&host.key)),
+            );
         }
         for place in places {
             let host = &place.key;
             let is_here = host == round.node;
             let may_go = is_here || self.can_send_to_node(host, round) && !round.is_full(host);
-            if !may_go || self.is_backing_off(host, &agent, round.now) || row.is_stored_by(host, &card) {
+            if !may_go
+                || self.is_backing_off(host, &agent, round.now)
+                || row.is_stored_by(host, &card)
+            {
                 continue;
             }
             if !is_here && !self.ensure_host_has_card(place, &card, round) {
                 continue;
             }
-            let Some(sealed) = self.encrypt_or_reuse_message(&row.id, &card, seal, round.now) else { return };
+            let Some(sealed) = self.encrypt_or_reuse_message(&row.id, &card, seal, round.now)
+            else {
+                return;
+            };
             if !is_here {
                 round.add_message(place, row.id, sealed);
                 continue;
@@ -296,7 +321,13 @@ impl Agents {
     }
 
     /// The message in its sealed form, which changes only with the receiver's key.
-    fn encrypt_or_reuse_message(&mut self, id: &Id, card: &Card, seal: &mut Seal, now: Timestamp) -> Option<Rdata> {
+    fn encrypt_or_reuse_message(
+        &mut self,
+        id: &Id,
+        card: &Card,
+        seal: &mut Seal,
+        now: Timestamp,
+    ) -> Option<Rdata> {
         let row = self.outgoing.get(id).cloned()?;
         let to = card.agent();
         let mail_key = card.body().mail_key;
@@ -328,7 +359,8 @@ impl Agents {
         let sealed =
             SealedMessage { to: to.raw(), created: now.0, until, sealed: Rdata(sealed.into()) };
         let message = Rdata(codec::encode(&sealed).into());
-        let sealed = Some(EncryptedCopy { mail_key: Rdata(mail_key.into()), message: message.clone() });
+        let sealed =
+            Some(EncryptedCopy { mail_key: Rdata(mail_key.into()), message: message.clone() });
         let row = Outgoing { sealed, kept_by: Vec::new(), ..Outgoing::clone(&row) };
         self.store_row(Row::Outgoing, row.id, &row);
         self.store_outgoing(row.id, row);
@@ -430,7 +462,8 @@ impl Agents {
             let is_free = self.can_send_to_node(&host.key, round);
             let Some(relay) = self.relays.get_mut(&host.key) else { continue };
             if is_free && relay.is_fetch_due(MAIL_SLOW_FETCH_INTERVAL, now) {
-                let request = relay.start_fetch(relay.cards.keys().map(PublicKey::raw).collect(), now);
+                let request =
+                    relay.start_fetch(relay.cards.keys().map(PublicKey::raw).collect(), now);
                 round.errands.push(Errand { host, request, rows: Vec::new() });
             }
         }
@@ -489,7 +522,8 @@ impl Agents {
                 }
             }
             Request::Fetch(FetchOf { done, .. }) => {
-                let Messages { unknown, messages, more } = decode_response(answer, &errand.request)?;
+                let Messages { unknown, messages, more } =
+                    decode_response(answer, &errand.request)?;
                 self.accept_fetched_messages(&host, done, &unknown, &messages, more, now);
             }
         }
@@ -606,7 +640,10 @@ impl Agents {
 /// Ids of arrived messages in one request: as many as fit next to the agents.
 const ACKNOWLEDGED_IDS_MAX: usize = (REQUEST_BYTES_MAX - AGENTS_MAX * 40 - 64) / 34;
 
-fn decode_response<T: Serialize + DeserializeOwned>(answer: &[u8], request: &Request) -> Result<T, String> {
+fn decode_response<T: Serialize + DeserializeOwned>(
+    answer: &[u8],
+    request: &Request,
+) -> Result<T, String> {
     codec::decode(answer, request.answer_bytes_max()).map_err(|refusal| refusal.to_string())
 }
 

@@ -167,7 +167,10 @@ impl OwnAgent {
 
     /// Signs a new card, if it would differ from the last one.
     pub(super) fn issue_card(&mut self, now: Timestamp) -> Result<bool, CardRefusal> {
-        self.issue_card_with_home_proof(self.card.as_ref().and_then(home_proof::extract_signature), now)
+        self.issue_card_with_home_proof(
+            self.card.as_ref().and_then(home_proof::extract_signature),
+            now,
+        )
     }
 
     /// [`OwnAgent::issue_card`] with this signature of its node (A8), if the card has space for it.

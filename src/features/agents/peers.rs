@@ -15,7 +15,7 @@ use crate::{
     features::agents::{card::Card, exchange::Request, rows::Recipient},
     key::{PublicKey, RawKey},
     page::{codec, entry::Rdata},
-    peers::{PeersService, PeersContext, ability::RequestFamily, petition_delivery::HostTasks},
+    peers::{PeersContext, PeersService, ability::RequestFamily, petition_delivery::HostTasks},
     runtime::spawn_blocking,
     sync::Input,
 };
@@ -24,7 +24,9 @@ impl PeersService {
     /// Connects to the node of an agent, if that is possible. Must not be called on a thread of a runtime.
     pub fn reach(&self, place: &NodeContact) {
         let Some(shared) = self.shared.me.upgrade() else { return };
-        self.shared.runtime.block_on(shared.try_connect_in_background(place.key, place.beacon.clone()));
+        self.shared
+            .runtime
+            .block_on(shared.try_connect_in_background(place.key, place.beacon.clone()));
     }
 
     /// The cards of agents that their nodes send in time, oldest first. Must not be called on a thread of a runtime.
@@ -43,8 +45,10 @@ impl PeersService {
             }
             for place in hints.into_iter().take(3) {
                 let card = self.shared.clone().fetch_card(place, agent);
-                requests
-                    .spawn_on(async { timeout(SEARCH_TIMEOUT, card).await.ok()? }, &self.shared.runtime);
+                requests.spawn_on(
+                    async { timeout(SEARCH_TIMEOUT, card).await.ok()? },
+                    &self.shared.runtime,
+                );
             }
         }
 
@@ -57,7 +61,9 @@ impl PeersService {
     /// As [`PeersService::reach`], without waiting for the result.
     pub(crate) fn dial_for_file(&self, place: &NodeContact) {
         let Some(shared) = self.shared.me.upgrade() else { return };
-        self.shared.runtime.spawn(shared.try_connect_in_background(place.key, place.beacon.clone()));
+        self.shared
+            .runtime
+            .spawn(shared.try_connect_in_background(place.key, place.beacon.clone()));
     }
 }
 
@@ -148,7 +154,13 @@ impl PeersContext {
         for errand in errands {
             let bytes = errand.request.encode();
             let most = errand.request.answer_bytes_max();
-            let answer = self.request_if_supported(&host, RequestFamily::Agents, bytes, most, MAIL_ANSWER_PATIENCE);
+            let answer = self.request_if_supported(
+                &host,
+                RequestFamily::Agents,
+                bytes,
+                most,
+                MAIL_ANSWER_PATIENCE,
+            );
             let Some(answer) = answer.await else { return };
             let shared = self.clone();
             let take = move || shared.on_mail_response(&errand, &answer);

@@ -70,7 +70,13 @@ impl Agents {
         }
     }
 
-    fn is_sender_allowed(&self, agent: &OwnAgent, sender: Sender, from: RawKey, pages: &[Governance]) -> bool {
+    fn is_sender_allowed(
+        &self,
+        agent: &OwnAgent,
+        sender: Sender,
+        from: RawKey,
+        pages: &[Governance],
+    ) -> bool {
         let from = PublicKey::from_prevalidated(from);
         let home = self.sender_home_node(&from);
         match sender {
@@ -83,8 +89,9 @@ impl Agents {
             Sender::Key(key) => {
                 let key = PublicKey::from_prevalidated(key);
                 from == key
-                    || home
-                        .is_some_and(|home| home == key || find_node_owners(&home, pages).contains(&key))
+                    || home.is_some_and(|home| {
+                        home == key || find_node_owners(&home, pages).contains(&key)
+                    })
             }
         }
     }

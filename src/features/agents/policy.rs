@@ -50,7 +50,8 @@ pub(crate) fn find_node_owners(node: &PublicKey, pages: &[Governance]) -> Vec<Pu
             people.extend(page.seats_of(node).into_iter().filter(|key| !page.is_seat_lent(key)));
         }
         // A lender has no sealing node of her own. Her listed machines stand in for it.
-        people.extend(page.seating().participants_listing(node).filter(|key| page.is_seat_lent(key)));
+        people
+            .extend(page.seating().participants_listing(node).filter(|key| page.is_seat_lent(key)));
     }
 
     people.order();

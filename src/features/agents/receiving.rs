@@ -45,7 +45,12 @@ impl Agents {
     }
 
     /// Accepts a message for an own agent. A repeated one changes nothing.
-    pub(super) fn accept_message(&mut self, message: Message, source: Source, now: Timestamp) -> Verdict {
+    pub(super) fn accept_message(
+        &mut self,
+        message: Message,
+        source: Source,
+        now: Timestamp,
+    ) -> Verdict {
         let from = message.from;
         let created = Timestamp(message.created);
         let until = created + MESSAGE_LIFE;

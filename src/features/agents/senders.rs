@@ -28,7 +28,9 @@ impl Agents {
     ) -> Result<(), AgentRefusal> {
         for (key, agent) in self.own.clone() {
             let mut confirmed = OwnAgent::clone(&agent);
-            if confirmed.issue_card_with_home_proof(Some(home_proof::sign_agent_key(node, &key)), now)? {
+            if confirmed
+                .issue_card_with_home_proof(Some(home_proof::sign_agent_key(node, &key)), now)?
+            {
                 self.own.insert(key, Arc::new(confirmed));
                 self.changes.push(Change::Own);
             }
@@ -95,7 +97,10 @@ mod tests {
         let nodes = vec![NodeContact { key: key(home).public(), beacon: None }];
         agent.refresh(nodes, &mut || [seed; 32], NOW).unwrap();
         agent
-            .issue_card_with_home_proof(Some(home_proof::sign_agent_key(&key(signer), &agent.public())), Timestamp(NOW))
+            .issue_card_with_home_proof(
+                Some(home_proof::sign_agent_key(&key(signer), &agent.public())),
+                Timestamp(NOW),
+            )
             .unwrap();
         agent
     }
@@ -154,7 +159,10 @@ mod tests {
         assert_eq!(give(&mut agents, &agent(7, 4, 6)), TaskState::Rejected);
         let mut copier = agent(8, 4, 6);
         copier
-            .issue_card_with_home_proof(home_proof::extract_signature(agent(3, 4, 4).card().unwrap()), Timestamp(NOW))
+            .issue_card_with_home_proof(
+                home_proof::extract_signature(agent(3, 4, 4).card().unwrap()),
+                Timestamp(NOW),
+            )
             .unwrap();
         assert_eq!(give(&mut agents, &copier), TaskState::Rejected);
         assert_eq!(agents.sender_home_node(&copier.public()), None);

@@ -14,7 +14,7 @@ use crate::{
         log::{WriteAheadLog, temp_path},
         read_only, read_records,
         report::{StoreError, io_error_context},
-        scan::{SEQUENTIAL_READ_BYTES, LogScanner},
+        scan::{LogScanner, SEQUENTIAL_READ_BYTES},
         verified::VerifiedPrefix,
     },
     util::mutex::lock,
@@ -67,8 +67,14 @@ impl Store {
         }
         let mut scan = LogScanner::open(&*self.disk, &path, &mail_log_id(), SEQUENTIAL_READ_BYTES)?;
         read_records(&mut scan, |_, record| visit(record))?;
-        let (log, opened) =
-            WriteAheadLog::open(&*self.disk, &path, &mail_log_id(), None, VerifiedPrefix::default(), &mut |_| {})?;
+        let (log, opened) = WriteAheadLog::open(
+            &*self.disk,
+            &path,
+            &mail_log_id(),
+            None,
+            VerifiedPrefix::default(),
+            &mut |_| {},
+        )?;
         if opened.torn_bytes > 0 {
             read_only::ignore_read_only_error(log.truncate_to_end(&*self.disk))?;
         }
@@ -77,7 +83,12 @@ impl Store {
 
     /// Reads the log of messages, and checks every byte. Returns the length without a change that is being written.
     pub(crate) fn verify_mail_log(&self) -> Result<u64, StoreError> {
-        let mut scan = LogScanner::open(&*self.disk, &self.mail_path(), &mail_log_id(), SEQUENTIAL_READ_BYTES)?;
+        let mut scan = LogScanner::open(
+            &*self.disk,
+            &self.mail_path(),
+            &mail_log_id(),
+            SEQUENTIAL_READ_BYTES,
+        )?;
         read_records(&mut scan, |_, _| {})?;
         Ok(scan.position().offset)
     }
@@ -103,10 +114,11 @@ impl Store {
         let path = self.mail_path();
         let new = temp_path(&self.dir);
         let head = FileHead { page: mail_log_id(), nonce };
-        let written = WriteAheadLog::create(&*self.disk, &new, head, records).and_then(|(log, _)| {
-            self.disk.rename(&new, &path).map_err(io_error_context("replace", &path))?;
-            Ok(log)
-        });
+        let written =
+            WriteAheadLog::create(&*self.disk, &new, head, records).and_then(|(log, _)| {
+                self.disk.rename(&new, &path).map_err(io_error_context("replace", &path))?;
+                Ok(log)
+            });
         if written.is_err() {
             // Frees the space on a full disk.
             let _ = self.disk.remove(&new);

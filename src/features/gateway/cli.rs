@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    api::public::{SetupCheckResult, SetupError, SetupCheckSeverity},
+    api::public::{SetupCheckResult, SetupCheckSeverity, SetupError},
     text::public::{format_caddyfile, format_dns_records},
 };
 use crate::{
@@ -103,7 +103,10 @@ impl GatewayCommand {
             url: settings.start_page_url(),
             works: steps.iter().all(|step| step.result != SetupCheckSeverity::Failed),
             steps,
-            sites: pages().flat_map(|page| &page.sites).map(|name| settings.url_for_name(name)).collect(),
+            sites: pages()
+                .flat_map(|page| &page.sites)
+                .map(|name| settings.url_for_name(name))
+                .collect(),
             services: pages()
                 .flat_map(|page| &page.services)
                 .map(|name| settings.url_for_name(name))

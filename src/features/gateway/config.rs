@@ -30,7 +30,8 @@ pub(crate) fn listen_addresses(web: Option<HttpListen>, http: HttpListen) -> Vec
 
 /// The row for `djdns config show`.
 pub(crate) fn setting_row(web: Option<HttpListen>, http: HttpListen) -> SettingRow {
-    let addresses: Vec<String> = listen_addresses(web, http).iter().map(ToString::to_string).collect();
+    let addresses: Vec<String> =
+        listen_addresses(web, http).iter().map(ToString::to_string).collect();
     let value = if addresses.is_empty() { vec![HttpListen::Off.to_string()] } else { addresses };
     SettingRow { name: SETTING_NAME.to_owned(), value, is_set: web.is_some() }
 }

@@ -12,7 +12,7 @@ use crate::{
     console::{
         Console, OwnKey,
         hooks::NameButtons,
-        markup::{StatusTone, badge, sanitize, build_url, render_untrusted_text},
+        markup::{StatusTone, badge, build_url, render_untrusted_text, sanitize},
         ui::{self, Icon, equivalent_command, icon},
     },
     features::{sites::console::render_versions_link, web::host},
@@ -111,7 +111,10 @@ fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Markup {
         }
     };
     ui::row(
-        ui::icon_tile(symbol, if trouble.is_some() { StatusTone::Notice } else { StatusTone::Good }),
+        ui::icon_tile(
+            symbol,
+            if trouble.is_some() { StatusTone::Notice } else { StatusTone::Good },
+        ),
         title,
         html! { (kind) @if let Some(trouble) = &trouble { ": " (render_untrusted_text(trouble)) } },
         html! { @if !link.is_service { (render_versions_link(&link.host)) } },
@@ -173,7 +176,11 @@ pub(crate) fn render_add_site_button(club: &PageSummary, seats: &[OwnKey]) -> Ma
 }
 
 /// Whether the site or the service of a name opens.
-pub(crate) fn render_web_status_card(console: &mut Console<'_>, name: &Name, web: &WebTarget) -> Markup {
+pub(crate) fn render_web_status_card(
+    console: &mut Console<'_>,
+    name: &Name,
+    web: &WebTarget,
+) -> Markup {
     let host = name.to_host();
     let is_site = matches!(web.kind, WebTargetKind::Site { .. });
     let state = match web.trouble() {

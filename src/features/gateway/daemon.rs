@@ -14,7 +14,8 @@ use hyper::{Response, StatusCode};
 
 use super::{
     http::{
-        GatewayBackend, Body, Gateway, HostOwners, SiteFailure, SiteFiles, AsyncStream, RequestRoute, Visitor, error_page,
+        AsyncStream, Body, Gateway, GatewayBackend, HostOwners, RequestRoute, SiteFailure,
+        SiteFiles, Visitor, error_page,
     },
     notice::GatewayNotice,
     store::VISITED,
@@ -28,7 +29,9 @@ use crate::{
             self, CallerKind, ServiceTarget,
             visitor_address::{address_at_gateway, visitor_address},
         },
-        sites::{SiteFile, SiteIndex, SitePart, api::SiteError, daemon::OpenSite, rules::SiteRules},
+        sites::{
+            SiteFile, SiteIndex, SitePart, api::SiteError, daemon::OpenSite, rules::SiteRules,
+        },
         web::{WebDestination, WebLookupResult, WebName},
     },
     http::Serving,
@@ -117,9 +120,13 @@ struct NodeBackend {
 impl NodeBackend {
     fn visitor_to_caller(&self, visitor: &Visitor) -> CallerKind {
         match &visitor.via {
-            RequestRoute::Direct => services::daemon::classify_caller(&self.node, visitor.peer, visitor.local),
+            RequestRoute::Direct => {
+                services::daemon::classify_caller(&self.node, visitor.peer, visitor.local)
+            }
             RequestRoute::Proxy => CallerKind::Proxied,
-            RequestRoute::Internet { holder, .. } => CallerKind::Gateway { has_pass: holder.is_ok() },
+            RequestRoute::Internet { holder, .. } => {
+                CallerKind::Gateway { has_pass: holder.is_ok() }
+            }
         }
     }
 }
@@ -142,7 +149,8 @@ impl GatewayBackend for NodeBackend {
 
     fn is_https_enabled(&self, name: &Name) -> bool {
         let view = self.node.view().load();
-        view.gateway().is_some_and(|(_, labels)| labels.iter().any(|label| name.is_at_or_below(label)))
+        view.gateway()
+            .is_some_and(|(_, labels)| labels.iter().any(|label| name.is_at_or_below(label)))
     }
 
     fn list_web_names(&self) -> Vec<WebName> {
@@ -185,13 +193,16 @@ impl GatewayBackend for NodeBackend {
         let node = self.node.clone();
         let daemon = self.daemon.clone();
         let shared = target.clone();
-        let find = move || services::handlers::machine::find_service_machine(Api::new(&node, &daemon), &shared);
+        let find = move || {
+            services::handlers::machine::find_service_machine(Api::new(&node, &daemon), &shared)
+        };
         let machine = async { spawn_blocking(find).await.ok().flatten() };
-        match services::daemon::open_stream(&self.node, &self.daemon, target, caller, machine).await {
+        match services::daemon::open_stream(&self.node, &self.daemon, target, caller, machine).await
+        {
             Ok(stream) => Ok(Box::new(stream)),
-            Err(failure) if matches!(caller, CallerKind::Gateway { .. }) => {
-                Err(Box::new(public::service_refusal_page(&self.node, &name.name, failure.error, visitor)))
-            }
+            Err(failure) if matches!(caller, CallerKind::Gateway { .. }) => Err(Box::new(
+                public::service_refusal_page(&self.node, &name.name, failure.error, visitor),
+            )),
             Err(failure) => {
                 let status = StatusCode::from_u16(failure.error.http_status());
                 let (fact, cause) = failure.failure_and_advice();
@@ -210,14 +221,20 @@ impl GatewayBackend for NodeBackend {
     ) -> Vec<Name> {
         let target = service_target(record, name);
         let caller = self.visitor_to_caller(visitor);
-        let names = services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
+        let names =
+            services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
         names.await.unwrap_or_default()
     }
 
-    async fn allowed_origins_for_members(&self, record: &ServiceRecord, name: &WebName) -> Vec<Name> {
+    async fn allowed_origins_for_members(
+        &self,
+        record: &ServiceRecord,
+        name: &WebName,
+    ) -> Vec<Name> {
         let caller = CallerKind::Gateway { has_pass: true };
         let target = service_target(record, name);
-        let names = services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
+        let names =
+            services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
         names.await.unwrap_or_default()
     }
 

@@ -64,11 +64,17 @@ pub(crate) fn may_need_gateway_answer(
     qtype: RecordType,
     client: IpAddr,
 ) -> bool {
-    view.gateway().is_some_and(|(_, labels)| is_local_https_address_query(labels, name, qtype, client))
+    view.gateway()
+        .is_some_and(|(_, labels)| is_local_https_address_query(labels, name, qtype, client))
 }
 
 #[inline(never)]
-fn is_local_https_address_query(labels: &[Name], name: &QueryName, qtype: RecordType, client: IpAddr) -> bool {
+fn is_local_https_address_query(
+    labels: &[Name],
+    name: &QueryName,
+    qtype: RecordType,
+    client: IpAddr,
+) -> bool {
     matches!(qtype, RecordType::A | RecordType::AAAA | RecordType::HTTPS)
         && client.to_canonical().is_loopback()
         && labels.iter().any(|label| name.cut_at(label.wire()).is_some())
@@ -89,7 +95,9 @@ pub(crate) fn gateway_answer(
         return None;
     }
     match look_up_query_name(view, name) {
-        WebLookupResult::Found(_) if view.keeps_web_addresses() && has_address(view, name) => return None,
+        WebLookupResult::Found(_) if view.keeps_web_addresses() && has_address(view, name) => {
+            return None;
+        }
         WebLookupResult::Found(_) => {}
         WebLookupResult::PageMissing { page, name } if view.is_light_copy(&page) => {
             return Some(Answer::for_missing_bucket(page, name));

@@ -23,7 +23,10 @@ use crate::{
 };
 
 /// Fails if the gateway has nothing to show for `name`. A missing page is fetched when the browser asks.
-pub(crate) fn report_gateway_address(api: Api<'_>, name: Option<&Name>) -> Result<GatewayReport, Failure> {
+pub(crate) fn report_gateway_address(
+    api: Api<'_>,
+    name: Option<&Name>,
+) -> Result<GatewayReport, Failure> {
     if let Some(name) = name {
         match crate::features::web::dns::look_up_web_name(&api.node.view().load(), name) {
             WebLookupResult::Found(_) | WebLookupResult::PageMissing { .. } => {}
@@ -35,7 +38,9 @@ pub(crate) fn report_gateway_address(api: Api<'_>, name: Option<&Name>) -> Resul
             }
         }
     }
-    Ok(GatewayReport { address: api.daemon.and_then(crate::daemon::handle::DaemonHandle::web_address) })
+    Ok(GatewayReport {
+        address: api.daemon.and_then(crate::daemon::handle::DaemonHandle::web_address),
+    })
 }
 
 /// The sites and services of the stored pages. A long list is cut.
@@ -55,7 +60,8 @@ pub(crate) fn list_web_links(api: Api<'_>) -> Vec<WebLink> {
 
 /// The site or the service that a name leads to.
 pub(crate) fn look_up_site_or_service(api: Api<'_>, name: &Name) -> Option<WebTarget> {
-    let WebLookupResult::Found(found) = crate::features::web::dns::look_up_web_name(&api.node.view().load(), name)
+    let WebLookupResult::Found(found) =
+        crate::features::web::dns::look_up_web_name(&api.node.view().load(), name)
     else {
         return None;
     };

@@ -32,6 +32,6 @@ pub(crate) use backend::{GatewayBackend, SiteFailure, SiteFiles};
 pub(crate) use gateway::{Gateway, bind};
 pub(crate) use isolation::is_cross_origin;
 pub(crate) use owners::HostOwners;
-pub(crate) use pages::{error_page, render_paragraph, format_as_sentence};
+pub(crate) use pages::{error_page, format_as_sentence, render_paragraph};
 pub(crate) use public::PublicBackend;
-pub(crate) use visitor::{PassHolder, Scheme, RequestRoute, Visitor};
+pub(crate) use visitor::{PassHolder, RequestRoute, Scheme, Visitor};

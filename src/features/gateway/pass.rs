@@ -142,7 +142,12 @@ impl fmt::Display for Pass {
 }
 
 /// The read-only password of a pass for music players: 100 bits that only the gateway's node can compute.
-pub(crate) fn derive_player_password(node: &SecretKey, domain: &Name, key: &RawKey, issued: Timestamp) -> String {
+pub(crate) fn derive_player_password(
+    node: &SecretKey,
+    domain: &Name,
+    key: &RawKey,
+    issued: Timestamp,
+) -> String {
     let mac = Hmac::<Sha256>::new_from_slice(&*Zeroizing::new(node.seed()));
     let mac = mac.expect("HMAC takes keys of any length").chain_update(b"djdns/1/pass-password/");
     let digest = mac.chain_update(signed_body(key, issued, domain)).finalize().into_bytes();
@@ -183,7 +188,10 @@ impl UsedPassRegister {
         let mut bearers = Vec::new();
         let mut refusal = PassRefusal::Absent;
         for pass in passes {
-            match pass.verify(domain).and_then(|key| self.check_verified_pass(key, pass.issued, pages_of, now)) {
+            match pass
+                .verify(domain)
+                .and_then(|key| self.check_verified_pass(key, pass.issued, pages_of, now))
+            {
                 Ok(bearer) => bearers.push(bearer),
                 Err(reason) => refusal = refusal.max(reason),
             }
@@ -219,7 +227,11 @@ impl UsedPassRegister {
     }
 
     /// Notes the use of a pass, which ends the member's older passes. Returns whether the register has changed.
-    pub(crate) fn record_use(&mut self, bearer: &PassBearer, now: Timestamp) -> Result<bool, PassRefusal> {
+    pub(crate) fn record_use(
+        &mut self,
+        bearer: &PassBearer,
+        now: Timestamp,
+    ) -> Result<bool, PassRefusal> {
         match self.0.get(&bearer.key.raw()) {
             Some(newest) if *newest >= bearer.issued => return Ok(false),
             // Rows go only at the limit, so that a clock that has jumped ahead revives no pass.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{
-    details::{self, TrackDetails, TagPair},
+    details::{self, TagPair, TrackDetails},
     limits::MUSIC_ENTRY_COPIES_BYTES_MAX,
 };
 use crate::{
@@ -81,7 +81,9 @@ pub(super) fn read_albums<'e, 's>(
         let first = reader.first_entry();
         for record in rdata_for_type(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
             let mut items = Vec::with_capacity(record.tracks.len());
-            for (content, subject) in record.tracks.iter().zip(details::track_subjects(&record.tracks)) {
+            for (content, subject) in
+                record.tracks.iter().zip(details::track_subjects(&record.tracks))
+            {
                 if let Some(track) = find(content) {
                     items.push(reader.read_album_track(track, &subject));
                 }
@@ -89,7 +91,11 @@ pub(super) fn read_albums<'e, 's>(
             let mut album = ListedAlbum {
                 owners: vec![owner.clone()],
                 items,
-                cover: record.cover.as_ref().and_then(find).map(|cover| reader.copy_track_within_budget(cover)),
+                cover: record
+                    .cover
+                    .as_ref()
+                    .and_then(find)
+                    .map(|cover| reader.copy_track_within_budget(cover)),
                 id_title: record.title.clone(),
                 title: record.title.clone(),
                 artist: record.artist,

@@ -215,7 +215,9 @@ impl TrackCommand {
                 )
             }
             TrackSubcommand::List { page } => list::run(context, page.as_deref()),
-            TrackSubcommand::Get { which, output, yes } => get::run(context, &which.name, output, yes),
+            TrackSubcommand::Get { which, output, yes } => {
+                get::run(context, &which.name, output, yes)
+            }
             TrackSubcommand::Verify { name } => verify_tracks(context, name.as_deref()),
             TrackSubcommand::Forget { which, yes } => {
                 let tracks = context.forget_music_with_prompt(&which.name, yes)?;
@@ -254,7 +256,12 @@ impl TrackCommand {
     }
 }
 
-fn add_music(context: &mut CommandContext, page: &str, paths: &[PathBuf], options: &AddOptions) -> Result<()> {
+fn add_music(
+    context: &mut CommandContext,
+    page: &str,
+    paths: &[PathBuf],
+    options: &AddOptions,
+) -> Result<()> {
     let Some(proposed) = context.add_music(page, paths, options)? else { return Ok(()) };
     batch::show(context, &proposed, options.dry_run)?;
     match proposed.groups_left_out {
@@ -276,7 +283,11 @@ fn store_and_print_records(context: &mut CommandContext, paths: &[PathBuf]) -> R
 }
 
 /// Says what happened to each track.
-fn print_changed_tracks(context: &CommandContext, tracks: &[super::client::Track], how: &str) -> Result<()> {
+fn print_changed_tracks(
+    context: &CommandContext,
+    tracks: &[super::client::Track],
+    how: &str,
+) -> Result<()> {
     tracks.iter().for_each(|track| context.show_note(format!("{} {how}", track.title)));
     if context.json { output::print_json(&content_hashes(tracks)) } else { Ok(()) }
 }
@@ -294,7 +305,8 @@ struct VerifyJson {
 
 fn verify_tracks(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
     let Verification { correct, damaged } = context.verify_music(name)?;
-    let checked = VerifyJson { correct: content_hashes(&correct), damaged: content_hashes(&damaged) };
+    let checked =
+        VerifyJson { correct: content_hashes(&correct), damaged: content_hashes(&damaged) };
     let titles = damaged.iter().zip(&checked.damaged);
     let titles: Vec<String> =
         titles.map(|(track, hash)| format!("{} ({})", track.title, &hash[..12])).collect();
@@ -370,7 +382,8 @@ fn print_player_login(context: &mut CommandContext) -> Result<()> {
     let gateway = if context.daemon_runs()? { Features::public_server(context)? } else { None };
     let PlayerLogin { address, user, password } = context.music_player()?;
     let url = |address: SocketAddr| format!("http://{address}");
-    let servers: Vec<String> = address.into_iter().flat_map(addresses_for_other_devices).map(url).collect();
+    let servers: Vec<String> =
+        address.into_iter().flat_map(addresses_for_other_devices).map(url).collect();
     if context.json {
         let login = Player { address: address.map(|address| address.to_string()), user, password };
         return output::print_json(&PlayerJson { login, servers, gateway });
@@ -382,7 +395,9 @@ fn print_player_login(context: &mut CommandContext) -> Result<()> {
         ));
     }
     let mut lines = Vec::new();
-    if let Some(server) = servers.first().cloned().or(address.map(address_for_this_machine).map(url)) {
+    if let Some(server) =
+        servers.first().cloned().or(address.map(address_for_this_machine).map(url))
+    {
         lines.push(format!("Subsonic players: server {server}, user {user}, password {password}"));
         lines.push(format!("other players open a playlist: {server}/playlist/PAGE.m3u8"));
     }

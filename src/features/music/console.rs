@@ -10,9 +10,15 @@ use super::{
 use crate::{
     client::{Result, pages::lookup},
     console::{
-        Console, FeatureView, FormFields, NavigationPlacement, ConsoleView,
-        markup::{StatusTone, strip_root_dot, format_count, render_domain_name, build_url, render_untrusted_text},
-        ui::{Icon, back_link, equivalent_command, empty_state, collapsible, icon, notice, page_header},
+        Console, ConsoleView, FeatureView, FormFields, NavigationPlacement,
+        markup::{
+            StatusTone, build_url, format_count, render_domain_name, render_untrusted_text,
+            strip_root_dot,
+        },
+        ui::{
+            Icon, back_link, collapsible, empty_state, equivalent_command, icon, notice,
+            page_header,
+        },
     },
 };
 use player::{PlayerSong, format_duration, render_cover};
@@ -23,8 +29,11 @@ pub(crate) mod server;
 /// Albums in one view (choice: some screens of covers).
 const ALBUMS_PER_VIEW: usize = 60;
 
-pub(crate) const VIEW: FeatureView =
-    FeatureView { path: "music", navigation: NavigationPlacement::Entry("Music", Icon::Music), show: render_view };
+pub(crate) const VIEW: FeatureView = FeatureView {
+    path: "music",
+    navigation: NavigationPlacement::Entry("Music", Icon::Music),
+    show: render_view,
+};
 pub(crate) const STYLE: &str = include_str!("console/music.css");
 pub(crate) const SCRIPT: &str = include_str!("console/music.js");
 
@@ -60,11 +69,13 @@ fn fetch_albums(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails
 
 /// Leads to the form of each page in which the user votes.
 fn render_add_button(console: &mut Console<'_>) -> Markup {
-    let (true, Ok(pages)) = (console.keys.is_some(), lookup::list_current_pages(console.client)) else {
+    let (true, Ok(pages)) = (console.keys.is_some(), lookup::list_current_pages(console.client))
+    else {
         return html! {};
     };
     let own = pages.iter().filter(|page| !page.demonstration).take(KEY_LOOKUP_PAGES_MAX);
-    let own: Vec<_> = own.filter(|page| !console.own_participant_keys(&page.page_id).is_empty()).collect();
+    let own: Vec<_> =
+        own.filter(|page| !console.own_participant_keys(&page.page_id).is_empty()).collect();
     let form = |id: &str| build_url("page", &[("id", id), ("show", "music")]);
     html! {
         @match &own[..] {
@@ -96,7 +107,11 @@ fn album_matches_query(album: &AlbumRow, details: &AlbumDetails, search: &Search
         })
 }
 
-fn render_album_grid(albums: &[(AlbumRow, AlbumDetails)], query: &FormFields, base: Option<&str>) -> Markup {
+fn render_album_grid(
+    albums: &[(AlbumRow, AlbumDetails)],
+    query: &FormFields,
+    base: Option<&str>,
+) -> Markup {
     let find = query.get("find");
     let search = SearchQuery::new(find);
     let found: Vec<&AlbumRow> = albums
@@ -149,7 +164,8 @@ fn to_player_song<'a>(album: &'a AlbumRow, track: &'a TrackRow) -> PlayerSong<'a
 }
 
 fn render_album_songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup {
-    let all: Vec<PlayerSong<'_>> = album.tracks.iter().map(|track| to_player_song(album, track)).collect();
+    let all: Vec<PlayerSong<'_>> =
+        album.tracks.iter().map(|track| to_player_song(album, track)).collect();
     let seconds = all.iter().fold(0u32, |sum, song| sum.saturating_add(song.seconds));
     let is_away = |track: &&TrackRow| !["here", "pinned", "copy"].contains(&&*track.state);
     let away = album.tracks.iter().filter(is_away).count();
@@ -197,7 +213,12 @@ fn render_album_songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&st
     }
 }
 
-fn render_song_row(place: &str, song: &PlayerSong<'_>, album_artist: &str, base: Option<&str>) -> Markup {
+fn render_song_row(
+    place: &str,
+    song: &PlayerSong<'_>,
+    album_artist: &str,
+    base: Option<&str>,
+) -> Markup {
     html! {
         li .song {
             span .place { (place) }

@@ -117,7 +117,8 @@ fn find_track_index(items: &[AlbumTrack], name: &str) -> Result<usize, Correctio
 fn renumber_tracks(items: &mut [AlbumTrack]) {
     let mut last = TrackPosition::default();
     for item in items {
-        let is_same_side = (track_position(item).disc, track_position(item).side) == (last.disc, last.side);
+        let is_same_side =
+            (track_position(item).disc, track_position(item).side) == (last.disc, last.side);
         let details = item.details.get_or_insert_with(TrackDetails::default);
         details.place.number = if is_same_side { last.number + 1 } else { 1 };
         details.file.clear();
@@ -133,7 +134,8 @@ fn rename_album(album: &mut ListedAlbum, title: &str) -> Result<(), CorrectionEr
     title.clone_into(&mut album.title);
     for item in &mut album.items {
         title.clone_into(&mut item.track.album);
-        item.details.get_or_insert_with(TrackDetails::default).id_title = format!("={}", album.id_title);
+        item.details.get_or_insert_with(TrackDetails::default).id_title =
+            format!("={}", album.id_title);
     }
     Ok(())
 }
@@ -176,7 +178,8 @@ mod tests {
         let served = album(Some("title"));
         let remove = |album: &ListedAlbum, number: &str| {
             let remove = vec![number.to_owned()];
-            let correction = AlbumCorrection { remove, renumber: true, ..AlbumCorrection::default() };
+            let correction =
+                AlbumCorrection { remove, renumber: true, ..AlbumCorrection::default() };
             correction.apply(album, &served.items).unwrap()
         };
 

@@ -33,7 +33,7 @@ use crate::{
     page::rdata::Track,
     peers::content::download::DownloadHandle,
     random,
-    runtime::{spawn_blocking_with_permit, spawn_blocking},
+    runtime::{spawn_blocking, spawn_blocking_with_permit},
     store::content::Pin,
     util::mutex::lock,
 };
@@ -99,7 +99,8 @@ impl Source for NodeContentSource {
                 // A browser has six connections, and absent covers must not occupy them.
                 None => Duration::ZERO,
             };
-            let download = self.arriving.get_or_init(|| peers.start_or_join_download(&self.track, Pin::None));
+            let download =
+                self.arriving.get_or_init(|| peers.start_or_join_download(&self.track, Pin::None));
             download.read(at, most, patience).await
         })
     }

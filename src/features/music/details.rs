@@ -93,7 +93,11 @@ impl TrackDetails {
         let number =
             |key: &'t str| found(key).next().unwrap_or_default().parse::<u32>().unwrap_or(0);
         TrackDetails {
-            place: TrackPosition { disc: number("disc"), side: number("side"), number: number("track") },
+            place: TrackPosition {
+                disc: number("disc"),
+                side: number("side"),
+                number: number("track"),
+            },
             file: one("file"),
             disc_title: one("disctitle"),
             artists: all("artists"),
@@ -146,7 +150,10 @@ impl TrackDetails {
 }
 
 /// The values of a key that are not empty.
-pub(super) fn tag_values<'t>(tags: &'t [TagPair<'t>], key: &'t str) -> impl Iterator<Item = &'t str> {
+pub(super) fn tag_values<'t>(
+    tags: &'t [TagPair<'t>],
+    key: &'t str,
+) -> impl Iterator<Item = &'t str> {
     let found = tags.iter().filter(move |(name, value)| *name == key && !value.is_empty());
     found.map(|(_, value)| *value).take(MUSIC_TAG_VALUES_MAX)
 }

@@ -26,7 +26,8 @@ pub(crate) fn parse_folder_name(name: &str) -> Option<DiscName<'_>> {
     let starts_word = |at: &usize| name[..*at].chars().next_back().is_none_or(is_separator);
     let mut starts = name.char_indices().map(|(at, _)| at).filter(starts_word);
     starts.find_map(|at| {
-        let (disc, side, rest) = parse_leading_disc(&name[at..]).or_else(|| parse_leading_side(&name[at..]))?;
+        let (disc, side, rest) =
+            parse_leading_disc(&name[at..]).or_else(|| parse_leading_side(&name[at..]))?;
         let album = name[..at].trim_end_matches(|c| is_separator(c) && !")]}.".contains(c));
         // `Mix CD 2 Go` is a title, and so is `The Dark Side A Live Tribute`.
         let is_set_off = !rest.trim_start().starts_with(char::is_alphanumeric);
@@ -43,7 +44,8 @@ pub(crate) fn parse_folder_name(name: &str) -> Option<DiscName<'_>> {
 pub(crate) fn parse_album_title(title: &str) -> Option<DiscName<'_>> {
     parse_folder_name(title).filter(|name| {
         let word = title[name.album.len()..].trim_start_matches(is_separator);
-        let is_disc = ["cd", "dis"].iter().any(|start| strip_prefix_ignore_case(word, start).is_some());
+        let is_disc =
+            ["cd", "dis"].iter().any(|start| strip_prefix_ignore_case(word, start).is_some());
         !name.album.is_empty() && is_disc
     })
 }
@@ -74,9 +76,11 @@ fn parse_leading_number(text: &str) -> Option<(u32, &str)> {
 
 fn parse_leading_disc(text: &str) -> Option<(u32, u32, &str)> {
     DISC_WORDS.iter().find_map(|word| {
-        let number = strip_prefix_ignore_case(text, word)?.trim_start_matches([' ', '-', '_', '.', '#']);
+        let number =
+            strip_prefix_ignore_case(text, word)?.trim_start_matches([' ', '-', '_', '.', '#']);
         let (disc, rest) = parse_leading_number(number)?;
-        let total = strip_prefix_ignore_case(rest.trim_start(), "of").or_else(|| rest.strip_prefix('/'));
+        let total =
+            strip_prefix_ignore_case(rest.trim_start(), "of").or_else(|| rest.strip_prefix('/'));
         let total = total.and_then(|total| parse_leading_number(total.trim_start()));
         Some((disc, 0, total.map_or(rest, |(_, rest)| rest)))
     })
@@ -119,7 +123,11 @@ mod tests {
             ("Größe (Disc 2: Später)", "Größe", 2, 0, "Später"),
             ("Side B", "", 0, 2, ""),
         ] {
-            assert_eq!(parse_folder_name(name), Some(DiscName { album, disc, side, title }), "{name}");
+            assert_eq!(
+                parse_folder_name(name),
+                Some(DiscName { album, disc, side, title }),
+                "{name}"
+            );
         }
     }
 

@@ -101,7 +101,11 @@ fn extra_pictures(sets: &[RecordSet], new: &ListedAlbum) -> Vec<Track> {
 }
 
 /// The names of each album: the names that it has, and free names for further parts.
-pub(crate) fn assign_album_names(entries: &RecordsByName, albums: &[MergedAlbum], groups: &[Vec<AlbumFile>]) -> Vec<Vec<Owner>> {
+pub(crate) fn assign_album_names(
+    entries: &RecordsByName,
+    albums: &[MergedAlbum],
+    groups: &[Vec<AlbumFile>],
+) -> Vec<Vec<Owner>> {
     let mut names = AlbumNameAllocator { entries, taken: BTreeSet::new(), next: HashMap::new() };
     let of_album = |merged: &MergedAlbum| {
         let mut owners = merged.album.owners.clone();
@@ -109,7 +113,8 @@ pub(crate) fn assign_album_names(entries: &RecordsByName, albums: &[MergedAlbum]
         let files = merged.groups.first().map_or(&[][..], |group| &groups[*group][..]);
         let AlbumSummary { title, artist, date, .. } = AlbumSummary::from_files(files);
         let first = files.first().filter(|_| title.is_empty());
-        let label = layout::album_dns_label(&artist, first.map_or(&title, |file| &file.track.title));
+        let label =
+            layout::album_dns_label(&artist, first.map_or(&title, |file| &file.track.title));
         for part in owners.len()..layout::split_into_parts(&merged.album).len() {
             let year = date.get(..4).filter(|year| year.bytes().all(|byte| byte.is_ascii_digit()));
             owners.extend(match part {
@@ -140,7 +145,8 @@ impl AlbumNameAllocator<'_> {
             plain.chain(numbered).map_while(|name| Owner::parse(&name, &Name::root()).ok());
         owners.find(|owner| {
             let mut sets = self.entries.get(owner).into_iter().flatten();
-            !sets.any(|set| OCCUPYING_RECORD_TYPES.contains(&set.rtype)) && self.taken.insert(owner.clone())
+            !sets.any(|set| OCCUPYING_RECORD_TYPES.contains(&set.rtype))
+                && self.taken.insert(owner.clone())
         })
     }
 }

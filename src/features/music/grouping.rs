@@ -40,7 +40,10 @@ pub(super) fn track_slot_key(details: &TrackDetails) -> TrackSlotKey<'_> {
 }
 
 /// The order of tracks. It depends on nothing but the tracks themselves.
-pub(super) fn track_sort_key(track: &Track, details: &TrackDetails) -> (TrackPosition, String, String, [u8; 32]) {
+pub(super) fn track_sort_key(
+    track: &Track,
+    details: &TrackDetails,
+) -> (TrackPosition, String, String, [u8; 32]) {
     let content = *track.content.as_bytes();
     (details.place.normalize(), natural_sort_key(&details.file), track.title.clone(), content)
 }
@@ -174,7 +177,8 @@ fn find_common_artist<'t>(tracks: &[(&'t Track, &'t TrackDetails)]) -> &'t str {
     if whole.len() < 2 {
         return most_frequent(named().map(|(track, _)| track.artist.as_str()));
     }
-    let leads: BTreeSet<&str> = named().map(|(track, tags)| lead_artist(track, tags)).collect_tree();
+    let leads: BTreeSet<&str> =
+        named().map(|(track, tags)| lead_artist(track, tags)).collect_tree();
     let is_one = leads.iter().map(|name| fold(name)).collect_tree::<BTreeSet<_>>().len() == 1;
     match leads.into_iter().max_by_key(|name| Reverse(*name)) {
         Some(lead) if is_one && !tracks.iter().any(|(_, tags)| tags.is_compilation) => lead,

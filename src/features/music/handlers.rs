@@ -8,7 +8,7 @@ use super::{
         MusicProblem, Player, Stored, TrackRow, Unlisted, copies::LastCopyPolicy,
     },
     http::subsonic::USER,
-    library::{Listed, AlbumRelease, is_audio},
+    library::{AlbumRelease, Listed, is_audio},
 };
 use crate::{
     api::{
@@ -54,7 +54,12 @@ pub(crate) fn handle(
         }
         ContentRequest::Proposed { page, user, after } => {
             let page = api.select_or_fetch_page(&page)?;
-            ContentAnswer::Proposed(albums::list_proposed_entries(&page, store, &user, after.as_ref()))
+            ContentAnswer::Proposed(albums::list_proposed_entries(
+                &page,
+                store,
+                &user,
+                after.as_ref(),
+            ))
         }
         ContentRequest::Add => {
             importing.incoming = Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
@@ -132,7 +137,13 @@ pub(crate) fn handle(
             ContentAnswer::Done
         }
         ContentRequest::Keep { page, copies, bytes_max } => {
-            copies::configure_copies(api, &page, Some(copies), Some(bytes_max), LastCopyPolicy::Leave)?;
+            copies::configure_copies(
+                api,
+                &page,
+                Some(copies),
+                Some(bytes_max),
+                LastCopyPolicy::Leave,
+            )?;
             ContentAnswer::Done
         }
         ContentRequest::Player => ContentAnswer::Player(Player {
@@ -152,7 +163,8 @@ fn list_albums(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumD
     let is_meant =
         |album: &&AlbumRelease| name.as_ref().is_none_or(|of| album.page == *of.page().name());
     let albums = shelf.releases().iter().filter(is_meant);
-    let (albums, details) = albums.map(|album| (album_row(api, album), albums::album_details(album))).unzip();
+    let (albums, details) =
+        albums.map(|album| (album_row(api, album), albums::album_details(album))).unzip();
     let (held_bytes, max_bytes) = store.room();
     let unlisted = store
         .all()
@@ -199,7 +211,12 @@ fn find_listed_content(node: &Node, content: &Id) -> Result<Listed, Failure> {
 }
 
 /// Fetches a content, and returns when it is here.
-fn fetch_content(peers: &PeersService, track: &Track, pin: Pin, progress: Progress) -> Result<Fetched, Failure> {
+fn fetch_content(
+    peers: &PeersService,
+    track: &Track,
+    pin: Pin,
+    progress: Progress,
+) -> Result<Fetched, Failure> {
     let download = peers.start_or_join_download(track, pin);
     let ended = download.wait_blocking(CONTENT_SOURCE_PATIENCE, &mut |bytes, _| {
         if bytes > 0 {

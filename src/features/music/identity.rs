@@ -48,18 +48,25 @@ fn recorded_key(item: &AlbumTrack) -> Option<SongKey> {
 
 /// The key under which a node before 0.6 shows a song that is known by its title.
 pub(crate) fn legacy_key(item: &AlbumTrack) -> Option<SongKey> {
-    (identity_tag(item) == BY_TITLE_TAG_VALUE).then(|| SongKey { key: position_key(item), occurrence: 1 })
+    (identity_tag(item) == BY_TITLE_TAG_VALUE)
+        .then(|| SongKey { key: position_key(item), occurrence: 1 })
 }
 
 /// The key of each song. No two songs get the same key.
 pub(crate) fn assign_song_keys(items: &[AlbumTrack]) -> Vec<SongKey> {
     let mut taken = HashSet::new();
-    let recorded: Vec<Option<SongKey>> =
-        items.iter().map(|item| recorded_key(item).filter(|key| taken.insert(key.clone()))).collect();
+    let recorded: Vec<Option<SongKey>> = items
+        .iter()
+        .map(|item| recorded_key(item).filter(|key| taken.insert(key.clone())))
+        .collect();
 
     let mut counts: HashMap<String, u32> = HashMap::new();
     let mut derive = |item: &AlbumTrack| {
-        let key = if identity_tag(item) == BY_TITLE_TAG_VALUE { title_key(item) } else { position_key(item) };
+        let key = if identity_tag(item) == BY_TITLE_TAG_VALUE {
+            title_key(item)
+        } else {
+            position_key(item)
+        };
         let count = counts.entry(key.clone()).or_default();
         let mut song = SongKey { key, occurrence: *count + 1 };
         while taken.contains(&song) {
@@ -102,7 +109,9 @@ pub(crate) fn inherit_song_identities(old: &[AlbumTrack], album: &mut ListedAlbu
         let origin = origin.filter(|at| old[*at].details.is_some());
         earlier.push(origin.map(|at| old_keys[at].clone()));
         if let Some(details) = &mut item.details {
-            origin.map_or(BY_TITLE_TAG_VALUE, |at| identity_tag(&old[at])).clone_into(&mut details.song);
+            origin
+                .map_or(BY_TITLE_TAG_VALUE, |at| identity_tag(&old[at]))
+                .clone_into(&mut details.song);
             details.id_title = id_title.cloned().unwrap_or_default();
         }
     }
@@ -112,7 +121,8 @@ pub(crate) fn inherit_song_identities(old: &[AlbumTrack], album: &mut ListedAlbu
 /// The position in `old` of each new song: by its file, or else by its title, or else by its place.
 fn match_to_old_songs(old: &[AlbumTrack], new: &[AlbumTrack]) -> Vec<Option<usize>> {
     let same_place_and_file = |item: &AlbumTrack| position_key(item) + &content_key(item);
-    let rules: [fn(&AlbumTrack) -> String; 4] = [same_place_and_file, content_key, title_key, position_key];
+    let rules: [fn(&AlbumTrack) -> String; 4] =
+        [same_place_and_file, content_key, title_key, position_key];
 
     let mut origins = vec![None; new.len()];
     for rule in rules {

@@ -125,7 +125,11 @@ impl LibraryIndex {
         index
     }
 
-    fn add_album<'s>(&mut self, release: &'s AlbumRelease, spellings: &mut HashMap<&'s str, usize>) {
+    fn add_album<'s>(
+        &mut self,
+        release: &'s AlbumRelease,
+        spellings: &mut HashMap<&'s str, usize>,
+    ) {
         let at = self.albums.len();
         let artists = self.add_artists(&release.artists, spellings);
         for artist in &artists {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{
-    album::{FIRST_ENTRY_TAG, AlbumTrack, ListedAlbum, TITLE_TAG},
+    album::{AlbumTrack, FIRST_ENTRY_TAG, ListedAlbum, TITLE_TAG},
     details::{self, TagMap},
 };
 use crate::{
@@ -34,7 +34,10 @@ pub(crate) fn split_into_parts(album: &ListedAlbum) -> Vec<&[AlbumTrack]> {
     let mut start = 0;
     let mut bytes = 0;
     for (at, item) in album.items.iter().enumerate() {
-        let tags = item.details.as_ref().map_or(0, |tags| details::encode_tags_record("", &tags.to_tags()).len());
+        let tags = item
+            .details
+            .as_ref()
+            .map_or(0, |tags| details::encode_tags_record("", &tags.to_tags()).len());
         let length = item.track.to_rdata().len() + tags + TRACK_OVERHEAD_BYTES;
         if bytes + length > TRACKS_BYTES_MAX && at > start {
             parts.push(&album.items[start..at]);
@@ -52,7 +55,10 @@ pub(super) fn truncate_part_title(title: &str) -> &str {
 }
 
 /// The records of each part. `first` is the entry of the first part.
-pub(crate) fn encode_album_records(album: &ListedAlbum, first: &Owner) -> Vec<Vec<(RecordType, Vec<u8>)>> {
+pub(crate) fn encode_album_records(
+    album: &ListedAlbum,
+    first: &Owner,
+) -> Vec<Vec<(RecordType, Vec<u8>)>> {
     let parts = split_into_parts(album);
     let count = parts.len();
     let part = |(items, number): (&[AlbumTrack], usize)| {
@@ -100,7 +106,8 @@ fn encode_tags_records(
     };
     shared.retain(|key, values| each.iter().all(|(_, tags, _)| tags.get(key) == Some(&*values)));
     shared.extend(first.map(|first| (FIRST_ENTRY_TAG.to_owned(), vec![first.to_string()])));
-    let mut records = Vec::from_iter((!shared.is_empty()).then(|| details::encode_tags_record("", &shared)));
+    let mut records =
+        Vec::from_iter((!shared.is_empty()).then(|| details::encode_tags_record("", &shared)));
     for (subject, mut tags, track) in each {
         tags.retain(|key, _| !shared.contains_key(key));
         if recorded.get(&track.content).is_some_and(|other| other.title != track.title) {
@@ -112,7 +119,10 @@ fn encode_tags_records(
 }
 
 /// An entry with these records in place of its music. Its other records and its TTLs stay.
-pub(crate) fn replace_music_records(before: &[RecordSet], records: Vec<(RecordType, Vec<u8>)>) -> Vec<RecordSet> {
+pub(crate) fn replace_music_records(
+    before: &[RecordSet],
+    records: Vec<(RecordType, Vec<u8>)>,
+) -> Vec<RecordSet> {
     let mut sets: Vec<RecordSet> =
         before.iter().filter(|set| !set.rtype.is_music()).cloned().collect();
     let mut by_type: BTreeMap<RecordType, Vec<Rdata>> = BTreeMap::new();

@@ -9,7 +9,7 @@ use std::{
 
 pub(crate) use release::{AlbumRelease, Song};
 
-use super::album::{self, DecodedEntry, AlbumTrack, ListedAlbum};
+use super::album::{self, AlbumTrack, DecodedEntry, ListedAlbum};
 use crate::{
     id::Id,
     page::{
@@ -115,7 +115,8 @@ impl Shelf {
 
     /// The song with this id, or the first song whose file has this hash.
     pub(crate) fn find_song(&self, id: &Id) -> Option<(&AlbumRelease, &Song)> {
-        let (album, position) = *self.song_at.get_or_init(|| index_song_positions(&self.releases)).get(id)?;
+        let (album, position) =
+            *self.song_at.get_or_init(|| index_song_positions(&self.releases)).get(id)?;
         let album = self.releases.get(album)?;
         Some((album, album.songs.get(position)?))
     }

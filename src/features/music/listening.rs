@@ -37,7 +37,9 @@ impl PlayerFile {
 }
 
 /// The content of a [`PlayerFile`].
-pub(crate) trait PlayerFileContent: Clone + Default + PartialEq + Serialize + DeserializeOwned {
+pub(crate) trait PlayerFileContent:
+    Clone + Default + PartialEq + Serialize + DeserializeOwned
+{
     const FILE: PlayerFile;
 
     /// Replaces each earlier id of an item with its current key.

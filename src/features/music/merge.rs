@@ -35,7 +35,10 @@ pub(crate) struct MergedAlbum {
 }
 
 /// Adds groups of files (see [`grouping::group_into_albums`]) to the listed albums. Returns the albums that the files are in.
-pub(crate) fn merge_into_albums(listed: Vec<ListedAlbum>, groups: &[Vec<AlbumFile>]) -> Vec<MergedAlbum> {
+pub(crate) fn merge_into_albums(
+    listed: Vec<ListedAlbum>,
+    groups: &[Vec<AlbumFile>],
+) -> Vec<MergedAlbum> {
     let mut page = AlbumMerger {
         on_disk: groups.iter().flatten().map(|file| file.track.content).collect(),
         ..AlbumMerger::default()
@@ -75,7 +78,8 @@ struct AlbumMerger {
 impl AlbumMerger {
     fn insert_album(&mut self, album: ListedAlbum) -> usize {
         let at = self.albums.len();
-        let is_disc = discs::parse_folder_name(&album.title).is_some_and(|name| name.album.is_empty());
+        let is_disc =
+            discs::parse_folder_name(&album.title).is_some_and(|name| name.album.is_empty());
         if !album.owners.is_empty() && (album.title.is_empty() || is_disc) {
             self.strays.push(at);
         }
@@ -92,7 +96,8 @@ impl AlbumMerger {
 
     fn add_files(&mut self, group: usize, files: &[AlbumFile]) {
         let title = AlbumSummary::from_files(files).title;
-        let mut namesakes = self.by_title.get(&normalize_title(&title)).cloned().unwrap_or_default();
+        let mut namesakes =
+            self.by_title.get(&normalize_title(&title)).cloned().unwrap_or_default();
         namesakes.retain(|at| !self.albums[*at].album.items.is_empty());
         let mut best = None;
         let mut has_namesake = false;
@@ -143,7 +148,12 @@ impl AlbumMerger {
 
     /// Dissolves the other albums that consist of these files, and gives their entries to the album `into`. Returns the
     /// contents of their tracks.
-    fn absorb_albums(&mut self, into: usize, others: &[usize], files: &[AlbumFile]) -> BTreeSet<Id> {
+    fn absorb_albums(
+        &mut self,
+        into: usize,
+        others: &[usize],
+        files: &[AlbumFile],
+    ) -> BTreeSet<Id> {
         let contents: BTreeSet<Id> = files.iter().map(|file| file.track.content).collect_tree();
         let mut absorbed = BTreeSet::new();
         for other in others.iter().filter(|other| **other != into) {
@@ -203,7 +213,8 @@ impl MergedAlbum {
         let described: Vec<_> =
             described.filter_map(|item| Some((&item.track, item.details.as_ref()?))).collect();
         let is_complete = described.len() == album.items.len();
-        let AlbumSummary { title, artist, is_artist_tagged, date } = AlbumSummary::from_tracks(&described);
+        let AlbumSummary { title, artist, is_artist_tagged, date } =
+            AlbumSummary::from_tracks(&described);
         album.title = title;
         if is_complete || is_artist_tagged || album.artist.is_empty() {
             album.artist = artist;

@@ -261,8 +261,10 @@ impl Node {
     fn files_by_page(&self) -> BTreeMap<Id, Vec<Track>> {
         let mut pages = BTreeMap::new();
         for (page, listing) in &self.music_listings().pages {
-            let mut files: Vec<Track> =
-                listing.entries().flat_map(|(_, _, sets)| album::decode_tracks(sets.as_slice())).collect();
+            let mut files: Vec<Track> = listing
+                .entries()
+                .flat_map(|(_, _, sets)| album::decode_tracks(sets.as_slice()))
+                .collect();
             let mut seen = BTreeSet::new();
             files.retain(|file| seen.insert(file.content));
             files.sort_by_key(|file| is_audio(&file.media_type));

@@ -19,7 +19,7 @@ use tokio::{
 use crate::{
     clock,
     content::{
-        claims::{self, FileClaim, ClaimsResponse},
+        claims::{self, ClaimsResponse, FileClaim},
         message::{Inventory, InventoryOf, Request},
         pieces::Pieces,
         replicas::share::{COPIES_PER_CHECK, ReplicaHolder},
@@ -30,7 +30,9 @@ use crate::{
     limits::*,
     network::PeerLook,
     page::{codec, entry::Rdata, rdata::Track},
-    peers::{PeersService, PeersContext, ability::RequestFamily, content::download::DownloadHandle},
+    peers::{
+        PeersContext, PeersService, ability::RequestFamily, content::download::DownloadHandle,
+    },
     runtime::spawn_blocking,
     store::content::Pin,
     time::Tick,
@@ -66,7 +68,8 @@ impl PeersService {
             // The runtime of the peers drives their connections.
             asking.spawn_on(
                 async move {
-                    let asked = timeout(CONTENT_ASKED_EVERY, shared.request_file_inventory(key, &roots));
+                    let asked =
+                        timeout(CONTENT_ASKED_EVERY, shared.request_file_inventory(key, &roots));
                     let had = if is_able { asked.await.ok().flatten() } else { None };
                     (key, address, had.map_or(0, |had| had.claims.len()))
                 },
@@ -80,7 +83,11 @@ impl PeersService {
 
     /// Asks the connected peers which of these files they keep, and waits a few seconds for their responses.
     pub(crate) fn query_file_keepers(&self, roots: &[Id]) -> Vec<ReplicaHolder> {
-        self.shared.runtime.block_on(self.shared.collect_copy_claims(Id::ZERO, roots, CONTENT_ASKED_EVERY))
+        self.shared.runtime.block_on(self.shared.collect_copy_claims(
+            Id::ZERO,
+            roots,
+            CONTENT_ASKED_EVERY,
+        ))
     }
 }
 
@@ -97,7 +104,8 @@ impl PeersContext {
                 return;
             };
             known.retain(|page, _| plan.iter().any(|music| music.page == *page));
-            lock(&self.node.replication_state().coverage).retain(|page, _| known.contains_key(page));
+            lock(&self.node.replication_state().coverage)
+                .retain(|page, _| known.contains_key(page));
 
             let mut pause = IDLE_POLL_INTERVAL;
             for music in plan {
@@ -115,7 +123,11 @@ impl PeersContext {
     }
 
     /// Waits until the pages list other music, or this node hosts another page with music.
-    async fn wait_for_music_change(&self, before: &Arc<Shelf>, known: &BTreeMap<Id, PeerInventoryCache>) {
+    async fn wait_for_music_change(
+        &self,
+        before: &Arc<Shelf>,
+        known: &BTreeMap<Id, PeerInventoryCache>,
+    ) {
         loop {
             self.node.replication_state().page_changed.notified().await;
             sleep(CONTENT_COPIES_REST).await;
@@ -156,8 +168,10 @@ impl PeersContext {
         }
 
         let node = self.node.clone();
-        let peers: Vec<ReplicaHolder> = known.peers.values().map(|(_, peer)| peer.clone()).collect();
-        let Ok(Some(share)) = spawn_blocking(move || share::apply_replication_rule(&node, &music, peers)).await
+        let peers: Vec<ReplicaHolder> =
+            known.peers.values().map(|(_, peer)| peer.clone()).collect();
+        let Ok(Some(share)) =
+            spawn_blocking(move || share::apply_replication_rule(&node, &music, peers)).await
         else {
             return CONTENT_COPIES_EVERY;
         };
@@ -238,13 +252,19 @@ impl PeersContext {
     }
 
     /// Asks a peer which of these files it keeps. `None` for a peer before 0.7.
-    async fn request_copy_claims(&self, peer: PublicKey, page: Id, roots: &[Id]) -> Option<ReplicaHolder> {
+    async fn request_copy_claims(
+        &self,
+        peer: PublicKey,
+        page: Id,
+        roots: &[Id],
+    ) -> Option<ReplicaHolder> {
         let mut keeper = ReplicaHolder::new(peer, 0);
         for part in roots.chunks(CONTENT_INVENTORY_MAX) {
             let request = claims::encode_request(inventory_request(page, part));
             let most = claims::RESPONSE_BYTES_MAX;
-            let bytes =
-                self.request_if_supported(&peer, RequestFamily::Claims, request, most, CONTENT_PATIENCE).await?;
+            let bytes = self
+                .request_if_supported(&peer, RequestFamily::Claims, request, most, CONTENT_PATIENCE)
+                .await?;
             let response: ClaimsResponse = codec::decode(&bytes, most).ok()?;
             if response.claims.0.len() != part.len() {
                 return None;

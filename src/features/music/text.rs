@@ -9,7 +9,7 @@ use super::api::{
 use crate::{
     api::{
         problem::BindFailure,
-        sentence::{Clause, ChangeDescription, RichText, SentencePart},
+        sentence::{ChangeDescription, Clause, RichText, SentencePart},
         totals::ChangeCounts,
     },
     limits::WISHES_MAX,
@@ -20,9 +20,9 @@ use crate::{
         hooks::FileLossConsequences,
         plain_text::sanitize,
         sentence::{format_number_with_noun, words},
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
     },
-    util::plural::{singular_or_plural, format_count},
+    util::plural::{format_count, singular_or_plural},
 };
 
 #[rustfmt::skip]
@@ -38,7 +38,8 @@ pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
 
 pub(crate) fn describe_music_change(page: &Name, music: &MusicChange) -> ChangeDescription {
     let ChangeCounts { added, changed, removed } = music.totals;
-    let to_the_music = |n| Clause::act("make", words![format_number_with_noun(n, "change"), " to the music"]);
+    let to_the_music =
+        |n| Clause::act("make", words![format_number_with_noun(n, "change"), " to the music"]);
     let clauses = music.albums.iter().map(describe_album_change).collect();
     let mut description = ChangeDescription { clauses, ..ChangeDescription::default() };
     description.summary = (music.totals.sum() > 2).then(|| match music.other_names {
@@ -46,7 +47,11 @@ pub(crate) fn describe_music_change(page: &Name, music: &MusicChange) -> ChangeD
         None if removed + changed > 0 => to_the_music(music.totals.sum()),
         None => Clause::act(
             "add",
-            words![format_number_with_noun(added, "album"), ", ", format_number_with_noun(music.added_songs, "song")],
+            words![
+                format_number_with_noun(added, "album"),
+                ", ",
+                format_number_with_noun(music.added_songs, "song")
+            ],
         ),
     });
     let unlisted = music.totals.sum().saturating_sub(music.albums.len());
@@ -83,7 +88,8 @@ pub(crate) fn format_song_list(album: &ProposedAlbum) -> RichText {
 }
 
 fn describe_album_change(album: &AlbumChange) -> Clause {
-    let with_songs = |songs| words![format_album_name(album), ", ", format_number_with_noun(songs, "song")];
+    let with_songs =
+        |songs| words![format_album_name(album), ", ", format_number_with_noun(songs, "song")];
     match album.action {
         AlbumAction::Add { songs } => Clause::act("add", with_songs(songs)),
         AlbumAction::Remove { songs } => Clause::act("remove", with_songs(songs)),
@@ -108,7 +114,11 @@ fn describe_album_change(album: &AlbumChange) -> Clause {
 
 /// "the album “Title” by “Artist”".
 fn format_album_name(AlbumChange { title, artist, .. }: &AlbumChange) -> RichText {
-    let by = if artist.is_empty() { RichText::default() } else { words![" by ", quote_user_text(artist)] };
+    let by = if artist.is_empty() {
+        RichText::default()
+    } else {
+        words![" by ", quote_user_text(artist)]
+    };
     if title.is_empty() {
         words!["music without an album", by]
     } else {
@@ -221,6 +231,7 @@ pub(crate) fn format_album_heading(album: &AlbumRow) -> String {
     let title = if album.title.is_empty() { "Single tracks" } else { &album.title };
     let page = crate::text::display_domain(&album.page);
     let parts = [title, &album.artist, &album.date, page.as_str()];
-    let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).map(sanitize).collect();
+    let parts: Vec<String> =
+        parts.into_iter().filter(|part| !part.is_empty()).map(sanitize).collect();
     parts.join(", ")
 }

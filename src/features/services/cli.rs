@@ -218,7 +218,9 @@ impl ShareCommand {
             true => format!("{place} is shared as {name} with everybody who uses djdns"),
             false => format!("{place} is shared as {name} with the members of {page}"),
         });
-        if let Some(note) = earlier.and_then(|old| service.share().describe_dropped_options(old.share())) {
+        if let Some(note) =
+            earlier.and_then(|old| service.share().describe_dropped_options(old.share()))
+        {
             context.show_note(note);
         }
         for gateway in &self.gateway {
@@ -242,7 +244,10 @@ impl ShareCommand {
             context.show_note("The name leads here once the proposal has enough votes");
         } else {
             context.show_note("The name does not lead here yet. A member proposes that with:");
-            context.suggest_command(&format!("djdns propose {page} set {name} SERVICE {}", service.node));
+            context.suggest_command(&format!(
+                "djdns propose {page} set {name} SERVICE {}",
+                service.node
+            ));
         }
         match &service.share().proxy {
             Some(proxy) => {
@@ -263,8 +268,9 @@ impl ShareCommand {
         }
         for origin in self.allow_origin.iter().map(Name::to_host) {
             if !Features::is_web_host(context, &origin)? {
-                context
-                    .show_note(format!("note: the allowed origin {origin} is no site or service yet"));
+                context.show_note(format!(
+                    "note: the allowed origin {origin} is no site or service yet"
+                ));
             }
         }
         print_service_advice(context, service);
@@ -334,9 +340,14 @@ impl UnshareCommand {
     }
 }
 
-fn print_share_change(context: &mut CommandContext, ShareChange { service, proposal }: &ShareChange) -> Result<()> {
+fn print_share_change(
+    context: &mut CommandContext,
+    ShareChange { service, proposal }: &ShareChange,
+) -> Result<()> {
     match proposal {
-        _ if context.json => output::print_json(&service_to_json(service, proposal.as_ref().map(Into::into))),
+        _ if context.json => {
+            output::print_json(&service_to_json(service, proposal.as_ref().map(Into::into)))
+        }
         Some(proposal) => propose::print_proposal(context, &page_argument(service), proposal),
         None => Ok(()),
     }
@@ -348,11 +359,13 @@ fn list_services(context: &mut CommandContext) -> Result<()> {
         services = try_services(context, None).unwrap_or(services);
     }
     if context.json {
-        let rows: Vec<ServiceJson> = services.iter().map(|service| service_to_json(service, None)).collect();
+        let rows: Vec<ServiceJson> =
+            services.iter().map(|service| service_to_json(service, None)).collect();
         return output::print_json(&rows);
     }
     if services.is_empty() {
-        context.show_note("this machine shares no services. `djdns share PORT --at NAME` shares one");
+        context
+            .show_note("this machine shares no services. `djdns share PORT --at NAME` shares one");
         return Ok(());
     }
     let mut rows = TextTable::new(["NAME", "PORT", "FOR", "STATE"]);

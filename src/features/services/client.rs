@@ -221,7 +221,11 @@ impl Client {
 }
 
 /// Whether the name leads to this node once the user's open changes have taken effect.
-fn will_name_lead_here(client: &mut Client, report: &ShareReport, options: &ProposeOptions) -> bool {
+fn will_name_lead_here(
+    client: &mut Client,
+    report: &ShareReport,
+    options: &ProposeOptions,
+) -> bool {
     let Ok(records) = records_with_open_changes(client, &report.share.name, options) else {
         return report.is_named;
     };
@@ -236,7 +240,9 @@ fn propose_record_removal(
 ) -> Result<Proposal> {
     let (plan, owner) = EditPlan::for_name(client, &report.share.name, options)?;
     if report.is_named {
-        return plan.change_name(client, &owner, &|sets| entry::delete_records(sets, Some(RecordType::SERVICE)));
+        return plan.change_name(client, &owner, &|sets| {
+            entry::delete_records(sets, Some(RecordType::SERVICE))
+        });
     }
 
     // The record is only proposed. The record of another machine that it would replace stays.

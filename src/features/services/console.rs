@@ -35,8 +35,9 @@ fn share_app(
     check_web_name(client, &target.page, &name, RecordType::SERVICE)?;
 
     let options = ShareOptions { propose: form.propose_options(), ..ShareOptions::default() };
-    let shared =
-        client.share(port, &name, &options).map_err(|error| FormRefusal::from(error).with_default_field("port"))?;
+    let shared = client
+        .share(port, &name, &options)
+        .map_err(|error| FormRefusal::from(error).with_default_field("port"))?;
 
     let result = match &shared.proposal {
         Some(proposal) => outcome::describe_new_proposal(client, &target.page, proposal.id),

@@ -15,11 +15,12 @@ use tokio::{
 };
 
 use super::{
-    CallerKind, ServiceError, StreamRequest, ServiceTarget,
+    CallerKind, ServiceError, ServiceTarget, StreamRequest,
     control::{PipeEnd, PipeMessage},
     limits::{
-        SERVICE_OFFLINE_NODE_TIMEOUT, SERVICE_BUFFER_BYTES, SERVICE_BUSY_RETRY_DELAY, SERVICE_BUSY_RETRY_TIMEOUT,
-        SERVICE_LINGER, SERVICE_PIPE_CHECK_INTERVAL, SERVICE_PIPES_MAX, SERVICE_REQUEST_TIMEOUT,
+        SERVICE_BUFFER_BYTES, SERVICE_BUSY_RETRY_DELAY, SERVICE_BUSY_RETRY_TIMEOUT, SERVICE_LINGER,
+        SERVICE_OFFLINE_NODE_TIMEOUT, SERVICE_PIPE_CHECK_INTERVAL, SERVICE_PIPES_MAX,
+        SERVICE_REQUEST_TIMEOUT,
     },
     network::ServiceStream,
     node::VisitingNode,
@@ -47,7 +48,10 @@ pub(crate) struct LocalStreamLimits {
 
 impl Default for LocalStreamLimits {
     fn default() -> LocalStreamLimits {
-        LocalStreamLimits { ports: OnceLock::new(), pipes: Arc::new(Semaphore::new(SERVICE_PIPES_MAX)) }
+        LocalStreamLimits {
+            ports: OnceLock::new(),
+            pipes: Arc::new(Semaphore::new(SERVICE_PIPES_MAX)),
+        }
     }
 }
 
@@ -138,11 +142,19 @@ async fn connect_once(
         let peers = daemon.peers().ok_or(ServiceError::PeersOff)?;
         return peers.open_service(target, caller, StreamPurpose::Connection).await;
     }
-    let ports =
-        daemon.features.get_or_default::<LocalStreamLimits>().ports.get_or_init(|| LocalServiceHost::new(node)).clone();
-    let admitted =
-        Box::pin(ports.admit_and_connect(VisitingNode::Own(node.key()), StreamRequest::new(&target, caller))).await;
-    admitted.map(ServiceStream::from_local_connection).map_err(|refusal| refusal.to_service_error(caller))
+    let ports = daemon
+        .features
+        .get_or_default::<LocalStreamLimits>()
+        .ports
+        .get_or_init(|| LocalServiceHost::new(node))
+        .clone();
+    let admitted = Box::pin(
+        ports.admit_and_connect(VisitingNode::Own(node.key()), StreamRequest::new(&target, caller)),
+    )
+    .await;
+    admitted
+        .map(ServiceStream::from_local_connection)
+        .map_err(|refusal| refusal.to_service_error(caller))
 }
 
 /// The names that a service allows as origins. Its machine tells them only to a caller whom it admits.
@@ -176,13 +188,25 @@ pub(crate) fn open_pipe(
     daemon: &DaemonHandle,
     target: &ServiceTarget,
 ) -> Result<Takeover, Failure> {
-    let permit =
-        daemon.features.get_or_default::<LocalStreamLimits>().pipes.clone().try_acquire_owned().map_err(|_| {
+    let permit = daemon
+        .features
+        .get_or_default::<LocalStreamLimits>()
+        .pipes
+        .clone()
+        .try_acquire_owned()
+        .map_err(|_| {
             Failure::refused(format!("{SERVICE_PIPES_MAX} pipes are open, which is the limit"))
         })?;
     let runtime = daemon.runtime().clone();
-    let machine = async { super::handlers::machine::find_service_machine(Api::new(node, daemon), target) };
-    let stream = runtime.block_on(open_stream(node, daemon, target.clone(), CallerKind::Participant, machine));
+    let machine =
+        async { super::handlers::machine::find_service_machine(Api::new(node, daemon), target) };
+    let stream = runtime.block_on(open_stream(
+        node,
+        daemon,
+        target.clone(),
+        CallerKind::Participant,
+        machine,
+    ));
     let stream = stream.map_err(|failure| {
         let (fact, cause) = failure.failure_and_advice();
         let message = format!("{fact}\n{cause}");
@@ -201,7 +225,11 @@ pub(crate) fn open_pipe(
 }
 
 /// Copies between a command and a service until the command disconnects or the stream fails. One thread blocks on each direction.
-fn copy_both_directions(runtime: &Handle, stream: ServiceStream, mut command: PipeEnd) -> io::Result<()> {
+fn copy_both_directions(
+    runtime: &Handle,
+    stream: ServiceStream,
+    mut command: PipeEnd,
+) -> io::Result<()> {
     let (mut from_service, mut to_service) = tokio::io::split(stream);
     let mut from_command = command.try_clone()?;
     let gone = Notify::new();

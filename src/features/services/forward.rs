@@ -53,7 +53,8 @@ pub(crate) fn detect_client_kind(bytes: &[u8], is_all: bool) -> Option<ClientKin
     if is_open && is_long && matches!(from(method), [] | [b' '] | [b' ', b'/', ..]) {
         return Some(ClientKind::Browser);
     }
-    let may_be_marked = BROWSER_SIGNATURES.iter().any(|(offset, mark)| mark.starts_with(from(*offset)));
+    let may_be_marked =
+        BROWSER_SIGNATURES.iter().any(|(offset, mark)| mark.starts_with(from(*offset)));
     (is_all || is_long || !is_open && !may_be_marked).then_some(ClientKind::Program)
 }
 
@@ -76,7 +77,8 @@ mod tests {
             b"\0\x60\0\x01\0\x4c\x21\x12\xa4\x42",
             b"\x80\x46\x01\x03\x01",
         ] {
-            let first = (1..=bytes.len()).find_map(|length| detect_client_kind(&bytes[..length], false));
+            let first =
+                (1..=bytes.len()).find_map(|length| detect_client_kind(&bytes[..length], false));
             assert_eq!(first, Some(ClientKind::Browser), "{:?}", &bytes[..5]);
         }
     }

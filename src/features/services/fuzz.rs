@@ -25,7 +25,8 @@ pub(crate) fn run(bytes: &[u8]) {
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let name = Name::parse("films.ourclub").unwrap();
     let request = |is_guest| {
-        StreamRequest { page: Id::ZERO, name: name.clone(), is_guest, is_gateway: is_guest }.encode()
+        StreamRequest { page: Id::ZERO, name: name.clone(), is_guest, is_gateway: is_guest }
+            .encode()
     };
     vec![
         request(false),

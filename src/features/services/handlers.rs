@@ -46,7 +46,10 @@ pub(crate) fn handle(
         ServiceRequest::Prepare(share) => {
             let share = validate_share(api, share)?;
             let connector = ShareConnector::new(node);
-            vec![trials::block_on(api, Box::pin(trials::check_url_and_pin_key(node, &connector, share)))??]
+            vec![trials::block_on(
+                api,
+                Box::pin(trials::check_url_and_pin_key(node, &connector, share)),
+            )??]
         }
         ServiceRequest::Try { name } => return try_shares(api, name),
         ServiceRequest::Share(share) => {
@@ -63,7 +66,8 @@ pub(crate) fn handle(
         ServiceRequest::List => node.shared_services().list(),
         ServiceRequest::Pipe { name } => {
             let daemon = api.daemon.ok_or_else(|| Failure::unreachable("no daemon runs"))?;
-            *takeover = Some(super::daemon::open_pipe(node, daemon, &resolve_service(api, &name)?)?);
+            *takeover =
+                Some(super::daemon::open_pipe(node, daemon, &resolve_service(api, &name)?)?);
             Vec::new()
         }
     };
@@ -79,7 +83,10 @@ fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Fail
     };
     let connector = ShareConnector::new(node);
     trials::block_on(api, Box::pin(trials::try_shares(node, &connector, shares.clone())))?;
-    let tried = |share| ShareReport { visit: services.visits.for_share(&share), ..report_share(node, share) };
+    let tried = |share| ShareReport {
+        visit: services.visits.for_share(&share),
+        ..report_share(node, share)
+    };
     Ok(shares.into_iter().map(tried).collect())
 }
 
@@ -108,7 +115,11 @@ fn validate_share(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     if share.gateways.len() > SERVICE_GATEWAYS_MAX {
         return Err(ShareError::TooManyGateways);
     }
-    if !share.gateways.iter().all(|gateway| crate::features::web::host::is_valid_gateway_domain(&gateway.domain)) {
+    if !share
+        .gateways
+        .iter()
+        .all(|gateway| crate::features::web::host::is_valid_gateway_domain(&gateway.domain))
+    {
         return Err(ShareError::InvalidGateway);
     }
     let is_foreign = |origin: &&Name| {
@@ -148,8 +159,12 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
             return Some(Problem::new(kind).with_remedy(Remedy::Unshare { service: share.name }));
         }
         let fault = last_fault(api.node, &share)?;
-        let remedy = fault.suggest_fixed_share(&share).map(|mended| Remedy::Share(Box::new(mended)));
-        Some(Problem::new(ProblemKind::ServiceFails { share: Box::new(share), fault }).with_remedy(remedy))
+        let remedy =
+            fault.suggest_fixed_share(&share).map(|mended| Remedy::Share(Box::new(mended)));
+        Some(
+            Problem::new(ProblemKind::ServiceFails { share: Box::new(share), fault })
+                .with_remedy(remedy),
+        )
     };
     let reports = shares.into_iter().map(|share| report_share(api.node, share));
     reports.filter(|report| report.is_named).filter_map(problem).collect()
@@ -157,7 +172,8 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
 
 /// A step for each share whose name does not lead to this node after a restore.
 pub(crate) fn restore_steps(api: Api<'_>) -> impl Iterator<Item = (RestoreStep, Remedy)> {
-    let reports = api.node.shared_services().list().into_iter().map(|share| report_share(api.node, share));
+    let reports =
+        api.node.shared_services().list().into_iter().map(|share| report_share(api.node, share));
     reports.filter(|report| !report.is_named).map(|ShareReport { share, .. }| {
         (
             RestoreStep::ServiceElsewhere { service: share.name.clone() },
@@ -173,11 +189,15 @@ fn resolve_service(api: Api<'_>, name: &Name) -> Result<ServiceTarget, ShareErro
         resolve::resolve_name(api, name, RecordType::SERVICE, false);
     }
     match look_up_name(api.node, name) {
-        WebLookupResult::Found(WebName { name, page, destination: WebDestination::Service(record) }) => {
-            Ok(ServiceTarget { node: record.node, page, name })
-        }
+        WebLookupResult::Found(WebName {
+            name,
+            page,
+            destination: WebDestination::Service(record),
+        }) => Ok(ServiceTarget { node: record.node, page, name }),
         WebLookupResult::PageMissing { name: page, .. } => Err(ShareError::PageMissing(page)),
         WebLookupResult::NoSuchName => Err(ShareError::NoSuchName(name.clone())),
-        WebLookupResult::Found(_) | WebLookupResult::NotAWebName => Err(ShareError::NotAService(name.clone())),
+        WebLookupResult::Found(_) | WebLookupResult::NotAWebName => {
+            Err(ShareError::NotAService(name.clone()))
+        }
     }
 }

@@ -27,7 +27,7 @@ use tokio::io::{DuplexStream, copy_bidirectional_with_sizes};
 use self::heads::HeaderRewriter;
 use super::{
     limits::{SERVICE_BUFFER_BYTES, SERVICE_REQUEST_HEAD_TIMEOUT},
-    share::{VisitorIdentity, Proxy},
+    share::{Proxy, VisitorIdentity},
     visit::{ProxyError, ServiceFault},
 };
 use crate::{
@@ -72,8 +72,11 @@ struct ProxySession {
 
 /// Serves one stream until it ends.
 pub(crate) async fn serve_stream(stream: DuplexStream, application: Arc<dyn ProxiedApplication>) {
-    let session =
-        Arc::new(ProxySession { application, upstream: Mutex::default(), tunnel: Mutex::default() });
+    let session = Arc::new(ProxySession {
+        application,
+        upstream: Mutex::default(),
+        tunnel: Mutex::default(),
+    });
     if let Err(error) = session.clone().serve_requests(stream).await {
         tracing::debug!(%error, "a stream to a shared URL ended with an error");
     }
@@ -95,7 +98,10 @@ impl ProxySession {
             service_fn(move |request| -> BoxFuture<'static, Result<Response<Body>, Infallible>> {
                 let session = self.clone();
                 Box::pin(async move {
-                    Ok(session.proxy_request(request).await.unwrap_or_else(|error| error.to_response()))
+                    Ok(session
+                        .proxy_request(request)
+                        .await
+                        .unwrap_or_else(|error| error.to_response()))
                 })
             });
         let serving = http1::Builder::new()
@@ -107,8 +113,12 @@ impl ProxySession {
         Box::pin(serving.with_upgrades())
     }
 
-    async fn proxy_request(&self, mut request: Request<Incoming>) -> Result<Response<Body>, ProxyError> {
-        if request.method() == Method::CONNECT || has_unsupported_transfer_coding(request.headers()) {
+    async fn proxy_request(
+        &self,
+        mut request: Request<Incoming>,
+    ) -> Result<Response<Body>, ProxyError> {
+        if request.method() == Method::CONNECT || has_unsupported_transfer_coding(request.headers())
+        {
             return Err(ProxyError::Unsupported);
         }
         let application = &self.application;
@@ -116,7 +126,8 @@ impl ProxySession {
         let (mut head, body) = request.into_parts();
         let name = application.name();
         let hosts = application.public_hosts();
-        let translation = HeaderRewriter::new(&head.headers, name, &hosts, application.proxy_options());
+        let translation =
+            HeaderRewriter::new(&head.headers, name, &hosts, application.proxy_options());
         translation.rewrite_request(&mut head, &application.visitor_identity(), near.is_some());
         if body.size_hint().exact().is_none() {
             head.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
@@ -137,7 +148,10 @@ impl ProxySession {
     }
 
     /// Sends a request on the kept connection, or on a new connection.
-    async fn send_upstream(&self, request: Request<Incoming>) -> Result<Response<Incoming>, ProxyError> {
+    async fn send_upstream(
+        &self,
+        request: Request<Incoming>,
+    ) -> Result<Response<Incoming>, ProxyError> {
         let (head, body) = request.into_parts();
         // An application may respond before it has read an upload, whose rest would then block the connection.
         let is_reusable = body.is_end_stream();
@@ -145,13 +159,15 @@ impl ProxySession {
         let is_repeatable = is_reusable && head.method.is_idempotent();
         let kept = lock(&self.upstream).take().filter(|(_, is_free)| *is_free && is_repeatable);
         if let Some((mut upstream, _)) = kept
-            && let Ok(response) = upstream.send(Request::from_parts(head.clone(), from_bytes(""))).await
+            && let Ok(response) =
+                upstream.send(Request::from_parts(head.clone(), from_bytes(""))).await
         {
             *lock(&self.upstream) = Some((upstream, true));
             return Ok(response);
         }
         let stream = self.application.connect().await.map_err(ProxyError::Connection)?;
-        let mut upstream = BackendConnection::new(stream).await.map_err(|_| ProxyError::NoResponse)?;
+        let mut upstream =
+            BackendConnection::new(stream).await.map_err(|_| ProxyError::NoResponse)?;
         let request = Request::from_parts(head, body.map_err(BodyError::from).boxed_unsync());
         let response = upstream.send(request).await.map_err(|_| ProxyError::NoResponse)?;
         *lock(&self.upstream) = Some((upstream, is_reusable));

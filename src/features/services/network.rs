@@ -62,7 +62,11 @@ pub(crate) trait ServiceHost: Send + Sync + 'static {
     fn is_participant(&self, node: &PublicKey) -> bool;
 
     /// The names that a service allows as origins, if the visitor is admitted.
-    fn allowed_origins(&self, visitor: PublicKey, request: &StreamRequest) -> Result<Vec<Name>, StreamRefusal>;
+    fn allowed_origins(
+        &self,
+        visitor: PublicKey,
+        request: &StreamRequest,
+    ) -> Result<Vec<Name>, StreamRefusal>;
 
     /// Admits one stream, and connects to its service.
     fn connect(

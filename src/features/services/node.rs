@@ -17,7 +17,10 @@ use super::{
     StreamRefusal, StreamRequest,
     api::ShareError,
     limits::SERVICES_MAX,
-    share::{GatewayOwners, VisitorIdentity, Share, parse_shares, parse_gateway_owners, encode_shares, encode_gateway_owners},
+    share::{
+        GatewayOwners, Share, VisitorIdentity, encode_gateway_owners, encode_shares,
+        parse_gateway_owners, parse_shares,
+    },
     store::SERVICES,
     visit::Visit,
 };
@@ -91,7 +94,11 @@ pub(crate) struct StreamGrant<'a> {
 
 impl AdmissionTable {
     /// Decides on a stream. This node itself counts as a participant's node.
-    pub(crate) fn admit_stream(&self, visitor: VisitingNode, request: &StreamRequest) -> Result<StreamGrant<'_>, StreamRefusal> {
+    pub(crate) fn admit_stream(
+        &self,
+        visitor: VisitingNode,
+        request: &StreamRequest,
+    ) -> Result<StreamGrant<'_>, StreamRefusal> {
         let share = self.share_for(request).ok_or(StreamRefusal::NotShared)?;
         let node = visitor.key();
         // A node of version 0.3 gives the same status, since it does not know the flag.
@@ -113,7 +120,8 @@ impl AdmissionTable {
     fn admits_gateway(&self, share: &Share, node: &PublicKey) -> bool {
         let is_members = || {
             self.pages.get(&share.page).is_some_and(|page| is_participant_node(page, node))
-                && (!self.later.contains_key(&share.page) || self.is_member_machine(&share.page, node))
+                && (!self.later.contains_key(&share.page)
+                    || self.is_member_machine(&share.page, node))
         };
 
         share.gateways.iter().any(|gateway| gateway.node == *node)
@@ -136,7 +144,11 @@ impl AdmissionTable {
     }
 
     /// Who visits a share from a node. The visitors of a gateway are not its owner.
-    pub(crate) fn identify_visitor(&self, node: PublicKey, request: &StreamRequest) -> VisitorIdentity {
+    pub(crate) fn identify_visitor(
+        &self,
+        node: PublicKey,
+        request: &StreamRequest,
+    ) -> VisitorIdentity {
         let StreamRequest { is_guest, is_gateway, .. } = *request;
         let id = self.share_for(request).map_or(request.page, |share| share.page);
         let is_member = !is_guest && !is_gateway && self.is_member_machine(&id, &node);
@@ -150,8 +162,9 @@ impl AdmissionTable {
     /// The share that a visitor means. During a renewal, only one of the two machines may have switched.
     fn share_for(&self, request: &StreamRequest) -> Option<&Share> {
         if let Some(share) = self.shares.get(&request.name) {
-            let is_endorsed =
-                |page: &Governance| page.endorsed_successors().iter().any(|successor| successor.page == request.page);
+            let is_endorsed = |page: &Governance| {
+                page.endorsed_successors().iter().any(|successor| successor.page == request.page)
+            };
             if share.page == request.page || self.pages.get(&share.page).is_some_and(is_endorsed) {
                 return Some(share);
             }
@@ -171,7 +184,8 @@ impl AdmissionTable {
                 Some(new) => new.page().roster().power(&member).is_some(),
                 None => page.successor_endorsed_by(&member) == Some(*successor),
             };
-            return is_participant_node(page, node) && members_listing_node(page, &node.raw()).into_iter().any(stays);
+            return is_participant_node(page, node)
+                && members_listing_node(page, &node.raw()).into_iter().any(stays);
         }
 
         if is_participant_node(page, node) {
@@ -179,7 +193,9 @@ impl AdmissionTable {
             return page.page().height() > 0
                 || self.earlier.get(id).is_none_or(|old| is_participant_node(old, node));
         }
-        let Some(old) = self.earlier.get(id).filter(|old| is_participant_node(old, node)) else { return false };
+        let Some(old) = self.earlier.get(id).filter(|old| is_participant_node(old, node)) else {
+            return false;
+        };
 
         let mut waiting =
             page.page().roster().iter().filter(|(key, _)| page.presence(key).is_none());
@@ -190,7 +206,11 @@ impl AdmissionTable {
     }
 
     /// Returns whether a page has a chosen successor, or had one.
-    fn update_successors(&mut self, node: &Node, stored: &dyn Fn(&Id) -> Option<Governance>) -> bool {
+    fn update_successors(
+        &mut self,
+        node: &Node,
+        stored: &dyn Fn(&Id) -> Option<Governance>,
+    ) -> bool {
         let had_successor = !self.later.is_empty();
         self.later.clear();
         for (id, page) in &self.pages {
@@ -212,7 +232,10 @@ fn is_participant_node(page: &Governance, node: &PublicKey) -> bool {
 }
 
 /// The presence of the participant who has a node, unless several have it. A participant can list any node.
-pub(crate) fn sole_owner_presence<'p>(page: &'p Governance, node: &RawKey) -> Option<&'p Statement> {
+pub(crate) fn sole_owner_presence<'p>(
+    page: &'p Governance,
+    node: &RawKey,
+) -> Option<&'p Statement> {
     match members_listing_node(page, node)[..] {
         [member] => page.presence(&member),
         _ => None,
@@ -239,12 +262,15 @@ fn chosen_successor(node: &Node, page: &Governance) -> Option<Id> {
     successors.first()?;
 
     let mut members = members_listing_node(page, &node.key().raw());
-    if let Some(old) = node.restored_machine_setup().and_then(|old| PublicKey::parse(&old.node?).ok()) {
+    if let Some(old) =
+        node.restored_machine_setup().and_then(|old| PublicKey::parse(&old.node?).ok())
+    {
         members.extend(members_listing_node(page, &old.raw()));
     }
     for successor in successors {
         // Another member can list this machine too. The majority then decides.
-        let endorsers = members.iter().filter(|member| successor.endorsers.contains(member)).count();
+        let endorsers =
+            members.iter().filter(|member| successor.endorsers.contains(member)).count();
         let has_majority = successor.power > page.page().roster().total() / 2;
         if endorsers > 0 && (endorsers == members.len() || has_majority) {
             return Some(successor.page);
@@ -258,7 +284,8 @@ fn chosen_successor(node: &Node, page: &Governance) -> Option<Id> {
 fn gateway_owners(node: &Node, share: &Share) -> GatewayOwners {
     let Some(page) = node.page(&share.page) else { return GatewayOwners::new() };
 
-    let others = share.gateways.iter().map(|gateway| gateway.node).filter(|gateway| *gateway != node.key());
+    let others =
+        share.gateways.iter().map(|gateway| gateway.node).filter(|gateway| *gateway != node.key());
     let owner = |gateway: PublicKey| {
         Some(((share.name.clone(), gateway), sole_owner_presence(&page, &gateway.raw())?.author()))
     };
@@ -269,7 +296,11 @@ impl SharedServices {
     /// Reads the file. If it is lost, nothing is shared.
     pub(crate) fn load(store: &Store) -> SharedServices {
         let text = store.load(SERVICES);
-        let table = AdmissionTable { shares: parse_shares(&text), owners: parse_gateway_owners(&text), ..AdmissionTable::default() };
+        let table = AdmissionTable {
+            shares: parse_shares(&text),
+            owners: parse_gateway_owners(&text),
+            ..AdmissionTable::default()
+        };
         let table = watch::Sender::new(table);
         SharedServices {
             table,
@@ -331,7 +362,11 @@ impl SharedServices {
     }
 
     /// Looks again for the successors of the pages with shares. `stored` finds a page.
-    pub(crate) fn refresh_successors(&self, node: &Node, stored: &dyn Fn(&Id) -> Option<Governance>) {
+    pub(crate) fn refresh_successors(
+        &self,
+        node: &Node,
+        stored: &dyn Fn(&Id) -> Option<Governance>,
+    ) {
         self.table.send_if_modified(|table| table.update_successors(node, stored));
     }
 
@@ -365,7 +400,10 @@ impl SharedServices {
         owners.retain(|(service, gateway), _| service != name || stays(gateway));
         // A member who lists a gateway after its admission does not become its owner.
         let is_new = |gateway: &PublicKey| {
-            previous.iter().flat_map(|share| &share.gateways).all(|admitted| admitted.node != *gateway)
+            previous
+                .iter()
+                .flat_map(|share| &share.gateways)
+                .all(|admitted| admitted.node != *gateway)
         };
         let found = share.iter().flat_map(|share| gateway_owners(node, share));
         owners.extend(found.filter(|((_, gateway), _)| is_new(gateway)));
@@ -392,7 +430,11 @@ impl SharedServices {
     /// Moves the shares of a page to its successor. A share stays if its new name is in use or too long.
     ///
     /// A gateway keeps its owner, so the gateway of a member who was left out is refused.
-    pub(crate) fn move_to_successor(&self, node: &Node, pages: &PageReplacement) -> Result<(), Failure> {
+    pub(crate) fn move_to_successor(
+        &self,
+        node: &Node,
+        pages: &PageReplacement,
+    ) -> Result<(), Failure> {
         let _writing = lock(&self.writing);
         let mut shares = self.table.borrow().shares.clone();
         let mut owners = self.table.borrow().owners.clone();
@@ -407,7 +449,8 @@ impl SharedServices {
                 owners.extend(owner.map(|owner| ((name.clone(), gateway.node), owner)));
             }
             let origins = share.allowed_origins.iter();
-            let allowed_origins = origins.filter_map(|origin| pages.map_to_new_name(origin)).collect();
+            let allowed_origins =
+                origins.filter_map(|origin| pages.map_to_new_name(origin)).collect();
 
             shares.remove(&share.name);
             moved.push(share.name.clone());
@@ -418,7 +461,10 @@ impl SharedServices {
             return Ok(());
         }
 
-        let stored = node.save_restrictive_change(SERVICES, &[encode_shares(&shares), encode_gateway_owners(&owners)].concat());
+        let stored = node.save_restrictive_change(
+            SERVICES,
+            &[encode_shares(&shares), encode_gateway_owners(&owners)].concat(),
+        );
         self.on_predecessor_changed(pages.new.id, node.lock_state().page(&pages.old.id));
         self.publish_admission_table(node, shares, owners);
         for name in &moved {
@@ -427,7 +473,12 @@ impl SharedServices {
         stored
     }
 
-    fn publish_admission_table(&self, node: &Node, shares: BTreeMap<Name, Share>, owners: GatewayOwners) {
+    fn publish_admission_table(
+        &self,
+        node: &Node,
+        shares: BTreeMap<Name, Share>,
+        owners: GatewayOwners,
+    ) {
         let state = node.lock_state();
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
         let pages = shares.values().filter_map(page).collect_tree();
@@ -462,7 +513,8 @@ mod tests {
         let stranger = SecretKey::from_seed(&[9; 32]).public();
         let name = Name::parse(name).unwrap();
         let request = StreamRequest { page, name, is_guest, is_gateway: false };
-        let visitor = if is_local { VisitingNode::Own(stranger) } else { VisitingNode::Other(stranger) };
+        let visitor =
+            if is_local { VisitingNode::Own(stranger) } else { VisitingNode::Other(stranger) };
         table().admit_stream(visitor, &request).map(|grant| grant.share.port)
     }
 
@@ -507,7 +559,10 @@ mod tests {
         assert_eq!(parse_gateway_owners(&text), table.owners);
 
         let request = StreamRequest { page: PAGE, name, is_guest: false, is_gateway: true };
-        assert_eq!(table.admit_stream(VisitingNode::Other(gateway), &request), Err(StreamRefusal::NotShared));
+        assert_eq!(
+            table.admit_stream(VisitingNode::Other(gateway), &request),
+            Err(StreamRefusal::NotShared)
+        );
         assert!(!table.is_participant(&gateway));
     }
 

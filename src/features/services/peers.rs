@@ -16,7 +16,7 @@ use tokio::{
 
 use self::connector::ShareConnector;
 use super::{
-    CallerKind, StreamRefusal, ServiceError, StreamRequest, ServiceTarget,
+    CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
     http::{self, ProxiedApplication},
     limits::{
         SERVICE_BUFFER_BYTES, SERVICE_OPEN_TIMEOUT, SERVICE_PARTICIPANT_STREAMS_MAX,
@@ -25,7 +25,7 @@ use super::{
     network::{AdmittedConnection, ServiceHost, ServiceSocket, ServiceStream},
     node::{AdmissionTable, VisitingNode, visits::LastVisits},
     origins::StreamPurpose,
-    share::{VisitorIdentity, Proxy, Share},
+    share::{Proxy, Share, VisitorIdentity},
     visit::{ServiceFault, Visit},
 };
 use crate::{
@@ -37,7 +37,7 @@ use crate::{
     network::Peer,
     node::Node,
     page::name::Name,
-    peers::{PeersService, PeersContext},
+    peers::{PeersContext, PeersService},
     runtime::{self, AbortOnDropTask, spawn_blocking},
     sync::Replica,
 };
@@ -87,18 +87,24 @@ impl LocalServiceHost {
                 let (near, far) = duplex(SERVICE_BUFFER_BYTES);
                 let node = visitor.key();
                 let request = request.clone();
-                let url =
-                    SharedUrlApplication { host: self.clone(), share: share.clone(), proxy, node, request };
+                let url = SharedUrlApplication {
+                    host: self.clone(),
+                    share: share.clone(),
+                    proxy,
+                    node,
+                    request,
+                };
                 let _task = AbortOnDropTask(runtime::spawn(http::serve_stream(far, Arc::new(url))));
                 ServiceSocket::Proxy { stream: near, _task }
             }
-            None => match timeout(SERVICE_REQUEST_TIMEOUT, self.connector.open_port(share.port)).await
-            {
-                Ok(Ok(socket)) => ServiceSocket::Port(socket),
-                Ok(Err(ServiceFault::NotListening)) => return Err(StreamRefusal::NotListening),
-                Ok(Err(_)) => return Err(StreamRefusal::NotShared),
-                Err(_) => return Err(StreamRefusal::Busy),
-            },
+            None => {
+                match timeout(SERVICE_REQUEST_TIMEOUT, self.connector.open_port(share.port)).await {
+                    Ok(Ok(socket)) => ServiceSocket::Port(socket),
+                    Ok(Err(ServiceFault::NotListening)) => return Err(StreamRefusal::NotListening),
+                    Ok(Err(_)) => return Err(StreamRefusal::NotShared),
+                    Err(_) => return Err(StreamRefusal::Busy),
+                }
+            }
         };
         let mut table = self.table;
         let revoked = Box::pin(async move {
@@ -148,7 +154,11 @@ impl ProxiedApplication for SharedUrlApplication {
             let visits = &self.host.visits;
             match &connected {
                 Ok(_) => visits.record_connected(&self.share),
-                Err(fault) => visits.record_visit(&self.share, Visit::Fails(fault.clone()), clock::monotonic_now()),
+                Err(fault) => visits.record_visit(
+                    &self.share,
+                    Visit::Fails(fault.clone()),
+                    clock::monotonic_now(),
+                ),
             }
             connected
         })
@@ -160,7 +170,11 @@ impl ServiceHost for LocalServiceHost {
         self.table.borrow().is_participant(node)
     }
 
-    fn allowed_origins(&self, visitor: PublicKey, request: &StreamRequest) -> Result<Vec<Name>, StreamRefusal> {
+    fn allowed_origins(
+        &self,
+        visitor: PublicKey,
+        request: &StreamRequest,
+    ) -> Result<Vec<Name>, StreamRefusal> {
         self.table.borrow().allowed_origins(VisitingNode::Other(visitor), request)
     }
 
@@ -188,8 +202,10 @@ impl PeersService {
             let reach = |key| -> BoxFuture<'static, Option<Peer>> {
                 Box::pin(shared.clone().connect_to_sharing_node(key, target.page))
             };
-            let opened =
-                timeout(SERVICE_OPEN_TIMEOUT, network.open_service(&target, caller, purpose, &reach));
+            let opened = timeout(
+                SERVICE_OPEN_TIMEOUT,
+                network.open_service(&target, caller, purpose, &reach),
+            );
             opened.await.unwrap_or(Err(ServiceError::Unreachable))
         });
         // A visitor who has left must not take a stream.

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, fmt};
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 
-use super::url::{UrlHost, ServiceUrl};
+use super::url::{ServiceUrl, UrlHost};
 use crate::{
     features::web::host::is_valid_gateway_domain,
     id::Id,
@@ -154,7 +154,9 @@ impl Share {
 
     /// The URL that is shared, or that a shared port has if it speaks HTTP.
     pub(crate) fn url(&self) -> ServiceUrl {
-        self.proxy.as_ref().map_or_else(|| ServiceUrl::for_localhost(self.port), |proxy| proxy.url.clone())
+        self.proxy
+            .as_ref()
+            .map_or_else(|| ServiceUrl::for_localhost(self.port), |proxy| proxy.url.clone())
     }
 
     /// Whether this share differs from `old` only by admitting fewer visitors.
@@ -211,8 +213,9 @@ pub(crate) type GatewayOwners = BTreeMap<(Name, PublicKey), PublicKey>;
 const OWNER_LINE_PREFIX: &str = "gateway-owner ";
 
 pub(crate) fn encode_gateway_owners(owners: &GatewayOwners) -> Vec<u8> {
-    let lines =
-        owners.iter().map(|((name, node), member)| format!("{OWNER_LINE_PREFIX}{node} {member} {name}\n"));
+    let lines = owners
+        .iter()
+        .map(|((name, node), member)| format!("{OWNER_LINE_PREFIX}{node} {member} {name}\n"));
     lines.collect::<String>().into_bytes()
 }
 
@@ -238,7 +241,8 @@ mod tests {
             format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public notes.club.\n");
         let mut shares = parse_shares(released.as_bytes());
         assert_eq!(encode_shares(&shares), released.as_bytes());
-        let proxy = Proxy::to("https://10.0.0.5:8443".parse().unwrap()).with_header_options(true, true);
+        let proxy =
+            Proxy::to("https://10.0.0.5:8443".parse().unwrap()).with_header_options(true, true);
         let proxy = Proxy { pin: Some("ab".repeat(32)), ..proxy };
         let share =
             Share { page: PAGE, ..Share::of_url(Name::parse("zebra.club").unwrap(), proxy) };

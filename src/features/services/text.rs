@@ -16,7 +16,7 @@ use crate::{
     text::{
         advice::{Advice, advice},
         hooks::FileLossConsequences,
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
     },
 };
 
@@ -28,7 +28,10 @@ pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
 impl Share {
     /// The command that shares this service.
     pub(crate) fn to_command_line(&self) -> String {
-        let target = self.proxy.as_ref().map_or_else(|| self.port.to_string(), |proxy| shell_quote(&proxy.url));
+        let target = self
+            .proxy
+            .as_ref()
+            .map_or_else(|| self.port.to_string(), |proxy| shell_quote(&proxy.url));
         let mut words = vec![format!("djdns share {target} --at {}", quote_page_name(&self.name))];
         words.extend(self.command_options());
         words.join(" ")
@@ -39,7 +42,9 @@ impl Share {
         let mut options = Vec::new();
         if let Some(proxy) = &self.proxy {
             for (option, value) in [("host", &proxy.host), ("pin", &proxy.pin)] {
-                options.extend(value.as_ref().map(|value| format!("--{option} {}", shell_quote(value))));
+                options.extend(
+                    value.as_ref().map(|value| format!("--{option} {}", shell_quote(value))),
+                );
             }
             if proxy.omits_forwarding {
                 options.push("--no-forwarded-headers".to_owned());
@@ -86,7 +91,9 @@ impl Share {
 
     /// "port 8096", or the URL.
     pub(crate) fn describe_port_or_url(&self) -> String {
-        self.proxy.as_ref().map_or_else(|| format!("port {}", self.port), |proxy| proxy.url.to_string())
+        self.proxy
+            .as_ref()
+            .map_or_else(|| format!("port {}", self.port), |proxy| proxy.url.to_string())
     }
 }
 

@@ -13,7 +13,10 @@ pub(crate) struct FileChange<'a> {
 }
 
 /// The files that differ, sorted by path. `None` is a name without a site.
-pub(crate) fn diff_versions<'a>(before: Option<&'a SiteIndex>, after: &'a SiteIndex) -> Vec<FileChange<'a>> {
+pub(crate) fn diff_versions<'a>(
+    before: Option<&'a SiteIndex>,
+    after: &'a SiteIndex,
+) -> Vec<FileChange<'a>> {
     let mut changes = Vec::new();
     for (path, file) in after.files() {
         let kind = match before.and_then(|before| before.find(path)) {

@@ -115,8 +115,11 @@ impl SiteCommand {
                     context.show_hint("the folder comes first: `djdns site publish FOLDER NAME`");
                 }
 
-                let name =
-                    if casting.author.key.is_some() { name } else { context.qualify_with_club(&name) };
+                let name = if casting.author.key.is_some() {
+                    name
+                } else {
+                    context.qualify_with_club(&name)
+                };
                 let options = PublishOptions { propose: casting.options(), dry_run };
                 let published = context.publish_site(&folder, &name, &options)?;
                 match context.json {
@@ -188,7 +191,9 @@ fn print_published_site(
     if context.details {
         let version = version.short();
         let stored = size(*new_bytes);
-        context.show_note(format!("version {version}: stored {stored} that this machine did not have"));
+        context.show_note(format!(
+            "version {version}: stored {stored} that this machine did not have"
+        ));
     }
     let Some(proposal) = &published.proposal else { return Ok(()) };
     let page = context.locate_site(name)?.selector;
@@ -226,7 +231,10 @@ fn format_site_list(report: &SitesReport, context: &CommandContext) -> String {
     for (row, site) in rows.into_iter().zip(&report.sites) {
         out += &(row + "\n");
         out.extend(
-            site.error.as_ref().or(site.url.as_ref()).map(|line| format!("    {}\n", sanitize(line))),
+            site.error
+                .as_ref()
+                .or(site.url.as_ref())
+                .map(|line| format!("    {}\n", sanitize(line))),
         );
     }
     if report.more > 0 {

@@ -132,8 +132,9 @@ impl Client {
         check_conflicting_records(self, name, &place)?;
         // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
         self.release_data_dir();
-        let findings =
-            SiteFindings::from_files(&folder.files, &mut |file, range, bytes| folder.read_file_range(file, range, bytes));
+        let findings = SiteFindings::from_files(&folder.files, &mut |file, range, bytes| {
+            folder.read_file_range(file, range, bytes)
+        });
         let findings = findings.map_err(ClientError::refused)?;
         report_omissions(self, &folder, &place);
         report_findings(self, &findings);
@@ -166,8 +167,11 @@ impl Client {
         let has_version =
             |set: &RecordSet| set.rtype == RecordType::SITE && set.rdata == [data.clone()];
         let is_served = place.sets.iter().any(has_version);
-        let is_intended =
-            plan.fetch_records(self, std::slice::from_ref(&owner))?.iter().flatten().any(has_version);
+        let is_intended = plan
+            .fetch_records(self, std::slice::from_ref(&owner))?
+            .iter()
+            .flatten()
+            .any(has_version);
 
         if is_served && is_intended {
             self.show_note_of_kind(
@@ -201,14 +205,16 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Option<Proposal>> {
         let place = self.locate_site(name)?;
-        let has_site = |sets: &EntryRecordSets| sets.iter().any(|set| set.rtype == RecordType::SITE);
+        let has_site =
+            |sets: &EntryRecordSets| sets.iter().any(|set| set.rtype == RecordType::SITE);
         if !has_site(&place.sets) && !has_site(&records_with_open_changes(self, name, options)?) {
             return Err(SiteActionError::NoSite { name: name.clone() }.into());
         }
 
         let (plan, owner) = EditPlan::for_name(self, name, options)?;
-        let proposal =
-            plan.change_name(self, &owner, &|sets| entry::delete_records(sets, Some(RecordType::SITE)))?;
+        let proposal = plan.change_name(self, &owner, &|sets| {
+            entry::delete_records(sets, Some(RecordType::SITE))
+        })?;
         Ok(proposal_unless_claimed(self, &plan, proposal, name, "is removed"))
     }
 
@@ -244,7 +250,12 @@ impl Client {
     }
 
     /// Sends the parts that the node is missing. Returns their size.
-    fn store_site(&mut self, folder: &SiteFolder, layout: &SiteLayout, place: &SiteLocation) -> Result<u64> {
+    fn store_site(
+        &mut self,
+        folder: &SiteFolder,
+        layout: &SiteLayout,
+        place: &SiteLocation,
+    ) -> Result<u64> {
         let record = Rdata(layout.record.to_rdata().into());
         let manifest = Rdata(layout.manifest.clone().into());
         let begin = super::calls::begin_version(place.page, place.owner.clone(), record, manifest);
@@ -256,8 +267,9 @@ impl Client {
         let mut progress = self.start_progress();
         let mut done = 0;
         for (part, source) in parts {
-            let read =
-                source.read(&folder.files, &mut |file, range, out| folder.read_file_range(file, range, out));
+            let read = source.read(&folder.files, &mut |file, range, out| {
+                folder.read_file_range(file, range, out)
+            });
             let bytes = read.map_err(ClientError::refused)?;
             if !part.matches_bytes(&bytes) {
                 return Err(ClientError::refused(folder::file_changed_message()));
@@ -308,7 +320,13 @@ fn warn_of_undone_work(
 
     let page = client.page_name(&place.selector)?;
     let remedy = super::text::older_folder_remedy(name);
-    let copy = PossiblyStaleInput { subject: "this folder", remedy, page: place.page, name: &page, author };
+    let copy = PossiblyStaleInput {
+        subject: "this folder",
+        remedy,
+        page: place.page,
+        name: &page,
+        author,
+    };
     copy.warn_of_undone_work(client, [entry]);
     Ok(())
 }
@@ -332,7 +350,8 @@ fn compute_layout(client: &Client, folder: &SiteFolder) -> Result<SiteLayout> {
 /// Refuses a name whose records exclude a site, and notes addresses that stay.
 fn check_conflicting_records(client: &Client, name: &Name, place: &SiteLocation) -> Result<()> {
     let has = |rtype| place.sets.iter().any(|set| set.rtype == rtype);
-    if let Some(by) = [RecordType::CNAME, RecordType::SERVICE].into_iter().find(|rtype| has(*rtype)) {
+    if let Some(by) = [RecordType::CNAME, RecordType::SERVICE].into_iter().find(|rtype| has(*rtype))
+    {
         let name = name.clone();
         let page = place.selector.clone();
         let owner = place.owner.clone();

@@ -18,7 +18,8 @@ const SITE_STORE_BYTES_DEFAULT: u64 = 4096 * MIB as u64;
 const SITE_HOST_BYTES_DEFAULT: u64 = 512 * MIB as u64;
 
 /// The names of these settings.
-pub(crate) const SETTING_NAMES: [&str; 3] = ["sites-max-size", "sites-host-size", "sites-other-hosts"];
+pub(crate) const SETTING_NAMES: [&str; 3] =
+    ["sites-max-size", "sites-host-size", "sites-other-hosts"];
 
 /// The settings, as far as they are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]

@@ -6,22 +6,25 @@ use maud::{Markup, html};
 
 use crate::{
     api::{
-        change::{FileChanges, DiffLine, SiteChange, SiteExternalHosts},
+        change::{DiffLine, FileChanges, SiteChange, SiteExternalHosts},
         sentence::ChangeReview,
     },
     client::{ClientError, Result},
     console::{
-        Console, FeatureView, FormFields, NavigationPlacement, ConsoleRoute, ConsoleView,
-        markup::{StatusTone, sanitize, build_url, render_untrusted_text, render_sentence},
+        Console, ConsoleRoute, ConsoleView, FeatureView, FormFields, NavigationPlacement,
+        markup::{StatusTone, build_url, render_sentence, render_untrusted_text, sanitize},
         proposals::contents::{WARNING_HEADING, render_diff_lines},
-        ui::{self, Icon, equivalent_command, collapsible, icon, notice},
+        ui::{self, Icon, collapsible, equivalent_command, icon, notice},
     },
     page::name::Name,
     text::change::diff,
 };
 
-pub(crate) const VIEW: FeatureView =
-    FeatureView { path: "site", navigation: NavigationPlacement::Below(ConsoleRoute::Pages), show: render_view };
+pub(crate) const VIEW: FeatureView = FeatureView {
+    path: "site",
+    navigation: NavigationPlacement::Below(ConsoleRoute::Pages),
+    show: render_view,
+};
 
 /// The path of a download. Its dot keeps the console's script from taking it for a view.
 pub(crate) const DOWNLOAD_PATH: &str = "site.zip";
@@ -108,7 +111,8 @@ pub(crate) fn render_proposed_sites(review: &ChangeReview) -> Markup {
 /// Almost every site has links, so only hosts that it may load from ask for a check.
 fn render_other_hosts(hosts: &SiteExternalHosts) -> Markup {
     let lines = diff::warn_of_external_hosts(hosts);
-    let only_mentions = matches!(hosts, SiteExternalHosts::Found(found) if found.loaded.total_count() == 0);
+    let only_mentions =
+        matches!(hosts, SiteExternalHosts::Found(found) if found.loaded.total_count() == 0);
     html! {
         @if only_mentions {
             @for line in &lines { p .dim .small { (render_sentence(line)) } }

@@ -19,7 +19,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
 
 use super::{
-    SiteFile, SiteIndex, Manifest, SitePart, SiteRefusal,
+    Manifest, SiteFile, SiteIndex, SitePart, SiteRefusal,
     api::{MissingPart, SiteError},
     built_in,
     limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
@@ -79,7 +79,10 @@ impl SiteManager {
     }
 
     /// Opens a version. Fetches its manifest and its index if they are missing.
-    pub(crate) async fn open_version(&self, record: &SiteRecord) -> Result<Arc<OpenSite>, SiteError> {
+    pub(crate) async fn open_version(
+        &self,
+        record: &SiteRecord,
+    ) -> Result<Arc<OpenSite>, SiteError> {
         if let Some(known) = lock(&self.open).get(record) {
             return Ok(known?);
         }
@@ -88,8 +91,9 @@ impl SiteManager {
             Err(SiteError::Invalid(refusal)) => Err(refusal),
             Err(error) => return Err(error),
         };
-        let memory =
-            opened.as_ref().map_or(512, |site| site.index.memory_bytes() + contents::estimate_memory_bytes(&site.index));
+        let memory = opened.as_ref().map_or(512, |site| {
+            site.index.memory_bytes() + contents::estimate_memory_bytes(&site.index)
+        });
         lock(&self.open).insert(*record, opened.clone(), memory);
         Ok(opened?)
     }
@@ -165,7 +169,9 @@ impl OpenSite {
         offset: u64,
         max: usize,
     ) -> Result<Bytes, SiteError> {
-        let Some((part, range)) = self.index.locate_offset(file, offset) else { return Ok(Bytes::new()) };
+        let Some((part, range)) = self.index.locate_offset(file, offset) else {
+            return Ok(Bytes::new());
+        };
         let bytes = match self.parts.get_local(part).await {
             Some(bytes) => bytes,
             None => {
@@ -253,7 +259,9 @@ impl PartLoader {
             None => {
                 let peers =
                     self.peers.get().ok_or(SiteError::Unavailable(MissingPart::PeersOff))?;
-                Bytes::from(peers.fetch_site_part(site, part).await.map_err(SiteError::Unavailable)?)
+                Bytes::from(
+                    peers.fetch_site_part(site, part).await.map_err(SiteError::Unavailable)?,
+                )
             }
         };
 

@@ -27,7 +27,10 @@ pub(crate) struct SafePathMapper<'r> {
 }
 
 impl<'r> SafePathMapper<'r> {
-    pub(crate) fn new(allowed: &'r dyn Fn(&str) -> String, ignores_case: bool) -> SafePathMapper<'r> {
+    pub(crate) fn new(
+        allowed: &'r dyn Fn(&str) -> String,
+        ignores_case: bool,
+    ) -> SafePathMapper<'r> {
         let chosen = Default::default();
         let taken = Default::default();
         SafePathMapper { allowed, ignores_case, chosen, taken, numbered: 0 }
@@ -77,7 +80,8 @@ mod tests {
 
     #[test]
     fn a_long_name_is_cut_and_keeps_its_extension() {
-        let name = SafePathMapper::new(&str::to_owned, false).map_path(&format!("x{}.html", "ä".repeat(200)));
+        let name = SafePathMapper::new(&str::to_owned, false)
+            .map_path(&format!("x{}.html", "ä".repeat(200)));
         assert_eq!(name, format!("x{} (1).html", "ä".repeat(99)));
     }
 }

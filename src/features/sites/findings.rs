@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use self::base_path::BasePathSearch;
 use super::{
-    hosts::{ListExcerpt, HostSearch, ExternalHosts},
+    hosts::{ExternalHosts, HostSearch, ListExcerpt},
     layout::{ReadRangeFn, SourceFile},
     limits::{SITE_FINDINGS_COUNTED_MAX, SITE_PATH_BYTES_MAX, SITE_RULES_BYTES_MAX},
     paths::{self, PathLookup},
@@ -59,7 +59,10 @@ pub(crate) struct BadLink {
 
 impl SiteFindings {
     /// Reads the text files. The error is the reader's.
-    pub(crate) fn from_files(files: &[SourceFile], read: ReadRangeFn<'_>) -> Result<SiteFindings, String> {
+    pub(crate) fn from_files(
+        files: &[SourceFile],
+        read: ReadRangeFn<'_>,
+    ) -> Result<SiteFindings, String> {
         let mut findings = SiteFindings::default();
         let mut rule_file = |name: &str| {
             let mut bytes = Vec::new();
@@ -131,7 +134,12 @@ impl<'a> LinkChecker<'a> {
         let all = || files.iter().map(|file| &*file.path);
         let plain = all().filter_map(|path| Some(paths::split_precompressed_path(path)?.0));
         let files = plain.chain(all()).map(|path| (fold_case(path), path)).collect();
-        LinkChecker { rules, files, reported: BTreeSet::new(), base_paths: BasePathSearch::default() }
+        LinkChecker {
+            rules,
+            files,
+            reported: BTreeSet::new(),
+            base_paths: BasePathSearch::default(),
+        }
     }
 
     fn find_ignoring_case(&self, path: &str) -> Option<&'a str> {
@@ -139,17 +147,23 @@ impl<'a> LinkChecker<'a> {
     }
 
     fn find_file(&self, path: &str) -> Option<&'a str> {
-        self.find_ignoring_case(path).filter(|file| paths::normalize_nfc(file) == paths::normalize_nfc(path))
+        self.find_ignoring_case(path)
+            .filter(|file| paths::normalize_nfc(file) == paths::normalize_nfc(path))
     }
 
     fn is_path_served(&self, path: &str) -> bool {
         let route = self.rules.route_path(path, None, &|path| self.find_file(path));
-        matches!(route, RoutingDecision::File { status: 200, .. } | RoutingDecision::Redirect { .. })
+        matches!(
+            route,
+            RoutingDecision::File { status: 200, .. } | RoutingDecision::Redirect { .. }
+        )
     }
 
     fn check_link(&mut self, file: &str, base: &str, url: &str, findings: &mut SiteFindings) {
-        let is_on_disk = starts_with_ignore_case(url.as_bytes(), "file:") && url.len() <= SITE_PATH_BYTES_MAX;
-        let Some(target) = resolve_link(base, url).or_else(|| is_on_disk.then(|| url.to_owned())) else {
+        let is_on_disk =
+            starts_with_ignore_case(url.as_bytes(), "file:") && url.len() <= SITE_PATH_BYTES_MAX;
+        let Some(target) = resolve_link(base, url).or_else(|| is_on_disk.then(|| url.to_owned()))
+        else {
             return;
         };
         let has_file = paths::look_up_file(&target, &|path| self.find_file(path)).is_some();
@@ -302,8 +316,11 @@ mod tests {
             ("notes.md", b"navigator.serviceWorker.register('sw.js')"),
         ]);
         assert_eq!(findings.service_workers.first, ["app.js", "index.html"]);
-        let misnamed: Vec<_> =
-            findings.misnamed_files.iter().map(|misnamed_file| (&*misnamed_file.file, misnamed_file.meant)).collect();
+        let misnamed: Vec<_> = findings
+            .misnamed_files
+            .iter()
+            .map(|misnamed_file| (&*misnamed_file.file, misnamed_file.meant))
+            .collect();
         assert_eq!(misnamed, [("_Headers", "_headers"), ("_redirects.txt", "_redirects")]);
     }
 
@@ -316,7 +333,8 @@ mod tests {
         };
         let script = zipped(b"import('https://a.example')");
         let bomb = zipped(&vec![0; 9 << 20]);
-        let hosts = check_in_memory(&[("a.js.br", b"x"), ("a.js.gz", &script), ("b.js.gz", &bomb)]).hosts;
+        let hosts =
+            check_in_memory(&[("a.js.br", b"x"), ("a.js.gz", &script), ("b.js.gz", &bomb)]).hosts;
         assert_eq!((hosts.mentioned.first, hosts.unsearched_files), (vec!["a.example".into()], 2));
     }
 }

@@ -15,8 +15,11 @@ pub(crate) fn run(bytes: &[u8]) {
         files: u32::from(*files),
         bytes: claimed.map_or(0, |manifest| total_bytes(&manifest.data)),
     };
-    let admitted = SitePart::for_manifest(&record).and_then(|_| Manifest::decode_and_check(&record, manifest));
-    let Ok(index) = admitted.and_then(|manifest| SiteIndex::decode_and_check(&record, &manifest, &[part])) else {
+    let admitted =
+        SitePart::for_manifest(&record).and_then(|_| Manifest::decode_and_check(&record, manifest));
+    let Ok(index) =
+        admitted.and_then(|manifest| SiteIndex::decode_and_check(&record, &manifest, &[part]))
+    else {
         return;
     };
     for (path, file) in index.files() {

@@ -14,13 +14,14 @@ use tokio::time::timeout;
 use super::{
     SiteIndex, SitePart,
     api::{
-        SiteCopyState, MissingPart, SiteAnswer, SiteError, SiteLocation, SiteRequest, SiteRow, SitesReport,
+        MissingPart, SiteAnswer, SiteCopyState, SiteError, SiteLocation, SiteRequest, SiteRow,
+        SitesReport,
     },
     built_in, changes,
     daemon::{OpenSite, SiteManager},
     limits::{
-        SITE_CHANGES_LISTED_MAX, SITE_MANIFEST_BYTES_MAX, SITE_REVIEW_TIMEOUT,
-        SITE_REVIEW_REPEAT_TIMEOUT, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX,
+        SITE_CHANGES_LISTED_MAX, SITE_MANIFEST_BYTES_MAX, SITE_REVIEW_REPEAT_TIMEOUT,
+        SITE_REVIEW_TIMEOUT, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX,
     },
     retention::{self, ListedVersion},
 };
@@ -81,10 +82,17 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
             SiteAnswer::Stored
         }
         SiteRequest::List => SiteAnswer::List(report_sites(api)),
-        SiteRequest::Versions(name) => SiteAnswer::Versions(versions::list_versions(api.node, &name)?),
+        SiteRequest::Versions(name) => {
+            SiteAnswer::Versions(versions::list_versions(api.node, &name)?)
+        }
         SiteRequest::Read { site, root, size, fetch } => {
             let is_valid = (1..=SITE_MANIFEST_BYTES_MAX).contains(&(size as usize));
-            SiteAnswer::Read(versions::read_part(api, site, SitePart { root, size }, fetch && is_valid))
+            SiteAnswer::Read(versions::read_part(
+                api,
+                site,
+                SitePart { root, size },
+                fetch && is_valid,
+            ))
         }
     })
 }
@@ -93,9 +101,12 @@ pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, F
 fn locate_site(node: &Node, name: &Name) -> Result<SiteLocation, Failure> {
     let (page, owner) = find_page_and_owner(node, name)?;
     for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
-        if let Some(by) =
-            find_occluding_type(&above, page.ratified(&above).0.as_slice(), &owner, RecordType::SITE)
-        {
+        if let Some(by) = find_occluding_type(
+            &above,
+            page.ratified(&above).0.as_slice(),
+            &owner,
+            RecordType::SITE,
+        ) {
             let at = above.at(page.page().name()).map_err(Failure::refused)?;
             return Err(PlanError::Hidden { name: name.clone(), at, by }.into());
         }
@@ -112,12 +123,18 @@ fn locate_site(node: &Node, name: &Name) -> Result<SiteLocation, Failure> {
 
 fn report_sites(api: Api<'_>) -> SitesReport {
     let mut listed = api.node.listed_sites();
-    listed.retain(|version| version.proposal.is_some() || !api.node.is_site_hidden(&version.page, &version.record));
+    listed.retain(|version| {
+        version.proposal.is_some() || !api.node.is_site_hidden(&version.page, &version.record)
+    });
 
     let settings = api.node.site_settings();
-    let hosted =
-        retention::select_versions_to_prefetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
-    let rows = listed.iter().take(SITE_VERSIONS_MAX).filter_map(|version| site_row(api, version, &hosted));
+    let hosted = retention::select_versions_to_prefetch(
+        &listed,
+        settings.host_bytes_max(),
+        settings.subpage_bytes_max(),
+    );
+    let rows =
+        listed.iter().take(SITE_VERSIONS_MAX).filter_map(|version| site_row(api, version, &hosted));
     let mut sites: Vec<SiteRow> = rows.collect();
     sites.sort_by(|left, other| (&left.name, &left.proposal).cmp(&(&other.name, &other.proposal)));
     SitesReport {
@@ -149,9 +166,10 @@ fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Opti
     };
     let url = match proposal {
         Some(_) => preview_url(api, *record),
-        None => {
-            api.daemon.and_then(DaemonHandle::web_address).and_then(|web| host::name_url(&name, web.port()))
-        }
+        None => api
+            .daemon
+            .and_then(DaemonHandle::web_address)
+            .and_then(|web| host::name_url(&name, web.port())),
     };
     Some(SiteRow {
         name: name.to_string(),
@@ -179,7 +197,10 @@ pub(crate) fn entry_preview_url(
     api: Api<'_>,
     entry: &crate::api::change::EntryChange,
 ) -> Option<String> {
-    preview_url(api, entry.after.site_record().filter(|new| entry.known_before().site_record() != Some(*new))?)
+    preview_url(
+        api,
+        entry.after.site_record().filter(|new| entry.known_before().site_record() != Some(*new))?,
+    )
 }
 
 /// The versions of a site before and after a proposal.
@@ -196,9 +217,13 @@ pub(crate) fn add_changed_files(
 ) {
     let (sites, proposals): (Vec<_>, Vec<_>) = proposals
         .into_iter()
-        .filter_map(|(page, proposal)| Some((find_proposed_versions(page, &proposal.id)?, proposal)))
+        .filter_map(|(page, proposal)| {
+            Some((find_proposed_versions(page, &proposal.id)?, proposal))
+        })
         .unzip();
-    for (one, site) in proposals.into_iter().zip(compute_site_changes(api, &sites, SITE_REVIEW_TIMEOUT)) {
+    for (one, site) in
+        proposals.into_iter().zip(compute_site_changes(api, &sites, SITE_REVIEW_TIMEOUT))
+    {
         one.lines.extend(diff::describe_site_change(&site));
     }
 }
@@ -231,7 +256,11 @@ pub(crate) fn add_site_diffs(
 }
 
 /// The change of each site. Waits up to `patience` for missing indexes.
-fn compute_site_changes(api: Api<'_>, proposed: &[ProposedSiteVersions], patience: Duration) -> Vec<SiteChange> {
+fn compute_site_changes(
+    api: Api<'_>,
+    proposed: &[ProposedSiteVersions],
+    patience: Duration,
+) -> Vec<SiteChange> {
     let mut compared = compare_files(api, proposed, patience).into_iter();
     let unknown =
         if api.daemon.is_some() { FileChanges::TooManySites } else { FileChanges::NoDaemon };
@@ -264,18 +293,21 @@ fn compare_files(
     runtime.spawn(async move {
         let mut opening = Vec::new();
         for (before, after, is_open) in pairs {
-            let before = OptionFuture::from(before.map(|before| open_with_timeout(&sites, before, patience)));
+            let before = OptionFuture::from(
+                before.map(|before| open_with_timeout(&sites, before, patience)),
+            );
             opening.push(join(before, open_and_scan_hosts(&sites, after, is_open, patience)));
         }
         let _ = sender.send(join_all(opening).await);
     });
-    let changes = |before: Option<OpenSiteResult>, after: OpenSiteResult| match (before.transpose(), after) {
-        (_, Err(error)) => FileChanges::Unreadable(error),
-        (Ok(before), Ok(after)) => {
-            list_file_changes(before.as_deref().map(OpenSite::index), after.index(), false)
-        }
-        (Err(_), Ok(after)) => list_file_changes(None, after.index(), true),
-    };
+    let changes =
+        |before: Option<OpenSiteResult>, after: OpenSiteResult| match (before.transpose(), after) {
+            (_, Err(error)) => FileChanges::Unreadable(error),
+            (Ok(before), Ok(after)) => {
+                list_file_changes(before.as_deref().map(OpenSite::index), after.index(), false)
+            }
+            (Err(_), Ok(after)) => list_file_changes(None, after.index(), true),
+        };
     let opened = opened.recv().unwrap_or_default().into_iter();
     opened.map(|(before, (after, hosts))| (changes(before, after), hosts)).collect()
 }
@@ -286,7 +318,11 @@ fn timeout_result() -> OpenSiteResult {
     Err(SiteError::Unavailable(MissingPart::Late))
 }
 
-async fn open_with_timeout(sites: &SiteManager, record: SiteRecord, patience: Duration) -> OpenSiteResult {
+async fn open_with_timeout(
+    sites: &SiteManager,
+    record: SiteRecord,
+    patience: Duration,
+) -> OpenSiteResult {
     timeout(patience, sites.open_version(&record)).await.unwrap_or_else(|_| timeout_result())
 }
 
@@ -312,7 +348,11 @@ async fn open_and_scan_hosts(
     (opened, hosts)
 }
 
-fn list_file_changes(before: Option<&SiteIndex>, after: &SiteIndex, is_old_unreadable: bool) -> FileChanges {
+fn list_file_changes(
+    before: Option<&SiteIndex>,
+    after: &SiteIndex,
+    is_old_unreadable: bool,
+) -> FileChanges {
     let mut changes = changes::diff_versions(before, after);
     let count = |kind| changes.iter().filter(|change| change.kind == kind).count();
     let [added, changed, removed] =
@@ -321,5 +361,9 @@ fn list_file_changes(before: Option<&SiteIndex>, after: &SiteIndex, is_old_unrea
     changes.sort_by_key(|change| change.kind != ChangeKind::Changed);
     let first = changes.iter().take(SITE_CHANGES_LISTED_MAX);
     let first = first.map(|change| (change.kind, change.path.to_owned(), change.size)).collect();
-    FileChanges::Known { totals: ChangeCounts { added, changed, removed }, first, is_old_unreadable }
+    FileChanges::Known {
+        totals: ChangeCounts { added, changed, removed },
+        first,
+        is_old_unreadable,
+    }
 }

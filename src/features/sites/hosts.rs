@@ -72,13 +72,17 @@ impl HostSearch {
             .flatten()
         {
             Some((host, None)) => insert_within_limit(&mut self.loaded, host),
-            Some((host, Some(port))) => insert_within_limit(&mut self.blocked, format!("{host}:{port}")),
+            Some((host, Some(port))) => {
+                insert_within_limit(&mut self.blocked, format!("{host}:{port}"))
+            }
             None => {}
         });
         // JSON and regular expressions escape the slashes.
         for slashes in ["//", r"\/\/"] {
             for at in memchr::memmem::find_iter(text.as_bytes(), slashes) {
-                if let Some(host) = parse_mentioned_host(&text.as_bytes()[..at], &text[at + slashes.len()..]) {
+                if let Some(host) =
+                    parse_mentioned_host(&text.as_bytes()[..at], &text[at + slashes.len()..])
+                {
                     insert_within_limit(&mut self.mentioned, host);
                 }
             }
@@ -93,7 +97,9 @@ impl HostSearch {
         };
         ExternalHosts {
             loaded: excerpt(&mut self.loaded.iter()),
-            mentioned: excerpt(&mut self.mentioned.iter().filter(|host| !self.loaded.contains(*host))),
+            mentioned: excerpt(
+                &mut self.mentioned.iter().filter(|host| !self.loaded.contains(*host)),
+            ),
             blocked: excerpt(&mut self.blocked.iter()),
             unsearched_files: self.unsearched_files,
         }
@@ -108,7 +114,9 @@ fn insert_within_limit(hosts: &mut BTreeSet<String>, host: String) {
 
 /// The host after two slashes, if they belong to a URL that a site may load.
 fn parse_mentioned_host(before: &[u8], after: &str) -> Option<String> {
-    let follows = |end: &&str| starts_with_ignore_case(&before[before.len().saturating_sub(end.len())..], end);
+    let follows = |end: &&str| {
+        starts_with_ignore_case(&before[before.len().saturating_sub(end.len())..], end)
+    };
     let start = ["https:", "wss:", "http:", "\"", "'", "`"].into_iter().find(follows)?;
     // The names of XML namespaces look like URLs, and nothing requests them.
     let near = &before[before.len().saturating_sub(32)..];
@@ -127,7 +135,9 @@ fn parse_url_authority(url: &str) -> Option<(String, Option<u16>)> {
     }
     let url = decode_html_entities(url).replace(['\t', '\n', '\r'], "").replace('\\', "/");
     let url = url.trim_start_matches(|c| c <= ' ');
-    let start = ["https:", "http:", "//"].into_iter().find(|prefix| starts_with_ignore_case(url.as_bytes(), prefix))?;
+    let start = ["https:", "http:", "//"]
+        .into_iter()
+        .find(|prefix| starts_with_ignore_case(url.as_bytes(), prefix))?;
     let all = url[start.len()..].trim_start_matches('/').split(['/', '?', '#']).next()?;
     parse_authority(all.rsplit('@').next()?)
 }
@@ -145,7 +155,9 @@ fn decode_html_entities(text: &str) -> String {
     ];
     fn parse_entity(piece: &str) -> Option<(char, &str)> {
         let Some(number) = piece.strip_prefix('#') else {
-            return NAMED_ENTITIES.iter().find_map(|(name, sign)| Some((*sign, piece.strip_prefix(name)?)));
+            return NAMED_ENTITIES
+                .iter()
+                .find_map(|(name, sign)| Some((*sign, piece.strip_prefix(name)?)));
         };
         let (number, radix) = number.strip_prefix(['x', 'X']).map_or((number, 10), |hex| (hex, 16));
         let end = number.find(|c: char| !c.is_digit(radix)).unwrap_or(number.len());

@@ -7,7 +7,7 @@
 use std::{cmp::Reverse, ops::Range};
 
 use super::{
-    SiteIndexEntry, FORMAT_VERSION, Manifest, SitePart, SiteRefusal, is_large, large_file_hash,
+    FORMAT_VERSION, Manifest, SiteIndexEntry, SitePart, SiteRefusal, is_large, large_file_hash,
     limits::{SITE_INDEX_BYTES_MAX, SITE_PART_BYTES_MAX},
 };
 use crate::{
@@ -54,7 +54,11 @@ pub(crate) enum PartSource {
 
 impl PartSource {
     /// Reads the bytes of the part.
-    pub(crate) fn read(&self, files: &[SourceFile], read: ReadRangeFn<'_>) -> Result<Vec<u8>, String> {
+    pub(crate) fn read(
+        &self,
+        files: &[SourceFile],
+        read: ReadRangeFn<'_>,
+    ) -> Result<Vec<u8>, String> {
         match self {
             PartSource::Index(bytes) => Ok(bytes.clone()),
             PartSource::Files(ranges) => {
@@ -70,14 +74,20 @@ impl PartSource {
 
 impl SiteLayout {
     /// Reads and hashes files, which are sorted by path. Large files are read twice.
-    pub(crate) fn from_files(files: &[SourceFile], read: ReadRangeFn<'_>) -> Result<SiteLayout, String> {
+    pub(crate) fn from_files(
+        files: &[SourceFile],
+        read: ReadRangeFn<'_>,
+    ) -> Result<SiteLayout, String> {
         let entry = |file: &SourceFile| SiteIndexEntry {
             path: file.path.clone(),
             size: file.size,
             hash: Id::hash(&[]),
         };
-        let mut builder =
-            SiteLayoutBuilder { files, entries: files.iter().map(entry).collect(), data: Vec::new() };
+        let mut builder = SiteLayoutBuilder {
+            files,
+            entries: files.iter().map(entry).collect(),
+            data: Vec::new(),
+        };
         let filled: Vec<usize> = (0..files.len()).filter(|at| files[*at].size > 0).collect();
         let is_small = |at: &usize| !is_large(files[*at].size);
         for run in filled.chunk_by(|index, next| is_small(index) && is_small(next)) {
@@ -94,7 +104,8 @@ impl SiteLayout {
         let mut hashes = Vec::new();
         for (_, source) in &self.parts {
             let PartSource::Index(bytes) = source else { break };
-            let entries: Vec<SiteIndexEntry> = codec::decode(bytes, SITE_PART_BYTES_MAX).unwrap_or_default();
+            let entries: Vec<SiteIndexEntry> =
+                codec::decode(bytes, SITE_PART_BYTES_MAX).unwrap_or_default();
             hashes.extend(entries.into_iter().map(|entry| (entry.path, entry.hash)));
         }
         hashes
@@ -172,7 +183,8 @@ impl SiteLayoutBuilder<'_> {
             return Err(SiteRefusal::IndexTooLarge);
         }
         let manifest = codec::encode(&manifest);
-        let SitePart { root, size } = SitePart::from_bytes(&manifest).ok_or(SiteRefusal::TooLarge)?;
+        let SitePart { root, size } =
+            SitePart::from_bytes(&manifest).ok_or(SiteRefusal::TooLarge)?;
         let bytes = files.iter().map(|file| file.size).sum();
         let record = SiteRecord { root, manifest_bytes: size, files: files.len() as u32, bytes };
         parts.extend(data);

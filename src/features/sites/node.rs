@@ -199,15 +199,20 @@ impl Node {
     /// Whether a page has versions that were published here.
     pub(crate) fn has_own_sites(&self, page: &Id) -> bool {
         let kept = self.lock_retained_sites();
-        kept.iter().flat_map(|kept| &kept.versions).any(|version| version.page == *page && version.is_own)
+        kept.iter()
+            .flat_map(|kept| &kept.versions)
+            .any(|version| version.page == *page && version.is_own)
     }
 
     /// Lets the versions that were published here belong to a page's successor, so that they stay in backups.
     pub(crate) fn move_sites_to_successor(&self, old: &Id, new: Id) -> Result<(), Failure> {
         let mut guard = self.lock_retained_sites();
         let Some(kept) = &mut *guard else { return Ok(()) };
-        let (own, mut versions): (Vec<RetainedVersion>, Vec<RetainedVersion>) =
-            kept.versions.iter().cloned().partition(|version| version.page == *old && version.is_own);
+        let (own, mut versions): (Vec<RetainedVersion>, Vec<RetainedVersion>) = kept
+            .versions
+            .iter()
+            .cloned()
+            .partition(|version| version.page == *old && version.is_own);
         if own.is_empty() {
             return Ok(());
         }
@@ -241,19 +246,24 @@ impl Node {
         let mut kept = self.lock_retained_sites();
         let mut listed = self.listed_sites();
         // The program has these files, and a restore replaces only a data directory without sites.
-        listed
-            .retain(|version| version.proposal.is_some() || !is_demonstration_site(&version.page, &version.record));
+        listed.retain(|version| {
+            version.proposal.is_some() || !is_demonstration_site(&version.page, &version.record)
+        });
         let now = self.time_for_expiry();
         let settings = self.site_settings();
-        let hosted =
-            retention::select_versions_to_prefetch(&listed, settings.host_bytes_max(), settings.subpage_bytes_max());
+        let hosted = retention::select_versions_to_prefetch(
+            &listed,
+            settings.host_bytes_max(),
+            settings.subpage_bytes_max(),
+        );
         let mut next_expiry = None;
         if let Some(kept) = &mut *kept {
             // It is unknown which sites a page lists that is not loaded, so its versions stay.
             let (unloaded, loaded): (Vec<RetainedVersion>, Vec<RetainedVersion>) =
                 kept.versions.iter().cloned().partition(|version| self.is_damaged(&version.page));
             let mut versions = retention::update_retained_versions(&loaded, &listed, now);
-            versions.extend(unloaded.into_iter().filter(|version| version.unused_since().is_none()));
+            versions
+                .extend(unloaded.into_iter().filter(|version| version.unused_since().is_none()));
             if versions != kept.versions
                 && let Err(error) = self.save_site_versions(&versions)
             {
@@ -272,11 +282,15 @@ impl Node {
             {
                 self.site_store().retain_versions(&priorities, keeps_all);
             }
-            let expiries = versions.iter().filter_map(RetainedVersion::expires_at).filter(|at| *at > now);
+            let expiries =
+                versions.iter().filter_map(RetainedVersion::expires_at).filter(|at| *at > now);
             next_expiry = expiries.min().map(|at| at + self.timestamp().since(now));
             *kept = RetainedSites { versions, priorities: Some(priorities) };
         }
-        let proposed = listed.iter().filter(|version| version.proposal.is_some()).map(|version| version.record);
+        let proposed = listed
+            .iter()
+            .filter(|version| version.proposal.is_some())
+            .map(|version| version.record);
         SiteHostingPlan { hosted, proposed: proposed.collect(), next_expiry }
     }
 
@@ -300,13 +314,17 @@ impl Node {
             .check_space(&manifest, self.site_settings().bytes_max())
             .map_err(Failure::refused)?;
         if let Some(RetainedSites { versions, priorities }) = &mut *self.lock_retained_sites() {
-            let is_same =
-                |version: &RetainedVersion| (version.page, &version.owner, version.record) == (page, &owner, record);
+            let is_same = |version: &RetainedVersion| {
+                (version.page, &version.owner, version.record) == (page, &owner, record)
+            };
             let old = versions.iter().position(is_same).map(|at| versions.remove(at));
             let was_served = old.is_some_and(|old| old.was_served);
             let unused_since = self.time_for_expiry();
             let is_own = true;
-            versions.insert(0, RetainedVersion { page, owner, record, is_own, was_served, unused_since });
+            versions.insert(
+                0,
+                RetainedVersion { page, owner, record, is_own, was_served, unused_since },
+            );
             *priorities = None;
             self.save_site_versions(versions)?;
             self.site_store().mark_version_needed(&record, &manifest);
@@ -320,7 +338,8 @@ impl Node {
 
     /// Stores a part of a version that [`Node::begin_site_version`] has announced.
     pub(crate) fn add_site_part(&self, bytes: &[u8]) -> Result<(), Failure> {
-        let part = SitePart::from_bytes(bytes).filter(|part| self.site_store().is_retained(&part.root));
+        let part =
+            SitePart::from_bytes(bytes).filter(|part| self.site_store().is_retained(&part.root));
         let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
         self.restore_disk_reserve();
         self.write_site_part(part, bytes).map_err(Failure::refused)
@@ -342,8 +361,9 @@ fn list_page_versions(page: &Governance, listing: &PageEntryIndex) -> Vec<Listed
         is_hosted: false,
         is_of_subpage: false,
     };
-    let served =
-        listing.entries().filter_map(|(_, owner, sets)| Some(listed(owner, sets.site_record()?, None)));
+    let served = listing
+        .entries()
+        .filter_map(|(_, owner, sets)| Some(listed(owner, sets.site_record()?, None)));
     let proposed = page.proposals().filter_map(|proposal| {
         let record = proposal.sets()?.site_record()?;
         let Register::Entry(owner) = proposal.register() else { return None };

@@ -22,7 +22,8 @@ const START_PAGES: [&str; 10] = [
 ];
 
 /// The extensions of precompressed files with their content codings, in the order of preference.
-pub(crate) const CONTENT_CODINGS: [(&str, &str); 3] = [("br", "br"), ("zst", "zstd"), ("gz", "gzip")];
+pub(crate) const CONTENT_CODINGS: [(&str, &str); 3] =
+    [("br", "br"), ("zst", "zstd"), ("gz", "gzip")];
 
 /// Looks up the file that has exactly this path.
 pub(crate) type FindFileFn<'a, T> = &'a dyn Fn(&str) -> Option<T>;
@@ -37,7 +38,10 @@ pub(crate) enum PathLookup<'a, T> {
 }
 
 /// Finds a file, a page without its `.html`, or the start page of a folder.
-pub(crate) fn look_up_file<'a, T>(path: &'a str, find: FindFileFn<'_, T>) -> Option<PathLookup<'a, T>> {
+pub(crate) fn look_up_file<'a, T>(
+    path: &'a str,
+    find: FindFileFn<'_, T>,
+) -> Option<PathLookup<'a, T>> {
     let file = |path: String| find(&path).map(|file| PathLookup::File(Cow::Owned(path), file));
     let start_page =
         |folder: &str| START_PAGES.iter().find_map(|name| file([folder, name].concat()));
@@ -145,6 +149,9 @@ mod tests {
     #[test]
     fn an_archive_is_no_precompressed_file() {
         assert_eq!(split_precompressed_path("a/app.js.br"), Some(("a/app.js", "br")));
-        assert_eq!(["a.tar.gz", "v1.0/notes.gz", "app.js"].map(split_precompressed_path), [None; 3]);
+        assert_eq!(
+            ["a.tar.gz", "v1.0/notes.gz", "app.js"].map(split_precompressed_path),
+            [None; 3]
+        );
     }
 }

@@ -15,7 +15,10 @@ use tokio::time::{sleep, timeout};
 use super::{
     SitePart,
     api::MissingPart,
-    limits::{SITE_SOURCE_REUSE_WINDOW, SITE_SOURCE_TIMEOUT, SITE_SOURCE_RETRY_DELAY, SITE_CONCURRENT_SOURCES_MAX},
+    limits::{
+        SITE_CONCURRENT_SOURCES_MAX, SITE_SOURCE_RETRY_DELAY, SITE_SOURCE_REUSE_WINDOW,
+        SITE_SOURCE_TIMEOUT,
+    },
 };
 use crate::{
     clock,
@@ -24,7 +27,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::codec,
-    peers::{PeersService, PeersContext, ability::RequestFamily},
+    peers::{PeersContext, PeersService, ability::RequestFamily},
     runtime::{AbortOnDropTask, spawn_blocking},
     time::Tick,
     util::mutex::lock,
@@ -44,9 +47,14 @@ impl PeersService {
     ///
     /// # Errors
     /// Why no peer sent it within [`SITE_SOURCE_TIMEOUT`].
-    pub(crate) async fn fetch_site_part(&self, site: Id, part: SitePart) -> Result<Vec<u8>, MissingPart> {
-        let mut fetch =
-            AbortOnDropTask(self.shared.runtime.spawn(self.shared.clone().fetch_site_part(site, part)));
+    pub(crate) async fn fetch_site_part(
+        &self,
+        site: Id,
+        part: SitePart,
+    ) -> Result<Vec<u8>, MissingPart> {
+        let mut fetch = AbortOnDropTask(
+            self.shared.runtime.spawn(self.shared.clone().fetch_site_part(site, part)),
+        );
         (&mut fetch.0).await.unwrap_or(Err(MissingPart::Stopping))
     }
 
@@ -57,7 +65,11 @@ impl PeersService {
 }
 
 impl PeersContext {
-    async fn fetch_site_part(self: Arc<Self>, site: Id, part: SitePart) -> Result<Vec<u8>, MissingPart> {
+    async fn fetch_site_part(
+        self: Arc<Self>,
+        site: Id,
+        part: SitePart,
+    ) -> Result<Vec<u8>, MissingPart> {
         let wait = self.transfers.download_throttle_delay(part.size.into(), clock::monotonic_now());
         if !wait.is_zero() {
             sleep(wait).await;
@@ -103,7 +115,8 @@ impl PeersContext {
             }
             self.dial_site_hosts(site);
             // A new peer may have it, or a peer may be fetching it too.
-            let _ = timeout(SITE_SOURCE_RETRY_DELAY, self.introductions.wait_for_next_connection()).await;
+            let _ = timeout(SITE_SOURCE_RETRY_DELAY, self.introductions.wait_for_next_connection())
+                .await;
         }
     }
 
@@ -124,10 +137,14 @@ impl PeersContext {
                 (holding.size == u64::from(part.size) && holding.pieces()?.has(0)).then_some(peer)
             })
         };
-        let mut responses = stream::iter(peers).map(ask).buffer_unordered(SITE_CONCURRENT_SOURCES_MAX);
+        let mut responses =
+            stream::iter(peers).map(ask).buffer_unordered(SITE_CONCURRENT_SOURCES_MAX);
         let begun = clock::monotonic_now();
-        while let Ok(Some(response)) =
-            timeout(CONTENT_LATE.saturating_sub(clock::monotonic_now().since(begun)), responses.next()).await
+        while let Ok(Some(response)) = timeout(
+            CONTENT_LATE.saturating_sub(clock::monotonic_now().since(begun)),
+            responses.next(),
+        )
+        .await
         {
             if let Ok(Some(peer)) = response
                 && let Some(bytes) = self.fetch_part_from_peer(peer, part, excluded).await
@@ -154,7 +171,8 @@ impl PeersContext {
         };
 
         self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
-        let verified = spawn_blocking(move || part.matches_bytes(&bytes).then_some(bytes)).await.ok()?;
+        let verified =
+            spawn_blocking(move || part.matches_bytes(&bytes).then_some(bytes)).await.ok()?;
         *lock(&self.features.get_or_default::<PartSources>().last) =
             verified.is_some().then(|| (peer, clock::monotonic_now()));
         if verified.is_none() {
@@ -170,7 +188,9 @@ impl PeersContext {
         loop {
             match PieceAnswer::decode(self.send_content_request(peer, &request).await?)? {
                 PieceAnswer::Bytes(bytes) => return Some(bytes),
-                PieceAnswer::Later(wait) if clock::monotonic_now().since(begun) < CONTENT_PATIENCE => {
+                PieceAnswer::Later(wait)
+                    if clock::monotonic_now().since(begun) < CONTENT_PATIENCE =>
+                {
                     sleep(Duration::from_millis(wait.into()).clamp(CONTENT_FAST, CONTENT_REST))
                         .await;
                 }
@@ -184,7 +204,9 @@ impl PeersContext {
         if lock(&self.features.get_or_default::<PartSources>().sought).insert(site) {
             let shared = self.clone();
             self.runtime.spawn(async move {
-                let _ = timeout(SITE_SOURCE_TIMEOUT, shared.dial_holders_while_stalled(site, || None)).await;
+                let _ =
+                    timeout(SITE_SOURCE_TIMEOUT, shared.dial_holders_while_stalled(site, || None))
+                        .await;
                 lock(&shared.features.get_or_default::<PartSources>().sought).remove(&site);
             });
         }

@@ -4,7 +4,9 @@ use std::{borrow::Cow, io::Read};
 
 use flate2::read::MultiGzDecoder;
 
-use super::{encoding::decode_text, limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS_FILE};
+use super::{
+    encoding::decode_text, limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS_FILE,
+};
 
 /// How a document uses a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::limits::{
-    SITE_DRAFT_PROTECTION_PERIOD, SITE_INDEX_BYTES_MAX, SITE_PATH_BYTES_MAX, SITE_PREVIOUS_VERSIONS_MAX,
-    SITE_UNUSED_RETENTION, SITE_VERSIONS_MAX,
+    SITE_DRAFT_PROTECTION_PERIOD, SITE_INDEX_BYTES_MAX, SITE_PATH_BYTES_MAX,
+    SITE_PREVIOUS_VERSIONS_MAX, SITE_UNUSED_RETENTION, SITE_VERSIONS_MAX,
 };
 use crate::{
     content::budget::RetentionPriority,
@@ -74,14 +74,27 @@ impl RetainedVersion {
 ///
 /// A name keeps its last [`SITE_PREVIOUS_VERSIONS_MAX`] served versions, and as many that were published here and never served.
 /// They expire after [`SITE_UNUSED_RETENTION`], except the version before the served one.
-pub(crate) fn update_retained_versions(known: &[RetainedVersion], listed: &[ListedVersion], now: Timestamp) -> Vec<RetainedVersion> {
-    let mut rest: BTreeMap<_, _> =
-        known.iter().map(|version| ((version.page, &version.owner, version.record), version)).collect_tree();
+pub(crate) fn update_retained_versions(
+    known: &[RetainedVersion],
+    listed: &[ListedVersion],
+    now: Timestamp,
+) -> Vec<RetainedVersion> {
+    let mut rest: BTreeMap<_, _> = known
+        .iter()
+        .map(|version| ((version.page, &version.owner, version.record), version))
+        .collect_tree();
     let mut listed: Vec<&ListedVersion> = listed.iter().collect();
-    let is_own = |version: &ListedVersion| rest.get(&(version.page, &version.owner, version.record)).map(|v| v.is_own);
+    let is_own = |version: &ListedVersion| {
+        rest.get(&(version.page, &version.owner, version.record)).map(|v| v.is_own)
+    };
     // If there are too many, the versions that other nodes rely on stay.
     listed.sort_by_cached_key(|version| {
-        (is_own(version) != Some(true), !version.is_hosted, !version.is_of_subpage, version.proposal.is_some())
+        (
+            is_own(version) != Some(true),
+            !version.is_hosted,
+            !version.is_of_subpage,
+            version.proposal.is_some(),
+        )
     });
     let mut versions = Vec::new();
     let mut seen = BTreeSet::new();
@@ -103,14 +116,20 @@ pub(crate) fn update_retained_versions(known: &[RetainedVersion], listed: &[List
         }
     }
     let mut counts: BTreeMap<_, usize> = BTreeMap::new();
-    for old in known.iter().filter(|version| rest.contains_key(&(version.page, &version.owner, version.record))) {
+    for old in known
+        .iter()
+        .filter(|version| rest.contains_key(&(version.page, &version.owner, version.record)))
+    {
         // A time in the future comes from a wrong clock.
         let since = old.unused_since().map_or(now, |since| since.min(now));
         let version = RetainedVersion { unused_since: since.max(Timestamp(1)), ..old.clone() };
         let newer = counts.entry((old.page, &old.owner, old.was_served)).or_default();
         let is_last = old.was_served && *newer == 0 && served.contains(&(old.page, &old.owner));
         let is_young = version.expires_at().is_some_and(|expires| now < expires);
-        if (old.was_served || old.is_own) && *newer < SITE_PREVIOUS_VERSIONS_MAX && (is_last || is_young) {
+        if (old.was_served || old.is_own)
+            && *newer < SITE_PREVIOUS_VERSIONS_MAX
+            && (is_last || is_young)
+        {
             *newer += 1;
             versions.push(version);
         }
@@ -128,7 +147,8 @@ pub(crate) fn select_versions_to_prefetch(
     bytes_max: u64,
     subpage_bytes_max: u64,
 ) -> Vec<SiteRecord> {
-    let mut hosted: Vec<&ListedVersion> = listed.iter().filter(|version| version.is_hosted).collect();
+    let mut hosted: Vec<&ListedVersion> =
+        listed.iter().filter(|version| version.is_hosted).collect();
     hosted.sort_by_key(|version| (version.proposal.is_some(), version.record.bytes));
     let mut used = BTreeMap::new();
     let mut seen = BTreeSet::new();
@@ -141,8 +161,11 @@ pub(crate) fn select_versions_to_prefetch(
         }
     }
 
-    let mut of_subpages: Vec<SiteRecord> =
-        listed.iter().filter(|version| version.is_of_subpage).map(|version| version.record).collect();
+    let mut of_subpages: Vec<SiteRecord> = listed
+        .iter()
+        .filter(|version| version.is_of_subpage)
+        .map(|version| version.record)
+        .collect();
     of_subpages.sort_by_key(version_bytes_max);
     let mut free = subpage_bytes_max;
     for record in of_subpages {
@@ -200,7 +223,10 @@ mod tests {
         assert_eq!(numbers(&known), [4, 3, 2]);
         assert_eq!(update_retained_versions(&known, &[listed(4, false)], day(30)), known);
         assert_eq!(known[1].priority(&[], day(1)), RetentionPriority::Previous);
-        assert_eq!(numbers(&update_retained_versions(&known, &[listed(3, false)], day(2))), [3, 4, 2]);
+        assert_eq!(
+            numbers(&update_retained_versions(&known, &[listed(3, false)], day(2))),
+            [3, 4, 2]
+        );
         known = update_retained_versions(&known, &[listed(4, false)], day(400));
         assert_eq!(numbers(&known), [4, 3]);
         known = update_retained_versions(&known, &[], day(401));
@@ -227,7 +253,12 @@ mod tests {
         let followed = ListedVersion { is_hosted: false, ..listed(1, false) };
         let huge = listed(u64::MAX, false);
         let all = [listed(90, true), listed(70, false), listed(40, false), followed, huge];
-        let fetched = |max| select_versions_to_prefetch(&all, max, 0).iter().map(|record| record.bytes).collect::<Vec<_>>();
+        let fetched = |max| {
+            select_versions_to_prefetch(&all, max, 0)
+                .iter()
+                .map(|record| record.bytes)
+                .collect::<Vec<_>>()
+        };
         assert_eq!(fetched(100), [40, 90]);
         assert_eq!(fetched(110), [40, 70, 90]);
         assert_eq!(fetched(39), [0; 0]);
@@ -242,8 +273,12 @@ mod tests {
             ..listed(bytes, false)
         };
         let all = [claimed(30_000), claimed(10_000), claimed(u64::MAX), listed(50_000, false)];
-        let fetched =
-            |max| select_versions_to_prefetch(&all, 50_000, max).iter().map(|record| record.bytes).collect::<Vec<_>>();
+        let fetched = |max| {
+            select_versions_to_prefetch(&all, 50_000, max)
+                .iter()
+                .map(|record| record.bytes)
+                .collect::<Vec<_>>()
+        };
 
         assert_eq!(fetched(45_000), [50_000, 10_000, 30_000]);
         assert_eq!(fetched(40_000), [50_000, 10_000], "indexes count too");

@@ -106,7 +106,9 @@ impl SiteRules {
             Ok(())
         });
         let mut reader = headers::HeadersFileParser::default();
-        for_each_line(HEADERS_FILE, headers, ignore, &mut |number, line| reader.parse_line(number, line));
+        for_each_line(HEADERS_FILE, headers, ignore, &mut |number, line| {
+            reader.parse_line(number, line)
+        });
         reader.replaced.into_iter().for_each(ignore);
         rules.headers = reader.blocks;
         rules
@@ -131,9 +133,13 @@ impl SiteRules {
             Some((rule.status, target))
         });
         let route = match (applied, found) {
-            (Some((status @ 300..400, location)), _) => Some(redirect_decision(status, location, query)),
+            (Some((status @ 300..400, location)), _) => {
+                Some(redirect_decision(status, location, query))
+            }
             (Some((status, target)), _) => rewrite_decision(&target, status, find),
-            (None, Some(PathLookup::File(path, file))) => Some(RoutingDecision::File { path, file, status: 200 }),
+            (None, Some(PathLookup::File(path, file))) => {
+                Some(RoutingDecision::File { path, file, status: 200 })
+            }
             (None, Some(PathLookup::Moved(path))) => {
                 // The path begins with the name of a file or folder, so the location cannot name another host.
                 let mut location = "/".to_owned();
@@ -142,8 +148,13 @@ impl SiteRules {
             }
             (None, None) => None,
         };
-        let own_page =
-            || Some(RoutingDecision::File { path: NOT_FOUND_PAGE.into(), file: find(NOT_FOUND_PAGE)?, status: 404 });
+        let own_page = || {
+            Some(RoutingDecision::File {
+                path: NOT_FOUND_PAGE.into(),
+                file: find(NOT_FOUND_PAGE)?,
+                status: 404,
+            })
+        };
         route.or_else(own_page).unwrap_or(RoutingDecision::Nothing)
     }
 
@@ -174,7 +185,8 @@ impl SiteRules {
         let types = [("html", "html"), ("xml", "svg"), ("css", "css"), ("script", "js")];
         let extension = types.into_iter().find(|(word, _)| media_type.contains(word));
         let mut name = extension.map_or(path.to_owned(), |(_, end)| format!("{path}.{end}"));
-        if let Some((end, _)) = paths::CONTENT_CODINGS.iter().find(|(_, known_coding)| *known_coding == coding)
+        if let Some((end, _)) =
+            paths::CONTENT_CODINGS.iter().find(|(_, known_coding)| *known_coding == coding)
             && paths::split_precompressed_path(&name).is_none()
         {
             name.extend([".", *end]);
@@ -240,7 +252,11 @@ fn decode_target_path(target: &str) -> Option<String> {
 }
 
 /// The request's query is passed on, unless the location has its own.
-fn redirect_decision<'a, T>(status: u16, mut location: String, query: Option<&str>) -> RoutingDecision<'a, T> {
+fn redirect_decision<'a, T>(
+    status: u16,
+    mut location: String,
+    query: Option<&str>,
+) -> RoutingDecision<'a, T> {
     let end = location.find('#').unwrap_or(location.len());
     if let Some(query) = query.filter(|_| !location[..end].contains('?')) {
         location.insert_str(end, &format!("?{query}"));
@@ -249,7 +265,11 @@ fn redirect_decision<'a, T>(status: u16, mut location: String, query: Option<&st
 }
 
 /// Serves the file at another URL of the site. No further rule applies, so rules cannot loop.
-fn rewrite_decision<'a, T>(target: &str, status: u16, find: FindFileFn<'_, T>) -> Option<RoutingDecision<'a, T>> {
+fn rewrite_decision<'a, T>(
+    target: &str,
+    status: u16,
+    find: FindFileFn<'_, T>,
+) -> Option<RoutingDecision<'a, T>> {
     let file_at = |path: &str| match paths::look_up_file(path, find)? {
         PathLookup::File(path, file) => Some(Ok((path.into_owned(), file))),
         PathLookup::Moved(path) => Some(Err(path)),

@@ -29,7 +29,7 @@ use crate::{
     page::{codec, rdata::SiteRecord},
     store::{
         atomic_file,
-        backup::{SITES_DIR, SITE_VERSIONS_FILE},
+        backup::{SITE_VERSIONS_FILE, SITES_DIR},
         disk::{RealDisk, sync_dir},
         files::{files, ledger::FileOnDisk},
     },
@@ -199,7 +199,12 @@ impl PartStore {
     }
 
     /// Stores the verified bytes of a part, within `max` bytes for all parts. Only a needed part is synced.
-    pub(crate) fn write(&self, part: SitePart, bytes: &[u8], max: u64) -> Result<(), SiteStoreError> {
+    pub(crate) fn write(
+        &self,
+        part: SitePart,
+        bytes: &[u8],
+        max: u64,
+    ) -> Result<(), SiteStoreError> {
         let is_needed = {
             let mut state = lock(&self.state);
             // Two hashes of a part's tree, as 64 bytes, have the part's root too. They must not replace the part.
@@ -209,8 +214,12 @@ impl PartStore {
             }
             let lacking = (state.bytes + disk_bytes(part.size)).saturating_sub(max);
             if lacking > 0 {
-                let eviction =
-                    budget::plan_eviction(state.items(), state.priority(&part.root), lacking, max / 16);
+                let eviction = budget::plan_eviction(
+                    state.items(),
+                    state.priority(&part.root),
+                    lacking,
+                    max / 16,
+                );
                 if !eviction.is_enough {
                     return Err(SiteStoreError::Full(max));
                 }
@@ -247,8 +256,10 @@ impl PartStore {
     /// Checks that a version fits in `max` bytes together with the parts that never give way.
     pub(crate) fn check_space(&self, manifest: &Manifest, max: u64) -> Result<(), SiteStoreError> {
         let state = lock(&self.state);
-        let needed =
-            state.parts.iter().filter(|(root, _)| state.priority(root) == RetentionPriority::Needed);
+        let needed = state
+            .parts
+            .iter()
+            .filter(|(root, _)| state.priority(root) == RetentionPriority::Needed);
         let needed = needed.map(|(root, stored)| (*root, stored.size));
         let all: HashMap<Id, u32> =
             needed.chain(manifest.parts().map(|part| (part.root, part.size))).collect();
@@ -262,7 +273,11 @@ impl PartStore {
     }
 
     /// Removes all parts that belong to none of these versions. With `keeps_all` they stay until their space is needed.
-    pub(crate) fn retain_versions(&self, versions: &[(SiteRecord, RetentionPriority)], keeps_all: bool) {
+    pub(crate) fn retain_versions(
+        &self,
+        versions: &[(SiteRecord, RetentionPriority)],
+        keeps_all: bool,
+    ) {
         let mut kept: HashMap<Id, RetentionPriority> = HashMap::new();
         for (record, priority) in versions {
             let manifest = self.read_manifest(record);
@@ -332,7 +347,9 @@ pub(crate) fn backup_paths(data_dir: &Path) -> Vec<String> {
 pub(crate) fn published_files(data_dir: &Path) -> Vec<String> {
     let dir = data_dir.join(SITES_DIR);
     let mut roots = BTreeSet::new();
-    for RetainedVersion { record, .. } in read_versions(&dir).iter().filter(|version| version.is_own) {
+    for RetainedVersion { record, .. } in
+        read_versions(&dir).iter().filter(|version| version.is_own)
+    {
         let bytes = read_part_file(&dir, &record.root).unwrap_or_default();
         let manifest = Manifest::decode_and_check(record, &bytes).ok();
         roots.extend(manifest.iter().flat_map(Manifest::parts).map(|part| part.root));
@@ -371,7 +388,10 @@ mod tests {
         let store = PartStore::open(dir.path());
         assert_eq!(store.read(&part).unwrap(), b"hello");
         fs::write(part_path(&store.dir, &part.root), b"jello").unwrap();
-        assert_eq!((store.read(&part), store.has(&part), store.total_disk_bytes()), (None, false, 0));
+        assert_eq!(
+            (store.read(&part), store.has(&part), store.total_disk_bytes()),
+            (None, false, 0)
+        );
     }
 
     #[test]
@@ -391,7 +411,10 @@ mod tests {
         store.mark_version_needed(&third.record, &third.manifest());
         assert!(matches!(write(&store, &third, 24 * KIB), Err(SiteStoreError::Full(_))));
         store.retain_versions(&[(second.record, RetentionPriority::Cached)], false);
-        assert_eq!((PartStore::open(dir.path()).total_disk_bytes(), has(&store, &second)), (12 * KIB, true));
+        assert_eq!(
+            (PartStore::open(dir.path()).total_disk_bytes(), has(&store, &second)),
+            (12 * KIB, true)
+        );
     }
 
     #[test]

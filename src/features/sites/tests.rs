@@ -27,7 +27,8 @@ impl Built {
             out.extend_from_slice(&bytes[&*file.path][range.start as usize..range.end as usize]);
             Ok(())
         };
-        let SiteLayout { record, manifest, parts } = SiteLayout::from_files(&files, &mut read).unwrap();
+        let SiteLayout { record, manifest, parts } =
+            SiteLayout::from_files(&files, &mut read).unwrap();
         let parts =
             parts.iter().map(|(part, source)| (*part, source.read(&files, &mut read).unwrap()));
         Built {
@@ -37,7 +38,11 @@ impl Built {
     }
 
     pub(crate) fn manifest(&self) -> Manifest {
-        Manifest::decode_and_check(&self.record, &self.parts[&SitePart::for_manifest(&self.record).unwrap()]).unwrap()
+        Manifest::decode_and_check(
+            &self.record,
+            &self.parts[&SitePart::for_manifest(&self.record).unwrap()],
+        )
+        .unwrap()
     }
 
     fn index(&self) -> SiteIndex {
@@ -169,8 +174,10 @@ fn a_change_among_many_site_files_moves_little() {
     assert!(after.moved_since(&before) < 2 * SITE_PART_BYTES_MAX as u32);
     let before = before.index();
     let after = after.index();
-    let changes: Vec<_> =
-        diff_versions(Some(&before), &after).iter().map(|change| (change.path, change.kind)).collect();
+    let changes: Vec<_> = diff_versions(Some(&before), &after)
+        .iter()
+        .map(|change| (change.path, change.kind))
+        .collect();
     let removed = ("page-000", ChangeKind::Removed);
     let added = ("page-000-new", ChangeKind::Added);
     assert_eq!(changes, [removed, added, ("page-001", ChangeKind::Changed)]);

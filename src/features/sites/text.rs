@@ -20,15 +20,15 @@ use crate::{
     },
     text::{
         advice::{Advice, advice, display_advice},
-        display_domain,
         change::diff,
+        display_domain,
         hooks::FileLossConsequences,
         plain_text::sanitize,
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
         truncate_with_length,
     },
     time::{Timestamp, lasted},
-    util::plural::{singular_or_plural, format_count, join_displayed, size},
+    util::plural::{format_count, join_displayed, singular_or_plural, size},
 };
 
 #[rustfmt::skip]

@@ -69,7 +69,8 @@ impl ZipWriter {
         let header = [b"PK\x03\x04", &shared[..], path.as_bytes()].concat();
         self.bytes[start..data].copy_from_slice(&header);
         let place = [encode_u16s(&[0, 0, 0]), encode_u32s(&[FILE_MODE, start as u32])].concat();
-        let entry = [b"PK\x01\x02", &encode_u16s(&[VERSION_MADE_BY])[..], &shared, &place, path.as_bytes()];
+        let entry =
+            [b"PK\x01\x02", &encode_u16s(&[VERSION_MADE_BY])[..], &shared, &place, path.as_bytes()];
         self.directory.extend(entry.concat());
         self.files += 1;
         Ok(true)
@@ -80,7 +81,9 @@ impl ZipWriter {
         let ZipWriter { mut bytes, directory, files, .. } = self;
         let place = encode_u32s(&[directory.len() as u32, bytes.len() as u32]);
         bytes.extend(directory);
-        bytes.extend([b"PK\x05\x06", &encode_u16s(&[0, 0, files, files])[..], &place, &[0, 0]].concat());
+        bytes.extend(
+            [b"PK\x05\x06", &encode_u16s(&[0, 0, files, files])[..], &place, &[0, 0]].concat(),
+        );
         bytes
     }
 }

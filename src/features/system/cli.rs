@@ -10,7 +10,7 @@ use clap::{Args, Subcommand, ValueEnum, builder::BoolishValueParser};
 use serde_json::json;
 
 use super::client::{
-    NameserverOptions, LinuxServiceOptions, SystemChange, SystemOptions, SystemPlan,
+    LinuxServiceOptions, NameserverOptions, SystemChange, SystemOptions, SystemPlan,
     https::{HttpsOptions, ports},
     service::{self, ServiceKind},
     systemd,
@@ -304,7 +304,8 @@ impl SystemCommand {
         // On Linux only `status` and `https` have JSON output.
         let is_json = context.json && options(false).platform() != Platform::Linux;
         let show_plan = |plan| if is_json { print_plan_json(plan) } else { print_plan(plan) };
-        let report = |change| if is_json { print_change_json(change) } else { print_change(change) };
+        let report =
+            |change| if is_json { print_change_json(change) } else { print_change(change) };
         let change = match self.what {
             SystemSubcommand::Routes(_) => {
                 let (log, follow) = service::prepare_route_service(&options(false))?;
@@ -364,7 +365,9 @@ impl SystemCommand {
             SystemSubcommand::Disable(SystemDisableCommand { force, dry_run: true }) => {
                 return show_plan(context.plan_system_disable(&options(force))?);
             }
-            SystemSubcommand::Disable(SystemDisableCommand { force, .. }) => context.system_disable(&options(force)),
+            SystemSubcommand::Disable(SystemDisableCommand { force, .. }) => {
+                context.system_disable(&options(force))
+            }
             SystemSubcommand::Pause(SystemPauseCommand { duration, force, dry_run }) => {
                 let now = clock::now();
                 let until = time::when(&duration, now).map_err(ClientError::invalid)?;
@@ -484,12 +487,16 @@ fn describe_change(change: &SystemChange) -> String {
         SystemChange::Enabled { addresses, domains, already } => {
             let what = if domains.is_empty() { "all names".to_owned() } else { domains.join(", ") };
             let now = if *already { "already" } else { "now" };
-            format!("this machine {now} uses djdns at {} for {what}", join_displayed(addresses, ", "))
+            format!(
+                "this machine {now} uses djdns at {} for {what}",
+                join_displayed(addresses, ", ")
+            )
         }
         SystemChange::Disabled { already, https } => {
             let restored =
                 (!already).then(|| "the nameservers from before djdns are restored".to_owned());
-            let lines: Vec<String> = restored.into_iter().chain(https_disabled_message(https)).collect();
+            let lines: Vec<String> =
+                restored.into_iter().chain(https_disabled_message(https)).collect();
             match lines.is_empty() {
                 true => "nothing to undo: this machine does not use djdns".to_owned(),
                 false => lines.join("\n"),

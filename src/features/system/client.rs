@@ -223,7 +223,9 @@ impl Client {
         let mut status = show::collect_status(&root, clock::now())?;
         match ServiceRecord::load(&root)? {
             Some(record) => systemd::add_service_status(&mut status, &root, &record, clock::now()),
-            None if root.is_real_machine() => problem::add_advice_without_service(self, &mut status, &root),
+            None if root.is_real_machine() => {
+                problem::add_advice_without_service(self, &mut status, &root)
+            }
             None => {}
         }
         status.advice.extend(firefox::diagnose_policy_file(&root).map(|advice| advice.to_string()));
@@ -451,8 +453,13 @@ impl Client {
             ending = later::schedule_resume(&root, options.program(), until)?.describe();
             Ok(())
         };
-        let done =
-            apply::pause(&root, until, options.force, &mut make_command_runner(self, &root), &mut schedule)?;
+        let done = apply::pause(
+            &root,
+            until,
+            options.force,
+            &mut make_command_runner(self, &root),
+            &mut schedule,
+        )?;
         report_outcome(self, &done).map(|()| SystemChange::Paused { until, ending })
     }
 
@@ -549,7 +556,9 @@ pub(crate) fn restart_service(client: &Client, program: &Path) -> Result<bool> {
         }
         Err(ClientError::RootRequired) => {
             let words = [&program.to_string_lossy(), "system", "update", "--quiet"];
-            restart::run_interactive_command(&[&[privileges::find_elevation_program().unwrap_or("sudo")], &words[..]].concat())?;
+            restart::run_interactive_command(
+                &[&[privileges::find_elevation_program().unwrap_or("sudo")], &words[..]].concat(),
+            )?;
             Ok(true)
         }
         updated => updated,
@@ -612,7 +621,12 @@ impl NameserverOptions {
     }
 
     /// Fills in the defaults. `served` has the domains of the running daemon.
-    fn to_desired_setup(&self, root: &FilesystemRoot, all: bool, served: Vec<String>) -> Result<DesiredSetup> {
+    fn to_desired_setup(
+        &self,
+        root: &FilesystemRoot,
+        all: bool,
+        served: Vec<String>,
+    ) -> Result<DesiredSetup> {
         let is_default = !self.split && self.domains.is_empty() && self.addresses.is_empty();
         if is_default && let Some(record) = record::ChangeRecord::load(root)? {
             return Ok(DesiredSetup { split: record.desired.split && !all, ..record.desired });
@@ -696,7 +710,10 @@ fn has_systemd(root: &FilesystemRoot) -> bool {
 }
 
 /// Runs commands on the real machine. For the directory of a test, only reports them.
-fn make_command_runner(client: &Client, root: &FilesystemRoot) -> impl FnMut(&[Vec<String>]) -> Vec<String> {
+fn make_command_runner(
+    client: &Client,
+    root: &FilesystemRoot,
+) -> impl FnMut(&[Vec<String>]) -> Vec<String> {
     let is_real = root.is_real_machine();
     let has_services = has_systemd(root);
     move |commands| {
@@ -735,7 +752,8 @@ impl SystemPlan {
     }
 
     fn from_plan(root: &FilesystemRoot, manager: &str, plan: &SetupPlan) -> SystemPlan {
-        let (commands, skipped) = plan::partition_runnable_commands(&plan.commands, has_systemd(root));
+        let (commands, skipped) =
+            plan::partition_runnable_commands(&plan.commands, has_systemd(root));
         SystemPlan {
             manager: manager.to_owned(),
             files: plan.files.iter().map(SystemPlan::to_planned_file).collect(),

@@ -59,7 +59,11 @@ impl SetupCommandContext {
             // `system enable` asks about https itself, and its answer may have been no.
             let labels = self.labels.iter().map(String::as_str);
             let words: Vec<&str> = ["https"].into_iter().chain(labels).collect();
-            return if self.labels.is_empty() { String::new() } else { self.format_root_command(&words) };
+            return if self.labels.is_empty() {
+                String::new()
+            } else {
+                self.format_root_command(&words)
+            };
         }
 
         let enable = self.format_root_command(&["enable"]);
@@ -67,7 +71,8 @@ impl SetupCommandContext {
             return enable;
         }
 
-        let allow = shell_quote_line(&["sudo", "setcap", "cap_net_bind_service=+ep", &self.program]);
+        let allow =
+            shell_quote_line(&["sudo", "setcap", "cap_net_bind_service=+ep", &self.program]);
         let mut restart = vec![self.program.as_str(), "serve", "--restart"];
         restart.extend(self.data_dir.iter().flat_map(|dir| ["--data-dir", dir.as_str()]));
         [allow, shell_quote_line(&restart), enable].join(" && ")

@@ -94,7 +94,9 @@ impl SuffixList {
         let ResolverRequirements { is_protected, is_encrypted, wants_all_names } = self.needs;
 
         let mut text = format!("{}\n{}\n", self.address, self.suffixes.join("\n"));
-        for (line, is_set) in RESOLVER_NEEDS_LINES.iter().zip([is_protected, is_encrypted, wants_all_names]) {
+        for (line, is_set) in
+            RESOLVER_NEEDS_LINES.iter().zip([is_protected, is_encrypted, wants_all_names])
+        {
             if is_set {
                 text += &format!("{line}\n");
             }
@@ -140,7 +142,10 @@ fn collect_page_suffixes(view: &View, anchors: &Anchors) -> Vec<String> {
     top_level.order_by_key(|suffix| (suffix.contains('.'), suffix.clone()));
     top_level.dedup();
     let all = [COMMON_SUFFIX.to_owned()].into_iter().chain(anchors.keys().map(text));
-    all.chain(top_level).filter(|suffix| is_valid_suffix(suffix)).take(ROUTED_SUFFIXES_MAX).collect()
+    all.chain(top_level)
+        .filter(|suffix| is_valid_suffix(suffix))
+        .take(ROUTED_SUFFIXES_MAX)
+        .collect()
 }
 
 /// The names of single addresses share the route of their subnet, a /24 or a /64.
@@ -176,7 +181,11 @@ impl SuffixListPublisher {
     ///
     /// # Errors
     /// If this machine cannot reach any of them by loopback.
-    pub(crate) fn start(node: Arc<Node>, bound: &[SocketAddr], file: PathBuf) -> io::Result<SuffixListPublisher> {
+    pub(crate) fn start(
+        node: Arc<Node>,
+        bound: &[SocketAddr],
+        file: PathBuf,
+    ) -> io::Result<SuffixListPublisher> {
         let address = loopback_dns_address(bound).ok_or_else(|| {
             io::Error::other(
                 "the service needs a loopback address for DNS\n\
@@ -188,7 +197,8 @@ impl SuffixListPublisher {
         let follow = move || {
             loop {
                 let has_started = writer.update();
-                let interval = if has_started { ROUTES_UPDATE_INTERVAL } else { SERVICE_POLL_INTERVAL };
+                let interval =
+                    if has_started { ROUTES_UPDATE_INTERVAL } else { SERVICE_POLL_INTERVAL };
                 if stopped.recv_timeout(interval) != Err(RecvTimeoutError::Timeout) {
                     // If this fails, the routes stay until the next start.
                     let _ = fs::remove_file(&writer.file);
@@ -345,7 +355,10 @@ mod tests {
     fn port_53_of_loopback_is_preferred() {
         let check = |bound: &[&str], expect: Option<&str>| {
             let bound: Vec<SocketAddr> = bound.iter().map(|text| text.parse().unwrap()).collect();
-            assert_eq!(loopback_dns_address(&bound).map(|found| found.to_string()).as_deref(), expect);
+            assert_eq!(
+                loopback_dns_address(&bound).map(|found| found.to_string()).as_deref(),
+                expect
+            );
         };
         check(&["127.0.0.1:5300", "[::1]:53", "0.0.0.0:53"], Some("127.0.0.1:53"));
         check(&["192.0.2.1:53", "[::]:5300"], Some("[::1]:5300"));

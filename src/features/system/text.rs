@@ -3,8 +3,8 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::api::{
-    SystemAdvice, FileState, HttpsStatus, NameserverProblem, PortRedirectBlocker, OutageCause, PauseEndTrigger, RollbackOutcome,
-    ServiceStatus, SystemError, SystemState, SystemStatus,
+    FileState, HttpsStatus, NameserverProblem, OutageCause, PauseEndTrigger, PortRedirectBlocker,
+    RollbackOutcome, ServiceStatus, SystemAdvice, SystemError, SystemState, SystemStatus,
 };
 use crate::{
     api::upstream::CONTAINER_NAMESERVER,
@@ -319,9 +319,10 @@ impl NameserverProblem {
                     OutageCause::Failed { cause } => {
                         down.then(cause).then("It starts by itself when you have fixed that")
                     }
-                    OutageCause::Hung | OutageCause::Killed { .. } => {
-                        down.then(&format!("systemd restarts it. Its log: {}", format_journalctl_command(unit)))
-                    }
+                    OutageCause::Hung | OutageCause::Killed { .. } => down.then(&format!(
+                        "systemd restarts it. Its log: {}",
+                        format_journalctl_command(unit)
+                    )),
                 };
                 match is_cut_off {
                     true => down.then(
@@ -647,7 +648,10 @@ fn format_status(status: &SystemStatus) -> String {
     };
     let mut out = match status.state {
         SystemState::Enabled if status.points_to_djdns => {
-            format!("This machine uses djdns at {} for {whole}.\n", join_displayed(&status.addresses, ", "))
+            format!(
+                "This machine uses djdns at {} for {whole}.\n",
+                join_displayed(&status.addresses, ", ")
+            )
         }
         SystemState::Enabled => {
             "This machine was set to use djdns, but does not use it now.\n".to_owned()

@@ -112,10 +112,14 @@ impl CreateSecretCommand {
                 algorithm: recipes::TSIG_ALGORITHM,
                 dns: recipes::address_for_this_machine(places.dns),
                 http: places.http.map(recipes::address_for_this_machine),
-                clients: recipes.iter().map(|recipe| (recipe.client, recipe.lines.as_str())).collect_tree(),
+                clients: recipes
+                    .iter()
+                    .map(|recipe| (recipe.client, recipe.lines.as_str()))
+                    .collect_tree(),
             });
         }
-        let sections = recipes.iter().map(|recipe| format!("\n# {}\n{}", recipe.heading, recipe.lines));
+        let sections =
+            recipes.iter().map(|recipe| format!("\n# {}\n{}", recipe.heading, recipe.lines));
         output::print(&(format_new_secret(&new) + &sections.collect::<String>()))
     }
 }
@@ -133,7 +137,10 @@ impl ListSecretsCommand {
         for secret in &secrets {
             let name = secret.name.to_string();
             let created = date(secret.created);
-            rows.add_row([secret.id.clone(), name, format_record_types(secret), created].map(table::text_cell));
+            rows.add_row(
+                [secret.id.clone(), name, format_record_types(secret), created]
+                    .map(table::text_cell),
+            );
         }
         output::print(&rows.render(TerminalStyle::for_stdout()))
     }

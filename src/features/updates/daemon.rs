@@ -4,7 +4,9 @@ use std::{sync::Arc, time::Duration};
 
 use anyhow::Context;
 
-use super::{dns::UpdateService, http::DyndnsHandler, node::queue::UpdateQueue, store::SignatureTimeFile};
+use super::{
+    dns::UpdateService, http::DyndnsHandler, node::queue::UpdateQueue, store::SignatureTimeFile,
+};
 use crate::{clock, node::Node, runtime::Spawner, time::Timestamp};
 
 /// Starts the queue, and returns its interfaces for DNS and HTTP.

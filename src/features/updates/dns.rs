@@ -13,8 +13,8 @@ use hickory_server::server::Request;
 use tokio::{sync::Notify, task::spawn_blocking, time::timeout};
 
 use super::{
-    UpdateOutcome, UpdateRejection, DnsUpdate, UpdateRefusal, UpdateBackend, WireRecord, limits::UPDATE_RETRANSMISSION_WINDOW,
-    store::SignatureTimeFile,
+    DnsUpdate, UpdateBackend, UpdateOutcome, UpdateRefusal, UpdateRejection, WireRecord,
+    limits::UPDATE_RETRANSMISSION_WINDOW, store::SignatureTimeFile,
 };
 use crate::{
     dns::{
@@ -23,7 +23,7 @@ use crate::{
         convert,
         transfer::{
             refusal::RecentRefusals,
-            tsig::{Fault, Key, Signed, Signer, ResponseSigner},
+            tsig::{Fault, Key, ResponseSigner, Signed, Signer},
         },
     },
     limits::TSIG_FUDGE,
@@ -36,7 +36,7 @@ mod rejection;
 mod replays;
 pub(crate) mod route;
 
-use replays::{ReplayVerdict, SenderAddress, ReplayGuard, UpdateSignature};
+use replays::{ReplayGuard, ReplayVerdict, SenderAddress, UpdateSignature};
 
 /// Takes the messages of clients that have a credential.
 pub(crate) struct UpdateService {
@@ -100,7 +100,10 @@ impl UpdateService {
     ///
     /// # Errors
     /// The reason, and the TSIG error for the response.
-    fn verify_signature(&self, mut signed: Signed) -> Result<AuthenticatedClient, Box<(UpdateRejection, ResponseSigner)>> {
+    fn verify_signature(
+        &self,
+        mut signed: Signed,
+    ) -> Result<AuthenticatedClient, Box<(UpdateRejection, ResponseSigner)>> {
         let fail = |rejection, signed, fault, key| {
             Err(Box::new((rejection, ResponseSigner::Fault(Box::new(signed), fault, key))))
         };
@@ -109,16 +112,25 @@ impl UpdateService {
         };
         let key = |algorithm| Key::new(credential.id.clone(), algorithm, &credential.secret).ok();
         let Some(key) = signed.supported_algorithm().and_then(key).map(Arc::new) else {
-            return fail(UpdateRejection::Algorithm(signed.algorithm()), signed, Fault::BadKey, None);
+            return fail(
+                UpdateRejection::Algorithm(signed.algorithm()),
+                signed,
+                Fault::BadKey,
+                None,
+            );
         };
         let now = self.now();
         // The client chooses the fudge. A longer one would let it use up signature times of the future.
         let checked = match signed.check(&key, &[], now) {
-            Ok(()) if signed.time_signed().abs_diff(now) > TSIG_FUDGE.as_secs() => Err(Fault::BadTime),
+            Ok(()) if signed.time_signed().abs_diff(now) > TSIG_FUDGE.as_secs() => {
+                Err(Fault::BadTime)
+            }
             checked => checked,
         };
         signed.message = Vec::new();
-        let Err(fault) = checked else { return Ok(AuthenticatedClient { credential, key, signed }) };
+        let Err(fault) = checked else {
+            return Ok(AuthenticatedClient { credential, key, signed });
+        };
         let rejection = match fault {
             Fault::Form => UpdateRejection::Malformed,
             Fault::BadKey => UpdateRejection::UnknownKey(signed.key()),
@@ -140,10 +152,14 @@ impl UpdateService {
         source: SenderAddress,
     ) -> Result<(), UpdateRejection> {
         let AuthenticatedClient { credential, signed, .. } = holder;
-        let signature = UpdateSignature::new(&credential.id, Timestamp(signed.time_signed()), signed.mac());
-        let admission = lock(&self.replays).classify_and_record(&signature, source, Timestamp(self.now()));
+        let signature =
+            UpdateSignature::new(&credential.id, Timestamp(signed.time_signed()), signed.mac());
+        let admission =
+            lock(&self.replays).classify_and_record(&signature, source, Timestamp(self.now()));
         let result = match admission {
-            ReplayVerdict::New => self.record_and_apply(credential.clone(), update, &signature).await,
+            ReplayVerdict::New => {
+                self.record_and_apply(credential.clone(), update, &signature).await
+            }
             ReplayVerdict::Retransmission => return self.await_original_result(&signature).await,
             ReplayVerdict::Replay => return Err(UpdateRejection::Replayed),
             ReplayVerdict::Full => return Err(UpdateRefusal::Busy.into()),
@@ -192,7 +208,10 @@ impl UpdateService {
     }
 
     /// The result of the first transmission, which may still be in progress.
-    async fn await_original_result(&self, signature: &UpdateSignature) -> Result<(), UpdateRejection> {
+    async fn await_original_result(
+        &self,
+        signature: &UpdateSignature,
+    ) -> Result<(), UpdateRejection> {
         let wait = async {
             loop {
                 let decided = self.decided.notified();
@@ -218,12 +237,18 @@ impl UpdateService {
     ) -> Result<Page, UpdateRejection> {
         let zone = query.question.as_ref().ok_or(UpdateRejection::Malformed)?.path.to_name();
         let updates = self.updates.clone();
-        let page = spawn_blocking(move || updates.page_with_unsealed_changes(&credential, &zone)).await;
+        let page =
+            spawn_blocking(move || updates.page_with_unsealed_changes(&credential, &zone)).await;
         Ok(page.map_err(|error| UpdateRefusal::Failed(error.to_string()))??)
     }
 
     /// The answer to a rejected message. The reason is logged once a minute for each address.
-    fn reject(&self, query: &Query<'_>, client: Client, rejection: &UpdateRejection) -> Answer<'static> {
+    fn reject(
+        &self,
+        query: &Query<'_>,
+        client: Client,
+        rejection: &UpdateRejection,
+    ) -> Answer<'static> {
         let from = client.address.to_canonical();
         if lock(&self.logged).should_log_reason(from, rejection.kind_index(), self.now()) {
             let what = match (query.is_update(), query.is_transfer()) {
@@ -252,7 +277,10 @@ async fn run_blocking<T: Send + 'static>(
 ///
 /// # Errors
 /// The message is malformed, or is not for class IN.
-fn parse_update(query: &Query<'_>, request: Option<&Request>) -> Result<DnsUpdate, UpdateRejection> {
+fn parse_update(
+    query: &Query<'_>,
+    request: Option<&Request>,
+) -> Result<DnsUpdate, UpdateRejection> {
     let request = request.ok_or(UpdateRejection::Malformed)?;
     let zone = query.question.as_ref().filter(|zone| zone.qtype == RecordType::SOA);
     let zone = zone.ok_or(UpdateRefusal::Malformed("it needs exactly one zone, of type SOA"))?;
@@ -263,7 +291,11 @@ fn parse_update(query: &Query<'_>, request: Option<&Request>) -> Result<DnsUpdat
         return Err(UpdateRejection::Class);
     }
     let records = |section: &[Record]| {
-        section.iter().map(to_wire_record).collect::<Option<Vec<_>>>().ok_or(UpdateRejection::Malformed)
+        section
+            .iter()
+            .map(to_wire_record)
+            .collect::<Option<Vec<_>>>()
+            .ok_or(UpdateRejection::Malformed)
     };
     let prerequisites = records(&request.answers)?;
     let changes = records(&request.authorities)?;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, btree_map};
 
-use super::{Prerequisite, DnsUpdate, UpdateRefusal};
+use super::{DnsUpdate, Prerequisite, UpdateRefusal};
 use crate::{
     governance::Governance,
     limits::OPERATION_BYTES_MAX,
@@ -147,7 +147,8 @@ impl<'p> PendingPageEdits<'p> {
             let owner = self.owner_in_zone(prerequisite.name())?;
             let has_records = || owner.is_apex() || !self.record_sets(&owner).is_empty();
             let has_set = |rtype: RecordType| {
-                is_generated(owner.is_apex(), rtype) || self.record_sets(&owner).get(rtype).is_some()
+                is_generated(owner.is_apex(), rtype)
+                    || self.record_sets(&owner).get(rtype).is_some()
             };
             match prerequisite {
                 Prerequisite::NameExists(name) if !has_records() => {
@@ -170,8 +171,10 @@ impl<'p> PendingPageEdits<'p> {
         }
         for ((name, rtype), wanted) in expected {
             let present = self.prerequisite_records(&self.owner_in_zone(name)?, rtype);
-            let is_present = |data: &&[u8]| present.iter().any(|record| is_same_rdata(rtype, &record.0, data));
-            let is_wanted = |record: &Rdata| wanted.iter().any(|data| is_same_rdata(rtype, &record.0, data));
+            let is_present =
+                |data: &&[u8]| present.iter().any(|record| is_same_rdata(rtype, &record.0, data));
+            let is_wanted =
+                |record: &Rdata| wanted.iter().any(|data| is_same_rdata(rtype, &record.0, data));
             if !wanted.iter().all(is_present) || !present.iter().all(is_wanted) {
                 return Err(UpdateRefusal::SetMissing(name.clone(), rtype));
             }
@@ -191,12 +194,18 @@ impl<'p> PendingPageEdits<'p> {
                 let soa = apex::soa_rdata(self.page.page().height() as u32);
                 is_sealed.then(|| Rdata(soa.into())).into_iter().collect()
             }
-            _ => self.record_sets(owner).get(rtype).map(|set| set.rdata.clone()).unwrap_or_default(),
+            _ => {
+                self.record_sets(owner).get(rtype).map(|set| set.rdata.clone()).unwrap_or_default()
+            }
         }
     }
 
     /// Checks an entry (P8), and that it fits into an operation (P5).
-    fn validate_entry(&self, owner: &Owner, sets: Vec<RecordSet>) -> Result<RecordSets, EntryRefusal> {
+    fn validate_entry(
+        &self,
+        owner: &Owner,
+        sets: Vec<RecordSet>,
+    ) -> Result<RecordSets, EntryRefusal> {
         let sets = RecordSets::admit(sets, owner, self.zone())?;
         match codec::encode(&(owner, &sets)).len() + OPERATION_HEAD_BYTES {
             bytes if bytes > OPERATION_BYTES_MAX => Err(EntryRefusal::TooLarge(bytes)),

@@ -18,7 +18,7 @@ use hyper::{
 use zeroize::Zeroizing;
 
 use super::{
-    UpdateOutcome, Prerequisite, DnsUpdate, UpdateRefusal, UpdateBackend,
+    DnsUpdate, Prerequisite, UpdateBackend, UpdateOutcome, UpdateRefusal,
     limits::{DYNDNS_ADDRESSES_MAX, DYNDNS_HOSTS_MAX, DYNDNS_TTL},
 };
 use crate::{
@@ -83,7 +83,11 @@ impl FeatureEndpoint for DyndnsHandler {
     }
 
     /// Applies the request of `client`. The password proves the request, so `Host` is not checked: HTTP/1.0 has none.
-    fn handle_request<'a>(&'a self, request: &'a Request<Bytes>, client: IpAddr) -> EndpointFuture<'a> {
+    fn handle_request<'a>(
+        &'a self,
+        request: &'a Request<Bytes>,
+        client: IpAddr,
+    ) -> EndpointFuture<'a> {
         Box::pin(async move {
             let refusal = match self.handle_update(request, client).await {
                 Ok(lines) => return plain_text_response(StatusCode::OK, lines),
@@ -102,11 +106,19 @@ impl FeatureEndpoint for DyndnsHandler {
 impl DyndnsHandler {
     pub(crate) fn new(updates: Arc<dyn UpdateBackend>, ticks: fn() -> u64) -> DyndnsHandler {
         let clock = MonotonicClock(ticks);
-        DyndnsHandler { updates, logged: Mutex::new(RateLimiter::new(LOG_RATE, clock.now())), clock }
+        DyndnsHandler {
+            updates,
+            logged: Mutex::new(RateLimiter::new(LOG_RATE, clock.now())),
+            clock,
+        }
     }
 
     /// Sets the addresses of all hosts, or of none. Returns a line for each host.
-    async fn handle_update(&self, request: &Request<Bytes>, client: IpAddr) -> Result<String, DyndnsRefusal> {
+    async fn handle_update(
+        &self,
+        request: &Request<Bytes>,
+        client: IpAddr,
+    ) -> Result<String, DyndnsRefusal> {
         if is_from_browser(request) {
             return Err(DyndnsRefusal::Browser);
         }
@@ -132,7 +144,8 @@ impl DyndnsHandler {
 
     /// The credential that the request proves (RFC 7617).
     fn authenticate(&self, request: &Request<Bytes>) -> Result<Arc<Credential>, DyndnsRefusal> {
-        let header = request.headers().get(header::AUTHORIZATION).ok_or(DyndnsRefusal::NoPassword)?;
+        let header =
+            request.headers().get(header::AUTHORIZATION).ok_or(DyndnsRefusal::NoPassword)?;
         let proved = || {
             let (scheme, encoded) = header.to_str().ok()?.split_once(' ')?;
             let decoded = Zeroizing::new(BASE64.decode(encoded.trim().as_bytes()).ok()?);
@@ -175,10 +188,14 @@ fn parse_list_parameter(request: &Request<Bytes>, names: &[&str]) -> Option<Vec<
 }
 
 /// The addresses to set, IPv4 first. Without `myip` it is the client's address, if that is public and not a proxy's.
-fn addresses_from_request(request: &Request<Bytes>, client: IpAddr) -> Result<Vec<IpAddr>, DyndnsRefusal> {
+fn addresses_from_request(
+    request: &Request<Bytes>,
+    client: IpAddr,
+) -> Result<Vec<IpAddr>, DyndnsRefusal> {
     let Some(values) = parse_list_parameter(request, &["myip", "myipv4", "myipv6"]) else {
         let client = client.to_canonical();
-        let is_public = is_global(client) && request.extensions().get::<ReverseProxyMarker>().is_none();
+        let is_public =
+            is_global(client) && request.extensions().get::<ReverseProxyMarker>().is_none();
         return is_public.then(|| vec![client]).ok_or(DyndnsRefusal::InnerAddress);
     };
     let parsed = values.iter().map(|value| parse_myip(value).ok_or(DyndnsRefusal::Address));
@@ -285,7 +302,11 @@ mod tests {
         ] {
             let request = Request::get(format!("/nic/update?{query}")).body(Bytes::new()).unwrap();
             let found = addresses_from_request(&request, client.parse().unwrap()).ok();
-            assert_eq!(found.map(|all| join_displayed(all, ",")).as_deref(), expect, "{query} {client}");
+            assert_eq!(
+                found.map(|all| join_displayed(all, ",")).as_deref(),
+                expect,
+                "{query} {client}"
+            );
         }
     }
 }

@@ -6,11 +6,11 @@
 use std::{sync::Arc, time::Duration};
 
 use super::{
-    UpdateOutcome, DnsUpdate, UpdateRefusal,
+    DnsUpdate, UpdateOutcome, UpdateRefusal,
     evaluate::{PendingPageEdits, UpdatedRecordSets},
     limits::{
-        UPDATE_BATCH_NAMES_MAX, UPDATE_STARTUP_PEER_TIMEOUT, UPDATE_SEAL_LEAD_MAX, UPDATE_UNSEALED_MAX,
-        UPDATE_UNSEALED_TARGET, UPDATE_SEAL_WAIT_SECONDS_MAX,
+        UPDATE_BATCH_NAMES_MAX, UPDATE_SEAL_LEAD_MAX, UPDATE_SEAL_WAIT_SECONDS_MAX,
+        UPDATE_STARTUP_PEER_TIMEOUT, UPDATE_UNSEALED_MAX, UPDATE_UNSEALED_TARGET,
     },
 };
 use crate::{
@@ -143,7 +143,11 @@ impl Node {
         vec![Err(refusal); jobs.len()]
     }
 
-    fn try_commit_update_batch(&self, id: &Id, jobs: &[UpdateJob]) -> Result<Vec<UpdateResult>, UpdateWriteError> {
+    fn try_commit_update_batch(
+        &self,
+        id: &Id,
+        jobs: &[UpdateJob],
+    ) -> Result<Vec<UpdateResult>, UpdateWriteError> {
         let key = self.name_key(id);
         let key = key.ok_or(UpdateWriteError::Refused(UpdateRefusal::Revoked))?;
         let mut state = self.lock_state();
@@ -155,7 +159,9 @@ impl Node {
         for UpdateJob { update, credential } in jobs {
             let credential = credential.as_deref();
             let evaluated = credential
-                .map_or(Ok(()), |held| self.check_credential(&state, held, update.target_page_name(held)?))
+                .map_or(Ok(()), |held| {
+                    self.check_credential(&state, held, update.target_page_name(held)?)
+                })
                 .and_then(|()| edits.evaluate_update(update, credential));
             results.push(match evaluated {
                 Err(refusal) => Err(refusal),
@@ -329,7 +335,8 @@ impl Node {
         let base = page.base(&key.public_key(), self.now());
         // From a random slot on, the search seldom passes a taken one.
         let [a, b, c, d, ..] = self.random();
-        let free = |kind| page.free_slots_from(&author, kind, &base, u32::from_le_bytes([a, b, c, d]));
+        let free =
+            |kind| page.free_slots_from(&author, kind, &base, u32::from_le_bytes([a, b, c, d]));
         let mut slots = free(Kind::Operation);
         let mut statements = Vec::with_capacity(entries.len() + 2);
         for (owner, sets) in entries {

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::{UpdateRejection, UpdateRefusal, api::SecretError, limits::CREDENTIALS_MAX};
+use super::{UpdateRefusal, UpdateRejection, api::SecretError, limits::CREDENTIALS_MAX};
 use crate::text::{hooks::FileLossConsequences, shell_word::shell_quote};
 
 #[rustfmt::skip]

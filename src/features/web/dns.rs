@@ -2,12 +2,12 @@
 
 use super::{
     WebDestination, WebLookupResult, WebName,
-    origin::{TlsaOrigin, Tlsa},
+    origin::{Tlsa, TlsaOrigin},
 };
 use crate::{
     dns::{
-        Answer, Rcode, Source, View, answer::Part, query_name::QueryName, referral::find_alias_target, suffix,
-        view::Authority,
+        Answer, Rcode, Source, View, answer::Part, query_name::QueryName,
+        referral::find_alias_target, suffix, view::Authority,
     },
     id::Id,
     limits::CNAME_CHAIN_MAX,
@@ -47,23 +47,32 @@ pub(crate) fn look_up_query_name(view: &View, asked: &QueryName) -> WebLookupRes
         return build_found_result(view, &target, WebDestination::Site(site));
     }
     let services = Answer::look_up(view, &target, RecordType::SERVICE);
-    if let Some(service) = rdata_of_type(&services, RecordType::SERVICE).find_map(ServiceRecord::from_rdata) {
+    if let Some(service) =
+        rdata_of_type(&services, RecordType::SERVICE).find_map(ServiceRecord::from_rdata)
+    {
         return build_found_result(view, &target, WebDestination::Service(service));
     }
     // The page of an alias may pin a key itself. Otherwise the records of the target count.
     look_up_tlsa_origin(view, asked, &target)
-        .or_else(|| (target.wire() != asked.wire()).then(|| look_up_tlsa_origin(view, &target, &target))?)
+        .or_else(|| {
+            (target.wire() != asked.wire()).then(|| look_up_tlsa_origin(view, &target, &target))?
+        })
         .unwrap_or(WebLookupResult::NotAWebName)
 }
 
 /// The origin with the TLSA records of `name` and the addresses of `target`, if both exist.
-fn look_up_tlsa_origin(view: &View, name: &QueryName, target: &QueryName) -> Option<WebLookupResult> {
+fn look_up_tlsa_origin(
+    view: &View,
+    name: &QueryName,
+    target: &QueryName,
+) -> Option<WebLookupResult> {
     let port = QueryName::read(&[HTTPS_TLSA_PREFIX, name.wire()].concat())?;
     let answer = Answer::look_up(view, &port, RecordType::TLSA);
     if let Some(lacking) = answer.lacking {
         return Some(WebLookupResult::PageMissing { page: lacking.page, name: lacking.name });
     }
-    let tlsa: Vec<Tlsa> = rdata_of_type(&answer, RecordType::TLSA).filter_map(Tlsa::from_rdata).collect();
+    let tlsa: Vec<Tlsa> =
+        rdata_of_type(&answer, RecordType::TLSA).filter_map(Tlsa::from_rdata).collect();
     if tlsa.is_empty() {
         return None;
     }
@@ -72,8 +81,9 @@ fn look_up_tlsa_origin(view: &View, name: &QueryName, target: &QueryName) -> Opt
         let answer = Answer::look_up(view, target, rtype);
         addresses.extend(rdata_of_type(&answer, rtype).filter_map(octets::to_ip));
     }
-    (!addresses.is_empty())
-        .then(|| build_found_result(view, name, WebDestination::Origin(TlsaOrigin { addresses, tlsa })))
+    (!addresses.is_empty()).then(|| {
+        build_found_result(view, name, WebDestination::Origin(TlsaOrigin { addresses, tlsa }))
+    })
 }
 
 /// The data of an answer's records of one type.
@@ -83,17 +93,30 @@ fn rdata_of_type<'a>(answer: &'a Answer<'_>, rtype: RecordType) -> impl Iterator
 }
 
 /// The page that a failed answer needs. `target` is the last name on its way.
-fn find_missing_page(view: &View, answer: &Answer<'_>, target: &QueryName) -> Option<WebLookupResult> {
+fn find_missing_page(
+    view: &View,
+    answer: &Answer<'_>,
+    target: &QueryName,
+) -> Option<WebLookupResult> {
     if let Some(lacking) = answer.lacking.clone() {
         return Some(WebLookupResult::PageMissing { page: lacking.page, name: lacking.name });
     }
     // An answer does not name a damaged page.
     let real = suffix::strip(target).unwrap_or(*target);
-    let Authority::Missing(label, page, _) = view.find_authority(target, RecordType::A) else { return None };
-    Some(WebLookupResult::PageMissing { page, name: QueryName::read(real.suffix(label))?.to_name() })
+    let Authority::Missing(label, page, _) = view.find_authority(target, RecordType::A) else {
+        return None;
+    };
+    Some(WebLookupResult::PageMissing {
+        page,
+        name: QueryName::read(real.suffix(label))?.to_name(),
+    })
 }
 
-pub(crate) fn build_found_result(view: &View, name: &QueryName, destination: WebDestination) -> WebLookupResult {
+pub(crate) fn build_found_result(
+    view: &View,
+    name: &QueryName,
+    destination: WebDestination,
+) -> WebLookupResult {
     match view.find_authority(name, RecordType::A) {
         // Only the built-in page of `localhost.` has no id.
         Authority::Page(found) if found.page.meta().id != Id::ZERO => {

@@ -25,7 +25,9 @@ pub(crate) fn parse_localhost_target(host: &str) -> Option<LocalhostTarget> {
         return Some(LocalhostTarget::Introduction);
     }
     match name.strip_suffix(".djdns") {
-        Some(own) => own.strip_suffix(".preview").map(|label| LocalhostTarget::Preview(label.to_owned())),
+        Some(own) => {
+            own.strip_suffix(".preview").map(|label| LocalhostTarget::Preview(label.to_owned()))
+        }
         None => Name::from_host(name).map(LocalhostTarget::Name),
     }
 }
@@ -33,7 +35,8 @@ pub(crate) fn parse_localhost_target(host: &str) -> Option<LocalhostTarget> {
 /// The URL of a name on the gateway's own port. `None` if a browser cannot ask for this name.
 pub(crate) fn name_url(name: &Name, port: u16) -> Option<String> {
     let host = format!("{}.localhost", name.to_host());
-    matches!(parse_localhost_target(&host), Some(LocalhostTarget::Name(_))).then(|| format!("http://{host}:{port}/"))
+    matches!(parse_localhost_target(&host), Some(LocalhostTarget::Name(_)))
+        .then(|| format!("http://{host}:{port}/"))
 }
 
 /// The URL of the built-in introduction.
@@ -79,9 +82,15 @@ mod tests {
     fn hosts_have_one_meaning() {
         let www = Name::parse("www.ourclub").unwrap();
         assert_eq!(name_url(&www, 8055).unwrap(), "http://www.ourclub.localhost:8055/");
-        assert_eq!(parse_localhost_target("www.ourclub.localhost"), Some(LocalhostTarget::Name(www)));
+        assert_eq!(
+            parse_localhost_target("www.ourclub.localhost"),
+            Some(LocalhostTarget::Name(www))
+        );
         assert_eq!(parse_localhost_target("djdns.localhost"), Some(LocalhostTarget::Introduction));
-        assert_eq!(parse_localhost_target("ab.preview.djdns.localhost"), Some(LocalhostTarget::Preview("ab".to_owned())));
+        assert_eq!(
+            parse_localhost_target("ab.preview.djdns.localhost"),
+            Some(LocalhostTarget::Preview("ab".to_owned()))
+        );
         assert_eq!(parse_localhost_target("[::1]"), Some(LocalhostTarget::Machine));
         let long = format!("{}.localhost", "a".repeat(64));
         let foreign = ["www.ourclub", "localhost.example", "a.djdns.localhost", "192.0.2.1", ""];

@@ -126,7 +126,9 @@ impl Attestations {
             [one, other] => one.is_none() && other.is_none(),
         };
         if !is_same {
-            nodes.extend(certified.into_iter().flatten().flat_map(|certificate| certificate.nodes.iter()));
+            nodes.extend(
+                certified.into_iter().flatten().flat_map(|certificate| certificate.nodes.iter()),
+            );
         }
     }
 

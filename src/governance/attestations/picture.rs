@@ -101,7 +101,8 @@ impl Attestations {
         for node in self.attesting_nodes() {
             let Some(word) = self.valid_claim_at(node, now) else { continue };
             for (other, bench) in page.seating().of_node(node) {
-                let other = other.and_then(|other| Some((self.valid_claim_at(&other, now)?, other)));
+                let other =
+                    other.and_then(|other| Some((self.valid_claim_at(&other, now)?, other)));
                 let own = SealClaim::seat_priority_key(&(word, *node));
                 if other.is_none_or(|other| SealClaim::seat_priority_key(&other) < own) {
                     sums.add(word, *node, bench);
@@ -176,7 +177,10 @@ pub(super) struct SealSupport {
 /// The attested seals, and the newest one held, the best first: by support, then by height, then by
 /// the smaller id. Support for a seal that is held also counts for the seals that led to it. An
 /// unknown seal may follow any other, so it counts alone.
-pub(super) fn rank_seals_by_support(page: &Governance, named: &BTreeMap<(u64, Id), u64>) -> Vec<SealSupport> {
+pub(super) fn rank_seals_by_support(
+    page: &Governance,
+    named: &BTreeMap<(u64, Id), u64>,
+) -> Vec<SealSupport> {
     let Head { height, seal, .. } = page.page().head();
     let mut named = named.clone();
     named.entry((height, seal)).or_default();

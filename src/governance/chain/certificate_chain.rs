@@ -219,7 +219,12 @@ impl CertificateChain {
         let mut rungs = Vector::new();
         let here = ContinuousRoster::from_page(page);
         let is_same = proofs.len() == 1 && here.version == Some(Id::ZERO);
-        push_proof_only_rungs(&mut rungs, proofs, 0, is_same.then(|| ContinuousRoster::from_genesis(genesis)));
+        push_proof_only_rungs(
+            &mut rungs,
+            proofs,
+            0,
+            is_same.then(|| ContinuousRoster::from_genesis(genesis)),
+        );
 
         let newest = proofs.last().map(|proof| proof.seal.clone());
         let mut chain = CertificateChain {
@@ -245,7 +250,9 @@ impl CertificateChain {
 
     /// The proof of the newest seal, if the top rung is that seal.
     pub fn newest(&self) -> Option<&ChainProof> {
-        self.rungs.last().map(|rung| rung.plain.get_or_init(|| rung.proof().to_signers_only_proof()))
+        self.rungs
+            .last()
+            .map(|rung| rung.plain.get_or_init(|| rung.proof().to_signers_only_proof()))
     }
 
     /// The newest seal that is proved here, and the participants whose seats signed it.
@@ -259,7 +266,12 @@ impl CertificateChain {
     /// The seats under a recent seal, as far as they are known. Newer rolls share most of their memory with it.
     pub(crate) fn recent_roll(&self) -> Excerpt {
         let foot = self.rungs.last().map(|rung| (rung.foot.height, &rung.foot.excerpt));
-        let newest = self.milestones.newest_roll().into_iter().chain(foot).max_by_key(|candidate| candidate.0);
+        let newest = self
+            .milestones
+            .newest_roll()
+            .into_iter()
+            .chain(foot)
+            .max_by_key(|candidate| candidate.0);
         newest.map(|(_, roll)| roll.clone()).unwrap_or_default()
     }
 
@@ -321,7 +333,12 @@ fn push_proof_only_rungs(
 }
 
 impl Rung {
-    fn new(seal: Seal, foot: RungBaseSeats, between: Option<Vec<ContinuousRoster>>, proof: RungProof) -> Rung {
+    fn new(
+        seal: Seal,
+        foot: RungBaseSeats,
+        between: Option<Vec<ContinuousRoster>>,
+        proof: RungProof,
+    ) -> Rung {
         Rung { seal, foot, between, proof, plain: OnceLock::new() }
     }
 
@@ -330,7 +347,8 @@ impl Rung {
             RungProof::Ready(proof) => proof,
             RungProof::Draft(draft) => draft.proof.get_or_init(|| {
                 let below = draft.below.as_ref();
-                let below = below.map(|(seal, page)| (seal.clone(), page.full_roll_excerpt(&draft.like)));
+                let below =
+                    below.map(|(seal, page)| (seal.clone(), page.full_roll_excerpt(&draft.like)));
                 let known = self.foot.excerpt.clone();
                 Arc::new(CompactProof::new(self.seal.clone(), &draft.certificate, known, below))
             }),
@@ -347,7 +365,11 @@ impl Rung {
 
 impl RungBaseSeats {
     fn from_page(page: &Page, like: &Excerpt) -> RungBaseSeats {
-        RungBaseSeats { height: page.height(), excerpt: page.full_roll_excerpt(like), is_whole: true }
+        RungBaseSeats {
+            height: page.height(),
+            excerpt: page.full_roll_excerpt(like),
+            is_whole: true,
+        }
     }
 
     fn contains_seat(&self, key: &PublicKey) -> bool {
@@ -388,7 +410,10 @@ fn first_retained_proof_index(own: &Page, proofs: &[ChainProof]) -> Result<usize
 }
 
 /// [`climb`], and the index of the first proof used.
-fn verify_ladder_from(from: Standpoint, proofs: &[ChainProof]) -> Result<(Known, usize), ChainRefusal> {
+fn verify_ladder_from(
+    from: Standpoint,
+    proofs: &[ChainProof],
+) -> Result<(Known, usize), ChainRefusal> {
     let mut known = from.known_seal();
     let mut first = 0;
     for n in (0..proofs.len()).rev() {
@@ -410,7 +435,11 @@ fn verify_ladder_from(from: Standpoint, proofs: &[ChainProof]) -> Result<(Known,
 }
 
 /// Checks one of the proofs by the participants known at the standpoint.
-fn verify_proof_from(from: Standpoint, proofs: &[ChainProof], n: usize) -> Result<Known, ChainRefusal> {
+fn verify_proof_from(
+    from: Standpoint,
+    proofs: &[ChainProof],
+    n: usize,
+) -> Result<Known, ChainRefusal> {
     let proof = &proofs[n];
     let known = from.known_seal();
     // When the rung below is the seal right below, the proof shows it there.
@@ -468,6 +497,9 @@ impl Standpoint<'_> {
 
         let parameters = parameters.clone();
         let total = roster.total();
-        SealRoster::new(&self.known_seal().page, Roll { seats, parameters, total, version: Id::ZERO })
+        SealRoster::new(
+            &self.known_seal().page,
+            Roll { seats, parameters, total, version: Id::ZERO },
+        )
     }
 }

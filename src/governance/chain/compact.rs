@@ -25,8 +25,9 @@ use crate::{
             self,
             fields::{FieldReader, FieldWriter},
         },
+        encode_participant_leaf,
         entry::Rdata,
-        excerpt_parts, parameters_key, participant_key, encode_participant_leaf, read_seat,
+        excerpt_parts, parameters_key, participant_key, read_seat,
         trie::Excerpt,
     },
     util::collect::CollectTree as _,
@@ -152,7 +153,9 @@ impl CompactProof {
             let Ok((key, seat)) = read_seat(value) else { continue };
             let node = match enclosed.get(&PublicKey::from_prevalidated(key)) {
                 Some(named) => named.node,
-                None => seat.presence.and_then(|bytes| presence_node(&Statement::reopen(&bytes).ok()?)),
+                None => {
+                    seat.presence.and_then(|bytes| presence_node(&Statement::reopen(&bytes).ok()?))
+                }
             };
             if let Some(node) = node {
                 seats.entry(node).or_default().push(key);
@@ -219,7 +222,8 @@ impl CompactProof {
 
     /// The same proof, which shares its memory with `like`.
     pub(crate) fn share_memory_with(&self, like: &Excerpt) -> CompactProof {
-        self.map_excerpts(&|excerpt| Some(excerpt.share_memory_with(like))).unwrap_or_else(|| self.clone())
+        self.map_excerpts(&|excerpt| Some(excerpt.share_memory_with(like)))
+            .unwrap_or_else(|| self.clone())
     }
 
     pub(crate) fn to_head(&self) -> ProofHead {
@@ -239,7 +243,9 @@ pub(crate) struct ExcerptsByDigest(BTreeMap<Id, Excerpt>);
 
 impl ExcerptsByDigest {
     pub(crate) fn new(excerpts: Vec<Excerpt>) -> ExcerptsByDigest {
-        ExcerptsByDigest(excerpts.into_iter().map(|excerpt| (excerpt.digest(), excerpt)).collect_tree())
+        ExcerptsByDigest(
+            excerpts.into_iter().map(|excerpt| (excerpt.digest(), excerpt)).collect_tree(),
+        )
     }
 
     pub(crate) fn get(&self, digest: &Id) -> Option<&Excerpt> {
@@ -286,7 +292,10 @@ pub(super) fn write_proof(proof: &CompactProof, to: &mut FieldWriter) {
     to.write_bytes(&codec::encode(&proof.to_head()));
 }
 
-pub(super) fn read_proof(excerpts: &ExcerptsByDigest, from: &mut FieldReader) -> Option<Arc<CompactProof>> {
+pub(super) fn read_proof(
+    excerpts: &ExcerptsByDigest,
+    from: &mut FieldReader,
+) -> Option<Arc<CompactProof>> {
     let head: ProofHead = codec::decode(from.read_bytes()?, usize::MAX).ok()?;
     Some(Arc::new(excerpts.resolve_proof(&head)?))
 }
@@ -294,7 +303,8 @@ pub(super) fn read_proof(excerpts: &ExcerptsByDigest, from: &mut FieldReader) ->
 /// Encodes excerpts for the disk, each different excerpt once. Similar excerpts should be adjacent.
 pub(crate) fn store_excerpts(excerpts: &mut dyn Iterator<Item = &Excerpt>) -> Vec<u8> {
     let mut seen = BTreeSet::new();
-    let different: Vec<Excerpt> = excerpts.filter(|excerpt| seen.insert(excerpt.digest())).cloned().collect();
+    let different: Vec<Excerpt> =
+        excerpts.filter(|excerpt| seen.insert(excerpt.digest())).cloned().collect();
     excerpt_parts::encode_excerpts(&different)
 }
 
@@ -303,10 +313,12 @@ pub(crate) fn reusable_seats(proof: &ChainProof) -> Vec<Excerpt> {
     let mut seats = vec![proof.known.clone()];
     seats.extend(proof.below.first().map(|(_, excerpt)| excerpt.clone()));
 
-    let enclosed = seats.last().and_then(|excerpt| with_presences(excerpt, &proof.certificate.presences));
+    let enclosed =
+        seats.last().and_then(|excerpt| with_presences(excerpt, &proof.certificate.presences));
     seats.extend(enclosed);
 
-    if seats.iter().map(Excerpt::approximate_encoded_size).sum::<usize>() <= PLAIN_LADDER_BYTES_MAX {
+    if seats.iter().map(Excerpt::approximate_encoded_size).sum::<usize>() <= PLAIN_LADDER_BYTES_MAX
+    {
         seats.clear();
     }
     seats
@@ -326,7 +338,10 @@ fn with_presences(deciding: &Excerpt, presences: &[Rdata]) -> Option<Excerpt> {
     let enclosed = deciding.with_values(|leaf, value| {
         let presence = Some(Box::from(*by_leaf.get(leaf)?));
         let (key, seat) = read_seat(value).ok()?;
-        Some(encode_participant_leaf(&PublicKey::from_prevalidated(key), &Seat { presence, ..seat }))
+        Some(encode_participant_leaf(
+            &PublicKey::from_prevalidated(key),
+            &Seat { presence, ..seat },
+        ))
     });
     (extra_presences(deciding, &enclosed) == presences).then_some(enclosed)
 }

@@ -153,7 +153,9 @@ impl OpenHeight {
 
     /// Restores the stored messages, after the journal. Returns false if they are damaged or about another height.
     pub(crate) fn restore_messages(&mut self, stored: &[u8]) -> bool {
-        let Ok(mut carried) = codec::decode::<StoredRoundMessages>(stored, stored.len()) else { return false };
+        let Ok(mut carried) = codec::decode::<StoredRoundMessages>(stored, stored.len()) else {
+            return false;
+        };
         if carried.messages.place != self.place {
             return false;
         }

@@ -115,8 +115,8 @@ impl OpenHeight {
         }
 
         // The clock may have been wrong at the restore, so a date ends no wait. A seal may be dated ahead (S4).
-        let is_waiting =
-            restored_at.is_some() || self.could_fork_before_restore() && !replacement.is_risk_accepted;
+        let is_waiting = restored_at.is_some()
+            || self.could_fork_before_restore() && !replacement.is_risk_accepted;
         replacement.restored_at.retain(|at| is_waiting || Timestamp(head.time) <= *at + SEAL_AHEAD);
 
         replacement.set_lost_nodes(self.lost_nodes());
@@ -173,8 +173,10 @@ impl OpenHeight {
 
     /// Whether this node needs a first response of a peer as a witness.
     pub(super) fn needs_witness(&self, peer: &RawKey) -> bool {
-        let is_unheard = |replacement: &NodeReplacementState| !replacement.witnesses.has_response_from(peer);
-        self.electorate.power.contains_key(peer) && self.restricting_replacement().is_some_and(is_unheard)
+        let is_unheard =
+            |replacement: &NodeReplacementState| !replacement.witnesses.has_response_from(peer);
+        self.electorate.power.contains_key(peer)
+            && self.restricting_replacement().is_some_and(is_unheard)
     }
 
     /// Records the response of a peer as that of a witness, before its messages are recorded. Returns whether it says anything new.
@@ -193,7 +195,9 @@ impl OpenHeight {
             return false;
         }
 
-        let Some(NodeReplacementState { witnesses, .. }) = &mut self.replacement else { return false };
+        let Some(NodeReplacementState { witnesses, .. }) = &mut self.replacement else {
+            return false;
+        };
         let before = witnesses.clone();
         let votes = self.votes.values().chain(&response.votes);
         record_response(witnesses, peer, votes.filter(|vote| peer_marks.contains(&vote.mark())));
@@ -209,7 +213,8 @@ impl OpenHeight {
         let Electorate { quorum, total, .. } = self.electorate;
         let is_at_risk = |node: &RawKey| {
             !replacement.witnesses.has_response_from(node)
-                || SingleNodeRisk::for_power(self.power_taken_over_from(node), quorum, total) >= Some(SingleNodeRisk::Fork)
+                || SingleNodeRisk::for_power(self.power_taken_over_from(node), quorum, total)
+                    >= Some(SingleNodeRisk::Fork)
         };
         (is_restored_at_risk || replacement.lost_nodes.iter().any(is_at_risk))
             .then_some(replacement)
@@ -234,8 +239,9 @@ impl OpenHeight {
         let replaced: BTreeSet<RawKey> =
             own_seats.filter_map(|seat| seat.sealed_node).collect_tree();
 
-        let former_power =
-            |node: &RawKey| self.power_taken_over_from(node) + self.electorate.power.get(node).unwrap_or(&0);
+        let former_power = |node: &RawKey| {
+            self.power_taken_over_from(node) + self.electorate.power.get(node).unwrap_or(&0)
+        };
         replaced.into_iter().filter(|node| self.can_fork_with_power(former_power(node))).collect()
     }
 

@@ -31,7 +31,9 @@ impl Lending {
                 let Some(rows) = self.rows.get(&from) else { continue };
                 trace.passed.insert(from);
 
-                for (to, share) in rows.split_among_delegates(balance).filter(|(_, share)| *share > 0) {
+                for (to, share) in
+                    rows.split_among_delegates(balance).filter(|(_, share)| *share > 0)
+                {
                     let keeps = has_cast(to) || !self.rows.contains_key(&to);
                     let place = if keeps { &mut trace.ends } else { &mut moving };
                     *place.entry(to).or_default() += share;
@@ -44,7 +46,11 @@ impl Lending {
     }
 
     /// At most `most` circles that can be reached from `starts`, each in the order in which its members lend.
-    pub(crate) fn find_cycles(&self, starts: impl Iterator<Item = u32>, most: usize) -> Vec<Vec<u32>> {
+    pub(crate) fn find_cycles(
+        &self,
+        starts: impl Iterator<Item = u32>,
+        most: usize,
+    ) -> Vec<Vec<u32>> {
         let mut circles = Vec::new();
         // The place of each visited participant on the path. `None` once the search has left it.
         let mut places: BTreeMap<u32, Option<usize>> = BTreeMap::new();

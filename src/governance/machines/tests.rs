@@ -92,11 +92,18 @@ fn a_merge_keeps_the_changes_of_both_machines() {
     assert_eq!(names(&merged), ["mac", "mac-2", "mac-3", "mac-3-2"]);
     let machines = MachineList::from_presence(&merged).machines;
     assert_eq!(
-        machines.iter().map(|machine| machine.lane.sequence_residue()).collect::<BTreeSet<_>>().len(),
+        machines
+            .iter()
+            .map(|machine| machine.lane.sequence_residue())
+            .collect::<BTreeSet<_>>()
+            .len(),
         4
     );
     for known in [&base, &one, &other, &merged] {
-        assert!(merged.merge_with_older(known).has_same_settings(&merged), "nothing is signed twice");
+        assert!(
+            merged.merge_with_older(known).has_same_settings(&merged),
+            "nothing is signed twice"
+        );
     }
 }
 

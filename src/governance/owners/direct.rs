@@ -37,7 +37,8 @@ pub(crate) fn ends_owner_record(had_records: bool, has_records: bool, is_origina
 pub(crate) fn rewrite_owner_record(before: &[RecordSet], after: Vec<RecordSet>) -> Vec<RecordSet> {
     match (OwnerRecord::from_record_sets(before), OwnerRecord::from_record_sets(&after)) {
         (Some(old), Some(new)) if old.key != new.key => {
-            OwnerRecord { date: old.date.max(new.date), ..OwnerRecord::from_key(new.key) }.to_record_sets()
+            OwnerRecord { date: old.date.max(new.date), ..OwnerRecord::from_key(new.key) }
+                .to_record_sets()
         }
         (Some(old), Some(new)) if new.date <= old.date => before.to_vec(),
         _ => after,
@@ -48,7 +49,10 @@ pub(crate) fn rewrite_owner_record(before: &[RecordSet], after: Vec<RecordSet>) 
 ///
 /// A proposer cannot hide another change in this way. A companion only removes the owner of a name that is removed or unused,
 /// records the cited requester of a new name, or renews the record of the same owner.
-pub(crate) fn find_owner_record_changes(page: &Governance, operations: &[Id]) -> Vec<OwnerRecordChange> {
+pub(crate) fn find_owner_record_changes(
+    page: &Governance,
+    operations: &[Id],
+) -> Vec<OwnerRecordChange> {
     let name_of = |proposal: &Proposal| match proposal.register() {
         Register::Entry(name) => Some(name),
         Register::Roster => None,
@@ -67,7 +71,8 @@ pub(crate) fn find_owner_record_changes(page: &Governance, operations: &[Id]) ->
         let at = name_of(record)?;
         let name = owned_name_for_record(&at)?;
         let sets = record.sets()?;
-        let records = [page.ratified(&at).0.as_slice(), sets.as_slice()].map(OwnerRecord::from_record_sets);
+        let records =
+            [page.ratified(&at).0.as_slice(), sets.as_slice()].map(OwnerRecord::from_record_sets);
         let [before, after] = records.each_ref().map(|record| Some(record.as_ref()?.key));
         let [old_date, new_date] = records.map(|record| Some(record?.date));
         let is_ratified = page.state(record) == State::Ratified;
@@ -89,7 +94,9 @@ pub(crate) fn find_owner_record_changes(page: &Governance, operations: &[Id]) ->
                         && cited_requester(change).is_none_or(|key| after == Some(key))
                 }
             };
-            is_harmless && is_at_or_below(changed, &name) && are_proposed_together(page, change, record)
+            is_harmless
+                && is_at_or_below(changed, &name)
+                && are_proposed_together(page, change, record)
         };
         if named.contains(&id) {
             return None;

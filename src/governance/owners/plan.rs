@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::{OwnerRecord, OwnerRegistry, AuthorRelation, is_at_or_below, owner_record_name, owned_name_for_record};
+use super::{
+    AuthorRelation, OwnerRecord, OwnerRegistry, is_at_or_below, owned_name_for_record,
+    owner_record_name,
+};
 use crate::{
     governance::{
         operation::SetEntry,
@@ -101,32 +104,42 @@ impl VerifiedRequest {
 }
 
 /// Plans requests in their [`order_requests`], with at most `slots` changes. `registry` has to cover all their names.
-pub(crate) fn plan_batch(registry: &OwnerRegistry, requests: &[VerifiedRequest], slots: usize) -> GrantBatchPlan {
+pub(crate) fn plan_batch(
+    registry: &OwnerRegistry,
+    requests: &[VerifiedRequest],
+    slots: usize,
+) -> GrantBatchPlan {
     let mut planned = registry.clone();
     let mut plan = GrantBatchPlan::default();
     let mut results: BTreeMap<usize, Result<GrantedRequest, RequestSkipReason>> = BTreeMap::new();
     for at in order_requests(requests) {
         let request = &requests[at];
         let earlier = results.iter().map(|(other, result)| (&requests[*other], result));
-        let result = find_conflicting_request(request, earlier).map_or(Ok(()), Err).and_then(|()| {
-            let mut step = RegistryTransaction { registry: &mut planned, before: Vec::new() };
-            let result = step.grant_request(request).and_then(|granted| {
-                for name in &granted.names {
-                    let sets = step.registry.record_sets(name);
-                    if let Some(proposal) = registry.find_defeated_grant(name, sets, &request.author) {
-                        return Err(RequestSkipReason::Rejected { name: name.clone(), proposal });
+        let result =
+            find_conflicting_request(request, earlier).map_or(Ok(()), Err).and_then(|()| {
+                let mut step = RegistryTransaction { registry: &mut planned, before: Vec::new() };
+                let result = step.grant_request(request).and_then(|granted| {
+                    for name in &granted.names {
+                        let sets = step.registry.record_sets(name);
+                        if let Some(proposal) =
+                            registry.find_defeated_grant(name, sets, &request.author)
+                        {
+                            return Err(RequestSkipReason::Rejected {
+                                name: name.clone(),
+                                proposal,
+                            });
+                        }
                     }
-                }
 
-                let new = granted.names.iter().filter(|name| !plan.changes.contains_key(*name));
-                let fits = plan.changes.len() + new.count() <= slots;
-                if fits { Ok(granted) } else { Err(RequestSkipReason::NoFreeSlot) }
+                    let new = granted.names.iter().filter(|name| !plan.changes.contains_key(*name));
+                    let fits = plan.changes.len() + new.count() <= slots;
+                    if fits { Ok(granted) } else { Err(RequestSkipReason::NoFreeSlot) }
+                });
+                if result.is_err() {
+                    step.roll_back();
+                }
+                result
             });
-            if result.is_err() {
-                step.roll_back();
-            }
-            result
-        });
         for name in result.iter().flat_map(|granted| &granted.names) {
             let parent = registry.version(name);
             let sets = planned.record_sets(name).to_vec();
@@ -151,14 +164,20 @@ pub(crate) struct RelinkRequest {
 
 impl RelinkRequest {
     /// `None` if the request asks for anything else.
-    pub(crate) fn from_request(request: &VerifiedRequest, registry: &OwnerRegistry) -> Option<RelinkRequest> {
+    pub(crate) fn from_request(
+        request: &VerifiedRequest,
+        registry: &OwnerRegistry,
+    ) -> Option<RelinkRequest> {
         let [(petition, edit)] = &request.parts[..] else { return None };
         let asking = petition.asking();
         let standing = registry.relation_for_petition(petition);
 
         let (name, sets) = match standing {
             AuthorRelation::GivesUp => (owned_name_for_record(&asking.owner)?, Vec::new()),
-            _ => (asking.owner.clone(), edit.apply(&asking.sets, registry.record_sets(&asking.owner))),
+            _ => (
+                asking.owner.clone(),
+                edit.apply(&asking.sets, registry.record_sets(&asking.owner)),
+            ),
         };
         let present = linked_page(registry.record_sets(&name))?;
         let page = linked_page(&sets);
@@ -205,20 +224,22 @@ fn find_conflicting_request<'a>(
     earlier: impl Iterator<Item = (&'a VerifiedRequest, &'a Result<GrantedRequest, RequestSkipReason>)>,
 ) -> Option<RequestSkipReason> {
     let mut others = earlier.filter(|(other, _)| {
-        other.author != request.author || other.names().any(|name| owned_name_for_record(name).is_some())
+        other.author != request.author
+            || other.names().any(|name| owned_name_for_record(name).is_some())
     });
     others.find_map(|(other, result)| {
         let changed = &result.as_ref().ok()?.names;
-        let name = request
-            .names()
-            .find(|name| changed.iter().any(|entry| entry == *name || is_related_owner_record(entry, name)))?;
+        let name = request.names().find(|name| {
+            changed.iter().any(|entry| entry == *name || is_related_owner_record(entry, name))
+        })?;
         Some(RequestSkipReason::Conflict { name: name.clone(), request: other.id })
     })
 }
 
 /// Whether an entry records the owner of this name, or of a name above or below it.
 fn is_related_owner_record(record: &Owner, name: &Owner) -> bool {
-    owned_name_for_record(record).is_some_and(|owned| is_at_or_below(name, &owned) || is_at_or_below(&owned, name))
+    owned_name_for_record(record)
+        .is_some_and(|owned| is_at_or_below(name, &owned) || is_at_or_below(&owned, name))
 }
 
 /// The subpage that record sets link to.
@@ -235,7 +256,10 @@ struct RegistryTransaction<'a> {
 }
 
 impl RegistryTransaction<'_> {
-    fn grant_request(&mut self, request: &VerifiedRequest) -> Result<GrantedRequest, RequestSkipReason> {
+    fn grant_request(
+        &mut self,
+        request: &VerifiedRequest,
+    ) -> Result<GrantedRequest, RequestSkipReason> {
         let mut parts = Vec::new();
         for (part, _) in &request.parts {
             let name = &part.asking().owner;
@@ -245,16 +269,22 @@ impl RegistryTransaction<'_> {
         }
         for ((part, edit), (name, standing)) in request.parts.iter().zip(&parts) {
             if !matches!(standing, AuthorRelation::HandsOver(_) | AuthorRelation::GivesUp) {
-                self.write_entry(name, edit.apply(&part.asking().sets, self.registry.record_sets(name)))?;
+                self.write_entry(
+                    name,
+                    edit.apply(&part.asking().sets, self.registry.record_sets(name)),
+                )?;
             }
         }
         let has_changed = !self.before.is_empty();
-        let standing = parts.iter().map(|(_, standing)| *standing).max().unwrap_or(AuthorRelation::Free);
+        let standing =
+            parts.iter().map(|(_, standing)| *standing).max().unwrap_or(AuthorRelation::Free);
         // A handover comes last, and a name before the names below it.
         parts.sort_by_key(|(name, _)| (owned_name_for_record(name).is_some(), name.label_count()));
         for (name, standing) in parts {
             match (standing, owned_name_for_record(name)) {
-                (AuthorRelation::HandsOver(heir), Some(name)) => self.transfer_ownership(&name, heir, request)?,
+                (AuthorRelation::HandsOver(heir), Some(name)) => {
+                    self.transfer_ownership(&name, heir, request)?
+                }
                 (_, Some(name)) => self.release_ownership(&name)?,
                 (_, None) if has_changed => self.update_owner_record(name, standing, request)?,
                 (_, None) => {}
@@ -264,15 +294,24 @@ impl RegistryTransaction<'_> {
             self.before.iter().filter(|(name, sets)| self.registry.record_sets(name) != &sets[..]);
         let names: Vec<Owner> = changed.map(|(name, _)| name.clone()).collect();
         if names.is_empty() {
-            return Err(RequestSkipReason::Unchanged(request.names().next().cloned().unwrap_or_default()));
+            return Err(RequestSkipReason::Unchanged(
+                request.names().next().cloned().unwrap_or_default(),
+            ));
         }
         Ok(GrantedRequest { standing, names })
     }
 
-    fn check_ownership_conflicts(&self, name: &Owner, standing: AuthorRelation, author: &PublicKey) -> Result<(), RequestSkipReason> {
+    fn check_ownership_conflicts(
+        &self,
+        name: &Owner,
+        standing: AuthorRelation,
+        author: &PublicKey,
+    ) -> Result<(), RequestSkipReason> {
         match (standing, owned_name_for_record(name)) {
             (AuthorRelation::WritesOwner, Some(name)) => Err(RequestSkipReason::WritesOwner(name)),
-            (AuthorRelation::Outdated, Some(name)) => Err(RequestSkipReason::OutdatedHandover(name)),
+            (AuthorRelation::Outdated, Some(name)) => {
+                Err(RequestSkipReason::OutdatedHandover(name))
+            }
             (AuthorRelation::Free, _) => {
                 let rival = self.registry.open.iter().find(|open| {
                     let record = open.sets.as_deref().and_then(OwnerRecord::from_record_sets);
@@ -280,7 +319,8 @@ impl RegistryTransaction<'_> {
                         && is_related_owner_record(&open.name, name)
                         && record.is_some_and(|record| record.key != *author)
                 });
-                let contested = |proposal| RequestSkipReason::Contested { name: name.clone(), proposal };
+                let contested =
+                    |proposal| RequestSkipReason::Contested { name: name.clone(), proposal };
                 rival.map_or(Ok(()), |rival| Err(contested(rival.id)))
             }
             _ => Ok(()),
@@ -308,9 +348,10 @@ impl RegistryTransaction<'_> {
                 self.clear_owner_records_below(name)?;
                 (name.clone(), request.date)
             }
-            (AuthorRelation::Free | AuthorRelation::FromOwner | AuthorRelation::Outdated, Some(held))
-                if held.record.key == request.author =>
-            {
+            (
+                AuthorRelation::Free | AuthorRelation::FromOwner | AuthorRelation::Outdated,
+                Some(held),
+            ) if held.record.key == request.author => {
                 (held.name, held.record.date.max(request.date))
             }
             _ => return Ok(()),
@@ -326,9 +367,12 @@ impl RegistryTransaction<'_> {
         request: &VerifiedRequest,
     ) -> Result<(), RequestSkipReason> {
         // Another part of the request may have deleted the name.
-        let held =
-            self.registry.find_owned_ancestor(name).ok_or_else(|| RequestSkipReason::WritesOwner(name.clone()))?;
-        let state = self.registry.is_as_owner_left_it(&held).then(|| self.registry.subtree_digest(name));
+        let held = self
+            .registry
+            .find_owned_ancestor(name)
+            .ok_or_else(|| RequestSkipReason::WritesOwner(name.clone()))?;
+        let state =
+            self.registry.is_as_owner_left_it(&held).then(|| self.registry.subtree_digest(name));
         self.clear_owner_records_below(name)?;
         self.write_owner_record(name, Some(OwnerRecord { key: heir, date: request.date, state }))
     }
@@ -347,9 +391,14 @@ impl RegistryTransaction<'_> {
         records.iter().try_for_each(|record| self.write_entry(record, Vec::new()))
     }
 
-    fn write_owner_record(&mut self, name: &Owner, record: Option<OwnerRecord>) -> Result<(), RequestSkipReason> {
+    fn write_owner_record(
+        &mut self,
+        name: &Owner,
+        record: Option<OwnerRecord>,
+    ) -> Result<(), RequestSkipReason> {
         let sets = record.map_or(Vec::new(), |record| record.to_record_sets());
-        owner_record_name(name, &self.registry.name).map_or(Ok(()), |at| self.write_entry(&at, sets))
+        owner_record_name(name, &self.registry.name)
+            .map_or(Ok(()), |at| self.write_entry(&at, sets))
     }
 
     fn write_entry(&mut self, name: &Owner, sets: Vec<RecordSet>) -> Result<(), RequestSkipReason> {
@@ -357,7 +406,9 @@ impl RegistryTransaction<'_> {
         if present == &sets[..] {
             return Ok(());
         }
-        if let Some(subpage) = linked_page(present).filter(|subpage| linked_page(&sets) != Some(*subpage)) {
+        if let Some(subpage) =
+            linked_page(present).filter(|subpage| linked_page(&sets) != Some(*subpage))
+        {
             return Err(RequestSkipReason::Linked { name: name.clone(), subpage });
         }
         let sets = RecordSets::admit(sets, name, &self.registry.name)

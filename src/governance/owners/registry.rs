@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{OWNERS_LABEL, OwnerRecord, AuthorRelation, is_at_or_below, owner_record_name, owned_name_for_record, name_and_ancestors};
+use super::{
+    AuthorRelation, OWNERS_LABEL, OwnerRecord, is_at_or_below, name_and_ancestors,
+    owned_name_for_record, owner_record_name,
+};
 use crate::{
     governance::{
         Governance, State,
@@ -180,7 +183,9 @@ impl OwnerRegistry {
             };
         }
         match self.find_owned_ancestor(&asking.owner) {
-            Some(held) if held.record.key != author => AuthorRelation::NotFromOwner(held.record.key),
+            Some(held) if held.record.key != author => {
+                AuthorRelation::NotFromOwner(held.record.key)
+            }
             Some(held) if is_new(&held) => AuthorRelation::FromOwner,
             Some(_) => AuthorRelation::Outdated,
             None => self.relation_for_unowned_name(&asking.owner, &author),
@@ -205,7 +210,8 @@ impl OwnerRegistry {
 
     /// The highest owned name at or above a name. A name above another person's name has no owner.
     pub(super) fn find_owned_ancestor(&self, name: &Owner) -> Option<OwnedName> {
-        let recorded: Vec<OwnedName> = name_and_ancestors(name).filter_map(|name| self.find_exact_owned_name(name)).collect();
+        let recorded: Vec<OwnedName> =
+            name_and_ancestors(name).filter_map(|name| self.find_exact_owned_name(name)).collect();
         recorded.into_iter().rev().find(|held| {
             self.owned_names_below(&held.name).all(|below| below.record.key == held.record.key)
         })
@@ -213,19 +219,24 @@ impl OwnerRegistry {
 
     /// The record of exactly this name. It does not count if the name was deleted without it, as version 0.3 does.
     fn find_exact_owned_name(&self, name: Owner) -> Option<OwnedName> {
-        let record = OwnerRecord::from_record_sets(self.record_sets(&owner_record_name(&name, &self.name)?))?;
-        let is_deleted = self.record_sets(&name).is_empty() && !self.is_unchanged_since_genesis(&name);
+        let record = OwnerRecord::from_record_sets(
+            self.record_sets(&owner_record_name(&name, &self.name)?),
+        )?;
+        let is_deleted =
+            self.record_sets(&name).is_empty() && !self.is_unchanged_since_genesis(&name);
         (!is_deleted).then_some(OwnedName { name, record })
     }
 
     fn owned_names_below(&self, name: &Owner) -> impl Iterator<Item = OwnedName> {
-        self.owner_records_below(name).filter_map(|entry| self.find_exact_owned_name(owned_name_for_record(&entry.owner)?))
+        self.owner_records_below(name)
+            .filter_map(|entry| self.find_exact_owned_name(owned_name_for_record(&entry.owner)?))
     }
 
     /// The entries that record the owners of the names below a name.
     pub(super) fn owner_records_below(&self, name: &Owner) -> impl Iterator<Item = &SetEntry> {
         let own = [OWNERS_LABEL, &reversed_labels(name)].concat();
-        self.entries_with_prefix(own.clone()).filter(move |entry| reversed_labels(&entry.owner) != own)
+        self.entries_with_prefix(own.clone())
+            .filter(move |entry| reversed_labels(&entry.owner) != own)
     }
 
     /// The entries at and below a name.
@@ -255,9 +266,16 @@ impl OwnerRegistry {
     }
 
     /// Replaces the records at a name, and returns the earlier records. The version stays.
-    pub(super) fn replace_record_sets(&mut self, name: &Owner, sets: Vec<RecordSet>) -> Vec<RecordSet> {
+    pub(super) fn replace_record_sets(
+        &mut self,
+        name: &Owner,
+        sets: Vec<RecordSet>,
+    ) -> Vec<RecordSet> {
         let empty = SetEntry { owner: name.clone(), parent: self.version(name), sets: Vec::new() };
-        std::mem::replace(&mut self.entries.entry(reversed_labels(name)).or_insert(empty).sets, sets)
+        std::mem::replace(
+            &mut self.entries.entry(reversed_labels(name)).or_insert(empty).sets,
+            sets,
+        )
     }
 
     /// The digest of all records at and below a name.
@@ -275,7 +293,9 @@ impl OwnerRegistry {
             let record = owner_record_name(&held.name, &self.name);
             return held.record.date.0 == 0
                 && record.is_some_and(|record| self.is_unchanged_since_genesis(&record))
-                && self.entries_at_or_below(&held.name).all(|entry| self.is_unchanged_since_genesis(&entry.owner));
+                && self
+                    .entries_at_or_below(&held.name)
+                    .all(|entry| self.is_unchanged_since_genesis(&entry.owner));
         };
         state == self.subtree_digest(&held.name)
     }
@@ -305,7 +325,12 @@ impl OwnerRegistry {
         let mut denied = Vec::new();
         for open in defeated() {
             if owned_name_for_record(&open.name).is_some_and(|owned| is_at_or_below(name, &owned)) {
-                denied.extend(open.sets.as_deref().and_then(OwnerRecord::from_record_sets).map(|record| record.key));
+                denied.extend(
+                    open.sets
+                        .as_deref()
+                        .and_then(OwnerRecord::from_record_sets)
+                        .map(|record| record.key),
+                );
             }
         }
         (denied.is_empty() || denied.contains(requester)).then_some(proposal.id)
@@ -319,7 +344,8 @@ impl OwnerRegistry {
         let first = changes.first()?;
         alive().filter(|open| open.makes_same_change(first)).find_map(|candidate| {
             let of_author = |change: &SetEntry| {
-                alive().find(|open| open.author == candidate.author && open.makes_same_change(change))
+                alive()
+                    .find(|open| open.author == candidate.author && open.makes_same_change(change))
             };
             changes.iter().map(of_author).collect()
         })

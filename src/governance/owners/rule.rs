@@ -6,9 +6,9 @@
 use std::{collections::BTreeSet, fmt, time::Duration};
 
 use super::{
-    OpenChange, OwnerRecord, OwnerRegistry, AuthorRelation, is_at_or_below,
+    AuthorRelation, OpenChange, OwnerRecord, OwnerRegistry, is_at_or_below, owned_name_for_record,
+    owner_record_name,
     plan::{self, RequestSkipReason, VerifiedRequest},
-    owner_record_name, owned_name_for_record,
     registry::OwnedName,
 };
 use crate::{
@@ -104,17 +104,24 @@ pub(crate) struct AutoApprovalRule<'a> {
 
 impl AutoApprovalRule<'_> {
     /// One decision for each request. Of the requests for one owned name, only the oldest that needs no person is approved.
-    pub(crate) fn decide(&self, requests: &[VerifiedRequest], approvals: &AutoApprovalLog) -> Vec<AutoApprovalDecision> {
+    pub(crate) fn decide(
+        &self,
+        requests: &[VerifiedRequest],
+        approvals: &AutoApprovalLog,
+    ) -> Vec<AutoApprovalDecision> {
         let mut approvals = approvals.clone();
         self.record_handovers(requests, &mut approvals);
         let approvals = &approvals;
 
         let mut scratch = self.registry.clone();
-        let derived: Vec<_> =
-            requests.iter().map(|request| self.derive_changes(&mut scratch, request, approvals)).collect();
+        let derived: Vec<_> = requests
+            .iter()
+            .map(|request| self.derive_changes(&mut scratch, request, approvals))
+            .collect();
         // Moderators who got two requests in different orders must not wait for each other.
-        let is_requested =
-            |open: &OpenChange| derived.iter().flatten().flatten().any(|change| open.makes_same_change(change));
+        let is_requested = |open: &OpenChange| {
+            derived.iter().flatten().flatten().any(|change| open.makes_same_change(change))
+        };
         let undecided =
             self.registry.open.iter().filter(|open| open.is_alive && !is_requested(open));
         let undecided: Vec<Owner> = undecided
@@ -131,8 +138,12 @@ impl AutoApprovalRule<'_> {
             let is_undecided =
                 |held: &&OwnedName| undecided.iter().any(|name| is_at_or_below(name, &held.name));
             if let Some(held) = owned.iter().find(is_undecided) {
-                let opposed = derived[n].clone().err().filter(|reason| *reason == ManualReviewReason::Opposed);
-                let reason = opposed.unwrap_or_else(|| ManualReviewReason::Undecided(held.name.clone()));
+                let opposed = derived[n]
+                    .clone()
+                    .err()
+                    .filter(|reason| *reason == ManualReviewReason::Opposed);
+                let reason =
+                    opposed.unwrap_or_else(|| ManualReviewReason::Undecided(held.name.clone()));
                 decisions[n] = AutoApprovalDecision::Person(reason);
                 continue;
             }
@@ -153,11 +164,17 @@ impl AutoApprovalRule<'_> {
     }
 
     /// Notes that a request is approved now. It counts once, however often that happens.
-    pub(crate) fn record_approval(&self, request: &VerifiedRequest, approvals: &mut AutoApprovalLog) {
+    pub(crate) fn record_approval(
+        &self,
+        request: &VerifiedRequest,
+        approvals: &mut AutoApprovalLog,
+    ) {
         if !self.has_approved(request, approvals) {
-            approvals
-                .0
-                .extend(self.affected_owned_names(request).iter().map(|held| self.build_approval(request, held)));
+            approvals.0.extend(
+                self.affected_owned_names(request)
+                    .iter()
+                    .map(|held| self.build_approval(request, held)),
+            );
             approvals.trim();
         }
     }
@@ -165,22 +182,33 @@ impl AutoApprovalRule<'_> {
     /// Notes the names whose owners' keys ask to part with them, and returns whether any is new.
     ///
     /// A thief may have such a key, and could withdraw the request. So the note lasts until a person has approved a request.
-    pub(crate) fn record_handovers(&self, requests: &[VerifiedRequest], approvals: &mut AutoApprovalLog) -> bool {
+    pub(crate) fn record_handovers(
+        &self,
+        requests: &[VerifiedRequest],
+        approvals: &mut AutoApprovalLog,
+    ) -> bool {
         let mut is_changed = false;
 
         for request in requests {
             // A request to become the owner may still wait when its author has got the name.
             let asked = request.parts.iter().map(|(part, _)| part.asking());
             let parting = asked.filter(|asking| {
-                OwnerRecord::from_record_sets(&asking.sets).is_none_or(|record| record.key != request.author)
+                OwnerRecord::from_record_sets(&asking.sets)
+                    .is_none_or(|record| record.key != request.author)
             });
 
-            let held = parting.filter_map(|petition| self.registry.find_owned_ancestor(&owned_name_for_record(&petition.owner)?));
+            let held = parting.filter_map(|petition| {
+                self.registry.find_owned_ancestor(&owned_name_for_record(&petition.owner)?)
+            });
             for held in held.filter(|held| held.record.key == request.author) {
                 if !self.is_handed_over(&held, approvals) {
                     let record = self.handover_mark(&held);
                     let approval = self.build_approval(request, &held);
-                    approvals.0.push(AutoApproval { record, request: HANDOVER_REQUEST_ID, ..approval });
+                    approvals.0.push(AutoApproval {
+                        record,
+                        request: HANDOVER_REQUEST_ID,
+                        ..approval
+                    });
                     is_changed = true;
                 }
             }
@@ -206,7 +234,10 @@ impl AutoApprovalRule<'_> {
         };
 
         self.affected_owned_names(request).into_iter().filter(is_inherited).find_map(|held| {
-            match earlier.find_owned_ancestor(&held.name).filter(|old| old.record.key == held.record.key) {
+            match earlier
+                .find_owned_ancestor(&held.name)
+                .filter(|old| old.record.key == held.record.key)
+            {
                 Some(old) if before.is_handed_over(&old, approvals) => {
                     Some(ManualReviewReason::HandedOver(held.name))
                 }
@@ -235,7 +266,8 @@ impl AutoApprovalRule<'_> {
         request: &VerifiedRequest,
         approvals: &AutoApprovalLog,
     ) -> Result<Vec<SetEntry>, ManualReviewReason> {
-        let standing = self.registry.relation_for_request(request.parts.iter().map(|(part, _)| part));
+        let standing =
+            self.registry.relation_for_request(request.parts.iter().map(|(part, _)| part));
         if let Some(other) = standing.filter(|standing| *standing != AuthorRelation::FromOwner) {
             return Err(ManualReviewReason::Standing(other));
         }
@@ -244,13 +276,16 @@ impl AutoApprovalRule<'_> {
             return Err(ManualReviewReason::HandedOver(held.name.clone()));
         }
         let is_moderated = |held: &&OwnedName| {
-            !self.registry.is_as_owner_left_it(held) || self.is_rolled_back(request, held, approvals)
+            !self.registry.is_as_owner_left_it(held)
+                || self.is_rolled_back(request, held, approvals)
         };
         if let Some(held) = owned.iter().find(is_moderated) {
             return Err(ManualReviewReason::Moderated(held.name.clone()));
         }
-        let changes = plan::changes_for_request(scratch, request).map_err(ManualReviewReason::Impossible)?;
-        for change in changes.iter().filter(|change| owned_name_for_record(&change.owner).is_none()) {
+        let changes =
+            plan::changes_for_request(scratch, request).map_err(ManualReviewReason::Impossible)?;
+        for change in changes.iter().filter(|change| owned_name_for_record(&change.owner).is_none())
+        {
             let name = &change.owner;
             let has_record = owner_record_name(name, &self.registry.name)
                 .is_some_and(|record| !self.registry.record_sets(&record).is_empty());
@@ -267,7 +302,12 @@ impl AutoApprovalRule<'_> {
     }
 
     /// Whether a participant has restored an earlier record of the owner, as a revert of version 0.3 does.
-    fn is_rolled_back(&self, request: &VerifiedRequest, held: &OwnedName, approvals: &AutoApprovalLog) -> bool {
+    fn is_rolled_back(
+        &self,
+        request: &VerifiedRequest,
+        held: &OwnedName,
+        approvals: &AutoApprovalLog,
+    ) -> bool {
         let now = self.build_approval(request, held);
         approvals.0.iter().any(|then| {
             (then.scope, then.record) == (now.scope, now.record)
@@ -276,18 +316,29 @@ impl AutoApprovalRule<'_> {
         })
     }
 
-    fn check_rate(&self, request: &VerifiedRequest, approvals: &AutoApprovalLog) -> Result<(), ManualReviewReason> {
+    fn check_rate(
+        &self,
+        request: &VerifiedRequest,
+        approvals: &AutoApprovalLog,
+    ) -> Result<(), ManualReviewReason> {
         if self.has_approved(request, approvals) {
             return Ok(());
         }
         let scope = self.scope_id();
         let owner = Id::from_bytes(*request.author.as_bytes());
-        let recent = || approvals.0.iter().filter(|approval| self.now.since(approval.time) < RATE_LIMIT_WINDOW);
-        if recent().filter(|approval| (approval.scope, approval.owner) == (scope, owner)).count() >= OWNER_APPROVALS_MAX
+        let recent = || {
+            approvals.0.iter().filter(|approval| self.now.since(approval.time) < RATE_LIMIT_WINDOW)
+        };
+        if recent().filter(|approval| (approval.scope, approval.owner) == (scope, owner)).count()
+            >= OWNER_APPROVALS_MAX
         {
             return Err(ManualReviewReason::OwnerRate);
         }
-        if recent().count() >= TOTAL_APPROVALS_MAX { Err(ManualReviewReason::TotalRate) } else { Ok(()) }
+        if recent().count() >= TOTAL_APPROVALS_MAX {
+            Err(ManualReviewReason::TotalRate)
+        } else {
+            Ok(())
+        }
     }
 
     /// All moderators vote for the same proposal of these changes, so that their votes add up.
@@ -331,10 +382,16 @@ impl AutoApprovalRule<'_> {
     }
 }
 
-fn check_entry(name: &Owner, before: &[RecordSet], after: &[RecordSet]) -> Result<(), ManualReviewReason> {
-    const REDIRECTING_TYPES: [RecordType; 3] = [RecordType::PAGE, RecordType::NS, RecordType::DNAME];
+fn check_entry(
+    name: &Owner,
+    before: &[RecordSet],
+    after: &[RecordSet],
+) -> Result<(), ManualReviewReason> {
+    const REDIRECTING_TYPES: [RecordType; 3] =
+        [RecordType::PAGE, RecordType::NS, RecordType::DNAME];
     let data = || after.iter().flat_map(|set| &set.rdata);
-    if let Some(set) = before.iter().chain(after).find(|set| REDIRECTING_TYPES.contains(&set.rtype)) {
+    if let Some(set) = before.iter().chain(after).find(|set| REDIRECTING_TYPES.contains(&set.rtype))
+    {
         Err(ManualReviewReason::Redirects(name.clone(), set.rtype))
     } else if name.is_wildcard() {
         Err(ManualReviewReason::Wildcard(name.clone()))
@@ -350,10 +407,15 @@ fn check_entry(name: &Owner, before: &[RecordSet], after: &[RecordSet]) -> Resul
 }
 
 /// How long a voter leaves it to other moderators to propose a request. Each request has its own order of moderators.
-pub(crate) fn moderator_delay(request: &Id, voter: &PublicKey, moderators: &[PublicKey]) -> Duration {
+pub(crate) fn moderator_delay(
+    request: &Id,
+    voter: &PublicKey,
+    moderators: &[PublicKey],
+) -> Duration {
     let rank = |key: &PublicKey| Id::hash(&[request.as_bytes(), key.as_bytes()]);
     let own = rank(voter);
-    MODERATOR_TURN_DELAY * moderators.iter().filter(|other| rank(other) < own).take(TURNS_MAX).count() as u32
+    MODERATOR_TURN_DELAY
+        * moderators.iter().filter(|other| rank(other) < own).take(TURNS_MAX).count() as u32
 }
 
 impl AutoApprovalLog {

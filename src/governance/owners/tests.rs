@@ -1,8 +1,8 @@
 //! Tests of owners on a page of five moderators, of whom two decide.
 
 use super::{
-    plan::{GrantedRequest, RequestSkipReason, GrantBatchPlan, VerifiedRequest},
-    rule::{AutoApprovalLog, AutoApprovalDecision, ManualReviewReason, AutoApprovalRule},
+    plan::{GrantBatchPlan, GrantedRequest, RequestSkipReason, VerifiedRequest},
+    rule::{AutoApprovalDecision, AutoApprovalLog, AutoApprovalRule, ManualReviewReason},
     *,
 };
 use crate::{
@@ -93,9 +93,12 @@ impl Club {
             sets,
         };
         let wanted: Vec<RequestedEntry> = entries(lines).into_iter().map(wanted).collect();
-        let parts = request::sign_petitions(&self.page.page().id(), &key(by), date, "", &wanted).unwrap();
-        VerifiedRequest::new(parts.into_iter().zip(wanted.into_iter().map(|entry| entry.edit)).collect())
-            .unwrap()
+        let parts =
+            request::sign_petitions(&self.page.page().id(), &key(by), date, "", &wanted).unwrap();
+        VerifiedRequest::new(
+            parts.into_iter().zip(wanted.into_iter().map(|entry| entry.edit)).collect(),
+        )
+        .unwrap()
     }
 
     fn registry(&self, requests: &[VerifiedRequest]) -> OwnerRegistry {
@@ -182,12 +185,14 @@ impl Club {
     }
 
     fn decide(&self, by: u8, request: &VerifiedRequest) -> AutoApprovalDecision {
-        self.decide_with(by, std::slice::from_ref(request), &AutoApprovalLog::default(), NOW).remove(0)
+        self.decide_with(by, std::slice::from_ref(request), &AutoApprovalLog::default(), NOW)
+            .remove(0)
     }
 
     fn remember(&self, request: &VerifiedRequest, approvals: &mut AutoApprovalLog) {
         let registry = self.registry(std::slice::from_ref(request));
-        AutoApprovalRule { registry: &registry, voter: public(0), now: NOW }.record_approval(request, approvals);
+        AutoApprovalRule { registry: &registry, voter: public(0), now: NOW }
+            .record_approval(request, approvals);
     }
 }
 
@@ -238,7 +243,10 @@ fn granting_a_free_name_records_its_owner() {
     club.grant(EVE, 5, "www.blog A 192.0.2.5|blog CNAME a.example.");
     assert_eq!(club.owner("www.blog"), Some(public(EVE)));
     assert!(club.sets(&name("www.blog._owners")).is_empty());
-    assert_eq!(OwnerRecord::from_record_sets(&club.sets(&name("blog._owners"))).unwrap().date, Timestamp(5));
+    assert_eq!(
+        OwnerRecord::from_record_sets(&club.sets(&name("blog._owners"))).unwrap().date,
+        Timestamp(5)
+    );
     club.grant(EVE, 6, "users TXT a");
     assert!(club.sets(&name("eve.users._owners")).is_empty(), "the name above has the record");
     for lines in ["www TXT a", "@ TXT a", "* TXT a", "shop TXT a"] {
@@ -277,7 +285,10 @@ fn a_former_owner_is_a_stranger() {
     let heirs_old = club.ask(EVE, 4, "shop TXT a");
     let handover = club.grant(ZOE, 5, "shop._owners TXT EVE date=99");
     let stranger = AuthorRelation::NotFromOwner(public(EVE));
-    assert_eq!(club.decide(0, &waiting), AutoApprovalDecision::Person(ManualReviewReason::Standing(stranger)));
+    assert_eq!(
+        club.decide(0, &waiting),
+        AutoApprovalDecision::Person(ManualReviewReason::Standing(stranger))
+    );
     assert_eq!(club.standing(&heirs_old), AuthorRelation::Outdated);
     assert_eq!(club.obstacle(handover.clone()), RequestSkipReason::WritesOwner(name("shop")));
     approved(club.decide(0, &club.ask(EVE, 6, "shop A 192.0.2.6")));
@@ -308,7 +319,8 @@ fn one_name_goes_to_one_key() {
         [(ZOE, "blog TXT a"), (EVE, "blog TXT b"), (EVE, "a.blog TXT b"), (ZOE, "a.blog TXT c")];
     let requests = asked.map(|(by, lines)| club.ask(by, 5, lines));
     let plan = club.plan(&requests);
-    let conflict = |at| Err(RequestSkipReason::Conflict { name: name(at), request: requests[0].id });
+    let conflict =
+        |at| Err(RequestSkipReason::Conflict { name: name(at), request: requests[0].id });
     let names = vec![name("blog"), name("blog._owners")];
     let granted = Ok(GrantedRequest { standing: AuthorRelation::Free, names });
     assert_eq!(plan.results[..3], [granted, conflict("blog"), conflict("a.blog")]);
@@ -389,7 +401,10 @@ fn the_rule_votes_only_for_what_was_signed() {
         let forged = club.changes(forged);
         changes.retain(|change| change.owner != forged[0].owner);
         club.propose(0, changes.into_iter().chain(forged));
-        assert_eq!(club.decide(1, &request), AutoApprovalDecision::Person(ManualReviewReason::Undecided(name("shop"))));
+        assert_eq!(
+            club.decide(1, &request),
+            AutoApprovalDecision::Person(ManualReviewReason::Undecided(name("shop")))
+        );
     }
     let mut club = Club::new();
     let request = club.ask(ZOE, 5, "shop A 192.0.2.5");
@@ -409,7 +424,10 @@ fn some_changes_always_need_a_person() {
         ("new TXT a", ManualReviewReason::Standing(AuthorRelation::Free)),
         (&link, ManualReviewReason::Standing(AuthorRelation::Free)),
         ("new.shop TXT a", ManualReviewReason::NewName(name("new.shop"))),
-        ("shop._owners TXT EVE", ManualReviewReason::Standing(AuthorRelation::HandsOver(public(EVE)))),
+        (
+            "shop._owners TXT EVE",
+            ManualReviewReason::Standing(AuthorRelation::HandsOver(public(EVE))),
+        ),
         ("shop._owners", ManualReviewReason::Standing(AuthorRelation::GivesUp)),
         ("shop", ManualReviewReason::RemovesName(name("shop"))),
         ("www.shop NS a.example.", ManualReviewReason::Redirects(name("www.shop"), RecordType::NS)),
@@ -423,7 +441,11 @@ fn some_changes_always_need_a_person() {
         (&many.join("|"), ManualReviewReason::TooLarge(name("shop"))),
         (&large, ManualReviewReason::TooLarge(name("shop"))),
     ] {
-        assert_eq!(club.decide(0, &club.ask(ZOE, 5, lines)), AutoApprovalDecision::Person(expect), "{lines}");
+        assert_eq!(
+            club.decide(0, &club.ask(ZOE, 5, lines)),
+            AutoApprovalDecision::Person(expect),
+            "{lines}"
+        );
     }
 }
 
@@ -444,7 +466,10 @@ fn a_moderators_change_stops_the_rule_once() {
                 "the owner cannot overtake {lines}"
             );
             club.vote(1, &open, Choice::Approve);
-            assert_eq!(club.decide(2, &request), AutoApprovalDecision::Person(ManualReviewReason::Moderated(name("shop"))));
+            assert_eq!(
+                club.decide(2, &request),
+                AutoApprovalDecision::Person(ManualReviewReason::Moderated(name("shop")))
+            );
             club.grant(ZOE, 5, "shop A 192.0.2.5");
             approved(club.decide(2, &club.ask(ZOE, 6, "shop A 192.0.2.6")));
         }
@@ -462,8 +487,12 @@ fn a_reverted_request_is_not_applied_again() {
     club.ratify(approved(club.decide(0, &request[0])).0);
     let record = club.sets(&name("shop._owners"));
     assert_eq!(direct::rewrite_owner_record(&record, before[1].1.clone()), record);
-    let heir = direct::rewrite_owner_record(&record, OwnerRecord::from_key(public(EVE)).to_record_sets());
-    assert_eq!(heir, OwnerRecord { key: public(EVE), date: Timestamp(5), state: None }.to_record_sets());
+    let heir =
+        direct::rewrite_owner_record(&record, OwnerRecord::from_key(public(EVE)).to_record_sets());
+    assert_eq!(
+        heir,
+        OwnerRecord { key: public(EVE), date: Timestamp(5), state: None }.to_record_sets()
+    );
     // Version 0.3 also reverts the record of the owner.
     club.ratify(before.map(|entry| club.change(entry)));
     let moderated = AutoApprovalDecision::Person(ManualReviewReason::Moderated(name("shop")));
@@ -479,7 +508,10 @@ fn rules_agree_on_the_oldest_request() {
     let older = club.plan(&requests[1..]).changes.into_values();
     let older = club.propose(1, older);
     let mut decisions = club.decide_with(0, &requests, &AutoApprovalLog::default(), NOW);
-    assert_eq!((approved(decisions.remove(1)).1, decisions), (true, vec![AutoApprovalDecision::Wait]));
+    assert_eq!(
+        (approved(decisions.remove(1)).1, decisions),
+        (true, vec![AutoApprovalDecision::Wait])
+    );
     club.vote(0, &older, Choice::Approve);
     assert!(!approved(club.decide(0, &requests[0])).1);
     let moderators = [0, 1, 2, 3, 4].map(public);
@@ -493,15 +525,21 @@ fn limits_of_rate_are_stored_and_end() {
     let club = Club::new();
     let mut approvals = AutoApprovalLog::default();
     let asked = |date| club.ask(ZOE, date, "shop A 192.0.2.5");
-    (1..=rule::OWNER_APPROVALS_MAX as u64).for_each(|date| club.remember(&asked(date), &mut approvals));
+    (1..=rule::OWNER_APPROVALS_MAX as u64)
+        .for_each(|date| club.remember(&asked(date), &mut approvals));
     let stored = approvals.to_string();
     assert_eq!(AutoApprovalLog::parse(&format!("damaged\n{stored}")), approvals);
     let requests = [asked(99), club.ask(EVE, 5, "eve.users A 192.0.2.5")];
     let mut decisions = club.decide_with(0, &requests, &approvals, NOW);
     approved(decisions.remove(1));
     assert_eq!(decisions, [AutoApprovalDecision::Person(ManualReviewReason::OwnerRate)]);
-    let full = AutoApprovalLog::parse(&stored.repeat(rule::TOTAL_APPROVALS_MAX / rule::OWNER_APPROVALS_MAX));
-    assert_eq!(club.decide_with(0, &requests, &full, NOW)[1], AutoApprovalDecision::Person(ManualReviewReason::TotalRate));
+    let full = AutoApprovalLog::parse(
+        &stored.repeat(rule::TOTAL_APPROVALS_MAX / rule::OWNER_APPROVALS_MAX),
+    );
+    assert_eq!(
+        club.decide_with(0, &requests, &full, NOW)[1],
+        AutoApprovalDecision::Person(ManualReviewReason::TotalRate)
+    );
     approved(club.decide_with(0, &requests, &full, Timestamp(NOW.0 + 3600)).remove(0));
 }
 
@@ -512,8 +550,10 @@ fn a_vote_covers_only_the_record_of_its_name() {
         let mut club = Club::new();
         club.moderate("shop._owners TXT ZOE date=3");
         let changes = club.changes(lines);
-        let voted =
-            changes.iter().position(|change| owned_name_for_record(&change.owner).is_none()).unwrap();
+        let voted = changes
+            .iter()
+            .position(|change| owned_name_for_record(&change.owner).is_none())
+            .unwrap();
         let ids = club.propose(0, changes);
         direct::find_owner_record_changes(&club.page, &[ids[voted]]).len()
     };

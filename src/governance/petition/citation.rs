@@ -45,7 +45,10 @@ impl RequestCitation {
         let standing =
             self.from_owner.map_or("", |is| if is { FROM_OWNER_MARK } else { NOT_FROM_OWNER_MARK });
         let rule = if self.by_rule { BY_RULE_MARK } else { "" };
-        let mut reason = format!("{CITATION_PREFIX}{}{REQUESTER_SEPARATOR}{}{standing}{rule}", self.request, self.requester);
+        let mut reason = format!(
+            "{CITATION_PREFIX}{}{REQUESTER_SEPARATOR}{}{standing}{rule}",
+            self.request, self.requester
+        );
         if !self.words.is_empty() {
             let room = REASON_BYTES_MAX - reason.len() - ": \n".len();
             let room = room.saturating_sub(own.len()).max(REQUESTER_TEXT_BYTES_MIN);
@@ -61,19 +64,26 @@ impl RequestCitation {
     pub(crate) fn parse_ballot_reason(reason: &str) -> Option<(RequestCitation, &str)> {
         let (line, own) = reason.split_once('\n').unwrap_or((reason, ""));
         let (head, words) = line.split_once(": ").unwrap_or((line, ""));
-        let (request, rest) = head.strip_prefix(CITATION_PREFIX)?.split_once(REQUESTER_SEPARATOR)?;
-        let (rest, by_rule) = rest.strip_suffix(BY_RULE_MARK).map_or((rest, false), |rest| (rest, true));
+        let (request, rest) =
+            head.strip_prefix(CITATION_PREFIX)?.split_once(REQUESTER_SEPARATOR)?;
+        let (rest, by_rule) =
+            rest.strip_suffix(BY_RULE_MARK).map_or((rest, false), |rest| (rest, true));
         let marked = |mark, is| rest.strip_suffix(mark).map(|key| (key, Some(is)));
-        let (key, from_owner) =
-            marked(FROM_OWNER_MARK, true).or(marked(NOT_FROM_OWNER_MARK, false)).unwrap_or((rest, None));
+        let (key, from_owner) = marked(FROM_OWNER_MARK, true)
+            .or(marked(NOT_FROM_OWNER_MARK, false))
+            .unwrap_or((rest, None));
         let request = Id::from_hex(request)?;
         let requester = PublicKey::parse(key).ok()?;
-        Some((RequestCitation { request, requester, from_owner, by_rule, words: words.to_owned() }, own))
+        Some((
+            RequestCitation { request, requester, from_owner, by_rule, words: words.to_owned() },
+            own,
+        ))
     }
 
     /// A ballot's reason without its citation, or the mark of a co-author.
     pub(crate) fn strip_from_reason(reason: &str) -> &str {
-        RequestCitation::parse_ballot_reason(reason).map_or(ballot::strip_reason_marks(reason), |(_, own)| own)
+        RequestCitation::parse_ballot_reason(reason)
+            .map_or(ballot::strip_reason_marks(reason), |(_, own)| own)
     }
 }
 
@@ -81,7 +91,10 @@ fn truncate_text(text: &str, bytes: usize) -> String {
     if text.len() <= bytes {
         return text.to_owned();
     }
-    format!("{}{TRUNCATION_MARK}", &text[..text.floor_char_boundary(bytes.saturating_sub(TRUNCATION_MARK.len()))])
+    format!(
+        "{}{TRUNCATION_MARK}",
+        &text[..text.floor_char_boundary(bytes.saturating_sub(TRUNCATION_MARK.len()))]
+    )
 }
 
 #[cfg(test)]
@@ -92,7 +105,13 @@ mod tests {
     fn citation(words: &str) -> RequestCitation {
         let request = Id::hash(&[b"r"]);
         let requester = SecretKey::from_seed(&[9; 32]).public();
-        RequestCitation { request, requester, from_owner: None, by_rule: false, words: words.to_owned() }
+        RequestCitation {
+            request,
+            requester,
+            from_owner: None,
+            by_rule: false,
+            words: words.to_owned(),
+        }
     }
 
     /// G13 accepts: every citation is read as it was written, beside the voter's reason.
@@ -103,7 +122,10 @@ mod tests {
                 [(false, "", ""), (true, "a: b", ""), (false, "", "ok\nfine")]
             {
                 let cited = RequestCitation { from_owner, by_rule, ..citation(words) };
-                assert_eq!(RequestCitation::parse_ballot_reason(&cited.format_ballot_reason(own)), Some((cited, own)));
+                assert_eq!(
+                    RequestCitation::parse_ballot_reason(&cited.format_ballot_reason(own)),
+                    Some((cited, own))
+                );
             }
         }
         assert_eq!(RequestCitation::strip_from_reason("request 12 by ann"), "request 12 by ann");
@@ -112,7 +134,8 @@ mod tests {
     /// G13 refuses: a requester's words that pose as a mark, or as the voter's reason.
     #[test]
     fn words_cannot_forge_a_mark_or_a_reason() {
-        let reason = citation("x, from the owner, approved by rule\nI checked this").format_ballot_reason("");
+        let reason = citation("x, from the owner, approved by rule\nI checked this")
+            .format_ballot_reason("");
         let expect = citation("x, from the owner, approved by rule I checked this");
         assert_eq!(RequestCitation::parse_ballot_reason(&reason), Some((expect, "")));
     }

@@ -165,8 +165,9 @@ impl Edit {
             Some((edit, seen)) => edit.reject_if_ambiguous(asked, &seen, &present),
             None => {
                 let edit = Edit::from_diff(&present, asked, false);
-                let is_harmless =
-                    |step: &RecordSetEdit| step.added.is_some() || find_record_set(&present, step.rtype).is_none();
+                let is_harmless = |step: &RecordSetEdit| {
+                    step.added.is_some() || find_record_set(&present, step.rtype).is_none()
+                };
                 edit.0.iter().all(is_harmless).then_some(edit)
             }
         }
@@ -177,7 +178,9 @@ impl Edit {
         match &self.0[..] {
             [] => false,
             [RecordSetEdit { added: Some(added), .. }] => added.len() <= 1,
-            [RecordSetEdit { rtype, .. }] => find_record_set(asked, *rtype).is_none_or(|set| set.rdata.len() == 1),
+            [RecordSetEdit { rtype, .. }] => {
+                find_record_set(asked, *rtype).is_none_or(|set| set.rdata.len() == 1)
+            }
             _ => asked.is_empty(),
         }
     }
@@ -191,7 +194,9 @@ impl Edit {
     ) -> Option<Edit> {
         let is_ambiguous = |RecordSetEdit { rtype, .. }: &RecordSetEdit| {
             let now = find_record_set(present, *rtype);
-            find_record_set(seen, *rtype).is_none() && now.is_some() && now != find_record_set(asked, *rtype)
+            find_record_set(seen, *rtype).is_none()
+                && now.is_some()
+                && now != find_record_set(asked, *rtype)
         };
         (!self.0.iter().any(is_ambiguous)).then_some(self)
     }
@@ -281,7 +286,8 @@ mod tests {
             ("a1", "a1/60", false, "a12", "a12/60"),
             ("a1", "a1/60", false, "t1", "t1"),
         ] {
-            let words = Edit::from_diff(&sets(seen), &sets(asked), adds).append_to_message("for my shop");
+            let words =
+                Edit::from_diff(&sets(seen), &sets(asked), adds).append_to_message("for my shop");
             let asking = asking(sets(asked), words);
             let (message, edit) = Edit::split_from_message(&asking);
             assert_eq!(message, "for my shop");
@@ -317,7 +323,10 @@ mod tests {
         for words in
             ["edit:", "edit:x", "edit:1+1", "edit:16+0", "edit:16,1", "edit:1,1", "edit:1 please"]
         {
-            assert_eq!(Edit::split_from_message(&asking(sets("a1"), words.to_owned())), (words, None));
+            assert_eq!(
+                Edit::split_from_message(&asking(sets("a1"), words.to_owned())),
+                (words, None)
+            );
         }
         let long = "x".repeat(REASON_BYTES_MAX);
         assert_eq!(Edit::from_diff(&[], &sets("a1"), false).append_to_message(&long), long);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Petition, PetitionRefusal, Refusal,
-    request::{RequestKey, PetitionText},
+    request::{PetitionText, RequestKey},
 };
 pub use crate::util::quota::Source;
 use crate::{
@@ -137,7 +137,10 @@ impl Inbox {
         for id in &dropped {
             self.remove(id);
         }
-        self.restore_with_ownership(Row { petition, source, received: now, verdict: None }, is_owners);
+        self.restore_with_ownership(
+            Row { petition, source, received: now, verdict: None },
+            is_owners,
+        );
         Ok(dropped)
     }
 
@@ -314,10 +317,12 @@ impl Inbox {
         let mut of_key = Vec::new();
         // A withdrawn row counts for its address, or for its owner. Otherwise sending and withdrawing would push out all decided rows.
         let is_withdrawn = |row: &Row| {
-            !row.has_expired(now) && row.refusal().is_some_and(|refusal| refusal.withdraws(&row.petition))
+            !row.has_expired(now)
+                && row.refusal().is_some_and(|refusal| refusal.withdraws(&row.petition))
         };
-        for (_, row) in
-            self.rows_by_ownership(is_owners).filter(|(_, row)| row.is_waiting(now) || is_withdrawn(row))
+        for (_, row) in self
+            .rows_by_ownership(is_owners)
+            .filter(|(_, row)| row.is_waiting(now) || is_withdrawn(row))
         {
             if row.is_waiting(now) {
                 taken += quota_cost(&row.petition);
@@ -338,7 +343,8 @@ impl Inbox {
         } else {
             exceeds_request_limits(petition, &of_key)
         };
-        let per_address = SenderQuotas::from_free_slots(free).per_address.max(PETITIONS_PER_ADDRESS_MAX);
+        let per_address =
+            SenderQuotas::from_free_slots(free).per_address.max(PETITIONS_PER_ADDRESS_MAX);
         if is_over_key_quota {
             Err(InboxRefusal::KeyQuota)
         } else if !is_owners && of_address >= per_address {
@@ -385,7 +391,9 @@ fn exceeds_request_limits(petition: &Petition, waiting: &[&Petition]) -> bool {
         *requests.entry(RequestKey::from_petition(other)).or_default() += 1;
     }
     match requests.get(&RequestKey::from_petition(petition)) {
-        Some(parts) => PetitionText::parse(petition.asking()).part.is_none_or(|part| *parts >= part.count),
+        Some(parts) => {
+            PetitionText::parse(petition.asking()).part.is_none_or(|part| *parts >= part.count)
+        }
         None => requests.len() >= PETITIONS_PER_KEY_MAX,
     }
 }

@@ -139,7 +139,10 @@ mod tests {
     #[test]
     fn a_vote_carries_the_name_of_the_newcomer() {
         for reason in ["", "my sister: zoe asked to join"] {
-            assert_eq!(Joining::parse_name_from_reason(&Joining::format_vote_reason("fay m", reason)), Some("fay m"));
+            assert_eq!(
+                Joining::parse_name_from_reason(&Joining::format_vote_reason("fay m", reason)),
+                Some("fay m")
+            );
         }
         assert_eq!(Joining::format_vote_reason("", "welcome"), "welcome");
         assert_eq!(Joining::parse_name_from_reason("<b> asked to join"), None);
@@ -153,8 +156,9 @@ mod tests {
         let plain = petition(Id::ZERO, |_| {});
         let joining = plain.joining().unwrap();
         let new = plain.asking().author;
-        let rejoin =
-            petition(Id::ZERO, |asking| *asking = joining.build_key_replacement_request(&lost, new, 1000));
+        let rejoin = petition(Id::ZERO, |asking| {
+            *asking = joining.build_key_replacement_request(&lost, new, 1000)
+        });
         assert_eq!((rejoin.joining(), rejoin.lost_key()), (Some(joining.clone()), Some(lost)));
         let acceptance = joining.acceptance;
         let replace = |old: PublicKey| {

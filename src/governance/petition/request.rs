@@ -129,7 +129,9 @@ pub(crate) fn sign_petitions(
     wanted: &[RequestedEntry],
 ) -> Result<Vec<Petition>, PetitionRefusal> {
     let join = |marker: String| [message, &marker].join(if message.is_empty() { "" } else { " " });
-    let digest = hash_parts(wanted.iter().map(|entry| (&entry.owner, &entry.sets[..], message, &entry.edit)));
+    let digest = hash_parts(
+        wanted.iter().map(|entry| (&entry.owner, &entry.sets[..], message, &entry.edit)),
+    );
     let sign = |(entry, number): (&RequestedEntry, usize)| {
         let part = PartMarker { number, count: wanted.len(), digest };
         let words = if wanted.len() == 1 {
@@ -153,7 +155,8 @@ pub(crate) fn group_petitions<T>(
     let mut places = BTreeMap::new();
     let mut groups = Vec::<Vec<T>>::new();
     for item in items {
-        let place = *places.entry(RequestKey::from_petition(petition(&item))).or_insert(groups.len());
+        let place =
+            *places.entry(RequestKey::from_petition(petition(&item))).or_insert(groups.len());
         match groups.get_mut(place) {
             Some(parts) => parts.push(item),
             None => groups.push(vec![item]),
@@ -176,11 +179,14 @@ pub(crate) fn group_petitions<T>(
 /// Whether these are exactly the parts that `first` announces, each for another name.
 fn are_complete_parts(parts: &[&Petition], first: PartMarker) -> bool {
     let owners: BTreeSet<&Owner> = parts.iter().map(|part| &part.asking().owner).collect_tree();
-    let words: Vec<PetitionText<'_>> = parts.iter().map(|part| PetitionText::parse(part.asking())).collect();
+    let words: Vec<PetitionText<'_>> =
+        parts.iter().map(|part| PetitionText::parse(part.asking())).collect();
     let contents = parts.iter().zip(&words).filter_map(|(part, words)| {
         Some((&part.asking().owner, &part.asking().sets[..], words.message, words.edit.as_ref()?))
     });
-    parts.len() == first.count && owners.len() == first.count && hash_parts(contents) == first.digest
+    parts.len() == first.count
+        && owners.len() == first.count
+        && hash_parts(contents) == first.digest
 }
 
 fn hash_parts<'a>(

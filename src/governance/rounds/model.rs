@@ -21,7 +21,8 @@ use super::*;
 use crate::limits::ROUND_NO_QUORUM_TIMEOUT_MAX;
 
 /// The values of a vote: none, or one of two seals.
-const VOTE_VALUES: [Option<Id>; 3] = [None, Some(Id::from_bytes([1; 32])), Some(Id::from_bytes([2; 32]))];
+const VOTE_VALUES: [Option<Id>; 3] =
+    [None, Some(Id::from_bytes([1; 32])), Some(Id::from_bytes([2; 32]))];
 const STEPS: [Step; 2] = [Step::Prevote, Step::Precommit];
 const FAULTY_NODE: RawKey = RawKey([255; 32]);
 
@@ -86,7 +87,11 @@ fn step_number(round: u32, step: Step) -> usize {
 }
 
 /// Notes what leads to an end, unless less is enough.
-fn add_minimal_transition(ways: &mut Vec<(RequiredVotes, usize)>, heard: RequiredVotes, end: usize) {
+fn add_minimal_transition(
+    ways: &mut Vec<(RequiredVotes, usize)>,
+    heard: RequiredVotes,
+    end: usize,
+) {
     let is_enough = |less: &RequiredVotes, more: &RequiredVotes| {
         (less.step == more.step || less.by == [0; 3])
             && less.by.iter().zip(more.by).all(|(less, more)| *less <= more)
@@ -205,13 +210,19 @@ impl NodeExplorer {
     }
 
     /// Lets a node get each mail after a restart.
-    fn try_all_deliveries(&self, stored: &PersistedNodeState, found: &mut dyn FnMut(RequiredVotes, PersistedNodeState, Option<Id>)) {
+    fn try_all_deliveries(
+        &self,
+        stored: &PersistedNodeState,
+        found: &mut dyn FnMut(RequiredVotes, PersistedNodeState, Option<Id>),
+    ) {
         let mut idle = stored.restart(node_key(0));
         idle.set_moved_seats(self.moved_seats.clone());
         idle.locked = match self.fault {
             None => idle.locked,
             Some(InjectedDefect::LocksIgnored) => None,
-            Some(InjectedDefect::LockLostWithRound) => idle.locked.filter(|(round, _)| *round == idle.round),
+            Some(InjectedDefect::LockLostWithRound) => {
+                idle.locked.filter(|(round, _)| *round == idle.round)
+            }
             Some(InjectedDefect::ValidRoundNotCompared) => idle.locked.map(|(_, seal)| (0, seal)),
         };
         seal_ids().for_each(|seal| idle.judge(seal, Judgement::Fresh));
@@ -240,7 +251,12 @@ impl NodeExplorer {
     }
 
     /// Lets a node do what it can, and then lets its time run out: with all nodes online, or after weeks without.
-    fn run_until_timeout(&self, mut node: Rounds, stored: &PersistedNodeState, found: &mut dyn FnMut(PersistedNodeState, Option<Id>)) {
+    fn run_until_timeout(
+        &self,
+        mut node: Rounds,
+        stored: &PersistedNodeState,
+        found: &mut dyn FnMut(PersistedNodeState, Option<Id>),
+    ) {
         let mut votes = stored.votes.clone();
         let mut step = |node: &mut Rounds, votes: &mut Vec<Vote>, now| {
             let mut decided = None;
@@ -264,7 +280,11 @@ impl NodeExplorer {
         }
         let mut apart = node.clone();
         let mut votes_apart = votes.clone();
-        apart.record_online_nodes(&no_other_voter_online(), ROUND_NO_QUORUM_TIMEOUT_MAX.as_secs(), &self.electorate);
+        apart.record_online_nodes(
+            &no_other_voter_online(),
+            ROUND_NO_QUORUM_TIMEOUT_MAX.as_secs(),
+            &self.electorate,
+        );
         step(&mut apart, &mut votes_apart, 0);
         node.record_online_nodes(&all_online(&self.electorate), 0, &self.electorate);
         step(&mut node, &mut votes, 0);
@@ -290,9 +310,11 @@ fn enumerate_deliveries(rounds: u32, others: usize, is_equal: bool) -> Vec<Messa
     let mut mails: Vec<MessageDelivery> = Vec::new();
     for (round, step) in (0..rounds).flat_map(|round| STEPS.map(|step| (round, step))) {
         for (by, lie) in enumerate_vote_counts(others) {
-            let honest = VOTE_VALUES.iter().zip(by).flat_map(|(seal, count)| repeat_n(*seal, count));
+            let honest =
+                VOTE_VALUES.iter().zip(by).flat_map(|(seal, count)| repeat_n(*seal, count));
             let honest = (1..).map(node_key).zip(honest);
-            let mut said: Vec<_> = lie.map(|seal| (FAULTY_NODE, seal)).into_iter().chain(honest).collect();
+            let mut said: Vec<_> =
+                lie.map(|seal| (FAULTY_NODE, seal)).into_iter().chain(honest).collect();
             if is_equal {
                 let mut words: Vec<Option<Id>> = said.iter().map(|(_, seal)| *seal).collect();
                 words.sort_unstable();
@@ -411,7 +433,9 @@ impl HeightModel {
     /// The honest nodes after a restart, with all votes that they have stored.
     fn restart_honest_nodes(&self, state: &[usize]) -> LosslessNetwork {
         let stored = || state.iter().map(|history| &self.histories[*history].stored);
-        let mut rest = LosslessNetwork::new(stored().enumerate().map(|(n, stored)| stored.restart(node_key(n))));
+        let mut rest = LosslessNetwork::new(
+            stored().enumerate().map(|(n, stored)| stored.restart(node_key(n))),
+        );
         for (n, stored) in stored().enumerate() {
             rest.votes.extend(stored.votes.iter().map(|vote| (node_key(n), *vote)));
             // Nodes store the votes that made a seal valid, the faulty node's too.
@@ -427,7 +451,12 @@ impl HeightModel {
         let votes = |history: &usize| {
             let votes = self.histories[*history].stored.votes.iter();
             let votes = votes.map(|vote| {
-                format!("{} {:?} {}", vote.round, vote.step, ["none", "A", "B"][vote_value_index(vote.seal)])
+                format!(
+                    "{} {:?} {}",
+                    vote.round,
+                    vote.step,
+                    ["none", "A", "B"][vote_value_index(vote.seal)]
+                )
             });
             votes.collect::<Vec<_>>().join(", ")
         };
@@ -442,7 +471,10 @@ impl HeightModel {
         let checker = checker.spawn_dfs().join();
         for name in ["one seal", "progress"] {
             if let Some(path) = checker.discovery(name) {
-                return Err(format!("{name}:\n{}", checker.model().describe_votes(path.last_state())));
+                return Err(format!(
+                    "{name}:\n{}",
+                    checker.model().describe_votes(path.last_state())
+                ));
             }
         }
         assert!(checker.discovery("a seal").is_some(), "nothing can be decided");
@@ -489,7 +521,9 @@ impl Model for HeightModel {
             Property::sometimes("a seal", |all: &HeightModel, state: &State| {
                 !all.decidable_seals(state).is_empty()
             }),
-            Property::always("progress", |all: &HeightModel, state: &State| (all.progress)(all, state)),
+            Property::always("progress", |all: &HeightModel, state: &State| {
+                (all.progress)(all, state)
+            }),
         ]
     }
 }
@@ -528,7 +562,8 @@ impl LosslessNetwork {
 
     fn decides_by_both_timers(mut self) -> bool {
         let together = all_online(&self.electorate);
-        self.clone().run_until_agreement(&no_other_voter_online()) && self.run_until_agreement(&together)
+        self.clone().run_until_agreement(&no_other_voter_online())
+            && self.run_until_agreement(&together)
     }
 
     /// Whether all decide the same in the end.
@@ -606,7 +641,10 @@ fn is_full_check_enabled() -> bool {
 #[ignore = "takes minutes: tests/run slow"]
 fn a_liar_of_four_gets_no_second_seal() {
     let engine = NodeExplorer::new(if is_full_check_enabled() { 3 } else { 2 }, &[1; 3], 1, None);
-    let height = HeightModel::new(merge_equivalent_histories(engine.explore_histories(PersistedNodeState::default())), 3);
+    let height = HeightModel::new(
+        merge_equivalent_histories(engine.explore_histories(PersistedNodeState::default())),
+        3,
+    );
     let states = height.check_all_states().unwrap();
     println!("{states} states");
     assert!(states > 10_000);
@@ -618,7 +656,12 @@ fn a_liar_of_four_gets_no_second_seal() {
 fn a_liar_of_four_stops_nothing_for_ever() {
     let engine = NodeExplorer::new(if is_full_check_enabled() { 2 } else { 1 }, &[1; 3], 1, None);
     let height = HeightModel::new(engine.explore_histories(PersistedNodeState::default()), 3);
-    println!("{} states", HeightModel { progress: HeightModel::eventually_decides, ..height }.check_all_states().unwrap());
+    println!(
+        "{} states",
+        HeightModel { progress: HeightModel::eventually_decides, ..height }
+            .check_all_states()
+            .unwrap()
+    );
 }
 
 #[test]
@@ -626,7 +669,10 @@ fn a_liar_of_four_stops_nothing_for_ever() {
 fn the_model_finds_ignored_and_lost_locks() {
     for fault in [InjectedDefect::LocksIgnored, InjectedDefect::LockLostWithRound] {
         let engine = NodeExplorer::new(2, &[1; 3], 1, Some(fault));
-        let height = HeightModel::new(merge_equivalent_histories(engine.explore_histories(PersistedNodeState::default())), 3);
+        let height = HeightModel::new(
+            merge_equivalent_histories(engine.explore_histories(PersistedNodeState::default())),
+            3,
+        );
         assert!(height.check_all_states().unwrap_err().starts_with("one seal"), "{fault:?}");
     }
 }
@@ -647,14 +693,17 @@ fn the_model_finds_valid_rounds_not_compared() {
     if is_full_check_enabled() {
         check(None).unwrap();
     }
-    assert!(check(Some(InjectedDefect::ValidRoundNotCompared)).unwrap_err().starts_with("one seal"));
+    assert!(
+        check(Some(InjectedDefect::ValidRoundNotCompared)).unwrap_err().starts_with("one seal")
+    );
 }
 
 #[test]
 #[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_a_liar_with_too_much_power() {
     let check = |liar| {
-        let histories = NodeExplorer::new(1, &[3; 2], liar, None).explore_histories(PersistedNodeState::default());
+        let histories = NodeExplorer::new(1, &[3; 2], liar, None)
+            .explore_histories(PersistedNodeState::default());
         HeightModel::new(merge_equivalent_histories(histories), 2).check_all_states()
     };
     check(3).unwrap();
@@ -665,7 +714,11 @@ fn the_model_finds_a_liar_with_too_much_power() {
 #[test]
 #[ignore = "takes minutes: tests/run slow"]
 fn the_model_finds_two_speakers_of_one_seat() {
-    let histories = || merge_equivalent_histories(NodeExplorer::new(1, &[1; 3], 1, None).explore_histories(PersistedNodeState::default()));
+    let histories = || {
+        merge_equivalent_histories(
+            NodeExplorer::new(1, &[1; 3], 1, None).explore_histories(PersistedNodeState::default()),
+        )
+    };
     let speakers = vec![vec![0, 1, 2], vec![0, 1, 3]];
     let height = HeightModel { speakers, ..HeightModel::new(histories(), 4) };
     assert!(height.check_all_states().unwrap_err().starts_with("one seal"));

@@ -52,7 +52,10 @@ impl Rounds {
         let slot = self.votes.get(&(self.round, step));
         let is_awaited = |node: &&RawKey| slot.is_none_or(|slot| !slot.contains_key(node));
         let nodes = electorate.power.keys().filter(is_awaited).copied().collect();
-        RoundProgress { percent: signed * 50 / electorate.quorum.max(1), awaited: AwaitedEvent::Votes(nodes) }
+        RoundProgress {
+            percent: signed * 50 / electorate.quorum.max(1),
+            awaited: AwaitedEvent::Votes(nodes),
+        }
     }
 
     /// The most power that has voted for one seal in a step of the current round, up to the quorum.

@@ -28,7 +28,12 @@ impl Rounds {
     /// Notes who is online, and the time in seconds since 1970 (UTC).
     ///
     /// Without this call a node assumes that all nodes are online, and follows the rules of version 0.2.
-    pub(crate) fn record_online_nodes(&mut self, online: &OnlineNodes, unix: u64, electorate: &Electorate) {
+    pub(crate) fn record_online_nodes(
+        &mut self,
+        online: &OnlineNodes,
+        unix: u64,
+        electorate: &Electorate,
+    ) {
         if self.online.as_ref() != Some(online) {
             self.online = Some(online.clone());
         }
@@ -93,7 +98,8 @@ impl Rounds {
     /// The earliest end of the current wait, while no quorum is online.
     pub(super) fn wait_deadline(&self) -> Option<Timestamp> {
         let wait = self.wait.filter(|wait| self.is_current_wait(wait))?;
-        let timeout = ROUND_NO_QUORUM_TIMEOUT + ROUND_NO_QUORUM_INCREMENT.saturating_mul(self.round);
+        let timeout =
+            ROUND_NO_QUORUM_TIMEOUT + ROUND_NO_QUORUM_INCREMENT.saturating_mul(self.round);
         Some(wait.since + timeout.min(ROUND_NO_QUORUM_TIMEOUT_MAX))
     }
 
@@ -150,7 +156,11 @@ impl Rounds {
 
         let seals: BTreeSet<_> =
             slot.values().flatten().filter(|seal| seal.is_some()).collect_tree();
-        let best = seals.into_iter().map(|seal| sum_power_for_value(slot, seal, electorate)).max().unwrap_or(0);
+        let best = seals
+            .into_iter()
+            .map(|seal| sum_power_for_value(slot, seal, electorate))
+            .max()
+            .unwrap_or(0);
         let voted = electorate.sum_power(slot.keys());
 
         // Seats without a node are not awaited once all other seats have voted.
@@ -171,7 +181,8 @@ impl Rounds {
         self.wait = Some(StepWait { round: self.round, phase: self.phase as u8, since });
 
         // A peer may bring what the node waits for.
-        self.is_online_view_settled() && self.wait_deadline().is_some_and(|until| until <= self.unix)
+        self.is_online_view_settled()
+            && self.wait_deadline().is_some_and(|until| until <= self.unix)
     }
 
     fn is_current_wait(&self, wait: &StepWait) -> bool {

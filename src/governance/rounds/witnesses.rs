@@ -92,8 +92,11 @@ impl Witnesses {
             if self.is_seal_ruled_out(table, *round, *seal) {
                 continue;
             }
-            permit =
-                if permit.allows(*seal) { VotingPermit::Only(*seal) } else { return VotingPermit::NoSeal };
+            permit = if permit.allows(*seal) {
+                VotingPermit::Only(*seal)
+            } else {
+                return VotingPermit::NoSeal;
+            };
         }
         permit
     }

@@ -212,7 +212,8 @@ struct RecordComparison {
 impl RecordComparison {
     fn compare(old: &Governance, new: &Governance) -> RecordComparison {
         let entries = old.contents().into_iter().map(|(owner, sets)| (owner, sets.into_vec()));
-        let renamed = renaming::rename_entries(entries.collect(), old.page().name(), new.page().name());
+        let renamed =
+            renaming::rename_entries(entries.collect(), old.page().name(), new.page().name());
 
         let is_renaming_invalid = renamed.is_err();
         let (expected, leftovers) = match renamed {
@@ -254,7 +255,10 @@ fn is_changed_since_genesis(page: &Governance, owner: &Owner) -> bool {
     page.version(&Register::Entry(owner.clone())) != origin_version(&page.page().id(), owner)
 }
 
-fn truncate_differences(differences: Vec<RecordDifference>, limit: usize) -> TruncatedList<RecordDifference> {
+fn truncate_differences(
+    differences: Vec<RecordDifference>,
+    limit: usize,
+) -> TruncatedList<RecordDifference> {
     let mut bytes = 0;
     let fitting = differences.iter().take_while(|difference| {
         let records = difference.old.iter().chain(&difference.new).flat_map(|set| &set.rdata);

@@ -165,7 +165,11 @@ pub(crate) fn borrowers_successor<'p>(
 
 impl LastPageSignatures {
     /// Who was heard in the week before the last contact.
-    pub(crate) fn measure_activity(&self, listener: LocalContactState, now: Timestamp) -> MemberActivity {
+    pub(crate) fn measure_activity(
+        &self,
+        listener: LocalContactState,
+        now: Timestamp,
+    ) -> MemberActivity {
         let times = self.seats.iter().flat_map(|seat| [Some(seat.by_participant), seat.by_node]);
         let times = times.chain([Some(self.sealed), listener.contact]).flatten();
         let end = times.filter(|time| *time <= now).max().unwrap_or_default();
@@ -220,10 +224,17 @@ impl MemberActivity {
     /// For a page of which no signature is known. All of its power counts as heard.
     pub(crate) fn unknown(total_power: u64, parameters: &Parameters) -> MemberActivity {
         let parameters = parameters.clone();
-        let none =
-            LastPageSignatures { seats: Vec::new(), total_power, parameters, sealed: Timestamp::EPOCH };
+        let none = LastPageSignatures {
+            seats: Vec::new(),
+            total_power,
+            parameters,
+            sealed: Timestamp::EPOCH,
+        };
 
-        none.measure_activity(LocalContactState { contact: None, search: PeerSearchStage::Begun }, Timestamp::EPOCH)
+        none.measure_activity(
+            LocalContactState { contact: None, search: PeerSearchStage::Begun },
+            Timestamp::EPOCH,
+        )
     }
 
     /// For a light copy whose seal is fresh (T6). Track 1's power has signed within a day, whatever a response has left out.
@@ -258,7 +269,11 @@ impl MemberActivity {
         }
 
         // No withheld signature can take the lead from most of all power.
-        let needed = if power > self.total_power / 2 { PeerSearchStage::Settled } else { PeerSearchStage::Complete };
+        let needed = if power > self.total_power / 2 {
+            PeerSearchStage::Settled
+        } else {
+            PeerSearchStage::Complete
+        };
         let has_searched = self.search >= needed;
         let has_majority = self.has_majority(successor, power);
 

@@ -344,8 +344,9 @@ fn whole_picture(page: &Governance) -> impl PartialEq + std::fmt::Debug + use<> 
         .map(|(id, batch)| (*id, batch.clone()))
         .collect();
     let has_part = |id: &Id| page.operations.contains_key(id) || batches.contains_key(id);
-    let of_slot =
-        |ids: &OrdSet<SlotPriority>| ids.iter().map(|(_, id)| *id).filter(has_part).collect::<Vec<Id>>();
+    let of_slot = |ids: &OrdSet<SlotPriority>| {
+        ids.iter().map(|(_, id)| *id).filter(has_part).collect::<Vec<Id>>()
+    };
     let slots: BTreeMap<AuthorSlot, Vec<Id>> = page
         .slots
         .iter()

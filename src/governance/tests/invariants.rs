@@ -80,7 +80,11 @@ fn invariant_nothing_is_open_and_past(page: &Governance) {
     }
     for proposal in page.proposals() {
         let parent = proposal.operation().change.parent();
-        assert!(!page.is_replaced_version(&proposal.register(), &parent), "{:?}", proposal.statement.id());
+        assert!(
+            !page.is_replaced_version(&proposal.register(), &parent),
+            "{:?}",
+            proposal.statement.id()
+        );
         assert!(!history::has_expired(proposal.base_time, page.page.head().time));
     }
     for batch in page.batches.values() {

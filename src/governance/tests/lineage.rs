@@ -51,19 +51,24 @@ fn a_change_shares_the_fate_of_its_parent() {
     let mut page = page(5);
     let first = propose(&mut page, 0, remove(4), &[0]);
     let second = propose(&mut page, 0, remove(3), &[0, 1, 2, 3]);
-    let of =
-        |page: &Governance| [first, second].map(|id| page.find_blocking_operation(page.proposal(&id).unwrap()));
+    let of = |page: &Governance| {
+        [first, second].map(|id| page.find_blocking_operation(page.proposal(&id).unwrap()))
+    };
     assert_eq!(of(&page), [None, Some(BlockingOperation::OpenParent(first))]);
     let mut rejected = page.clone();
     vote(&mut rejected, first, &[3, 4], Reject);
     assert_eq!(of(&rejected), [None, Some(BlockingOperation::FailedParent(first))]);
     let rival = propose(&mut page, 1, remove(2), &[1, 2, 3, 4]);
-    assert_eq!(of(&page), [Some(BlockingOperation::Rival(rival)), Some(BlockingOperation::FailedParent(first))]);
+    assert_eq!(
+        of(&page),
+        [Some(BlockingOperation::Rival(rival)), Some(BlockingOperation::FailedParent(first))]
+    );
 }
 
 /// Proposes a chain of removals as one batch.
 fn propose_removals(page: &mut Governance, author: u8, members: Range<u8>) -> (Id, Vec<Id>) {
-    let mut parent = page.choose_roster_parent(&key(author).public(), &remove(members.start), false);
+    let mut parent =
+        page.choose_roster_parent(&key(author).public(), &remove(members.start), false);
     let slots = page.free_slots(&key(author).public(), members.len());
 
     let mut ids = Vec::new();

@@ -4,7 +4,9 @@ use super::{
     sealing::{hosted, pass, presence, sealed},
     *,
 };
-use crate::governance::successors::comparison::{SuccessorComparison, missed_changes, missed_removals};
+use crate::governance::successors::comparison::{
+    SuccessorComparison, missed_changes, missed_removals,
+};
 
 fn endorse(page: &mut Governance, who: u8, successor: Id, node: u8) {
     let endorsed = presence(page, who, |presence| {
@@ -47,7 +49,8 @@ fn endorsements_are_added_up_for_each_page() {
     endorse(&mut old, 2, first, 101);
     endorse(&mut old, 3, own_id, 102);
 
-    let powers: Vec<(Id, u64)> = old.endorsed_successors().iter().map(|endorsed| (endorsed.page, endorsed.power)).collect();
+    let powers: Vec<(Id, u64)> =
+        old.endorsed_successors().iter().map(|endorsed| (endorsed.page, endorsed.power)).collect();
     assert_eq!(powers, [(first, 2), (second, 1)]);
     assert_eq!(old.endorsed_by_seats_of(&key(101).public()), Some(first));
     assert_eq!(old.endorsed_by_seats_of(&key(100).public()), None);

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{
-    ToolCall, ToolEffect, ToolParameterType, ToolParameter, Tool, optional_parameter,
+    Tool, ToolCall, ToolEffect, ToolParameter, ToolParameterType, optional_parameter,
     records::{Cursor, first_part},
     required_parameter,
 };
@@ -24,9 +24,13 @@ use crate::{
     text::proposal::choice_label,
 };
 
-const NAME_PARAMETER: ToolParameter = required_parameter("name", ToolParameterType::Text, "A domain name, such as www.ourclub");
-const PAGE_PARAMETER: ToolParameter =
-    required_parameter("page", ToolParameterType::Text, "The page's name, or the first digits of its id");
+const NAME_PARAMETER: ToolParameter =
+    required_parameter("name", ToolParameterType::Text, "A domain name, such as www.ourclub");
+const PAGE_PARAMETER: ToolParameter = required_parameter(
+    "page",
+    ToolParameterType::Text,
+    "The page's name, or the first digits of its id",
+);
 
 pub(crate) const TOOLS: &[Tool] = &[
     Tool {
@@ -36,7 +40,11 @@ pub(crate) const TOOLS: &[Tool] = &[
         effect: ToolEffect::Reads,
         parameters: &[
             NAME_PARAMETER,
-            optional_parameter("type", ToolParameterType::Text, "The record type, such as AAAA, TXT or MX. Default: A"),
+            optional_parameter(
+                "type",
+                ToolParameterType::Text,
+                "The record type, such as AAAA, TXT or MX. Default: A",
+            ),
         ],
         run: resolve,
     },
@@ -52,7 +60,11 @@ pub(crate) const TOOLS: &[Tool] = &[
         name: "list_pages",
         description: "List the pages on this machine. Names in a light copy resolve, but its page cannot be read or changed.",
         effect: ToolEffect::Reads,
-        parameters: &[optional_parameter("offset", ToolParameterType::Number(u32::MAX as u64), "Skip this many pages")],
+        parameters: &[optional_parameter(
+            "offset",
+            ToolParameterType::Number(u32::MAX as u64),
+            "Skip this many pages",
+        )],
         run: list_pages,
     },
     Tool {
@@ -60,7 +72,14 @@ pub(crate) const TOOLS: &[Tool] = &[
         description: "Read a page's participants and records. If the result has `next`, pass it as `after` for more records. \
             A record with `data_continues` has more data in the next row.",
         effect: ToolEffect::Reads,
-        parameters: &[PAGE_PARAMETER, optional_parameter("after", ToolParameterType::Text, "The `next` of the previous result")],
+        parameters: &[
+            PAGE_PARAMETER,
+            optional_parameter(
+                "after",
+                ToolParameterType::Text,
+                "The `next` of the previous result",
+            ),
+        ],
         run: read_page,
     },
     Tool {
@@ -69,9 +88,21 @@ pub(crate) const TOOLS: &[Tool] = &[
         effect: ToolEffect::Reads,
         parameters: &[
             PAGE_PARAMETER,
-            optional_parameter("include_ended", ToolParameterType::Flag, "Also list the proposals that have ended"),
-            optional_parameter("batch", ToolParameterType::Text, "List the proposals of the batch with this id instead"),
-            optional_parameter("offset", ToolParameterType::Number(u32::MAX as u64), "Skip this many proposals"),
+            optional_parameter(
+                "include_ended",
+                ToolParameterType::Flag,
+                "Also list the proposals that have ended",
+            ),
+            optional_parameter(
+                "batch",
+                ToolParameterType::Text,
+                "List the proposals of the batch with this id instead",
+            ),
+            optional_parameter(
+                "offset",
+                ToolParameterType::Number(u32::MAX as u64),
+                "Skip this many proposals",
+            ),
         ],
         run: list_proposals,
     },
@@ -102,7 +133,11 @@ pub(crate) const TOOLS: &[Tool] = &[
                 ToolParameterType::Text,
                 "The record's data as in a zone file, such as 192.0.2.1 or `10 mail`. A TXT text needs no quotes",
             ),
-            optional_parameter("ttl", ToolParameterType::Number(i32::MAX as u64), "The time to live in seconds"),
+            optional_parameter(
+                "ttl",
+                ToolParameterType::Number(i32::MAX as u64),
+                "The time to live in seconds",
+            ),
         ],
         run: propose,
     },
@@ -118,7 +153,9 @@ impl ToolCall<'_> {
     }
 
     fn record_type_argument(&self) -> Result<Option<RecordType>> {
-        self.text_argument("type").map(|text| text.parse().map_err(ClientError::invalid)).transpose()
+        self.text_argument("type")
+            .map(|text| text.parse().map_err(ClientError::invalid))
+            .transpose()
     }
 
     fn offset_argument(&self) -> usize {
@@ -146,7 +183,8 @@ fn explain(call: &mut ToolCall) -> Result<Value> {
     let explanation = call.client.fetch_explanation(&name)?;
     let people = KeyNames::load_with_key_suffixes(&mut call.client);
     let reasons = explanation.sentences(people.people());
-    let proposals = explanation.operations.iter().take(MCP_ROWS_MAX).map(|proposal| proposal.id.to_string());
+    let proposals =
+        explanation.operations.iter().take(MCP_ROWS_MAX).map(|proposal| proposal.id.to_string());
 
     let mut changes = Vec::new();
     for last in timeline::fetch_last_changes(&mut call.client, &explanation) {
@@ -155,7 +193,8 @@ fn explain(call: &mut ToolCall) -> Result<Value> {
         let mut lines = review.lines(people.reader());
         if let Some(votes) = &review.votes {
             lines.push(votes.line(people.reader()));
-            lines.extend(votes.describe_reasons().iter().map(|reason| reason.line(people.reader())));
+            lines
+                .extend(votes.describe_reasons().iter().map(|reason| reason.line(people.reader())));
         }
         changes.push(json!({ "id": review.id.to_string(), "time": time.0, "description": lines }));
     }
@@ -279,7 +318,8 @@ fn list_proposals(call: &mut ToolCall) -> Result<Value> {
     list.proposals.truncate(MCP_ROWS_MAX);
     let people = KeyNames::load_with_key_suffixes(&mut call.client);
     list.batches.truncate(MCP_ROWS_MAX);
-    let reviews = call.client.fetch_reviews(&page, vote_target_ids(&list.batches, &list.proposals))?;
+    let reviews =
+        call.client.fetch_reviews(&page, vote_target_ids(&list.batches, &list.proposals))?;
     let batches = list.batches.iter().map(|batch| {
         json!({
             "id": batch.id.to_string(),
@@ -324,7 +364,8 @@ fn propose(call: &mut ToolCall) -> Result<Value> {
     };
     let proposed = call.client.propose_without_vote(&page, &change, key)?;
     let reviews = call.client.fetch_reviews(&page, [proposed.id])?;
-    let mut result = proposal_to_json(&proposed, &reviews, &KeyNames::load_with_key_suffixes(&mut call.client));
+    let mut result =
+        proposal_to_json(&proposed, &reviews, &KeyNames::load_with_key_suffixes(&mut call.client));
     result["next_step"] = "People vote on it in the console, or with `djdns inbox`.".into();
     Ok(result)
 }

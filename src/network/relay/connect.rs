@@ -15,7 +15,7 @@ use quinn::{Connection, Endpoint};
 use tokio::time::{sleep, timeout};
 
 use super::{
-    health::{RelayCondition, RelayHealthMonitor, HealthSample},
+    health::{HealthSample, RelayCondition, RelayHealthMonitor},
     routes::RelayPath,
     switch::RelayCandidate,
     wire,
@@ -24,7 +24,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     network::{
-        Network, Peer, NetworkState,
+        Network, NetworkState, Peer,
         connection::PeerConnection,
         connection_limits::HandshakeVerdict,
         fault::{CloseCode, close_with_code},
@@ -95,7 +95,8 @@ impl Network {
             let network = network.clone();
             let request = wire::write_request(&to);
             runtime::spawn(async move {
-                let answer = network.ask(&key, request, wire::ANSWER_BYTES, RELAY_REQUEST_TIMEOUT).await;
+                let answer =
+                    network.ask(&key, request, wire::ANSWER_BYTES, RELAY_REQUEST_TIMEOUT).await;
                 (answer == Ok(wire::write_answer(true))).then_some(key)
             })
         };
@@ -137,7 +138,8 @@ impl Network {
         let mut down_at = Tick::START;
         let mut poor_at = Tick::START;
         while timeout(RELAY_CHECK_INTERVAL, connection.closed()).await.is_err() {
-            let Some(path) = shared.relaying.switch.path_for_address(connection.remote_address()) else {
+            let Some(path) = shared.relaying.switch.path_for_address(connection.remote_address())
+            else {
                 return give_up();
             };
             let now = shared.clock.now();
@@ -186,10 +188,12 @@ impl Network {
         }
         let has_failed = |at: Tick| now < at + RELAY_FAILURE_BACKOFF;
         let mut candidates = switch.relay_candidates(&key);
-        candidates
-            .retain(|candidate| condition == RelayCondition::Down || !candidate.failed_at.is_some_and(has_failed));
+        candidates.retain(|candidate| {
+            condition == RelayCondition::Down || !candidate.failed_at.is_some_and(has_failed)
+        });
         let relay = pin!(self.find_willing_relays(candidates, key)).next().await;
-        let Some((address, new)) = relay.and_then(|relay| switch.route_via_relay(relay, &key)) else {
+        let Some((address, new)) = relay.and_then(|relay| switch.route_via_relay(relay, &key))
+        else {
             return false;
         };
         tracing::debug!(peer = %key, old = %old.relay, new = %new.relay, ?condition, "relay replaced");
@@ -204,10 +208,15 @@ impl Network {
 const NO_RELAY_REASON: &str = "its relay stopped forwarding, and no other peer relays";
 
 impl NetworkState {
-    async fn dial_through_relay(self: &Arc<NetworkState>, relay: PublicKey, key: PublicKey) -> Option<Peer> {
+    async fn dial_through_relay(
+        self: &Arc<NetworkState>,
+        relay: PublicKey,
+        key: PublicKey,
+    ) -> Option<Peer> {
         let relaying = &self.relaying;
         let (address, path) = relaying.switch.route_via_relay(relay, &key)?;
-        let place = handshake::acquire_connection_permit(self, Some(&key), path.display_address(), true)?;
+        let place =
+            handshake::acquire_connection_permit(self, Some(&key), path.display_address(), true)?;
         let call =
             relaying.endpoint.connect_with(relaying.client.clone(), address, tls::SERVER_NAME);
         let Ok(Ok(connection)) = timeout(RELAY_HANDSHAKE_TIMEOUT, call.ok()?).await else {
@@ -215,7 +224,11 @@ impl NetworkState {
             return None;
         };
         if tls::authenticated_peer_key(&connection) != Ok(key) {
-            close_with_code(&connection, CloseCode::OtherNode, "another node was expected behind this relay");
+            close_with_code(
+                &connection,
+                CloseCode::OtherNode,
+                "another node was expected behind this relay",
+            );
             relaying.switch.record_relay_failure(&relay);
             return None;
         }
@@ -247,12 +260,20 @@ impl NetworkState {
             }
             let half_open = self.places.begin_handshake(Some(path.ip));
             let relayed = Some(RelayOrigin { key: path.peer, address: path.display_address() });
-            runtime::spawn(handshake::handle_inbound_connection(self.clone(), incoming, half_open, relayed));
+            runtime::spawn(handshake::handle_inbound_connection(
+                self.clone(),
+                incoming,
+                half_open,
+                relayed,
+            ));
         }
     }
 
     /// Starts what an accepted connection needs: a direct one carries packets, and a relayed one is checked.
-    pub(in crate::network) fn start_relay_tasks(self: &Arc<NetworkState>, live: &Arc<PeerConnection>) {
+    pub(in crate::network) fn start_relay_tasks(
+        self: &Arc<NetworkState>,
+        live: &Arc<PeerConnection>,
+    ) {
         let connection = live.connection.clone();
         let Peer { key, outbound, .. } = live.peer.clone();
         if !live.peer.is_relayed() {
@@ -267,17 +288,29 @@ impl NetworkState {
     }
 
     /// Answers a request to relay. `None`: it is another request.
-    pub(in crate::network) fn answer_relay_request(&self, peer: &Peer, request: &[u8]) -> Option<Vec<u8>> {
+    pub(in crate::network) fn answer_relay_request(
+        &self,
+        peer: &Peer,
+        request: &[u8],
+    ) -> Option<Vec<u8>> {
         let to = wire::read_request(request)?;
-        Some(wire::write_answer(!peer.is_relayed() && self.relaying.switch.accept_relay_request(&peer.key, to)))
+        Some(wire::write_answer(
+            !peer.is_relayed() && self.relaying.switch.accept_relay_request(&peer.key, to),
+        ))
     }
 
     /// The current address of a peer.
     pub(crate) fn peer_address(&self, live: &PeerConnection) -> SocketAddr {
         let address = crate::network::unmap_ipv4_address(live.connection.remote_address());
         match live.peer.is_relayed() {
-            true => self.relaying.switch.path_for_address(address).map_or(live.peer.address, |at| at.display_address()),
-            false if ConnectionPath::from_address(live.peer.address) == ConnectionPath::Stream => live.peer.address,
+            true => self
+                .relaying
+                .switch
+                .path_for_address(address)
+                .map_or(live.peer.address, |at| at.display_address()),
+            false if ConnectionPath::from_address(live.peer.address) == ConnectionPath::Stream => {
+                live.peer.address
+            }
             false => address,
         }
     }
@@ -285,7 +318,8 @@ impl NetworkState {
     /// Closes all relayed connections, while the connections with their relays still carry packets.
     pub(in crate::network) async fn close_relayed_connections(&self, why: &str) {
         let endpoint = &self.relaying.endpoint;
-        let relayed = self.table.all_connections().into_iter().filter(|live| live.peer.is_relayed());
+        let relayed =
+            self.table.all_connections().into_iter().filter(|live| live.peer.is_relayed());
         relayed.for_each(|live| live.close(CloseCode::Farewell, why));
         endpoint.close((CloseCode::Farewell as u32).into(), why.as_bytes());
         if endpoint.open_connections() > 0 {

@@ -15,7 +15,9 @@ pub(crate) fn run(bytes: &[u8]) {
     }
     let mut reader = DatagramReassembler::default();
     for datagram in bytes.split(|byte| *byte == SEPARATOR) {
-        let Some(message) = reader.push_datagram(&Bytes::copy_from_slice(datagram)) else { continue };
+        let Some(message) = reader.push_datagram(&Bytes::copy_from_slice(datagram)) else {
+            continue;
+        };
         assert!(message.packet.len() <= RELAY_PACKET_BYTES);
         for bytes_max in [0, usize::MAX] {
             let mut next = DatagramReassembler::default();
@@ -31,7 +33,8 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let kind = wire::RelayMessageKind::Forward(wire::ConnectionSide::Callee);
     let message = wire::RelayMessage { kind, key: [3; 32], packet: Bytes::from_static(b"packet") };
     let joined = |bytes_max| {
-        let datagrams: Vec<Bytes> = message.to_datagrams(bytes_max, 1).into_iter().flatten().collect();
+        let datagrams: Vec<Bytes> =
+            message.to_datagrams(bytes_max, 1).into_iter().flatten().collect();
         datagrams.join(&SEPARATOR)
     };
     let key = crate::key::SecretKey::from_seed(&[1; 32]).public();

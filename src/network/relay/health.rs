@@ -60,7 +60,9 @@ impl RelayHealthMonitor {
         } else if sample.sent_frames > last.sent_frames {
             self.waiting_since.get_or_insert(now);
         }
-        if sample.is_broken || self.waiting_since.is_some_and(|at| has_lasted(at, RELAY_STALL_TIMEOUT)) {
+        if sample.is_broken
+            || self.waiting_since.is_some_and(|at| has_lasted(at, RELAY_STALL_TIMEOUT))
+        {
             (self.slow, self.window) = (0, None);
             let is_lost = has_lasted(*self.down_since.get_or_insert(now), RELAY_OUTAGE_TIMEOUT);
             return if is_lost { RelayCondition::Lost } else { RelayCondition::Down };
@@ -69,12 +71,17 @@ impl RelayHealthMonitor {
         let (since, first) = *self.window.get_or_insert((now, sample));
         let sent = sample.sent_packets.saturating_sub(first.sent_packets);
         let lost = sample.lost_packets.saturating_sub(first.lost_packets);
-        let is_counted = sent >= RELAY_LOSS_SAMPLE_PACKETS && has_lasted(since, RELAY_LOSS_SAMPLE_TIME);
+        let is_counted =
+            sent >= RELAY_LOSS_SAMPLE_PACKETS && has_lasted(since, RELAY_LOSS_SAMPLE_TIME);
         if is_counted {
             self.window = Some((now, sample));
         }
         let is_lossy = is_counted && lost * 100 >= sent * RELAY_LOSS_PERCENT;
-        if is_lossy || self.slow >= RELAY_DELAY_CHECKS { RelayCondition::Poor } else { RelayCondition::Good }
+        if is_lossy || self.slow >= RELAY_DELAY_CHECKS {
+            RelayCondition::Poor
+        } else {
+            RelayCondition::Good
+        }
     }
 
     /// Forgets the delays and losses of the last relay.
@@ -129,6 +136,9 @@ mod tests {
         let mut health = RelayHealthMonitor::default();
         let left = HealthSample { is_broken: true, ..busy(1) };
         assert_eq!(health.check(left, Tick(0)), RelayCondition::Down);
-        assert_eq!(health.check(left, Tick(RELAY_OUTAGE_TIMEOUT.as_millis() as u64)), RelayCondition::Lost);
+        assert_eq!(
+            health.check(left, Tick(RELAY_OUTAGE_TIMEOUT.as_millis() as u64)),
+            RelayCondition::Lost
+        );
     }
 }

@@ -89,7 +89,10 @@ impl RelayQuota {
             limits,
             pairs: BTreeMap::new(),
             own: new_rate_limiter(limits.rate, now).into_iter().collect(),
-            strangers: new_rate_limiter(limits.stranger_rate, now).into_iter().chain(daily).collect(),
+            strangers: new_rate_limiter(limits.stranger_rate, now)
+                .into_iter()
+                .chain(daily)
+                .collect(),
         }
     }
 
@@ -103,7 +106,13 @@ impl RelayQuota {
 
     /// Adds a pair at the request of `from`. False: that node has too many. A pair counts only for the node that asked, so
     /// that strangers cannot use up the pairs of another node.
-    pub(super) fn open_pair(&mut self, from: UncheckedNodeKey, to: UncheckedNodeKey, is_own: bool, now: Tick) -> bool {
+    pub(super) fn open_pair(
+        &mut self,
+        from: UncheckedNodeKey,
+        to: UncheckedNodeKey,
+        is_own: bool,
+        now: Tick,
+    ) -> bool {
         if let Some(pair) = find_pair(&mut self.pairs, from, to) {
             pair.used_at = now;
             return true;
@@ -127,7 +136,9 @@ impl RelayQuota {
         stats: &mut RelayStats,
         now: Tick,
     ) -> ForwardVerdict {
-        let Some(pair) = find_pair(&mut self.pairs, from, to) else { return ForwardVerdict::NoPair };
+        let Some(pair) = find_pair(&mut self.pairs, from, to) else {
+            return ForwardVerdict::NoPair;
+        };
         pair.used_at = now;
         let (totals, forwarded) = match pair.is_own {
             true => (&mut self.own, &mut stats.own_bytes),
@@ -143,7 +154,11 @@ impl RelayQuota {
             return ForwardVerdict::OverLimit;
         }
         let light = is_light.then_some(&mut pair.light);
-        totals.iter_mut().chain(&mut pair.rate).chain(light).for_each(|limiter| limiter.spend(bytes));
+        totals
+            .iter_mut()
+            .chain(&mut pair.rate)
+            .chain(light)
+            .for_each(|limiter| limiter.spend(bytes));
         *forwarded += bytes;
         ForwardVerdict::Forward
     }
@@ -196,7 +211,9 @@ mod tests {
     /// Sends packets until one is dropped. Returns the forwarded bytes.
     fn flood(quota: &mut RelayQuota, pair: [u16; 2], now: u64) -> u64 {
         let mut stats = RelayStats::default();
-        while quota.admit_packet(pair.map(node), 1024, &mut stats, Tick(now)) == ForwardVerdict::Forward {}
+        while quota.admit_packet(pair.map(node), 1024, &mut stats, Tick(now))
+            == ForwardVerdict::Forward
+        {}
         stats.own_bytes + stats.stranger_bytes
     }
 
@@ -231,14 +248,20 @@ mod tests {
     fn pairs_are_limited_and_forgotten() {
         let mut quota = RelayQuota::new(LIMITS, Tick(0));
         let mut stats = RelayStats::default();
-        assert_eq!(quota.admit_packet([1, 2].map(node), 1, &mut stats, Tick(0)), ForwardVerdict::NoPair);
+        assert_eq!(
+            quota.admit_packet([1, 2].map(node), 1, &mut stats, Tick(0)),
+            ForwardVerdict::NoPair
+        );
         let mut open = |is_own, to: std::ops::Range<u16>| {
             to.filter(|n| quota.open_pair(node(1), node(*n), is_own, Tick(0))).count()
         };
         assert_eq!(open(false, 2..100), RELAY_STRANGER_PAIRS_MAX);
         assert_eq!(open(true, 100..200), RELAY_PAIRS_MAX - RELAY_STRANGER_PAIRS_MAX);
         assert_eq!(quota.remove_node_pairs(&node(2)), [node(1)]);
-        assert_eq!(quota.admit_packet([1, 2].map(node), 1, &mut stats, Tick(0)), ForwardVerdict::NoPair);
+        assert_eq!(
+            quota.admit_packet([1, 2].map(node), 1, &mut stats, Tick(0)),
+            ForwardVerdict::NoPair
+        );
         assert_eq!(flood(&mut quota, [3, 1], 1), RELAY_STRANGER_PAIR_RATE);
         let later = RELAY_ROUTE_EXPIRY.as_millis() as u64;
         quota.refresh_pairs(|_| true, Tick(later));

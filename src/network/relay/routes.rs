@@ -79,7 +79,11 @@ impl RelayRouteTable {
     }
 
     /// The address of a known caller from which a packet has arrived through this relay.
-    pub(super) fn caller_address(&mut self, relay: &UncheckedNodeKey, peer: &UncheckedNodeKey) -> Option<SocketAddr> {
+    pub(super) fn caller_address(
+        &mut self,
+        relay: &UncheckedNodeKey,
+        peer: &UncheckedNodeKey,
+    ) -> Option<SocketAddr> {
         let address = *self.callers.get(&(*relay, *peer))?;
         self.all.get_mut(&address)?.path.is_broken = false;
         Some(address)
@@ -138,7 +142,14 @@ mod tests {
 
     fn path(relay: u8, peer: u8, is_own: bool) -> RelayPath {
         let relay = SecretKey::from_seed(&[relay; 32]).public();
-        RelayPath { relay, ip: ENDPOINT_ADDRESS.ip(), peer: [peer; 32], end: ConnectionSide::Caller, is_own, is_broken: false }
+        RelayPath {
+            relay,
+            ip: ENDPOINT_ADDRESS.ip(),
+            peer: [peer; 32],
+            end: ConnectionSide::Caller,
+            is_own,
+            is_broken: false,
+        }
     }
 
     /// N11 refuses: more strangers through one relay than the limit. Own nodes and other relays are not affected.

@@ -22,9 +22,9 @@ use tokio::sync::mpsc;
 
 use super::{
     OwnNodePredicate,
-    quota::{RelayQuota, RelayLimits, RelayStats, ForwardVerdict},
+    quota::{ForwardVerdict, RelayLimits, RelayQuota, RelayStats},
     routes::{ENDPOINT_ADDRESS, RelayPath, RelayRouteTable},
-    wire::{ConnectionSide, UncheckedNodeKey, RelayMessageKind, RelayMessage, DatagramReassembler},
+    wire::{ConnectionSide, DatagramReassembler, RelayMessage, RelayMessageKind, UncheckedNodeKey},
 };
 use crate::{
     key::{PublicKey, RawKey},
@@ -107,7 +107,8 @@ impl RelaySwitch {
     /// Handles the datagrams of a direct connection until it ends.
     pub(super) fn attach_connection(self: &Arc<RelaySwitch>, peer: &Peer, connection: Connection) {
         let key = peer.key;
-        let stream_ip = (ConnectionPath::from_address(peer.address) == ConnectionPath::Stream).then_some(peer.address.ip());
+        let stream_ip = (ConnectionPath::from_address(peer.address) == ConnectionPath::Stream)
+            .then_some(peer.address.ip());
         let mut state = self.lock_state();
         // A connection that has been replaced already must not displace its successor.
         if connection.close_reason().is_some() {
@@ -117,19 +118,25 @@ impl RelaySwitch {
         if connection.max_datagram_size().is_some() {
             let is_own = (state.own)(&key);
             let connection = connection.clone();
-            let carrier = DirectLink { key, connection, stream_ip, is_own, sent: 0, failed_at: None };
+            let carrier =
+                DirectLink { key, connection, stream_ip, is_own, sent: 0, failed_at: None };
             state.carriers.insert(*key.as_bytes(), carrier);
         }
         let switch = self.clone();
         runtime::spawn(async move {
             let mut reader = DatagramReassembler::default();
             while let Ok(datagram) = connection.read_datagram().await {
-                reader.push_datagram(&datagram).into_iter().for_each(|message| switch.on_message(&key, message));
+                reader
+                    .push_datagram(&datagram)
+                    .into_iter()
+                    .for_each(|message| switch.on_message(&key, message));
                 tokio::task::coop::consume_budget().await;
             }
             let mut state = switch.lock_state();
             let current = state.carriers.get(key.as_bytes());
-            if current.is_some_and(|carrier| carrier.connection.stable_id() == connection.stable_id()) {
+            if current
+                .is_some_and(|carrier| carrier.connection.stable_id() == connection.stable_id())
+            {
                 state.detach_connection(&key);
             }
         });
@@ -139,10 +146,16 @@ impl RelaySwitch {
         let mut state = self.lock_state();
         let now = self.clock.now();
         let address = match message.kind {
-            RelayMessageKind::Forward(end) => return state.forward_message(from, end, message, now),
+            RelayMessageKind::Forward(end) => {
+                return state.forward_message(from, end, message, now);
+            }
             RelayMessageKind::Gone => return state.routes.on_peer_unreachable(from, &message.key),
-            RelayMessageKind::Deliver(ConnectionSide::Caller) => state.routes.callee_address(&message.key),
-            RelayMessageKind::Deliver(ConnectionSide::Callee) => state.admit_caller(from, message.key, now),
+            RelayMessageKind::Deliver(ConnectionSide::Caller) => {
+                state.routes.callee_address(&message.key)
+            }
+            RelayMessageKind::Deliver(ConnectionSide::Callee) => {
+                state.admit_caller(from, message.key, now)
+            }
         };
         // A full queue drops packets, as that of a socket does.
         let _ = address.map(|address| self.arriving.try_send((address, message.packet)));
@@ -163,10 +176,15 @@ impl RelaySwitch {
     /// The peers that may relay to this node, the best first: by their last failure, then own nodes, then by round trip.
     pub(super) fn relay_candidates(&self, to: &PublicKey) -> Vec<RelayCandidate> {
         let state = self.lock_state();
-        let mut all: Vec<&DirectLink> = state.carriers.values().filter(|carrier| carrier.key != *to).collect();
+        let mut all: Vec<&DirectLink> =
+            state.carriers.values().filter(|carrier| carrier.key != *to).collect();
         all.order_by_key(|carrier| (carrier.failed_at, !carrier.is_own, carrier.connection.rtt()));
         all.into_iter()
-            .map(|&DirectLink { key, is_own, failed_at, .. }| RelayCandidate { key, is_own, failed_at })
+            .map(|&DirectLink { key, is_own, failed_at, .. }| RelayCandidate {
+                key,
+                is_own,
+                failed_at,
+            })
             .collect()
     }
 
@@ -182,7 +200,11 @@ impl RelaySwitch {
     }
 
     /// Sends the packets for a callee through this relay from now on. `None`: the relay has left.
-    pub(super) fn route_via_relay(&self, relay: PublicKey, to: &PublicKey) -> Option<(SocketAddr, RelayPath)> {
+    pub(super) fn route_via_relay(
+        &self,
+        relay: PublicKey,
+        to: &PublicKey,
+    ) -> Option<(SocketAddr, RelayPath)> {
         let mut state = self.lock_state();
         let now = self.clock.now();
         state.refresh_if_due(now);
@@ -238,29 +260,52 @@ impl RelaySwitch {
 }
 
 impl RelaySwitchState {
-    fn forward_message(&mut self, from: &PublicKey, end: ConnectionSide, message: RelayMessage, now: Tick) {
+    fn forward_message(
+        &mut self,
+        from: &PublicKey,
+        end: ConnectionSide,
+        message: RelayMessage,
+        now: Tick,
+    ) {
         let from = *from.as_bytes();
         let to = message.key;
         let bytes = message.packet.len();
         // The key counts too, so that empty packets are not free.
         let bytes = (bytes + to.len()) as u64;
-        let pass = |quota: &mut RelayQuota| quota.admit_packet([from, to], bytes, &mut self.stats, now);
+        let pass =
+            |quota: &mut RelayQuota| quota.admit_packet([from, to], bytes, &mut self.stats, now);
         match self.quota.as_mut().map_or(ForwardVerdict::NoPair, pass) {
-            ForwardVerdict::Forward => self.send_message_to(&to, RelayMessageKind::Deliver(end), from, message.packet),
+            ForwardVerdict::Forward => {
+                self.send_message_to(&to, RelayMessageKind::Deliver(end), from, message.packet)
+            }
             ForwardVerdict::OverLimit => {}
-            ForwardVerdict::NoPair => self.send_message_to(&from, RelayMessageKind::Gone, to, Bytes::new()),
+            ForwardVerdict::NoPair => {
+                self.send_message_to(&from, RelayMessageKind::Gone, to, Bytes::new())
+            }
         }
     }
 
     /// The address of a caller behind a relay. `None`: its packets are not accepted.
-    fn admit_caller(&mut self, relay: &PublicKey, peer: UncheckedNodeKey, now: Tick) -> Option<SocketAddr> {
+    fn admit_caller(
+        &mut self,
+        relay: &PublicKey,
+        peer: UncheckedNodeKey,
+        now: Tick,
+    ) -> Option<SocketAddr> {
         if let Some(address) = self.routes.caller_address(relay.as_bytes(), &peer) {
             return Some(address);
         }
         self.refresh_if_due(now);
         let ip = self.carriers.get(relay.as_bytes())?.ip();
         let is_own = (self.own)(&PublicKey::admit(RawKey(peer)).ok()?);
-        let path = RelayPath { relay: *relay, ip, peer, end: ConnectionSide::Caller, is_own, is_broken: false };
+        let path = RelayPath {
+            relay: *relay,
+            ip,
+            peer,
+            end: ConnectionSide::Caller,
+            is_own,
+            is_broken: false,
+        };
         self.routes.add_caller(path, now)
     }
 
@@ -272,7 +317,13 @@ impl RelaySwitchState {
         self.send_message_to(relay.as_bytes(), RelayMessageKind::Forward(end), peer, packet);
     }
 
-    fn send_message_to(&mut self, to: &UncheckedNodeKey, kind: RelayMessageKind, key: UncheckedNodeKey, packet: Bytes) {
+    fn send_message_to(
+        &mut self,
+        to: &UncheckedNodeKey,
+        kind: RelayMessageKind,
+        key: UncheckedNodeKey,
+        packet: Bytes,
+    ) {
         if let Some(carrier) = self.carriers.get_mut(to) {
             carrier.send(&RelayMessage { kind, key, packet });
         }
@@ -300,7 +351,8 @@ impl RelaySwitchState {
     fn refresh_pairs_and_routes(&mut self, now: Tick) {
         self.swept_at = now;
         self.routes.remove_unused(now);
-        let is_own = |key: &UncheckedNodeKey| self.carriers.get(key).is_some_and(|carrier| carrier.is_own);
+        let is_own =
+            |key: &UncheckedNodeKey| self.carriers.get(key).is_some_and(|carrier| carrier.is_own);
         self.quota.iter_mut().for_each(|quota| quota.refresh_pairs(is_own, now));
     }
 }

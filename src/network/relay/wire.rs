@@ -87,7 +87,8 @@ pub(super) struct RelayMessage {
 impl RelayMessage {
     /// One datagram, or two if it would be longer than `bytes_max`. `number` tells the halves of two messages apart.
     pub(super) fn to_datagrams(&self, bytes_max: usize, number: u8) -> [Option<Bytes>; 2] {
-        let kind = MESSAGE_KINDS.iter().position(|kind| *kind == self.kind).unwrap_or_default() as u8;
+        let kind =
+            MESSAGE_KINDS.iter().position(|kind| *kind == self.kind).unwrap_or_default() as u8;
         let whole = [&[UNSPLIT_MESSAGE, kind][..], &self.key, &self.packet].concat();
         if whole.len() <= bytes_max {
             return [Some(whole.into()), None];
@@ -151,7 +152,9 @@ mod tests {
             let sent = message(kind, RELAY_PACKET_BYTES);
             let [Some(whole), None] = sent.to_datagrams(1400, 0) else { panic!("it fits") };
             assert_eq!(reader.push_datagram(&whole).as_ref(), Some(&sent));
-            let [Some(first), Some(second)] = sent.to_datagrams(1150, 1) else { panic!("it is split") };
+            let [Some(first), Some(second)] = sent.to_datagrams(1150, 1) else {
+                panic!("it is split")
+            };
             assert!(first.len().max(second.len()) < 700);
             for [one, other] in [[&first, &second], [&second, &first]] {
                 assert_eq!(reader.push_datagram(one), None);
@@ -167,7 +170,8 @@ mod tests {
         let sent = message(RelayMessageKind::Gone, RELAY_PACKET_BYTES);
         let [first, _] = sent.to_datagrams(1150, 1);
         let [_, second] = sent.to_datagrams(1150, 2);
-        let [oversize, _] = message(RelayMessageKind::Gone, RELAY_PACKET_BYTES + 1).to_datagrams(1400, 0);
+        let [oversize, _] =
+            message(RelayMessageKind::Gone, RELAY_PACKET_BYTES + 1).to_datagrams(1400, 0);
         let short = [&[][..], &[0], &[1], &[0, 0, 1], &[0; 33], &[9; 40]].map(Bytes::from_static);
         let unknown = Bytes::from([&[0, 5][..], &[0; 40]].concat());
         for datagram in [first, second, oversize, Some(unknown)].into_iter().flatten().chain(short)

@@ -59,7 +59,8 @@ impl TryFrom<String> for ProxyUrl {
 
     fn try_from(text: String) -> Result<ProxyUrl, &'static str> {
         let url = ProxyUrl(text);
-        let found = url.intercept(&Uri::from_static("https://example.org")).ok_or(PROXY_FORMS_HINT)?;
+        let found =
+            url.intercept(&Uri::from_static("https://example.org")).ok_or(PROXY_FORMS_HINT)?;
 
         // After an unescaped character, a part of the password would be taken for the host.
         let host = url.0.rsplit('@').next().unwrap_or_default();
@@ -114,7 +115,9 @@ impl WebSocketDialer {
     async fn open_via(&self, proxy: Option<Intercept>) -> Result<(WebSocket, IpAddr), String> {
         let opening = Box::pin(async {
             let tcp = match &proxy {
-                Some(proxy) => open_proxy_tunnel(proxy, self.proxy_target()?).await.context("the proxy")?,
+                Some(proxy) => {
+                    open_proxy_tunnel(proxy, self.proxy_target()?).await.context("the proxy")?
+                }
                 None => self.connect_tcp().await?,
             };
             self.upgrade_to_websocket(tcp).await
@@ -175,7 +178,10 @@ impl WebSocketDialer {
 }
 
 /// The opening handshake (RFC 6455 section 4.1). The client of tokio-websockets panics on an overlong `Sec-WebSocket-Accept`.
-async fn request_websocket(address: &WebAddress, io: Box<dyn StreamIo>) -> anyhow::Result<WebSocket> {
+async fn request_websocket(
+    address: &WebAddress,
+    io: Box<dyn StreamIo>,
+) -> anyhow::Result<WebSocket> {
     let mut nonce = [0; 16];
     ring::default_provider().secure_random.fill(&mut nonce).map_err(rustls::Error::from)?;
     let key = data_encoding::BASE64.encode(&nonce);
@@ -211,7 +217,10 @@ async fn request_websocket(address: &WebAddress, io: Box<dyn StreamIo>) -> anyho
 }
 
 /// The proxy of the environment. As in curl, an empty variable counts as unset.
-fn proxy_from_environment(variable: impl Fn(&str) -> Option<String>, to: &Uri) -> Option<Intercept> {
+fn proxy_from_environment(
+    variable: impl Fn(&str) -> Option<String>,
+    to: &Uri,
+) -> Option<Intercept> {
     let first = |names: &[&str]| {
         names.iter().filter_map(|name| variable(name)).find(|value| !value.is_empty())
     };
@@ -304,9 +313,12 @@ mod tests {
             _ => Some(String::new()),
         };
 
-        let proxy = proxy_from_environment(variable, &Uri::from_static("https://club.example")).unwrap();
+        let proxy =
+            proxy_from_environment(variable, &Uri::from_static("https://club.example")).unwrap();
         assert_eq!(proxy.raw_auth(), Some((r"OFFICE\ann", "secret")));
-        assert!(proxy_from_environment(variable, &Uri::from_static("https://near.example")).is_none());
+        assert!(
+            proxy_from_environment(variable, &Uri::from_static("https://near.example")).is_none()
+        );
     }
 
     #[tokio::test]

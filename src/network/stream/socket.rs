@@ -76,7 +76,9 @@ impl OpenStreams {
     }
 
     fn count_from_address(&self, visitor: IpAddr) -> usize {
-        self.unconnected_inbound().filter(|(_, ip)| rate_limit_subnet(*ip) == rate_limit_subnet(visitor)).count()
+        self.unconnected_inbound()
+            .filter(|(_, ip)| rate_limit_subnet(*ip) == rate_limit_subnet(visitor))
+            .count()
     }
 }
 
@@ -108,8 +110,10 @@ impl StreamSocket {
         }
 
         if streams.unconnected_inbound().count() >= self.inbound_max {
-            let (most, newest) =
-                streams.unconnected_inbound().map(|(at, ip)| (streams.count_from_address(ip), at)).max()?;
+            let (most, newest) = streams
+                .unconnected_inbound()
+                .map(|(at, ip)| (streams.count_from_address(ip), at))
+                .max()?;
             if most <= own + 1 {
                 return None;
             }

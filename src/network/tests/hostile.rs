@@ -306,7 +306,8 @@ async fn the_slowest_reader_is_disconnected() {
         let is_stuck = || {
             let under_way = live.reading.under_way.load(Ordering::Relaxed);
             under_way == 2
-                && live.reading.time_since_last_read(MonotonicClock(ticks).now()) > Some(Duration::from_millis(100))
+                && live.reading.time_since_last_read(MonotonicClock(ticks).now())
+                    > Some(Duration::from_millis(100))
         };
         while held() < NETWORK_ANSWERS_BYTES_PER_PEER || !is_stuck() {
             tokio::time::sleep(Duration::from_millis(5)).await;

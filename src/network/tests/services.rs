@@ -10,10 +10,10 @@ use tokio::{
 use super::*;
 use crate::{
     features::services::{
-        CallerKind, StreamRefusal, ServiceError, StreamRequest, ServiceTarget,
+        CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
         limits::{
-            SERVICE_GATEWAY_CONNECTIONS, SERVICE_STREAMS_MAX, STREAMS_PER_SERVICE_MAX,
-            SERVICE_UPLOAD_WINDOW_BYTES,
+            SERVICE_GATEWAY_CONNECTIONS, SERVICE_STREAMS_MAX, SERVICE_UPLOAD_WINDOW_BYTES,
+            STREAMS_PER_SERVICE_MAX,
         },
         network::{AdmittedConnection, ServiceHost, ServiceSocket, ServiceStream},
         origins::StreamPurpose,
@@ -48,9 +48,13 @@ impl ServiceHost for Host {
         let mut revoked = self.revoked.clone();
         Box::pin(async move {
             is_admitted.then_some(()).ok_or(StreamRefusal::NotAdmitted)?;
-            let socket = TcpStream::connect(address).await.map_err(|_| StreamRefusal::NotListening)?;
+            let socket =
+                TcpStream::connect(address).await.map_err(|_| StreamRefusal::NotListening)?;
             let socket = ServiceSocket::Port(socket);
-            Ok(AdmittedConnection { socket, revoked: Box::pin(async move { drop(revoked.changed().await) }) })
+            Ok(AdmittedConnection {
+                socket,
+                revoked: Box::pin(async move { drop(revoked.changed().await) }),
+            })
         })
     }
 }

@@ -16,8 +16,8 @@ use super::{SSDP_GROUP, SSDP_PORT, pcp};
 use crate::{
     id::Id,
     limits::{
-        ANNOUNCEMENT_RENEWALS_BURST, ANNOUNCEMENT_RENEWALS_INTERVAL, ANNOUNCEMENT_BURST_WINDOW, ANNOUNCEMENT_PAUSE,
-        ANNOUNCEMENTS_KEPT_MAX,
+        ANNOUNCEMENT_BURST_WINDOW, ANNOUNCEMENT_PAUSE, ANNOUNCEMENT_RENEWALS_BURST,
+        ANNOUNCEMENT_RENEWALS_INTERVAL, ANNOUNCEMENTS_KEPT_MAX,
     },
     os::{platform::Platform, sockets, udp},
     time::{MonotonicClock, Tick},
@@ -28,7 +28,8 @@ use crate::{
 const ALL_HOSTS_GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 1);
 const PCP_CLIENT_PORT: u16 = 5350;
 /// The renewals that the announcements of one protocol may cause.
-const RENEWAL_RATE: Rate = Rate::one_per(ANNOUNCEMENT_RENEWALS_BURST, ANNOUNCEMENT_RENEWALS_INTERVAL);
+const RENEWAL_RATE: Rate =
+    Rate::one_per(ANNOUNCEMENT_RENEWALS_BURST, ANNOUNCEMENT_RENEWALS_INTERVAL);
 
 /// Calls `restarted` whenever the router may have lost its mappings. `own` is this machine's address on the router's
 /// network. UPnP works without the address of the `router`. Never returns.

@@ -37,7 +37,10 @@ pub(super) fn search_options(from: IpAddr, routers: &Routers) -> SearchOptions {
 }
 
 impl IgdRouter {
-    pub(crate) async fn discover(socket: SocketAddr, routers: &Routers) -> Result<IgdRouter, NoMapping> {
+    pub(crate) async fn discover(
+        socket: SocketAddr,
+        routers: &Routers,
+    ) -> Result<IgdRouter, NoMapping> {
         let from = if socket.is_ipv4() { socket.ip() } else { Ipv4Addr::UNSPECIFIED.into() };
         let found = Box::pin(search_gateway(search_options(from, routers))).await;
         found.map(IgdRouter).map_err(|_| NoMapping::NoRouter)
@@ -52,7 +55,8 @@ impl IgdRouter {
         step: Duration,
     ) -> Result<SocketAddr, NoMapping> {
         let inside = self.internal_address(socket)?;
-        let ip = with_timeout(step, self.0.get_external_ip()).await?.map_err(from_external_ip_error)?;
+        let ip =
+            with_timeout(step, self.0.get_external_ip()).await?.map_err(from_external_ip_error)?;
         check_external_address(ip)?;
         for port in [preferred].into_iter().chain(Some(socket.port()).filter(|p| *p != preferred)) {
             match with_timeout(step, self.add_mapping(inside, port)).await? {
@@ -123,7 +127,9 @@ fn is_soap_fault(error: &RequestError) -> bool {
 fn from_external_ip_error(error: GetExternalIpError) -> NoMapping {
     match error {
         GetExternalIpError::ActionNotAuthorized => NoMapping::forbidden(),
-        GetExternalIpError::RequestError(RequestError::ErrorCode(501, _)) => NoMapping::no_external_address(),
+        GetExternalIpError::RequestError(RequestError::ErrorCode(501, _)) => {
+            NoMapping::no_external_address()
+        }
         GetExternalIpError::RequestError(RequestError::InvalidResponse(text))
             if text.contains("GetExternalIPAddressResponse") =>
         {
@@ -137,7 +143,9 @@ pub(super) fn from_request_error(error: &RequestError) -> NoMapping {
     match error {
         RequestError::ErrorCode(code, _) => NoMapping::Refused(format!("UPnP error {code}")),
         RequestError::UnsupportedAction(_) => NoMapping::forbidden(),
-        RequestError::InvalidResponse(_) | RequestError::Utf8Error(_) => NoMapping::malformed_response(),
+        RequestError::InvalidResponse(_) | RequestError::Utf8Error(_) => {
+            NoMapping::malformed_response()
+        }
         _ => NoMapping::NoRouter,
     }
 }

@@ -12,13 +12,16 @@ use tokio::{
 };
 
 use super::{
-    NoMapping, Routers, MappingSettings, State, MappingTarget, MappingTargets, announcements,
+    MappingSettings, MappingTarget, MappingTargets, NoMapping, Routers, State, announcements,
     igd::IgdRouter,
-    pcp::{PcpClient, MappingDenial, GrantedMapping, MappingProtocol},
+    pcp::{GrantedMapping, MappingDenial, MappingProtocol, PcpClient},
     pinhole::RouterFirewall,
 };
 use crate::{
-    limits::{MAPPING_SILENCE_TIMEOUT, MAPPING_LOOK, MAPPING_RENEW_INTERVAL, MAPPING_QUICK_RETRIES, PINHOLE_RETRY_DELAY_MAX},
+    limits::{
+        MAPPING_LOOK, MAPPING_QUICK_RETRIES, MAPPING_RENEW_INTERVAL, MAPPING_SILENCE_TIMEOUT,
+        PINHOLE_RETRY_DELAY_MAX,
+    },
     time::{MonotonicClock, Tick},
 };
 
@@ -62,7 +65,11 @@ struct RenewalSignals {
 
 impl RenewalSignals {
     /// Listens to the router's announcements. Never returns.
-    async fn listen_for_announcements(&self, target: Option<MappingTarget>, settings: &MappingSettings) {
+    async fn listen_for_announcements(
+        &self,
+        target: Option<MappingTarget>,
+        settings: &MappingSettings,
+    ) {
         let Some(MappingTarget { inside: SocketAddr::V4(own), router }) = target else {
             return std::future::pending().await;
         };
@@ -74,7 +81,13 @@ impl RenewalSignals {
         }
         let restarted = || [&self.v4, &self.v6].into_iter().for_each(Notify::notify_one);
         let router = router.map(|router| router.ip());
-        announcements::watch_for_router_restarts(*own.ip(), router, MonotonicClock(settings.ticks), restarted).await;
+        announcements::watch_for_router_restarts(
+            *own.ip(),
+            router,
+            MonotonicClock(settings.ticks),
+            restarted,
+        )
+        .await;
     }
 }
 
@@ -116,11 +129,23 @@ struct MappingMaintainer {
 
 impl MappingMaintainer {
     fn new(state: watch::Sender<State>) -> MappingMaintainer {
-        MappingMaintainer { state, target: None, lease: None, port: None, gateway: None, pcp_error: None }
+        MappingMaintainer {
+            state,
+            target: None,
+            lease: None,
+            port: None,
+            gateway: None,
+            pcp_error: None,
+        }
     }
 
     /// Creates and renews the mapping. May be cancelled at any point.
-    async fn maintain_mapping(&mut self, target: Option<MappingTarget>, settings: &MappingSettings, signals: &RenewalSignals) {
+    async fn maintain_mapping(
+        &mut self,
+        target: Option<MappingTarget>,
+        settings: &MappingSettings,
+        signals: &RenewalSignals,
+    ) {
         if std::mem::replace(&mut self.target, target) != target {
             // The machine is in another network. The old mapping expires by its lease.
             (self.lease, self.gateway) = (None, None);
@@ -131,8 +156,11 @@ impl MappingMaintainer {
         };
         let routers = &settings.routers;
         let is_v6 = target.is_pinhole();
-        let (restarted, retry_max) =
-            if is_v6 { (&signals.v6, PINHOLE_RETRY_DELAY_MAX) } else { (&signals.v4, routers.retry) };
+        let (restarted, retry_max) = if is_v6 {
+            (&signals.v6, PINHOLE_RETRY_DELAY_MAX)
+        } else {
+            (&signals.v4, routers.retry)
+        };
         let mut backoff = Backoff::new(retry_max);
         self.pcp_error = None;
         loop {
@@ -183,12 +211,19 @@ impl MappingMaintainer {
     }
 
     /// Tries each protocol, beginning with the protocol of the current mapping.
-    async fn request_by_any_protocol(&mut self, target: MappingTarget, settings: &MappingSettings) -> Result<MappingLease, NoMapping> {
+    async fn request_by_any_protocol(
+        &mut self,
+        target: MappingTarget,
+        settings: &MappingSettings,
+    ) -> Result<MappingLease, NoMapping> {
         // `None` is UPnP.
         let mut protocols = vec![Some(MappingProtocol::Pcp), Some(MappingProtocol::NatPmp), None];
-        protocols.retain(|protocol| !target.is_pinhole() || *protocol != Some(MappingProtocol::NatPmp));
+        protocols
+            .retain(|protocol| !target.is_pinhole() || *protocol != Some(MappingProtocol::NatPmp));
         match &self.lease {
-            Some(MappingLease::Pcp(_, current, _)) => protocols.sort_by_key(|p| *p != Some(*current)),
+            Some(MappingLease::Pcp(_, current, _)) => {
+                protocols.sort_by_key(|p| *p != Some(*current))
+            }
             Some(_) => protocols.rotate_right(1),
             None => {}
         }
@@ -201,12 +236,16 @@ impl MappingMaintainer {
                     self.map_by_pcp(client, protocol, port, MonotonicClock(settings.ticks)).await
                 }
                 (Some(_), None) => continue,
-                (None, _) if target.is_pinhole() => self.open_pinhole(target, &settings.routers).await,
+                (None, _) if target.is_pinhole() => {
+                    self.open_pinhole(target, &settings.routers).await
+                }
                 (None, _) => self.map_by_upnp(target.inside, port, &settings.routers).await,
             };
             match result {
                 Ok(lease) => return Ok(lease),
-                Err(why) if rank_failure_detail(&why) >= rank_failure_detail(&failure) => failure = why,
+                Err(why) if rank_failure_detail(&why) >= rank_failure_detail(&failure) => {
+                    failure = why
+                }
                 Err(_) => {}
             }
         }
@@ -248,7 +287,11 @@ impl MappingMaintainer {
             match gateway.map_port(inside, port, routers.step_time).await {
                 Ok(outside) => return Ok(MappingLease::Upnp(gateway, outside)),
                 // After a restart the router may have other URLs.
-                Err(why) if rank_failure_detail(&why) < rank_failure_detail(&NoMapping::forbidden()) => self.gateway = None,
+                Err(why)
+                    if rank_failure_detail(&why) < rank_failure_detail(&NoMapping::forbidden()) =>
+                {
+                    self.gateway = None
+                }
                 Err(why) => return Err(why),
             }
         }
@@ -257,7 +300,11 @@ impl MappingMaintainer {
         Ok(MappingLease::Upnp(gateway, outside))
     }
 
-    async fn open_pinhole(&self, target: MappingTarget, routers: &Routers) -> Result<MappingLease, NoMapping> {
+    async fn open_pinhole(
+        &self,
+        target: MappingTarget,
+        routers: &Routers,
+    ) -> Result<MappingLease, NoMapping> {
         if let Some(MappingLease::Pinhole(firewall, ..)) = &self.lease
             && let Ok(id) = firewall.open_pinhole(routers).await
         {
@@ -275,8 +322,12 @@ impl MappingMaintainer {
     async fn delete_mapping(&self) {
         match &self.lease {
             Some(MappingLease::Pcp(client, protocol, _)) => client.delete_mapping(*protocol).await,
-            Some(MappingLease::Upnp(gateway, outside)) => Box::pin(gateway.delete_mapping(outside.port())).await,
-            Some(MappingLease::Pinhole(firewall, id, _)) => Box::pin(firewall.close_pinhole(*id)).await,
+            Some(MappingLease::Upnp(gateway, outside)) => {
+                Box::pin(gateway.delete_mapping(outside.port())).await
+            }
+            Some(MappingLease::Pinhole(firewall, id, _)) => {
+                Box::pin(firewall.close_pinhole(*id)).await
+            }
             None => {}
         }
     }
@@ -385,8 +436,11 @@ mod tests {
     fn only_cheap_renewals_are_frequent() {
         let pause = |lifetime: Option<u64>, is_covered| {
             let outside = "203.0.113.7:1".parse().unwrap();
-            let grant =
-                |seconds| GrantedMapping { outside, lifetime: Duration::from_secs(seconds), epoch: 0 };
+            let grant = |seconds| GrantedMapping {
+                outside,
+                lifetime: Duration::from_secs(seconds),
+                epoch: 0,
+            };
             renewal_pause(lifetime.map(grant), is_covered, &Routers::default()).as_secs()
         };
         assert_eq!(pause(None, false), 1800);

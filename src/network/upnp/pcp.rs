@@ -97,13 +97,19 @@ impl PcpClient {
         let grant = match protocol {
             MappingProtocol::Pcp => {
                 let request = self.build_pcp_request(ip, port, lifetime);
-                self.send_until_response(&request, |response| parse_pcp_grant(response, &request)).await?
+                self.send_until_response(&request, |response| parse_pcp_grant(response, &request))
+                    .await?
             }
             MappingProtocol::NatPmp => {
-                let ip = self.send_until_response(&[NAT_PMP_VERSION, OPCODE_ADDRESS], parse_nat_pmp_address).await?;
+                let ip = self
+                    .send_until_response(&[NAT_PMP_VERSION, OPCODE_ADDRESS], parse_nat_pmp_address)
+                    .await?;
                 check_external_address(ip)?;
                 let request = self.build_nat_pmp_request(port, lifetime);
-                self.send_until_response(&request, |response| parse_nat_pmp_grant(response, &request, ip)).await?
+                self.send_until_response(&request, |response| {
+                    parse_nat_pmp_grant(response, &request, ip)
+                })
+                .await?
             }
         };
         if grant.outside.port() == 0 || grant.lifetime.is_zero() {
@@ -195,7 +201,10 @@ pub(super) fn is_announcement(datagram: &[u8]) -> bool {
     matches!(datagram, [PCP_VERSION | NAT_PMP_VERSION, opcode, ..] if *opcode == RESPONSE_BIT | OPCODE_ADDRESS)
 }
 
-fn parse_pcp_grant(response: &[u8], request: &[u8]) -> ParsedResponse<GrantedMapping, MappingDenial> {
+fn parse_pcp_grant(
+    response: &[u8],
+    request: &[u8],
+) -> ParsedResponse<GrantedMapping, MappingDenial> {
     let [version, opcode, _, result] = read_field(response, 0)?;
     if result == UNSUPPORTED_VERSION {
         return Some(Err(NoMapping::NoRouter.into()));
@@ -233,7 +242,11 @@ fn parse_nat_pmp_address(response: &[u8]) -> ParsedResponse<IpAddr> {
     }
 }
 
-fn parse_nat_pmp_grant(response: &[u8], request: &[u8], ip: IpAddr) -> ParsedResponse<GrantedMapping> {
+fn parse_nat_pmp_grant(
+    response: &[u8],
+    request: &[u8],
+    ip: IpAddr,
+) -> ParsedResponse<GrantedMapping> {
     if let Err(why) = parse_nat_pmp_result(response, OPCODE_MAP)? {
         return Some(Err(why));
     }
@@ -310,7 +323,8 @@ mod tests {
     #[test]
     fn the_nonce_depends_on_the_secret_and_the_router() {
         let nonce = |router: u8, secret: u8| {
-            PcpClient::new(client().inside, ([192, 168, 1, router], 5351).into(), &[secret; 32]).nonce
+            PcpClient::new(client().inside, ([192, 168, 1, router], 5351).into(), &[secret; 32])
+                .nonce
         };
         assert_eq!(nonce(1, 1), nonce(1, 1));
         assert!(nonce(1, 1) != nonce(2, 1) && nonce(1, 1) != nonce(1, 2));
@@ -320,8 +334,14 @@ mod tests {
     fn a_nat_pmp_response_must_match_its_request() {
         let request = client().build_nat_pmp_request(4242, 3600);
         let ip = IpAddr::from([203, 0, 113, 7]);
-        assert_eq!(parse_nat_pmp_address(&[0, 128, 0, 0, 0, 0, 0, 5, 203, 0, 113, 7]), Some(Ok(ip)));
-        assert_eq!(parse_nat_pmp_address(&[0, 128, 0, 3, 0, 0, 0, 5]), Some(Err(NoMapping::no_external_address())));
+        assert_eq!(
+            parse_nat_pmp_address(&[0, 128, 0, 0, 0, 0, 0, 5, 203, 0, 113, 7]),
+            Some(Ok(ip))
+        );
+        assert_eq!(
+            parse_nat_pmp_address(&[0, 128, 0, 3, 0, 0, 0, 5]),
+            Some(Err(NoMapping::no_external_address()))
+        );
         let mut response = [&[0, 129, 0, 0, 0, 0, 0, 5], &request[4..]].concat();
         let grant = parse_nat_pmp_grant(&response, &request, ip).unwrap().unwrap();
         assert_eq!((grant.outside.port(), grant.lifetime.as_secs(), grant.epoch), (4242, 3600, 5));

@@ -32,7 +32,8 @@ impl Node {
     /// Ends the state on all pages if no other node can have more, so that a first peer does not stop them later.
     pub(crate) fn clear_doubts_if_always_alone(&self) {
         let doubts = &mut self.lock_state().doubts;
-        let pages: Vec<Id> = doubts.pages.keys().copied().filter(|id| doubts.is_log_doubted(id)).collect();
+        let pages: Vec<Id> =
+            doubts.pages.keys().copied().filter(|id| doubts.is_log_doubted(id)).collect();
         if doubts.has_had_peer || pages.is_empty() {
             return;
         }
@@ -44,7 +45,11 @@ impl Node {
     }
 
     /// Reads the vote journal of a page when the page first names this node.
-    pub(in crate::node) fn compare_log_with_journal(&self, state: &mut NodeState, page: &Governance) {
+    pub(in crate::node) fn compare_log_with_journal(
+        &self,
+        state: &mut NodeState,
+        page: &Governance,
+    ) {
         let id = page.page().id();
         let key = self.key();
         let store = &self.store;
@@ -74,8 +79,9 @@ impl Node {
         let held = state.pages.get(&id)?;
         let is_short = self.lost_seal_height(state, page);
         // Enough nodes of the page have answered before a node votes with them.
-        let is_uncompared =
-            state.doubts.has_had_peer && state.doubts.is_log_doubted(&id) && !held.sealing.was_cleared_to_vote();
+        let is_uncompared = state.doubts.has_had_peer
+            && state.doubts.is_log_doubted(&id)
+            && !held.sealing.was_cleared_to_vote();
         if is_short.is_none() && !is_uncompared
             || page.page().is_demonstration()
             || !page.is_named(&self.key())
@@ -110,7 +116,8 @@ impl Node {
     ) {
         let mut state = self.lock_state();
         let Some(page) = state.page(id).filter(|_| state.doubts.is_log_doubted(id)) else { return };
-        let counts = |peer: &&PublicKey| state.doubts.is_independent_witness(id, peer, page.is_named(peer));
+        let counts =
+            |peer: &&PublicKey| state.doubts.is_independent_witness(id, peer, page.is_named(peer));
         if peers.filter(counts).count() > 0
             && self.lost_seal_height(&state, page).is_none()
             && self.journal_newest_seal(page).is_ok()

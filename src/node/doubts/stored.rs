@@ -23,7 +23,8 @@ impl Node {
 
         let stored = self.store.load(files::BEHIND);
         doubts.parse_log_doubts(&stored);
-        if is_copied || stored == ALL_PAGES_BEHIND_CONTENT || self.store.is_file_lost(files::BEHIND) {
+        if is_copied || stored == ALL_PAGES_BEHIND_CONTENT || self.store.is_file_lost(files::BEHIND)
+        {
             for page in pages {
                 doubts.doubt_log(page);
             }
@@ -63,7 +64,8 @@ impl Node {
             self.detect_copied_directory(path, is_copied && stored_stamp.is_some());
         }
 
-        let mut doubts = DataLossDoubts::from_stored_vote_doubts(stored.as_deref(), stamp, pages, now);
+        let mut doubts =
+            DataLossDoubts::from_stored_vote_doubts(stored.as_deref(), stamp, pages, now);
         for page in pages {
             if self.journal_host_path(page).is_some_and(|path| looks_like_copied_file(&path)) {
                 doubts.on_page_files_copied(*page, now);

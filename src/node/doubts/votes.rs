@@ -43,7 +43,8 @@ impl Node {
         self.store.note_open_height(page, &self.key().raw(), &height.journal())?;
 
         // After a slow sync, the file was renamed long after it was written, and looks like a copy.
-        if let Some(path) = self.journal_host_path(page).filter(|path| looks_like_copied_file(path)) {
+        if let Some(path) = self.journal_host_path(page).filter(|path| looks_like_copied_file(path))
+        {
             let now = UNIX_EPOCH + Duration::from_millis(self.milliseconds());
             let file = File::options().write(true).open(&path);
             if let Err(error) = file.and_then(|file| file.set_modified(now)) {

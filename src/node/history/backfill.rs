@@ -70,7 +70,8 @@ impl<'n> Backfill<'n> {
 
     pub(crate) fn fill_from_peer(&mut self, source: PeerRequestFn) {
         let id = self.page.page().id();
-        let too_little = self.node.lock_state().pages.get(&id).and_then(|held| held.too_little_space);
+        let too_little =
+            self.node.lock_state().pages.get(&id).and_then(|held| held.too_little_space);
         let is_hopeless = |(hole, space): (HistoryGap, u64)| {
             let needed = space.saturating_add(space / SPACE_GROWTH_DIVISOR);
             self.holes.list.last() == Some(&hole) && self.available_bytes() <= needed
@@ -116,10 +117,17 @@ impl<'n> Backfill<'n> {
         self.cause = HistoryGapCause::NoSpace;
 
         let too_little = self.holes.list.last().map(|hole| (*hole, self.available_bytes()));
-        self.node.lock_state().update_page(&self.page.page().id(), |held| held.too_little_space = too_little);
+        self.node
+            .lock_state()
+            .update_page(&self.page.page().id(), |held| held.too_little_space = too_little);
     }
 
-    fn fill_holes(&mut self, given: &dyn Fn(&Id) -> Option<Vec<u8>>, state: &Trie, source: PeerRequestFn) {
+    fn fill_holes(
+        &mut self,
+        given: &dyn Fn(&Id) -> Option<Vec<u8>>,
+        state: &Trie,
+        source: PeerRequestFn,
+    ) {
         let node = self.node;
         let id = self.page.page().id();
         let logged = |wanted: &Id| Some(node.store.find_in(&id, wanted).ok()??.bytes);
@@ -144,7 +152,8 @@ impl<'n> Backfill<'n> {
         for hole in self.holes.list.iter().rev() {
             let mut collect = || {
                 let needs_founding = hole.above == 0 && !log_starts_at_genesis(node, &id);
-                let raw = needs_founding.then(|| collector.collect_genesis_page(state)).transpose()?;
+                let raw =
+                    needs_founding.then(|| collector.collect_genesis_page(state)).transpose()?;
                 segments.push(collector.collect_segment(hole.above, hole.top)?);
                 founding = raw;
                 Ok::<(), CollectError>(())
@@ -168,7 +177,12 @@ impl<'n> Backfill<'n> {
     }
 
     /// Writes the new log. `left` are the holes that it still has.
-    fn write_rebuilt_log(&mut self, founding: Option<RawPage>, segments: Vec<HistorySegment>, left: Vec<HistoryGap>) {
+    fn write_rebuilt_log(
+        &mut self,
+        founding: Option<RawPage>,
+        segments: Vec<HistorySegment>,
+        left: Vec<HistoryGap>,
+    ) {
         let node = self.node;
         let id = self.page.page().id();
 
@@ -197,7 +211,8 @@ fn fetch_bytes_max(node: &Node, page: &Id) -> u64 {
     let stored = node.store.disk_bytes(page);
     let by_user = node.wishes.of(page).bytes_max.map(|max| max.saturating_sub(stored) / 2);
     let budget = node.memory_budget(&node.lock_state(), None);
-    let by_memory = budget.map(|budget| budget.free_bytes() / (2 * memory::estimate_for_log(1).max(1)));
+    let by_memory =
+        budget.map(|budget| budget.free_bytes() / (2 * memory::estimate_for_log(1).max(1)));
 
     by_user.into_iter().chain(by_memory).fold(BACKFILL_BYTES_MAX, u64::min)
 }
@@ -216,10 +231,13 @@ fn rewrite_log(
     let mut records = Vec::new();
     let mark = node.store.read_after(id, None, &mut |record| records.push(record))?;
     // Another thread may have filled the holes meanwhile.
-    if let Some(raw) = founding.filter(|_| records.iter().all(|record| record.kind != bundle::ENTRIES)) {
+    if let Some(raw) =
+        founding.filter(|_| records.iter().all(|record| record.kind != bundle::ENTRIES))
+    {
         let founded = PageLog { raw, ..PageLog::default() }.records(Note::new(0, Cause::Fetched));
-        let position =
-            records.iter().position(|record| bundle::is_of_jump(record.kind) || record.kind == bundle::PART);
+        let position = records
+            .iter()
+            .position(|record| bundle::is_of_jump(record.kind) || record.kind == bundle::PART);
         let position = position.unwrap_or(records.len());
         records.splice(position..position, founded.filter(|record| record.kind == bundle::ENTRIES));
     }
@@ -293,7 +311,8 @@ pub(crate) fn fetch_history_up_to(
     source: PeerRequestFn,
 ) -> Option<(replay::Reopened, PageLog)> {
     let genesis = node.lock_state().partial_download(page)?.genesis.clone()?;
-    let limit = if node.who_chose_page(page).is_chosen() { u64::MAX } else { LIGHT_COPY_THRESHOLD_BYTES };
+    let limit =
+        if node.who_chose_page(page).is_chosen() { u64::MAX } else { LIGHT_COPY_THRESHOLD_BYTES };
     let mut collector = HistoryCollector {
         genesis: &Genesis::decode(&genesis).ok()?,
         local: &|_| None,
@@ -303,9 +322,13 @@ pub(crate) fn fetch_history_up_to(
         free_space: node.space_for_page(page),
     };
     let segment = collector.collect_segment(0, known).ok()?;
-    let mut log = PageLog { raw: collector.collect_genesis_page(&Trie::default()).ok()?, ..PageLog::default() };
+    let mut log = PageLog {
+        raw: collector.collect_genesis_page(&Trie::default()).ok()?,
+        ..PageLog::default()
+    };
 
-    let mut rebuild = LogRebuilder::new(log.start(Check::Trusted, &mut |_, _, _| {}).ok()?, Vec::new());
+    let mut rebuild =
+        LogRebuilder::new(log.start(Check::Trusted, &mut |_, _, _| {}).ok()?, Vec::new());
     rebuild.replay_segment(&segment).ok()?;
     let mut bytes = log.raw.entries.iter().map(|entry| entry.len()).sum();
     for record in rebuild.log.records {

@@ -54,7 +54,10 @@ pub(super) struct LogRebuilder {
 }
 
 impl LogRebuilder {
-    pub(crate) fn new(Start { page, snapshot }: Start, segments: Vec<HistorySegment>) -> LogRebuilder {
+    pub(crate) fn new(
+        Start { page, snapshot }: Start,
+        segments: Vec<HistorySegment>,
+    ) -> LogRebuilder {
         let proofs = snapshot.as_ref().map_or(&[][..], |snapshot| &snapshot.proofs);
         let ladder = CertificateChain::of_snapshot(page.page().genesis(), proofs, page.page());
 
@@ -120,10 +123,12 @@ impl LogRebuilder {
         let snapshot = jump.snapshot(&own.page().genesis().encode(), before)?;
 
         // The first snapshot of a log may be the page's first state already.
-        if let Some(top) = snapshot.proofs.last().filter(|proof| proof.seal.height > own.page().height())
+        if let Some(top) =
+            snapshot.proofs.last().filter(|proof| proof.seal.height > own.page().height())
         {
-            let ends_here =
-                |segment: &HistorySegment| segment.seals.last().is_some_and(|last| last.seal == top.seal);
+            let ends_here = |segment: &HistorySegment| {
+                segment.seals.last().is_some_and(|last| last.seal == top.seal)
+            };
             if let Some(position) = self.segments.iter().position(ends_here) {
                 let segment = self.segments.swap_remove(position);
                 return self.write_segment(&segment);

@@ -13,7 +13,7 @@ use crate::{
         Node, NodeState,
         log::{
             replay::{self, Cause, NOTE, Note},
-            rewrite::{replay_records, decode_seal_record},
+            rewrite::{decode_seal_record, replay_records},
         },
     },
     store::{Mark, Record},
@@ -37,7 +37,11 @@ impl Node {
     pub(crate) fn capture_cut_point(&self, id: &Id) -> Option<LogCutPoint> {
         let state = self.lock_state();
         let page = idle_page(&state, id).filter(|page| page.page().height() > 0)?.clone();
-        Some(LogCutPoint { certificates: state.certificates(&page), page, mark: self.store.mark(id).ok()? })
+        Some(LogCutPoint {
+            certificates: state.certificates(&page),
+            page,
+            mark: self.store.mark(id).ok()?,
+        })
     }
 
     /// Drops the history before a cut. The node is locked only while the last records are read and the new log is written.
@@ -60,7 +64,10 @@ impl Node {
         };
         let (mut replayed, ..) = replay_records(&records)?;
         self.apply_late_operations(&mut replayed.page);
-        ensure!(are_copies_equal(&replayed.page, &served), "the short log would lead to another state");
+        ensure!(
+            are_copies_equal(&replayed.page, &served),
+            "the short log would lead to another state"
+        );
         let mut state = self.lock_state();
         idle_page(&state, &id).context("the page is busy")?;
         self.collect_records_since(&id, &mark, &mut records)?;
@@ -117,7 +124,8 @@ impl Node {
 
 /// The page, unless something else is going on that needs its log.
 fn idle_page<'s>(state: &'s NodeState, id: &Id) -> Option<&'s Governance> {
-    let is_busy = state.is_forked(id) || state.is_in_repair(id) || state.partial_download(id).is_some();
+    let is_busy =
+        state.is_forked(id) || state.is_in_repair(id) || state.partial_download(id).is_some();
     state.page(id).filter(|_| !is_busy)
 }
 

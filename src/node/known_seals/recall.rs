@@ -26,7 +26,8 @@ pub(crate) fn request_milestone(node: &Node, page: &Id, height: u64) {
     let mut state = node.lock_state();
     let Some(held) = state.pages.get_mut(page) else { return };
 
-    let is_dropped = held.certificates.as_ref().is_some_and(|ladder| ladder.may_have_dropped_milestone(height));
+    let is_dropped =
+        held.certificates.as_ref().is_some_and(|ladder| ladder.may_have_dropped_milestone(height));
     if is_dropped && held.recall.wanted.is_none() && held.recall.rests_until <= node.tick() {
         held.recall.wanted = Some(height);
         node.notify_change(page);
@@ -48,7 +49,9 @@ pub(crate) fn rebuild_requested_milestone(node: &Node, page: &Id) {
 
     let now = node.tick();
     let rests_until = now + now.since(started) * REPLAY_PAUSE_FACTOR;
-    node.lock_state().update_page(page, |held| held.recall = MilestoneRebuildState { wanted: None, rests_until });
+    node.lock_state().update_page(page, |held| {
+        held.recall = MilestoneRebuildState { wanted: None, rests_until }
+    });
 }
 
 fn add_milestone(node: &Node, page: &Id, height: u64) -> Result<(), Failure> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    governance::known_seal::{KnownSealAgreement, KnownSeal},
+    governance::known_seal::{KnownSeal, KnownSealAgreement},
     id::Id,
     store::{Store, files},
 };
@@ -54,7 +54,8 @@ impl KnownSealTable {
 
 /// One line for each page: its id, the required seal, the offered seal and the floor.
 pub(super) fn encode(rows: &BTreeMap<Id, PageKnownSeals>) -> String {
-    let word = |known: Option<KnownSeal>| known.map_or_else(|| "-".to_owned(), |seal| seal.to_string());
+    let word =
+        |known: Option<KnownSeal>| known.map_or_else(|| "-".to_owned(), |seal| seal.to_string());
 
     let mut text = String::new();
     for (page, row) in rows {

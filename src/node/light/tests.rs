@@ -51,7 +51,9 @@ fn hide_known_seal(lab: &mut Lab, peer: usize) {
     lab.faults[peer] = Some(Box::new(move |request, answer| {
         let Request::Chain(above) = request else { return Some(answer) };
         let proofs = node.ladder(&above.page)?.above(above.height);
-        Some(codec::encode(&proofs.iter().map(|proof| Rdata(proof.encode().into())).collect::<Vec<_>>()))
+        Some(codec::encode(
+            &proofs.iter().map(|proof| Rdata(proof.encode().into())).collect::<Vec<_>>(),
+        ))
     }));
 }
 
@@ -365,7 +367,9 @@ fn only_large_pages_for_queries_become_light() {
     let buckets = lab.node.light_copy(&lab.page).unwrap().buckets;
     assert!(buckets.iter().all(|(_, bucket)| bucket.bytes <= BUCKET_BYTES_MAX));
     assert!(!lab.node.store.has(&lab.page));
-    assert!(lab.node.set_light_copies_allowed(false) && lab.node.store.list_light_files().is_empty());
+    assert!(
+        lab.node.set_light_copies_allowed(false) && lab.node.store.list_light_files().is_empty()
+    );
     lab.run(Input::Left { peer: lab.peers[0].key() });
     assert_eq!(fetched(&mut lab, Want::Resolve), (false, true));
 }
@@ -408,7 +412,8 @@ fn damaged_files_are_fetched_again() {
     let (asked, expect) = unfetched(&lab);
     let before = lab.node.store.list_light_files();
     lab.ask(&asked);
-    let file = lab.node.store.list_light_files().into_iter().find(|file| !before.contains(file)).unwrap();
+    let file =
+        lab.node.store.list_light_files().into_iter().find(|file| !before.contains(file)).unwrap();
     lab.node.store.set_light_file(&file, b"no bucket").unwrap();
     lab.node.store.set_light_file("stray", b"").unwrap();
     lab.restart();
@@ -435,7 +440,8 @@ fn buckets_and_copies_without_queries_are_removed() {
     }
     assert_eq!(unfetched(&lab).0, idle);
     assert_eq!(lab.node.store.list_light_files().len(), 3);
-    let evict = |lab: &Lab| lab.node.evict(RetentionLimits { pages: 0, bytes: 0 }, &BTreeSet::new());
+    let evict =
+        |lab: &Lab| lab.node.evict(RetentionLimits { pages: 0, bytes: 0 }, &BTreeSet::new());
     lab.node.set_anchor(&name("ct"), None).unwrap();
     assert_eq!(evict(&lab), []);
     lab.node.set_light_choice(&lab.page, None).unwrap();

@@ -56,7 +56,8 @@ fn open(disk: &FakeDisk, opening: LoadMode) -> Arc<Node> {
         ends_with_process: false,
     };
     let node =
-        Node::open_with_mode(env, Path::new("/data"), "a test", opening, None, &mut |_, _, _| {}).unwrap();
+        Node::open_with_mode(env, Path::new("/data"), "a test", opening, None, &mut |_, _, _| {})
+            .unwrap();
     node.view();
     node
 }

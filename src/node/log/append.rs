@@ -43,7 +43,11 @@ impl PendingAppend {
     ///
     /// # Errors
     /// [`Refusal`] when it does not count. A listed statement is written all the same.
-    pub(crate) fn add_statement(&mut self, statement: &Statement, is_listed: bool) -> Result<(), Refusal> {
+    pub(crate) fn add_statement(
+        &mut self,
+        statement: &Statement,
+        is_listed: bool,
+    ) -> Result<(), Refusal> {
         let admitted = self.page.admit(statement);
         // An earlier statement that is evidence together with this one (G11). It was refused then,
         // and is not in the log.
@@ -67,7 +71,12 @@ impl PendingAppend {
     }
 
     /// [`PendingAppend::add_seal`] for a seal that this node has judged and decided itself.
-    pub(crate) fn add_decided_seal(&mut self, seal: &SealRecord, proposal: &SealProposal, find: Lookup) {
+    pub(crate) fn add_decided_seal(
+        &mut self,
+        seal: &SealRecord,
+        proposal: &SealProposal,
+        find: Lookup,
+    ) {
         self.push_seal(seal, self.page.sealed(proposal, find));
     }
 

@@ -59,7 +59,8 @@ impl ReplayCheckpoint {
     /// The content of its file, for a state that needs this much memory. None at height 0, if it exceeds `bytes_max`, or if it
     /// could not be read back exactly.
     pub(crate) fn encode(&self, memory: u64, bytes_max: u64) -> Option<Vec<u8>> {
-        let ResumableReplay { reopened: Reopened { page, ladder, window }, unsealed } = &self.replayed;
+        let ResumableReplay { reopened: Reopened { page, ladder, window }, unsealed } =
+            &self.replayed;
         let state = page.page().state();
         let seal = ladder.newest_seal().filter(|seal| seal.head() == page.page().head())?;
         let leaf_bytes = (size_of::<Id>() + size_of::<u64>()) as u64;
@@ -107,7 +108,10 @@ impl ReplayCheckpoint {
         let ladder = CertificateChain::read_checkpoint(page.page(), seal, from)?;
         let window = Some(from.read_bytes()?).filter(|bytes| !bytes.is_empty());
         let window = window.map(Window::decode).transpose().ok()?;
-        let unsealed = read_statements(from)?.into_iter().map(|statement| (statement.id(), statement)).collect();
+        let unsealed = read_statements(from)?
+            .into_iter()
+            .map(|statement| (statement.id(), statement))
+            .collect();
         let replayed = ResumableReplay { reopened: Reopened { page, ladder, window }, unsealed };
         let origin = Origin::read_checkpoint(from)?;
         let mut forks = Vec::new();

@@ -59,7 +59,8 @@ impl Node {
         }
 
         let members = self.read_former_members(page);
-        self.lock_state().update_page(&id, |held| held.former_members = Some((roster, members.clone())));
+        self.lock_state()
+            .update_page(&id, |held| held.former_members = Some((roster, members.clone())));
         members
     }
 

@@ -40,11 +40,22 @@ impl LogLookupCache {
         self.starts.insert(log, start);
     }
 
-    pub(super) fn entry_version(&self, log: LogKey, owner: &Owner, version: Id) -> Option<RecordSets> {
+    pub(super) fn entry_version(
+        &self,
+        log: LogKey,
+        owner: &Owner,
+        version: Id,
+    ) -> Option<RecordSets> {
         self.versions.get(&(log, owner.clone(), version)).cloned()
     }
 
-    pub(super) fn cache_entry_version(&mut self, log: LogKey, owner: Owner, version: Id, sets: RecordSets) {
+    pub(super) fn cache_entry_version(
+        &mut self,
+        log: LogKey,
+        owner: Owner,
+        version: Id,
+        sets: RecordSets,
+    ) {
         let records = sets.iter().flat_map(|set| &set.rdata);
         let bytes = VERSION_BYTES + records.map(|data| RECORD_BYTES + data.0.len()).sum::<usize>();
         if self.version_bytes + bytes > LOG_CACHED_VERSIONS_BYTES_MAX {

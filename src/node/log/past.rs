@@ -98,7 +98,11 @@ mod tests {
         };
         let check = |height: u64, expect: Result<usize, u64>| {
             let mut log = log();
-            assert_eq!(log.truncate_after_height(height).map(|()| log.jumps.len()), expect, "{height}");
+            assert_eq!(
+                log.truncate_after_height(height).map(|()| log.jumps.len()),
+                expect,
+                "{height}"
+            );
         };
         check(0, Err(3));
         check(3, Ok(1));

@@ -24,7 +24,11 @@ pub(crate) struct CheckpointPrefetcher(JoinHandle<Checkpoints>);
 impl CheckpointPrefetcher {
     /// Begins to read the checkpoints, if there are any. With `skips_images` it leaves out pages with an image, because they are
     /// served before their logs are read. A checkpoint that is not read here is read when it is needed.
-    pub(crate) fn begin(disk: Arc<dyn Disk>, dir: &Path, skips_images: bool) -> Option<CheckpointPrefetcher> {
+    pub(crate) fn begin(
+        disk: Arc<dyn Disk>,
+        dir: &Path,
+        skips_images: bool,
+    ) -> Option<CheckpointPrefetcher> {
         let store = Store::open_read_only(disk, dir).ok()?;
         let mut pages = store.pages().ok()?;
         pages.retain(|page| {

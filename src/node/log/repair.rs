@@ -51,7 +51,9 @@ impl RepairState {
                 repair.height = u64::from_be_bytes(*height);
                 repair.fault = String::from_utf8_lossy(fault).into_owned();
             }
-            [SALVAGED_TAG, kind, bytes @ ..] => repair.get_or_insert_default().salvage_record(*kind, bytes),
+            [SALVAGED_TAG, kind, bytes @ ..] => {
+                repair.get_or_insert_default().salvage_record(*kind, bytes)
+            }
             [INCOMPLETE_TAG] => repair.get_or_insert_default().is_incomplete = true,
             _ => {}
         }
@@ -66,7 +68,9 @@ impl RepairState {
                 self.seals.extend(record.map(row));
             }
             Some(kind) if replay::is_said(kind) => {
-                Statement::reopen(bytes).into_iter().for_each(|found| self.salvage_statement(found));
+                Statement::reopen(bytes)
+                    .into_iter()
+                    .for_each(|found| self.salvage_statement(found));
             }
             None if kind == FORK => self.evidence.extend(SealRecord::decode(bytes).ok()),
             _ => {}
@@ -105,8 +109,10 @@ impl RepairState {
         let record = |parts: &[&[u8]]| Record::unnamed(REPAIR_RECORD_KIND, parts.concat());
         let salvaged = move |kind: u8, bytes: &[u8]| record(&[&[SALVAGED_TAG, kind], bytes]);
         let begin = record(&[&[BEGIN_TAG], &self.height.to_be_bytes(), self.fault.as_bytes()]);
-        let statements =
-            self.statements.iter().map(move |statement| salvaged(statement.kind() as u8, statement.bytes()));
+        let statements = self
+            .statements
+            .iter()
+            .map(move |statement| salvaged(statement.kind() as u8, statement.bytes()));
         let seals = self.seals.values().map(move |seal| salvaged(Kind::Seal as u8, &seal.encode()));
         let evidence = self.evidence.iter().map(move |seal| salvaged(FORK, &seal.encode()));
         let incomplete = self.is_incomplete.then(|| record(&[&[INCOMPLETE_TAG]]));

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    snapshot::{PartialSnapshot, SnapshotRecordError, SnapshotRecord},
+    snapshot::{PartialSnapshot, SnapshotRecord, SnapshotRecordError},
     verify_parallel::admit_all_listed,
 };
 use crate::{
@@ -572,7 +572,11 @@ impl ResumableReplay {
     ///
     /// # Errors
     /// The first [`WholeRefusal`].
-    pub(crate) fn resume(self, rest: &PageLog, progress: Progress) -> Result<ResumableReplay, WholeRefusal> {
+    pub(crate) fn resume(
+        self,
+        rest: &PageLog,
+        progress: Progress,
+    ) -> Result<ResumableReplay, WholeRefusal> {
         self.resume_with_check(rest, 0, Check::Trusted, progress, &mut |_| Ok(()))
     }
 
@@ -623,7 +627,8 @@ impl Reopened {
         let height = self.page.page().height();
         if let Some(record) = newest.filter(|record| record.seal.height == height) {
             attestations.sealed(&self.page, &record.seal, &record.certificate);
-        } else if let Some(proof) = self.ladder.newest().filter(|proof| proof.seal.height == height) {
+        } else if let Some(proof) = self.ladder.newest().filter(|proof| proof.seal.height == height)
+        {
             // The page has that seal from a snapshot.
             attestations.sealed(&self.page, &proof.seal, &proof.certificate);
         }
@@ -649,7 +654,8 @@ pub fn reopen_watched(
     progress: Progress,
     watch: Watch,
 ) -> Result<Reopened, WholeRefusal> {
-    Ok(replay_from_start(page_log, page_log.start(check, progress)?, check, progress, watch)?.reopened)
+    Ok(replay_from_start(page_log, page_log.start(check, progress)?, check, progress, watch)?
+        .reopened)
 }
 
 /// [`reopen`] that consumes the founding entries, so that a large page is not in memory twice.

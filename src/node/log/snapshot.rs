@@ -104,7 +104,11 @@ impl PartialSnapshot {
     ///
     /// # Errors
     /// Any [`SnapshotRecordError`].
-    pub fn finish(&mut self, at: usize, bytes: &[u8]) -> Result<SnapshotRecord, SnapshotRecordError> {
+    pub fn finish(
+        &mut self,
+        at: usize,
+        bytes: &[u8],
+    ) -> Result<SnapshotRecord, SnapshotRecordError> {
         let landing = bundle::read_landing(bytes)?;
         let arrived = std::mem::take(self);
         if Id::hash(&[&arrived.passage]) != landing.passage {
@@ -144,7 +148,9 @@ impl SnapshotRecord {
     /// Drops the padding in the checked proofs (S1). Returns whether they had any.
     pub(crate) fn drop_padding(&mut self) -> bool {
         let proofs = Snapshot::from_passage(Vec::new(), &self.arrived.passage, Trie::default());
-        let Some(unpadded) = proofs.ok().and_then(|snapshot| snapshot.without_padding()) else { return false };
+        let Some(unpadded) = proofs.ok().and_then(|snapshot| snapshot.without_padding()) else {
+            return false;
+        };
 
         self.arrived.passage = unpadded.passage();
         self.landing.passage = Id::hash(&[&self.arrived.passage]);

@@ -47,7 +47,9 @@ pub(crate) fn admit_all_listed(
     known: &KnownKeys,
     all: &[&[u8]],
 ) -> Result<Vec<Statement>, (usize, StatementRefusal)> {
-    with_checked_statements(&|bytes| Statement::admit_listed(known, bytes), all, |admitted| admitted.collect())
+    with_checked_statements(&|bytes| Statement::admit_listed(known, bytes), all, |admitted| {
+        admitted.collect()
+    })
 }
 
 /// The check of one statement.

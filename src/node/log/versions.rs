@@ -134,7 +134,11 @@ impl EntryVersionLog {
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn read_for_operations(node: &Node, page: &Page, ids: &[Id]) -> Result<EntryVersionLog, Failure> {
+    pub(crate) fn read_for_operations(
+        node: &Node,
+        page: &Page,
+        ids: &[Id],
+    ) -> Result<EntryVersionLog, Failure> {
         if ids.len() as u64 * LOG_LOOKUP_BYTES >= node.store.bytes(&page.id()).unwrap_or(0) {
             return EntryVersionLog::read(node, page);
         }
@@ -145,7 +149,9 @@ impl EntryVersionLog {
         for id in ids {
             let Some((owner, version)) = versions.load_with_parent(node, id) else { continue };
             let cached = match below.as_ref().filter(|below| below.version(&owner) == version) {
-                Some(below) => Some(below.entry(&owner).map(|entry| entry.sets).unwrap_or_default()),
+                Some(below) => {
+                    Some(below.entry(&owner).map(|entry| entry.sets).unwrap_or_default())
+                }
                 None => lock(&node.log_lookups).entry_version(log, &owner, version),
             };
             if let Some(sets) = cached {
@@ -160,7 +166,8 @@ impl EntryVersionLog {
         }
         let rest = versions.read_first_entries(node)?;
         // Only a later snapshot can have the other versions.
-        if stored.iter().any(|(owner, version)| versions.initial_records(owner, *version).is_none()) {
+        if stored.iter().any(|(owner, version)| versions.initial_records(owner, *version).is_none())
+        {
             let read = node.store.read(&page.id(), rest, &mut |record| {
                 versions.add_entries_record(record.kind, &record.bytes);
             });
@@ -179,15 +186,22 @@ impl EntryVersionLog {
         let sealed = Default::default();
         let entries = Default::default();
         let cached = Default::default();
-        EntryVersionLog { page: page.id(), name: page.name().clone(), statements, sealed, entries, cached }
+        EntryVersionLog {
+            page: page.id(),
+            name: page.name().clone(),
+            statements,
+            sealed,
+            entries,
+            cached,
+        }
     }
 
     /// Loads an operation or a batch, and returns the change of an operation.
     fn load_statement(&mut self, node: &Node, id: &Id) -> Option<&Change> {
         if !self.statements.contains_key(id) {
             let statement = node.stored_statement(&self.page, id);
-            let statement =
-                statement.filter(|statement| matches!(statement.kind(), Kind::Operation | Kind::Batch));
+            let statement = statement
+                .filter(|statement| matches!(statement.kind(), Kind::Operation | Kind::Batch));
             self.statements.insert(*id, statement?);
         }
         self.operation(id).map(|operation| &operation.change)

@@ -1,7 +1,7 @@
 //! The pages that petitions are sent to: whole pages and light copies (G13).
 
 use super::{
-    hosts::{SEATS_MAX, other_hosts, light_copies_with_outbox, seat_keys},
+    hosts::{SEATS_MAX, light_copies_with_outbox, other_hosts, seat_keys},
     inbox, outbox,
 };
 use crate::{

@@ -13,7 +13,11 @@ use crate::{
 };
 
 /// The ended proposal by which the participants have rejected a request to join.
-pub(crate) fn find_rejected_admission(node: &Node, page: &Governance, petition: &Petition) -> Option<Id> {
+pub(crate) fn find_rejected_admission(
+    node: &Node,
+    page: &Governance,
+    petition: &Petition,
+) -> Option<Id> {
     if !petition.has_joining_form() {
         return None;
     }
@@ -29,7 +33,10 @@ pub(crate) fn find_rejected_admission(node: &Node, page: &Governance, petition: 
     });
     let admits_author = |id: &Id| {
         let statement = node.stored_statement(&page.page().id(), id);
-        let change = statement.as_ref().and_then(|statement| statement.as_operation()).map(|operation| &operation.change);
+        let change = statement
+            .as_ref()
+            .and_then(|statement| statement.as_operation())
+            .map(|operation| &operation.change);
         matches!(change, Some(Change::SetRoster(set)) if petition.is_granted_by(&set.change))
     };
     rejected.map(|(id, _)| *id).find(admits_author)

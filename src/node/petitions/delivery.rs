@@ -3,7 +3,7 @@
 use super::{
     addressee::TargetPage,
     inbox,
-    outbox::{try_store_petition, report_error_or_default, with_outbox, write_row},
+    outbox::{report_error_or_default, try_store_petition, with_outbox, write_row},
 };
 use crate::{
     api::request::Failure,
@@ -94,7 +94,11 @@ pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Re
 
 /// Shares petitions that were made here while their page had no other host. Each page is searched once, when it has one.
 /// Petitions without space stay in the inbox until the next search.
-fn send_earlier_to_new_hosts(node: &Node, page: &Governance, now: Timestamp) -> Result<(), Failure> {
+fn send_earlier_to_new_hosts(
+    node: &Node,
+    page: &Governance,
+    now: Timestamp,
+) -> Result<(), Failure> {
     let id = page.page().id();
     if node.outboxes.lock_searched_pages().contains(&id) {
         return Ok(());

@@ -36,7 +36,7 @@ use crate::{
     store::PetitionBox,
     sync::{
         message::PetitionAnswer,
-        petition_stages::{StagesResponse, PetitionStage},
+        petition_stages::{PetitionStage, StagesResponse},
     },
     text::people::DisplayNames,
     time::Timestamp,
@@ -167,7 +167,10 @@ pub(super) fn adopt_peer_decision(
                 return Ok(());
             };
             let statement = node.stored_statement(&id, operation);
-            let change = statement.as_ref().and_then(Statement::as_operation).map(|operation| &operation.change);
+            let change = statement
+                .as_ref()
+                .and_then(Statement::as_operation)
+                .map(|operation| &operation.change);
             let Some(Register::Entry(name)) = change.map(Change::register) else { return Ok(()) };
             let is_changed = |part: &Row| {
                 part.petition.asking().owner == name
@@ -235,16 +238,22 @@ fn mark_as_proposed(
     petition: &Id,
     operation: Id,
 ) -> Result<(), Failure> {
-    let after = Row { verdict: Some(Verdict::TakenUp(operation)), ..require_row(inbox, petition)?.clone() };
+    let after =
+        Row { verdict: Some(Verdict::TakenUp(operation)), ..require_row(inbox, petition)?.clone() };
     write_row(node, &after)?;
     inbox.restore(after);
     node.change_counter.increment();
     Ok(())
 }
 
-fn request_parts<'a>(inbox: &'a Inbox, petition: &Petition) -> impl Iterator<Item = &'a Row> + use<'a> {
+fn request_parts<'a>(
+    inbox: &'a Inbox,
+    petition: &Petition,
+) -> impl Iterator<Item = &'a Row> + use<'a> {
     let key = RequestKey::from_petition(petition);
-    inbox.rows_by_author(petition.author()).filter(move |row| RequestKey::from_petition(&row.petition) == key)
+    inbox
+        .rows_by_author(petition.author())
+        .filter(move |row| RequestKey::from_petition(&row.petition) == key)
 }
 
 /// The request that a petition in the inbox is a part of.
@@ -256,7 +265,8 @@ pub(crate) fn find_request(
 ) -> Result<Option<PetitionGroup<Row>>, Failure> {
     with_inbox(node, &page.page().id(), |inbox| {
         mark_proposed_for_authors(node, page, inbox, &[*petition], now);
-        let parts = inbox.row(petition).into_iter().flat_map(|row| request_parts(inbox, &row.petition));
+        let parts =
+            inbox.row(petition).into_iter().flat_map(|row| request_parts(inbox, &row.petition));
         Ok(request::group_petitions(parts.cloned(), |row| &row.petition).pop())
     })
 }
@@ -273,15 +283,21 @@ pub(crate) fn list_requests(
         mark_proposed_petitions(node, page, inbox, None, now);
         Ok(())
     })?;
-    let mut requests = request::group_petitions(list_rows(node, &id, true, now)?, |row| &row.petition);
+    let mut requests =
+        request::group_petitions(list_rows(node, &id, true, now)?, |row| &row.petition);
     let waits = |row: &Row| row.is_waiting(now.0) && !needs_no_answer(node, page, row);
     let is_refused = |row: &Row| matches!(row.verdict, Some(Verdict::Refused(_)));
-    requests.retain(|request| all || request.parts.iter().any(waits) && !request.parts.iter().any(is_refused));
+    requests.retain(|request| {
+        all || request.parts.iter().any(waits) && !request.parts.iter().any(is_refused)
+    });
     Ok(requests)
 }
 
 /// Checks a petition against its page, which has to be here.
-pub(crate) fn validate_petition(node: &Node, bytes: &[u8]) -> Result<(Governance, Petition), Failure> {
+pub(crate) fn validate_petition(
+    node: &Node,
+    bytes: &[u8],
+) -> Result<(Governance, Petition), Failure> {
     let petition = Petition::admit(bytes).map_err(refusal_error)?;
     let page = require_stored_page(node, &petition.page())?;
     petition.judge(page.page()).map_err(refusal_error)?;
@@ -319,7 +335,11 @@ fn check_page_not_renewed(node: &Node, page: &Governance) -> Result<(), Failure>
 }
 
 /// The answer about a petition, which waits in vain if its page was renewed.
-fn adjust_answer_if_renewed(node: &Node, page: &Governance, answer: PetitionAnswer) -> PetitionAnswer {
+fn adjust_answer_if_renewed(
+    node: &Node,
+    page: &Governance,
+    answer: PetitionAnswer,
+) -> PetitionAnswer {
     match (answer, check_page_not_renewed(node, page)) {
         (PetitionAnswer::Waiting(_), Err(why)) => PetitionAnswer::NotTaken(why.message),
         (answer, _) => answer,
@@ -340,7 +360,10 @@ fn admit_petition(
     let mut after = inbox.clone();
     let is_owners = is_from_name_owner(page, petition);
     // Dropped petitions are removed first, so that the files never exceed their limit.
-    for id in after.admit_with_ownership(petition.clone(), source, is_owners, now.0).map_err(refusal_error)? {
+    for id in after
+        .admit_with_ownership(petition.clone(), source, is_owners, now.0)
+        .map_err(refusal_error)?
+    {
         node.store.remove_letter(PetitionBox::Inbox, &petition.page(), &id).map_err(sentence)?;
         inbox.remove(&id);
     }
@@ -380,7 +403,12 @@ pub(crate) fn find_by_prefix(node: &Node, page: &Id, prefix: &str) -> Result<Vec
 /// Petitions to a page in the order of their arrival: those that wait, or `all`.
 ///
 /// A waiting request to join is left out once its author has sent a newer request to join.
-pub(crate) fn list_rows(node: &Node, page: &Id, all: bool, now: Timestamp) -> Result<Vec<Row>, Failure> {
+pub(crate) fn list_rows(
+    node: &Node,
+    page: &Id,
+    all: bool,
+    now: Timestamp,
+) -> Result<Vec<Row>, Failure> {
     with_inbox(node, page, |inbox| {
         let rows = inbox.rows();
         let mut newest = BTreeMap::new();
@@ -418,7 +446,8 @@ pub(crate) fn needs_no_answer(node: &Node, page: &Governance, row: &Row) -> bool
         // To delete nothing is no request that was granted.
         petition.joining().is_none()
             && !asking.sets.is_empty()
-            && (present == asking.sets || requested::apply_requested_edit(node, page, row) == Some(present))
+            && (present == asking.sets
+                || requested::apply_requested_edit(node, page, row) == Some(present))
     };
     let is_obsolete =
         petition.lost_key().is_some_and(|lost| page.page().roster().power(&lost).is_none());
@@ -496,7 +525,8 @@ pub fn take_up(
     statements: &[Statement],
     now: u64,
 ) -> Result<(), Failure> {
-    try_propose_petition(node, petition, statements, now)?.map_err(|error| error.to_failure(&DisplayNames::unnamed()))
+    try_propose_petition(node, petition, statements, now)?
+        .map_err(|error| error.to_failure(&DisplayNames::unnamed()))
 }
 
 /// [`take_up`] with the result of [`Node::try_submit`].
@@ -526,9 +556,12 @@ pub(crate) fn try_propose_petition(
         let row = require_row(inbox, petition)?;
         let sets = match row.petition.joining() {
             Some(_) => Vec::new(),
-            None => requested::apply_requested_edit(node, &page, row).ok_or_else(|| requested::ambiguous_petition_error(row))?,
+            None => requested::apply_requested_edit(node, &page, row)
+                .ok_or_else(|| requested::ambiguous_petition_error(row))?,
         };
-        after.record_proposal_with_sets(petition, operation, &sets, now).map_err(cannot_decide_error)?;
+        after
+            .record_proposal_with_sets(petition, operation, &sets, now)
+            .map_err(cannot_decide_error)?;
         if let Err(error) = node.try_submit(statements)? {
             return Ok(Err(error));
         }

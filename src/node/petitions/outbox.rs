@@ -70,7 +70,11 @@ impl Outboxes {
 }
 
 /// Keeps a petition until it is delivered to a host of its page.
-pub(crate) fn enqueue_petition(node: &Node, petition: &Petition, now: Timestamp) -> Result<Sent, Failure> {
+pub(crate) fn enqueue_petition(
+    node: &Node,
+    petition: &Petition,
+    now: Timestamp,
+) -> Result<Sent, Failure> {
     try_store_petition(node, petition, now)?.map_err(refusal_error)?;
     node.outboxes.news.notify_one();
     let row = find_row(node, &petition.page(), &petition.id())?;
@@ -78,7 +82,11 @@ pub(crate) fn enqueue_petition(node: &Node, petition: &Petition, now: Timestamp)
 }
 
 /// Sends a petition in an inbox here to the other hosts of its page, unless that has begun.
-pub(crate) fn send_to_other_hosts(node: &Node, petition: &Petition, now: Timestamp) -> Result<(), Failure> {
+pub(crate) fn send_to_other_hosts(
+    node: &Node,
+    petition: &Petition,
+    now: Timestamp,
+) -> Result<(), Failure> {
     match try_store_petition(node, petition, now)? {
         Ok(()) | Err(OutboxRefusal::Known(_)) => node.outboxes.news.notify_one(),
         Err(full @ OutboxRefusal::Full) => return Err(refusal_error(full)),
@@ -132,7 +140,11 @@ fn refusal_error(refusal: OutboxRefusal) -> Failure {
 
 /// Petitions sent to a page whose id starts with these digits. Their hosts are asked again soon, since a
 /// person waits for the answer.
-pub(crate) fn find_and_poll_soon(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Sent>, Failure> {
+pub(crate) fn find_and_poll_soon(
+    node: &Node,
+    page: &Id,
+    prefix: &str,
+) -> Result<Vec<Sent>, Failure> {
     let found = with_outbox(node, page, |outbox| {
         let rows = outbox.rows().filter(|row| row.petition.id().has_hex_prefix(prefix));
         let ids: Vec<Id> = rows.map(|row| row.petition.id()).collect();
@@ -202,12 +214,18 @@ pub fn met(node: &Node, host: &PublicKey) {
 }
 
 /// Takes in the stages that a host claims. Returns the petitions about which it has a new answer.
-pub(crate) fn record_host_stages(node: &Node, page: &Id, host: &PublicKey, stages: &[(Id, PetitionStage)]) -> Vec<Id> {
+pub(crate) fn record_host_stages(
+    node: &Node,
+    page: &Id,
+    host: &PublicKey,
+    stages: &[(Id, PetitionStage)],
+) -> Vec<Id> {
     let now = node.now();
     let changed: Vec<Id> = report_error_or_default(
         node,
         with_outbox(node, page, |outbox| {
-            let changed = stages.iter().filter(|(id, stage)| outbox.record_host_stage(id, host, *stage, now));
+            let changed =
+                stages.iter().filter(|(id, stage)| outbox.record_host_stage(id, host, *stage, now));
             Ok(changed.map(|(id, _)| *id).collect())
         }),
     );

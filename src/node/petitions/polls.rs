@@ -19,7 +19,7 @@ use crate::{
     node::Node,
     sync::{
         outbox::{Sent, SentFate},
-        petition_stages::{StagesRequest, StagesResponse, PetitionStage},
+        petition_stages::{PetitionStage, StagesRequest, StagesResponse},
     },
     time::Timestamp,
 };
@@ -91,7 +91,9 @@ fn open_objections(node: &Node, page: &TargetPage, now: Timestamp) -> Vec<Refusa
 /// Answers request 32. `None` if it is malformed.
 pub(crate) fn serve_status_request(node: &Node, request: &[u8]) -> Option<Vec<u8>> {
     let StagesRequest { page, petitions } = StagesRequest::decode(request)?;
-    let known = node.page(&page).and_then(|page| inbox::report_stages(node, &page, &petitions).ok());
-    let unknown = || StagesResponse { mark: Id::ZERO, stages: vec![PetitionStage::Unknown; petitions.len()] };
+    let known =
+        node.page(&page).and_then(|page| inbox::report_stages(node, &page, &petitions).ok());
+    let unknown =
+        || StagesResponse { mark: Id::ZERO, stages: vec![PetitionStage::Unknown; petitions.len()] };
     Some(known.unwrap_or_else(unknown).encode())
 }

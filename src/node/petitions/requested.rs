@@ -34,22 +34,31 @@ pub(crate) fn find_requested_edit(node: &Node, page: &Governance, row: &Row) -> 
     let is_complete = Cell::new(false);
     // Most petitions fit the present version, so each earlier version is read only when it is needed.
     let versions = std::iter::from_fn(|| {
-        let (version, sets) = present.take().or_else(|| find_replaced_version(node, page, &newer?))?;
+        let (version, sets) =
+            present.take().or_else(|| find_replaced_version(node, page, &newer?))?;
         newer = Some(version);
         if version == origin_version(&id, owner) {
             is_complete.set(true);
             return Some(EntryVersion { sets, is_later: false });
         }
-        let is_later = statement_stored_at(node, &id, &version).is_some_and(|time| time > row.received);
+        let is_later =
+            statement_stored_at(node, &id, &version).is_some_and(|time| time > row.received);
         Some(EntryVersion { sets, is_later })
     });
     Edit::infer(&asking.sets, versions.take(VERSIONS_MAX), || is_complete.get())
 }
 
 /// The present entry with the requested change.
-pub(crate) fn apply_requested_edit(node: &Node, page: &Governance, row: &Row) -> Option<Vec<RecordSet>> {
+pub(crate) fn apply_requested_edit(
+    node: &Node,
+    page: &Governance,
+    row: &Row,
+) -> Option<Vec<RecordSet>> {
     let asking = row.petition.asking();
-    Some(find_requested_edit(node, page, row)?.apply(&asking.sets, &page.ratified(&asking.owner).0.into_vec()))
+    Some(
+        find_requested_edit(node, page, row)?
+            .apply(&asking.sets, &page.ratified(&asking.owner).0.into_vec()),
+    )
 }
 
 /// The refusal to take up a petition without an [`find_requested_edit`].

@@ -38,7 +38,9 @@ impl StoredChange {
         for record in records.iter().filter(|record| record.kind == Kind::Ballot as u8) {
             let Ok(statement) = Statement::reopen(&record.bytes) else { continue };
             let Some(ballot) = statement.as_ballot() else { continue };
-            let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason) else { continue };
+            let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason) else {
+                continue;
+            };
             cited.extend(ballot.rows.iter().map(|(operation, _)| (*operation, citation.request)));
         }
 
@@ -51,7 +53,12 @@ impl StoredChange {
 
 impl StoredChangeCache {
     /// The change that has a statement. `None` unless the index finds it.
-    pub(crate) fn get(&self, store: &Store, page: &Id, statement: &Id) -> Option<Arc<StoredChange>> {
+    pub(crate) fn get(
+        &self,
+        store: &Store,
+        page: &Id,
+        statement: &Id,
+    ) -> Option<Arc<StoredChange>> {
         if let Some(change) = lock(&self.0).get(statement) {
             return Some(change.clone());
         }

@@ -42,13 +42,16 @@ pub(super) fn find_proposed_petitions(
         };
         let open: Vec<(&Row, Option<Id>)> = open.map(|row| (row, operation_of(row))).collect();
         let earlier = request.parts.iter().find_map(|row| match row.fate(now.0) {
-            Fate::TakenUp(operation) if !has_failed_or_been_dropped(page, &operation) => Some(operation),
+            Fate::TakenUp(operation) if !has_failed_or_been_dropped(page, &operation) => {
+                Some(operation)
+            }
             _ => None,
         });
         let of_request = open.iter().find_map(|(_, operation)| *operation).or(earlier);
         for (row, operation) in open {
             // A part that changes nothing any more gets no operation of its own.
-            let operation = operation.or(of_request.filter(|_| is_already_in_effect(page, &row.petition)));
+            let operation =
+                operation.or(of_request.filter(|_| is_already_in_effect(page, &row.petition)));
             let is_new = |operation: &Id| row.fate(now.0) != Fate::TakenUp(*operation);
             found.extend(operation.filter(is_new).map(|operation| (row.petition.id(), operation)));
         }
@@ -57,7 +60,11 @@ pub(super) fn find_proposed_petitions(
 }
 
 /// How far the operation is that has taken up a petition.
-pub(super) fn operation_stage(page: &Governance, petition: &Petition, operation: &Id) -> PetitionStage {
+pub(super) fn operation_stage(
+    page: &Governance,
+    petition: &Petition,
+    operation: &Id,
+) -> PetitionStage {
     match (page.proposal(operation).map(|open| page.state(open)), page.outcome(operation)) {
         (Some(State::Ratified | State::Passed), _) => PetitionStage::Accepted,
         (Some(State::Defeated | State::Faulty(_)), _) => PetitionStage::Rejected,
@@ -79,7 +86,9 @@ fn can_still_be_proposed(page: &Governance, row: &Row, now: Timestamp) -> bool {
     !row.petition.has_joining_form()
         && match row.fate(now.0) {
             Fate::Waiting => true,
-            Fate::TakenUp(operation) => now.0 < row.expires() && has_failed_or_been_dropped(page, &operation),
+            Fate::TakenUp(operation) => {
+                now.0 < row.expires() && has_failed_or_been_dropped(page, &operation)
+            }
             Fate::Refused(_) => true,
             Fate::Expired => false,
         }
@@ -151,7 +160,9 @@ fn find_version_for_request(
     let id = page.page().id();
     let petition = &row.petition;
     let present = page.version(&Register::Entry(owner.clone()));
-    if present == origin_version(&id, owner) || !inbox.mark_compared_with_version(&petition.id(), present) {
+    if present == origin_version(&id, owner)
+        || !inbox.mark_compared_with_version(&petition.id(), present)
+    {
         return None;
     }
     let parent =
@@ -164,7 +175,8 @@ fn find_version_for_request(
     };
     // The operation may be here before the petition, whose author's clock may be ahead.
     let since = row.received.min(petition.asking().created).saturating_sub(CLOCK_SKEW_SECONDS_MAX);
-    let is_recent = |version: &Id| statement_stored_at(node, &id, version).is_some_and(|time| time >= since);
+    let is_recent =
+        |version: &Id| statement_stored_at(node, &id, version).is_some_and(|time| time >= since);
     let versions = std::iter::successors(Some(present), parent).take(VERSIONS_MAX);
     versions.take_while(is_recent).find(is_citing).or_else(|| {
         // Two people may ask for the same records, but only one of them gets the name.
@@ -176,8 +188,8 @@ fn find_version_for_request(
             is_ratified_after(node, page, &present, row.received)
                 && owners::nearest_owner_key(page, owner).is_none_or(|key| key == petition.author())
         };
-        let is_granted =
-            is_fulfilled && (is_for_author() || changed_only_known_seal(node, page, owner, &present));
+        let is_granted = is_fulfilled
+            && (is_for_author() || changed_only_known_seal(node, page, owner, &present));
         is_granted.then_some(present)
     })
 }
@@ -192,8 +204,9 @@ fn changed_only_known_seal(node: &Node, page: &Governance, owner: &Owner, presen
 
 /// Whether an operation in effect was stored, got a vote, or was sealed after this time. Its proposal may be much older.
 fn is_ratified_after(node: &Node, page: &Governance, operation: &Id, time: u64) -> bool {
-    let is_later =
-        |statement: &Id| statement_stored_at(node, &page.page().id(), statement).is_some_and(|at| at > time);
+    let is_later = |statement: &Id| {
+        statement_stored_at(node, &page.page().id(), statement).is_some_and(|at| at > time)
+    };
     if is_later(operation) {
         return true;
     }

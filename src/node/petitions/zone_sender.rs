@@ -29,7 +29,11 @@ pub(crate) fn last_granted_author(page: &Governance, rows: &[Row]) -> Option<Pub
 }
 
 /// How the author of a request with this message stands to [`last_granted_author`]. `None` unless the request is a zone file.
-pub(crate) fn classify_sender(message: &str, author: PublicKey, job: Option<PublicKey>) -> Option<ZoneSenderStatus> {
+pub(crate) fn classify_sender(
+    message: &str,
+    author: PublicKey,
+    job: Option<PublicKey>,
+) -> Option<ZoneSenderStatus> {
     is_zone_file_message(message).then_some(match job {
         Some(job) if job == author => ZoneSenderStatus::Usual,
         Some(job) => ZoneSenderStatus::InsteadOf(job),

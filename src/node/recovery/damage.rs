@@ -94,7 +94,14 @@ impl Node {
         let sentence = notice.to_string();
         self.store_damage(
             id,
-            DamagedPage { page: *id, name, demonstration: false, is_repairable: false, what, sentence },
+            DamagedPage {
+                page: *id,
+                name,
+                demonstration: false,
+                is_repairable: false,
+                what,
+                sentence,
+            },
             notice,
         );
     }
@@ -147,7 +154,8 @@ impl Node {
     fn find_link_name(&self, id: &Id) -> Option<Name> {
         self.pages().iter().find_map(|above| {
             let mut entries = above.page().entries();
-            let link = entries.find(|entry| entry.sets.page_link().is_some_and(|link| link.page == *id));
+            let link =
+                entries.find(|entry| entry.sets.page_link().is_some_and(|link| link.page == *id));
             link?.owner.at(above.page().name()).ok()
         })
     }
@@ -155,10 +163,13 @@ impl Node {
     /// The pages that have to be fetched again because no state is left of their damaged logs.
     pub(crate) fn pages_to_refetch(&self) -> Vec<Lacking> {
         let ids: Vec<Id> = self.lock_state().pages.keys().copied().collect();
-        let lost = ids.into_iter().filter(|id| self.has_salvaged_records(id) && self.page(id).is_none());
+        let lost =
+            ids.into_iter().filter(|id| self.has_salvaged_records(id) && self.page(id).is_none());
         let lacking = |page: Id| {
             let genesis = self.stored_genesis(&page);
-            let name = self.find_damaged_page_name(&page, genesis.as_ref()).or_else(|| self.find_link_name(&page));
+            let name = self
+                .find_damaged_page_name(&page, genesis.as_ref())
+                .or_else(|| self.find_link_name(&page));
             Some(Lacking { page, name: name? })
         };
         lost.filter_map(lacking).collect()

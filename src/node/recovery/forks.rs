@@ -61,13 +61,23 @@ pub(crate) fn store_fork_evidence(
 }
 
 /// Whether a rival seal would be kept apart, if it is valid.
-pub(in crate::node) fn would_ignore_rival(node: &Node, state: &NodeState, id: &Id, rival: &SealRecord) -> bool {
+pub(in crate::node) fn would_ignore_rival(
+    node: &Node,
+    state: &NodeState,
+    id: &Id,
+    rival: &SealRecord,
+) -> bool {
     state.forks_of(id).decided(rival.seal.height).is_none()
         && state.page(id).is_some_and(|page| !rival_freezes_page(page, rival, node.timestamp()))
 }
 
 /// Ignored rivals are not in the log, where every rival stops the page.
-fn save_ignored_rivals(node: &Node, state: &mut NodeState, id: &Id, forks: Arc<Forks>) -> Result<(), Failure> {
+fn save_ignored_rivals(
+    node: &Node,
+    state: &mut NodeState,
+    id: &Id,
+    forks: Arc<Forks>,
+) -> Result<(), Failure> {
     let encoded = codec::encode(&forks.ignored_rivals());
     node.store.set_page_file(id, PageFile::Rivals, Some(&encoded)).map_err(sentence)?;
 
@@ -91,7 +101,8 @@ pub(crate) fn find_undecided_rival(node: &Node, id: &Id) -> Option<TrustFault> {
     let is_open = |(record, is_dismissed): &&(SealRecord, bool)| {
         !is_dismissed && forks.decided(record.seal.height).is_none()
     };
-    let (rival, _) = forks.ignored_rivals().iter().filter(is_open).min_by_key(|(rival, _)| rival.seal.height)?;
+    let (rival, _) =
+        forks.ignored_rivals().iter().filter(is_open).min_by_key(|(rival, _)| rival.seal.height)?;
 
     let signers = rival.certificate.seats();
     Some(TrustFault::OtherHistory { rival: KnownSeal::of(&rival.seal), signers })
@@ -188,7 +199,10 @@ impl Node {
 }
 
 /// The problem of a page that waits for the seal that the operator chose.
-pub(crate) fn missing_chosen_seal_problem(page: &Governance, decisions: &[Decision]) -> Option<Problem> {
+pub(crate) fn missing_chosen_seal_problem(
+    page: &Governance,
+    decisions: &[Decision],
+) -> Option<Problem> {
     let height = page.page().height();
     let page = page.page().name().clone();
     let missing = decisions.iter().find(|decision| decision.height > height)?;

@@ -18,7 +18,7 @@ use crate::{
     key::PublicKey,
     limits::DUE_PER_PEER_MAX,
     node::{
-        Node, Reopening, NodeState,
+        Node, NodeState, Reopening,
         append_seal::{AppendError, SealOrigin},
         import::is_irrelevant_ballot,
         log::{
@@ -48,10 +48,12 @@ impl Node {
             return false;
         }
         let begun = self.store.salvage_log(id).and_then(|salvaged| {
-            let SplitLog { whole, local, repair } = split_damaged_log(id, salvaged, &describe_fault(error));
+            let SplitLog { whole, local, repair } =
+                split_damaged_log(id, salvaged, &describe_fault(error));
 
             // Below its known seal, a page would follow keys that have lost their power (T9).
-            let known = self.lock_state().known_seals.row(id).repair_floor().map(|known| known.height);
+            let known =
+                self.lock_state().known_seals.row(id).repair_floor().map(|known| known.height);
             if whole.is_empty() || whole.iter().rev().find_map(height_after_record) < known {
                 return Ok(false);
             }
@@ -84,7 +86,8 @@ impl Node {
         let records = records.into_iter();
         match (fault, begun) {
             (Some(fault), _) => {
-                let SplitLog { local, repair, .. } = split_damaged_log(id, self.store.salvage_log(id)?, &fault);
+                let SplitLog { local, repair, .. } =
+                    split_damaged_log(id, self.store.salvage_log(id)?, &fault);
                 let records = records.chain(local).chain(repair.to_records());
                 self.store.replace_damaged_log(id, self.new_log_nonce(), records)?;
                 let mut state = self.lock_state();
@@ -206,7 +209,10 @@ impl Node {
 
     /// The statements that stored seals of a page list and that are not here.
     pub(crate) fn statements_missing_for_repair(&self, id: &Id) -> Vec<Id> {
-        self.lock_state().recovery(id).map(PageRecoveryState::missing_statements).unwrap_or_default()
+        self.lock_state()
+            .recovery(id)
+            .map(PageRecoveryState::missing_statements)
+            .unwrap_or_default()
     }
 
     /// Takes the [missing statements](Node::statements_missing_for_repair) that a peer or a bundle has. Returns a
@@ -224,7 +230,9 @@ impl Node {
         }
         let mut found = Vec::new();
         let take = |bytes: &[u8]| {
-            let is_missing = |statement: &Statement| statement.page() == *id && missing.contains(&statement.id());
+            let is_missing = |statement: &Statement| {
+                statement.page() == *id && missing.contains(&statement.id())
+            };
             Statement::reopen(bytes).ok().filter(is_missing)?;
             Some(match Statement::admit(bytes) {
                 Ok(statement) => {
@@ -269,7 +277,8 @@ impl Node {
 
     /// Continues the repair of a page that was just read, and reports it to the operator.
     pub(in crate::node) fn resume_repairs(&self, id: &Id) {
-        let Some(fault) = self.lock_state().repair_mut(id).map(|repair| repair.fault.clone()) else {
+        let Some(fault) = self.lock_state().repair_mut(id).map(|repair| repair.fault.clone())
+        else {
             return;
         };
         self.continue_repair(id);

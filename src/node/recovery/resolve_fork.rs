@@ -31,7 +31,9 @@ use crate::{
         log::{
             append::PendingAppend,
             replay::{self, Cause, Note, Reopened, WholeRefusal},
-            rewrite::{drop_unfinished_snapshot, height_after_record, replay_records, decode_seal_record},
+            rewrite::{
+                decode_seal_record, drop_unfinished_snapshot, height_after_record, replay_records,
+            },
         },
         publish::{built, with_page},
         sentence,
@@ -70,7 +72,8 @@ pub(crate) fn resolve_fork(
     let log = read_all_records(node, &id)?;
     let forks = state.forks_of(&id);
     let window = state.pages.get(&id).and_then(|page| page.window.clone()).unwrap_or_default();
-    let (decision, is_held) = find_seal(&governance, &forks, &stored_seals_by_height(&log, &window), digits)?;
+    let (decision, is_held) =
+        find_seal(&governance, &forks, &stored_seals_by_height(&log, &window), digits)?;
     let note = Note::new(node.now(), Cause::Decided);
     let is_said = forks.decided(decision.height) == Some(&decision.seal);
     if is_said {
@@ -209,7 +212,8 @@ impl RewrittenLog {
         note: Note,
         decision: Decision,
     ) -> Result<RewrittenLog, WholeRefusal> {
-        let gone = log.iter().position(|record| height_after_record(record) >= Some(decision.height));
+        let gone =
+            log.iter().position(|record| height_after_record(record) >= Some(decision.height));
         let gone = gone.unwrap_or(log.len());
         let base = log[..gone].iter().rposition(is_state_record).map_or(0, |last| last + 1);
         let (base, since) = log.split_at(base);
@@ -222,9 +226,9 @@ impl RewrittenLog {
         records.extend(readmit_later_statements(&below, since, chosen, &decision));
         records.extend([note.record(), replay::decision(&decision)]);
         let is_new = |seal: &Id| forks.record(seal).is_none();
-        let held = log
-            .get(gone)
-            .filter(|record| decode_seal_record(record).is_some_and(|record| is_new(&record.seal.id())));
+        let held = log.get(gone).filter(|record| {
+            decode_seal_record(record).is_some_and(|record| is_new(&record.seal.id()))
+        });
         records.extend(held.map(|seal| Record::unnamed(replay::FORK, seal.bytes.clone())));
         let (reopened, forks, attestations) = replay_records(&records)?;
         Ok(RewrittenLog { records, forks, reopened, attestations })
@@ -268,7 +272,8 @@ fn readmit_later_statements(
     chosen: Option<&SealRecord>,
     decision: &Decision,
 ) -> Vec<Record> {
-    let with_seal = chosen.and_then(|seal| replay_up_to_chosen_seal(below, since, Some(seal), decision));
+    let with_seal =
+        chosen.and_then(|seal| replay_up_to_chosen_seal(below, since, Some(seal), decision));
     with_seal.or_else(|| replay_up_to_chosen_seal(below, since, None, decision)).unwrap_or_default()
 }
 

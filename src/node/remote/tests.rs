@@ -58,8 +58,14 @@ impl Home {
             demonstration: false,
             ends_with_process: false,
         };
-        let node =
-            Node::open_with_mode(env, Path::new("/data"), "a test", LoadMode::Whole, max, &mut |_, _, _| {});
+        let node = Node::open_with_mode(
+            env,
+            Path::new("/data"),
+            "a test",
+            LoadMode::Whole,
+            max,
+            &mut |_, _, _| {},
+        );
         Home { node: node.unwrap(), disk, number, clock: clock.clone() }
     }
 
@@ -170,8 +176,9 @@ fn statements_of_a_peer_are_taken_in_any_order() {
             assert_eq!(home.node.stored(&id, &one.id()).as_deref(), Some(one.bytes()));
         }
     }
-    let rows =
-        crate::daemon::handlers::audit_log::read_all_rows(&again.node, &id).map_err(|f| f.message).unwrap();
+    let rows = crate::daemon::handlers::audit_log::read_all_rows(&again.node, &id)
+        .map_err(|f| f.message)
+        .unwrap();
     assert!(rows[1].cause.starts_with("synced from z6Mk"), "{}", rows[1].cause);
 }
 
@@ -332,7 +339,10 @@ fn evidence_of_a_fork_is_checked_and_kept() {
         assert_eq!(home.node.stored(&id, &evidence.seal.id()), Some(evidence.encode()));
         assert!(held.open.get(&evidence.seal.id()).is_some());
         assert!(home.node.seal_progress(&id).is_none());
-        assert_eq!((home.node.seal_wait_reason(&id), home.node.held()), (Some(SealWaitReason::Forked), vec![]));
+        assert_eq!(
+            (home.node.seal_wait_reason(&id), home.node.held()),
+            (Some(SealWaitReason::Forked), vec![])
+        );
         clock.fetch_add(1, Ordering::Relaxed);
         let said = a.pass(&id, home.number + u8::from(Arc::ptr_eq(&home.node, &b.node)), &[1]);
         let verdicts = home.node.admit(&id, &from, bytes(&said));

@@ -66,7 +66,9 @@ impl Node {
             && match self.who_chose_page_locked(state, &id) {
                 PageChooser::User => true,
                 // One participant can propose a link to any page.
-                PageChooser::Subpage => pages_towards(state, page.page().name()).last() == Some(&id),
+                PageChooser::Subpage => {
+                    pages_towards(state, page.page().name()).last() == Some(&id)
+                }
                 PageChooser::Stranger => false,
             }
     }

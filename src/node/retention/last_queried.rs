@@ -66,7 +66,12 @@ impl LastQueryTimes {
     ///
     /// # Errors
     /// [`StoreError`]; the next call tries again.
-    pub(crate) fn save(&mut self, store: &Store, now: Tick, at_once: bool) -> Result<(), StoreError> {
+    pub(crate) fn save(
+        &mut self,
+        store: &Store,
+        now: Tick,
+        at_once: bool,
+    ) -> Result<(), StoreError> {
         let is_due = now.since(self.saved) >= EVICTION_SAVED_EVERY;
         if !self.is_changed || !is_due && !at_once {
             return Ok(());
@@ -106,7 +111,11 @@ mod tests {
         assert_eq!(parse_times(&encode_times(&rows)), Ok(rows));
         assert_eq!(parse_times(b""), Ok(BTreeMap::new()));
         for line in ["nonsense".to_owned(), format!("{} x", page(1)), format!("{} -1", page(1))] {
-            assert_eq!(parse_times(format!("{} 5\n{line}\n", page(2)).as_bytes()), Err(2), "{line}");
+            assert_eq!(
+                parse_times(format!("{} 5\n{line}\n", page(2)).as_bytes()),
+                Err(2),
+                "{line}"
+            );
         }
     }
 
@@ -120,7 +129,10 @@ mod tests {
         queried.record_queries(&BTreeSet::new(), &all, 150);
         assert!(!queried.is_changed, "nothing is written without queries");
         queried.record_queries(&[page(2), page(9)].into(), &all, 200);
-        assert_eq!([1, 2, 9].map(|n| queried.time_for_page(&page(n))), [Some(100), Some(200), None]);
+        assert_eq!(
+            [1, 2, 9].map(|n| queried.time_for_page(&page(n))),
+            [Some(100), Some(200), None]
+        );
         // The clock was wrong, and is set right.
         queried.record_queries(&BTreeSet::new(), &[page(2)].into(), 150);
         assert_eq!([1, 2].map(|n| queried.time_for_page(&page(n))), [None, Some(150)]);

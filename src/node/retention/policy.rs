@@ -40,13 +40,19 @@ pub(crate) struct PageRetentionInfo {
 }
 
 /// The parents of the pages for which `stays` holds.
-pub(crate) fn parents_of_retained_pages(rows: &[PageRetentionInfo], stays: impl Fn(&PageRetentionInfo) -> bool) -> BTreeSet<Id> {
+pub(crate) fn parents_of_retained_pages(
+    rows: &[PageRetentionInfo],
+    stays: impl Fn(&PageRetentionInfo) -> bool,
+) -> BTreeSet<Id> {
     let stays = rows.iter().filter(|row| stays(row));
     stays.flat_map(|row| &row.parents).copied().collect_tree()
 }
 
 /// The pages to remove, in this order.
-pub(crate) fn choose_pages_to_evict(rows: &[PageRetentionInfo], bounds: RetentionLimits) -> Vec<Id> {
+pub(crate) fn choose_pages_to_evict(
+    rows: &[PageRetentionInfo],
+    bounds: RetentionLimits,
+) -> Vec<Id> {
     let kept_parents = parents_of_retained_pages(rows, |row| row.stays);
     let may_go = |row: &&PageRetentionInfo| !row.stays && !kept_parents.contains(&row.page);
     let pinned = rows.iter().filter(|row| row.is_fetched);
@@ -83,13 +89,17 @@ struct EvictionRank {
     queried_at: u64,
 }
 
-fn compute_eviction_ranks(rows: &[PageRetentionInfo], bounds: RetentionLimits) -> BTreeMap<Id, EvictionRank> {
+fn compute_eviction_ranks(
+    rows: &[PageRetentionInfo],
+    bounds: RetentionLimits,
+) -> BTreeMap<Id, EvictionRank> {
     let own = |row: &PageRetentionInfo| {
         let is_overgrown = row.bytes > bounds.bytes / 2;
         let rank_time = if is_overgrown { 0 } else { row.queried_at };
         EvictionRank { is_hosted: row.is_hosted, rank_time, queried_at: row.queried_at }
     };
-    let mut ranks: BTreeMap<Id, EvictionRank> = rows.iter().map(|row| (row.page, own(row))).collect_tree();
+    let mut ranks: BTreeMap<Id, EvictionRank> =
+        rows.iter().map(|row| (row.page, own(row))).collect_tree();
     for row in rows {
         let below = own(row);
         for parent in &row.parents {
@@ -118,7 +128,15 @@ mod tests {
         let is_hosted = Default::default();
         let is_fetched = Default::default();
         let parents = Default::default();
-        PageRetentionInfo { page: id(n), bytes: 10, stays, is_hosted, is_fetched, queried_at, parents }
+        PageRetentionInfo {
+            page: id(n),
+            bytes: 10,
+            stays,
+            is_hosted,
+            is_fetched,
+            queried_at,
+            parents,
+        }
     }
 
     fn removed(rows: &[PageRetentionInfo], pages: usize, bytes: u64) -> Vec<usize> {
@@ -161,8 +179,12 @@ mod tests {
     #[test]
     fn hosted_pages_are_removed_last_and_limited_too() {
         let hosted = |n, queried_at| PageRetentionInfo { is_hosted: true, ..row(n, queried_at) };
-        let rows =
-            [hosted(0, 1), PageRetentionInfo { parents: vec![id(0)], ..hosted(1, 2) }, row(2, 9), row(3, 5)];
+        let rows = [
+            hosted(0, 1),
+            PageRetentionInfo { parents: vec![id(0)], ..hosted(1, 2) },
+            row(2, 9),
+            row(3, 5),
+        ];
         let check = |pages, expect: &[usize]| {
             assert_eq!(removed(&rows, pages, 99), expect);
         };

@@ -76,9 +76,12 @@ impl Node {
         let before = lock(&self.subpages.kept).replace(kept.clone()).unwrap_or_default();
         // A subpage that names this node is hosted for as long as it is kept.
         let is_named = |id: &&Id| self.page(id).is_some_and(|page| page.is_named(&self.key()));
-        kept.symmetric_difference(&before).filter(is_named).for_each(|id| self.on_page_choice_changed(id));
+        kept.symmetric_difference(&before)
+            .filter(is_named)
+            .for_each(|id| self.on_page_choice_changed(id));
         // The sites of a kept subpage have copies here (W1).
-        kept.symmetric_difference(&before).for_each(|id| Features::on_page_retention_changed(self, *id));
+        kept.symmetric_difference(&before)
+            .for_each(|id| Features::on_page_retention_changed(self, *id));
         missing
     }
 
@@ -139,7 +142,8 @@ impl Node {
 
     /// Whether a page is stored only as a kept subpage. Its votes and participants then do not concern this machine's user.
     pub(crate) fn is_stored_only_as_subpage(&self, page: &Governance) -> bool {
-        self.is_retained_subpage(&page.page().id()) && self.direct_retention_reason(&self.lock_state(), page).is_none()
+        self.is_retained_subpage(&page.page().id())
+            && self.direct_retention_reason(&self.lock_state(), page).is_none()
     }
 
     /// The pages whose music, agents and sites count here, in the order of their ids. `is_needed` sees every page first, while
@@ -207,7 +211,8 @@ impl Node {
         drop(state);
         let mut ranked = Vec::new();
         for (page, choice) in &hosted {
-            let linked = list_linked_pages(page, indexes.entry(page.page().id()).or_default()).into_iter();
+            let linked =
+                list_linked_pages(page, indexes.entry(page.page().id()).or_default()).into_iter();
             let proposed = proposed_links(page).take(SUBPAGE_SEARCHES_MAX);
             let all = linked.map(|link| (link, false)).chain(proposed.map(|link| (link, true)));
             for (link, is_proposed) in all {

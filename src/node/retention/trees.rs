@@ -30,7 +30,7 @@ use crate::{
 
 pub(crate) mod selection;
 
-use selection::{PageSubtree, PageFootprint};
+use selection::{PageFootprint, PageSubtree};
 
 /// The followed trees of a node.
 #[derive(Default)]
@@ -133,7 +133,8 @@ impl Node {
         cache.sizes.retain(|id, _| plan.kept.contains(id) || plan.excess.contains_key(id));
         let dropped =
             plan.excess.iter().filter(|(id, _)| before.contains(id) && self.store.has(id));
-        let dropped: BTreeMap<Id, PageFootprint> = dropped.map(|(id, size)| (*id, *size)).collect_tree();
+        let dropped: BTreeMap<Id, PageFootprint> =
+            dropped.map(|(id, size)| (*id, *size)).collect_tree();
         cache.sizes.extend(&dropped);
         drop(cache);
 
@@ -283,7 +284,8 @@ impl Node {
             bytes: self.store.bytes(&link.page).unwrap_or_default(),
             links: links.len() as u64,
         };
-        let children = links.into_iter().map(|link| self.build_branch(link, anchors, cache)).collect();
+        let children =
+            links.into_iter().map(|link| self.build_branch(link, anchors, cache)).collect();
         PageSubtree { link, size, children }
     }
 }

@@ -32,9 +32,9 @@ impl RoundMessageFile {
         }
         *self = match store.read_page_file(id, PageFile::Carried) {
             None => RoundMessageFile::Nothing,
-            Some(stored) if height.restore_messages(&stored) => {
-                height.messages_revision().map_or(RoundMessageFile::Outdated, RoundMessageFile::Current)
-            }
+            Some(stored) if height.restore_messages(&stored) => height
+                .messages_revision()
+                .map_or(RoundMessageFile::Outdated, RoundMessageFile::Current),
             Some(_) => RoundMessageFile::Outdated,
         };
     }
@@ -48,7 +48,8 @@ impl RoundMessageFile {
         if *self == wanted || *self == RoundMessageFile::Unread {
             return 0;
         }
-        let content = height.filter(|_| wanted != RoundMessageFile::Nothing).map(OpenHeight::encode_messages);
+        let content =
+            height.filter(|_| wanted != RoundMessageFile::Nothing).map(OpenHeight::encode_messages);
         if let Err(error) = store.set_page_file(id, PageFile::Carried, content.as_deref()) {
             let why = sentence(error).message;
             tracing::warn!(page = %id, "the votes on the next seal could not be stored: {why}");

@@ -103,7 +103,10 @@ pub(crate) enum SealWaitReason {
 impl SealWaitReason {
     /// Whether the page itself has to recover first.
     pub(super) fn is_for_recovery(&self) -> bool {
-        matches!(self, SealWaitReason::Forked | SealWaitReason::AwaitsChosenSeal | SealWaitReason::InRepair)
+        matches!(
+            self,
+            SealWaitReason::Forked | SealWaitReason::AwaitsChosenSeal | SealWaitReason::InRepair
+        )
     }
 }
 
@@ -166,12 +169,16 @@ fn reason_to_wait(situation: &SealSituation) -> Option<SealWaitReason> {
     match situation.role {
         SealRole::Alone if situation.is_behind => Some(SealWaitReason::Behind),
         SealRole::Alone if situation.is_starting => Some(SealWaitReason::Starting),
-        SealRole::Voter if situation.may_fork => Some(SealWaitReason::HeldBack(HeldBack::KeyUsedTwice)),
+        SealRole::Voter if situation.may_fork => {
+            Some(SealWaitReason::HeldBack(HeldBack::KeyUsedTwice))
+        }
         SealRole::Voter if !situation.has_responses && situation.is_restored => {
             Some(SealWaitReason::HeldBack(HeldBack::Restored))
         }
         SealRole::Voter if !situation.has_responses => Some(SealWaitReason::AwaitsResponses),
-        SealRole::Voter | SealRole::Alone if situation.lacks_witnesses => Some(SealWaitReason::AwaitsWitnesses),
+        SealRole::Voter | SealRole::Alone if situation.lacks_witnesses => {
+            Some(SealWaitReason::AwaitsWitnesses)
+        }
         SealRole::Voter | SealRole::Alone | SealRole::Follower => None,
     }
 }
@@ -186,8 +193,12 @@ impl fmt::Display for SealWaitReason {
             SealWaitReason::InRepair => f.write_str("the page is being repaired"),
             SealWaitReason::Behind => f.write_str("a peer may have later seals"),
             SealWaitReason::Starting => f.write_str("no peer has been in sync since the start"),
-            SealWaitReason::AwaitsResponses => f.write_str("peers have not shown its earlier votes yet"),
-            SealWaitReason::AwaitsWitnesses => f.write_str("too few nodes have shown their own votes"),
+            SealWaitReason::AwaitsResponses => {
+                f.write_str("peers have not shown its earlier votes yet")
+            }
+            SealWaitReason::AwaitsWitnesses => {
+                f.write_str("too few nodes have shown their own votes")
+            }
             SealWaitReason::HeldBack(reason) => write!(f, "it is held back ({reason:?})"),
         }
     }
@@ -260,9 +271,14 @@ mod tests {
 
         for role in [SealRole::Follower, SealRole::Voter, SealRole::Alone] {
             // Each fact outranks those before it.
-            let mut situation = SealSituation { role, has_responses: false, is_behind: true, ..DUE };
+            let mut situation =
+                SealSituation { role, has_responses: false, is_behind: true, ..DUE };
             situation.journal_fault = Some(voted.clone());
-            check(situation.clone(), RoundsChange::Keep, Some(SealWaitReason::HeldBack(voted.clone())));
+            check(
+                situation.clone(),
+                RoundsChange::Keep,
+                Some(SealWaitReason::HeldBack(voted.clone())),
+            );
             situation.is_in_repair = true;
             check(situation.clone(), RoundsChange::Keep, Some(SealWaitReason::InRepair));
             situation.awaits_chosen_seal = true;
@@ -282,8 +298,13 @@ mod tests {
     #[test]
     fn a_refused_proposal_stops_no_rounds() {
         for role in [SealRole::Voter, SealRole::Alone] {
-            let refused = SealSituation { role, refused_proposal: Some(HeldBack::ClockAhead), ..DUE };
-            check(refused, RoundsChange::Start, Some(SealWaitReason::HeldBack(HeldBack::ClockAhead)));
+            let refused =
+                SealSituation { role, refused_proposal: Some(HeldBack::ClockAhead), ..DUE };
+            check(
+                refused,
+                RoundsChange::Start,
+                Some(SealWaitReason::HeldBack(HeldBack::ClockAhead)),
+            );
         }
     }
 

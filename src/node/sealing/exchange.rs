@@ -46,7 +46,8 @@ impl Sealer<'_> {
             return sealing.height.as_ref().map(OpenHeight::peer_exchange_state);
         }
 
-        let has_other_nodes = sealing.online != sealing.peers.online_nodes(&entry.attestations, now);
+        let has_other_nodes =
+            sealing.online != sealing.peers.online_nodes(&entry.attestations, now);
         let has_synced = sealing.is_sync_wait_over(page, tick);
         if open?.wake_at <= now.ticks || has_other_nodes || has_synced {
             self.advance_next_seal(false, time);
@@ -186,7 +187,10 @@ impl SealingState {
     }
 
     /// The messages that a peer lacks, as a request.
-    pub(in crate::node) fn build_request_for_peer(&mut self, peer: &PublicKey) -> Option<RoundMessages> {
+    pub(in crate::node) fn build_request_for_peer(
+        &mut self,
+        peer: &PublicKey,
+    ) -> Option<RoundMessages> {
         let height = self.height.as_mut()?;
         let messages = height.messages_for(peer, &[], REQUEST_BYTES_MAX / 2);
         height.told(peer);

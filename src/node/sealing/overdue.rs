@@ -40,7 +40,12 @@ impl Sealer<'_> {
         self.sealing_state_mut().watch.overdue_for(previous, node.tick())
     }
 
-    fn assess_quorum_availability(&self, page: &Governance, entry: &PageState, now: Clocks) -> QuorumAvailability {
+    fn assess_quorum_availability(
+        &self,
+        page: &Governance,
+        entry: &PageState,
+        now: Clocks,
+    ) -> QuorumAvailability {
         // An expiry alone does not count, because nodes need not agree on when an operation is old (S6).
         let has_changes = !page.page().is_demonstration()
             && page.seating().power() > 0
@@ -56,7 +61,8 @@ impl Sealer<'_> {
 
         let own = self.node.key();
         let online = entry.sealing.peers.online_nodes(&entry.attestations, now);
-        let is_connected = |node: &PublicKey| *node == own || entry.sealing.peers.is_connected(node);
+        let is_connected =
+            |node: &PublicKey| *node == own || entry.sealing.peers.is_connected(node);
 
         let mut connected = 0;
         let mut heard = 0;

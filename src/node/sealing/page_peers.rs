@@ -77,7 +77,11 @@ impl PagePeers {
         let since = self.connected_since.max(Timestamp(now.unix) - ONLINE_SIGNAL_LIFETIME);
         let nodes = self.nodes.iter().chain(attestations.nodes_online_since(since.0));
         let is_settled = self.settles_at().is_some_and(|at| at <= Tick(now.ticks));
-        OnlineNodes { nodes: nodes.map(PublicKey::raw).collect_tree(), is_settled, is_by_file: false }
+        OnlineNodes {
+            nodes: nodes.map(PublicKey::raw).collect_tree(),
+            is_settled,
+            is_by_file: false,
+        }
     }
 
     /// Returns whether a node that stalls is to show now that it is online. The pauses grow.

@@ -55,7 +55,11 @@ impl Node {
     /// Nodes that voted for two seals of this page, each with the newest such height, since this node started.
     pub(crate) fn double_voters(&self, id: &Id) -> Vec<(PublicKey, u64)> {
         let state = self.lock_state();
-        state.sealing_state(id).into_iter().flat_map(|sealing| sealing.contradicting.clone()).collect()
+        state
+            .sealing_state(id)
+            .into_iter()
+            .flat_map(|sealing| sealing.contradicting.clone())
+            .collect()
     }
 
     /// The nodes that voted for two seals at one height, since this node started.
@@ -79,8 +83,12 @@ pub(in crate::node) fn wait_problem(node: &Node, state: &NodeState, id: &Id) -> 
     match state.sealing_state(id)?.wait.clone()? {
         SealWaitReason::HeldBack(reason) => Some(reason.into_problem(page)),
         SealWaitReason::Behind => node.behind_problem(state, page),
-        SealWaitReason::Renewed | SealWaitReason::Starting | SealWaitReason::AwaitsResponses => None,
-        SealWaitReason::Forked | SealWaitReason::AwaitsChosenSeal | SealWaitReason::InRepair => None,
+        SealWaitReason::Renewed | SealWaitReason::Starting | SealWaitReason::AwaitsResponses => {
+            None
+        }
+        SealWaitReason::Forked | SealWaitReason::AwaitsChosenSeal | SealWaitReason::InRepair => {
+            None
+        }
         SealWaitReason::AwaitsWitnesses => None,
     }
 }

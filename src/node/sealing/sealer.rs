@@ -103,7 +103,10 @@ impl<'a> Sealer<'a> {
                     }
                 }
                 Err(fault) => {
-                    sealing.check_and_record_wait(&SealSituation { journal_fault: Some(fault), ..situation });
+                    sealing.check_and_record_wait(&SealSituation {
+                        journal_fault: Some(fault),
+                        ..situation
+                    });
                 }
             },
         }
@@ -181,7 +184,8 @@ fn restore_height(node: &Node, page: &Governance) -> Result<OpenHeight, HeldBack
     }
 
     let sealed = node.store.vote(&id, &key.raw()).map_err(unreadable)?;
-    let open = journal.as_deref().and_then(OpenHeight::read_journal_height).filter(|open| *open > next);
+    let open =
+        journal.as_deref().and_then(OpenHeight::read_journal_height).filter(|open| *open > next);
     match open.max(sealed.map(|vote| vote.height)).filter(|voted| *voted >= next) {
         None => Ok(height),
         Some(voted) => Err(HeldBack::VotedAlready { voted, height: next - 1 }),

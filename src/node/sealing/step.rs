@@ -1,7 +1,7 @@
 //! Gathers the facts for a [`Decision`](super::decision::SealDecision) about the next seal, and carries it out (S3, S5).
 
 use super::{
-    decision::{SealRole, RoundsChange, SealWaitReason, SealSituation, decide_next_action},
+    decision::{RoundsChange, SealRole, SealSituation, SealWaitReason, decide_next_action},
     sealer::{Sealer, check_may_sign_proposal},
 };
 use crate::{
@@ -74,7 +74,10 @@ impl Sealer<'_> {
         let page = self.page()?;
 
         let is_renewed = node.has_stopped_signing(self.state, &page);
-        if self.sealing_state_mut().check_and_record_wait(&SealSituation { is_renewed, ..SealSituation::default() }) {
+        if self
+            .sealing_state_mut()
+            .check_and_record_wait(&SealSituation { is_renewed, ..SealSituation::default() })
+        {
             return None;
         }
         self.open_height(&page)?;
@@ -201,7 +204,8 @@ impl SealStepContext {
 
         let mut held_back = None;
         let mut may_propose = |proposal: &SealProposal| {
-            held_back = check_may_sign_proposal(node, &self.page, proposal, is_alone, self.now).err();
+            held_back =
+                check_may_sign_proposal(node, &self.page, proposal, is_alone, self.now).err();
             held_back.is_none()
         };
 

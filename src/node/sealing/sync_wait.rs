@@ -106,7 +106,9 @@ impl SyncWait {
 
         let is_awaited = |peer: &PublicKey| self.senders.contains(peer) || has_seat(peer);
         let is_syncing = self.senders.iter().any(|sender| !peers.contains_key(sender))
-            || peers.iter().any(|(peer, sync)| *sync == PeerSyncStatus::Syncing && is_awaited(peer));
+            || peers
+                .iter()
+                .any(|(peer, sync)| *sync == PeerSyncStatus::Syncing && is_awaited(peer));
         let is_paused = has_timed_out && age.is_some_and(|age| age < SYNC_WAIT_INTERVAL);
 
         let applies = is_syncing && !is_paused;

@@ -53,7 +53,7 @@ impl OverdueSealTimer {
 
 #[cfg(test)]
 mod tests {
-    use super::{QuorumAvailability::*, Id, OverdueSealTimer, Tick};
+    use super::{Id, OverdueSealTimer, QuorumAvailability::*, Tick};
 
     const SEAL: Id = Id::from_bytes([1; 32]);
 

@@ -89,7 +89,8 @@ impl Node {
             change(changed.entry(old).or_default());
             changed.retain(|page, decision| {
                 let is_stored = self.store.has(page) || copies.contains(page);
-                (is_stored || decision.has_interim_anchor) && *decision != SuccessorDecision::default()
+                (is_stored || decision.has_interim_anchor)
+                    && *decision != SuccessorDecision::default()
             });
 
             let bytes =
@@ -109,7 +110,8 @@ impl Node {
     ) -> T {
         let load = || {
             let bytes = self.store.load(files::SUCCESSORS);
-            let rows: Vec<(Id, SuccessorDecision)> = rmp_serde::from_slice(&bytes).unwrap_or_default();
+            let rows: Vec<(Id, SuccessorDecision)> =
+                rmp_serde::from_slice(&bytes).unwrap_or_default();
             rows.into_iter().collect_tree()
         };
         action(lock(&self.successors.decisions.0).get_or_insert_with(load))
@@ -136,7 +138,8 @@ mod tests {
 
     #[test]
     fn declined_successors_are_limited_and_read_back() {
-        let mut decision = SuccessorDecision { switched_to: Some(Id::ZERO), ..SuccessorDecision::default() };
+        let mut decision =
+            SuccessorDecision { switched_to: Some(Id::ZERO), ..SuccessorDecision::default() };
         for n in 0..100u8 {
             decision.decline(Id::hash(&[&[n]]), 1);
             decision.record_oversized(Id::hash(&[&[n]]));

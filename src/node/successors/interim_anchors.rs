@@ -18,9 +18,10 @@ impl Node {
         match self.name_source(old) {
             Some((_, NameSource::Link)) => !self.anchors().contains_key(new),
             // The page is a successor itself, and the parent has not linked it yet.
-            Some((page, NameSource::Anchor)) if old == new => {
-                self.switches_with_interim_anchor().iter().any(|(_, successor)| *successor == Some(page))
-            }
+            Some((page, NameSource::Anchor)) if old == new => self
+                .switches_with_interim_anchor()
+                .iter()
+                .any(|(_, successor)| *successor == Some(page)),
             _ => false,
         }
     }
@@ -55,7 +56,9 @@ impl Node {
     pub(crate) fn make_anchor_permanent(&self, name: &Name, page: Id) -> Result<(), Failure> {
         for (old, successor) in self.switches_with_interim_anchor() {
             if successor.unwrap_or(old) == page && stored_name(self, &page).as_ref() == Some(name) {
-                self.update_successor_decision(old, |decision| decision.has_interim_anchor = false)?;
+                self.update_successor_decision(old, |decision| {
+                    decision.has_interim_anchor = false
+                })?;
             }
         }
         Ok(())
@@ -71,7 +74,9 @@ impl Node {
 
     /// Whether the trusted parent has sealed its link to a page. A light copy has only sealed links.
     fn is_link_sealed(&self, name: &Name, page: Id) -> bool {
-        let ParentPage::Stored { page: parent, linked } = parent_page(self, name) else { return false };
+        let ParentPage::Stored { page: parent, linked } = parent_page(self, name) else {
+            return false;
+        };
         let is_sealed = self.page(&parent).is_none_or(|parent| {
             let label = name.relative_to(parent.page().name()).ok();
             let entry = label.and_then(|label| parent.page().entry(&label));

@@ -15,7 +15,10 @@ use crate::{
         statement::Statement,
         successors::{
             comparison::SuccessorComparison,
-            readers::{MemberActivity, LocalContactState, PeerSearchStage, SeatSignatures, LastPageSignatures, SuccessorSupport},
+            readers::{
+                LastPageSignatures, LocalContactState, MemberActivity, PeerSearchStage,
+                SeatSignatures, SuccessorSupport,
+            },
         },
     },
     id::Id,
@@ -57,7 +60,8 @@ impl Node {
         let id = page.page().id();
         let now = self.timestamp();
         let awake = self.clock_steady_for();
-        let connected = self.lock_state().pages.get(&id).map(|held| held.sealing.connected_for(now));
+        let connected =
+            self.lock_state().pages.get(&id).map(|held| held.sealing.connected_for(now));
 
         // By a clock that is ahead, all other nodes seem silent.
         let has_contact = awake.min(connected.unwrap_or_default()) >= LAST_SEEN_CONNECTED_TIME_MIN
@@ -70,7 +74,11 @@ impl Node {
     }
 
     /// Who is still heard on the page of a light copy.
-    pub(crate) fn light_copy_member_activity(&self, copy: &LightCopy, report: &EndorsementReport) -> MemberActivity {
+    pub(crate) fn light_copy_member_activity(
+        &self,
+        copy: &LightCopy,
+        report: &EndorsementReport,
+    ) -> MemberActivity {
         let now = self.timestamp();
 
         // One peer can withhold all attestations, and the other peers respond only to an unconditional request.
@@ -123,9 +131,16 @@ impl Node {
     }
 
     /// How a stored successor differs from the old page. Both pages are read only after one of them has changed.
-    pub(crate) fn successor_differences(&self, old: &Governance, new: &Governance) -> DifferenceCounts {
+    pub(crate) fn successor_differences(
+        &self,
+        old: &Governance,
+        new: &Governance,
+    ) -> DifferenceCounts {
         let known = &self.successors.readers.differences;
-        let contents = [contents_fingerprint(old, &new.page().id()), contents_fingerprint(new, &old.page().id())];
+        let contents = [
+            contents_fingerprint(old, &new.page().id()),
+            contents_fingerprint(new, &old.page().id()),
+        ];
         if let Some(differences) = lock(known).get(&contents) {
             return *differences;
         }
@@ -148,18 +163,27 @@ impl Node {
         let endorsed = page.endorsed_successors();
         let is_news = || {
             let now = self.timestamp();
-            let listener = LocalContactState { contact: Some(now), search: PeerSearchStage::Complete };
+            let listener =
+                LocalContactState { contact: Some(now), search: PeerSearchStage::Complete };
             let hearing = self.last_signatures(&page).measure_activity(listener, now);
-            endorsed.iter().any(|new| hearing.classify_support(new.page, new.power) != SuccessorSupport::Few)
+            endorsed
+                .iter()
+                .any(|new| hearing.classify_support(new.page, new.power) != SuccessorSupport::Few)
         };
         if !request.is_unconditional && (endorsed.is_empty() || !is_news()) {
             return Some(endorsements::empty_response());
         }
 
         let strongest = endorsed.iter().take(SUCCESSORS_MAX);
-        let stored: Vec<Governance> = strongest.filter_map(|successor| self.page(&successor.page)).collect();
-        let successors: Vec<&Genesis> = stored.iter().map(|successor| successor.page().genesis()).collect();
-        Some(endorsements::build_response(&page, &self.last_attestations(&request.page), &successors))
+        let stored: Vec<Governance> =
+            strongest.filter_map(|successor| self.page(&successor.page)).collect();
+        let successors: Vec<&Genesis> =
+            stored.iter().map(|successor| successor.page().genesis()).collect();
+        Some(endorsements::build_response(
+            &page,
+            &self.last_attestations(&request.page),
+            &successors,
+        ))
     }
 
     fn last_attestations(&self, id: &Id) -> BTreeMap<PublicKey, Attestation> {
@@ -187,13 +211,21 @@ impl Node {
     /// The request for a light copy. Once an endorsement is known, its withdrawal has to arrive too.
     pub(crate) fn endorsements_request(&self, page: Id) -> EndorsementsRequest {
         let report = self.endorsement_report(&page);
-        EndorsementsRequest { page, is_unconditional: report.is_some_and(|report| !report.endorsed_successors(&page).is_empty()) }
+        EndorsementsRequest {
+            page,
+            is_unconditional: report
+                .is_some_and(|report| !report.endorsed_successors(&page).is_empty()),
+        }
     }
 
     /// Takes a peer's response for a light copy.
     pub(crate) fn on_endorsements_response(&self, id: &Id, response: &[u8]) {
         let Some(copy) = self.light_copy(id) else { return };
-        let Some(mut report) = EndorsementReport::from_response(response, &copy.seal, self.timestamp()) else { return };
+        let Some(mut report) =
+            EndorsementReport::from_response(response, &copy.seal, self.timestamp())
+        else {
+            return;
+        };
         let copies = self.light_copy_ids();
         let anchored = self.anchored_light_copies();
 
@@ -215,7 +247,8 @@ impl Node {
     /// Whether a light copy knows an endorsement, and has to ask its peers for their attestations.
     pub(crate) fn needs_endorsement_search(&self, id: &Id) -> bool {
         self.endorsement_report(id).is_some_and(|report| {
-            !report.was_searched_within(SEARCH_REPEAT_INTERVAL) && !report.endorsed_successors(id).is_empty()
+            !report.was_searched_within(SEARCH_REPEAT_INTERVAL)
+                && !report.endorsed_successors(id).is_empty()
         })
     }
 
@@ -235,7 +268,13 @@ impl Node {
     }
 
     /// [`Node::is_successor_declined`] for a light copy.
-    pub(crate) fn is_declined_for_light_copy(&self, old: &Id, new: &Id, power: u64, total: u64) -> bool {
+    pub(crate) fn is_declined_for_light_copy(
+        &self,
+        old: &Id,
+        new: &Id,
+        power: u64,
+        total: u64,
+    ) -> bool {
         self.successor_decision(old).is_declined(new, power, total)
     }
 

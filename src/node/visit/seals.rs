@@ -54,7 +54,10 @@ pub(super) fn read_seals_above(
 }
 
 /// What these seals have changed.
-pub(super) fn summarize_changes(page: &Governance, seals: &[(SealRecord, Vec<Statement>)]) -> SealedChanges {
+pub(super) fn summarize_changes(
+    page: &Governance,
+    seals: &[(SealRecord, Vec<Statement>)],
+) -> SealedChanges {
     let listed = seals.iter().flat_map(|(_, listed)| listed);
 
     let mut changes = SealedChanges::default();

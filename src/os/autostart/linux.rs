@@ -13,7 +13,9 @@ pub(in crate::os) use entry::desktop_command;
 pub(crate) use entry::unit_command;
 
 use self::entry::{EntryFormat, EntryFormatter};
-use super::{AutostartEntry, RequiredLogin, AutostartProgram, StartOutcome, directory, home, write_new};
+use super::{
+    AutostartEntry, AutostartProgram, RequiredLogin, StartOutcome, directory, home, write_new,
+};
 use crate::os::users;
 
 /// Exists if systemd has booted the machine (sd_booted(3)).
@@ -107,7 +109,8 @@ fn write(file: &Path, program: AutostartProgram, command: &[String]) -> io::Resu
 
 fn has_command(file: &Path, program: AutostartProgram, command: &[String]) -> bool {
     let notation = notation_for_user(detect_entry_format(file));
-    fs::read_to_string(file).is_ok_and(|text| notation.is_entry_for_command(&text, program, command))
+    fs::read_to_string(file)
+        .is_ok_and(|text| notation.is_entry_for_command(&text, program, command))
 }
 
 /// Enables a unit without systemd. The link is relative, so that it survives a move of the home.
@@ -130,7 +133,11 @@ fn symlink(_target: &Path, _link: &Path) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-pub(super) fn entries(config_home: &Path, program: AutostartProgram, argument: &str) -> Vec<PathBuf> {
+pub(super) fn entries(
+    config_home: &Path,
+    program: AutostartProgram,
+    argument: &str,
+) -> Vec<PathBuf> {
     let entry = |format| {
         let file = file(config_home, format, program);
         let text = fs::read_to_string(&file).ok()?;

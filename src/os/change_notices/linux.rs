@@ -32,7 +32,10 @@ impl NoticeSource {
     #[expect(unsafe_code, reason = "tokio has no safe way to register a descriptor")]
     fn new(descriptor: OwnedFd, interest: Interest) -> io::Result<NoticeSource> {
         // SAFETY: the descriptor is owned, so it stays open and the same for as long as it is registered.
-        Ok(NoticeSource(unsafe { AsyncFd::register_with_interest(descriptor, interest) }?, interest))
+        Ok(NoticeSource(
+            unsafe { AsyncFd::register_with_interest(descriptor, interest) }?,
+            interest,
+        ))
     }
 
     async fn ready(&self) {

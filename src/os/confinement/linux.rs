@@ -65,11 +65,15 @@ const NICENESS: i32 = 10;
 /// # Errors
 /// If the program cannot be started, or a mechanism that the kernel supports fails.
 #[expect(unsafe_code, reason = "the child confines itself between fork and exec")]
-pub(crate) fn start(command: &mut Command, rules: ConfinementRules) -> io::Result<ConfinedProcesses> {
+pub(crate) fn start(
+    command: &mut Command,
+    rules: ConfinementRules,
+) -> io::Result<ConfinedProcesses> {
     // Processes whose parent ends become children of this one, so that none escapes.
     set_child_subreaper(Some(getpid()))?;
     let support = ConfinementSupport::get();
-    let mut ruleset = support.landlock.map(|version| rules.files.build_landlock_ruleset(version)).transpose()?;
+    let mut ruleset =
+        support.landlock.map(|version| rules.files.build_landlock_ruleset(version)).transpose()?;
     let filter = support.has_filter.then(|| {
         filter::SeccompFilter::new(&filter::FilterRequirements {
             landlock: support.landlock.unwrap_or(0),

@@ -2,7 +2,9 @@
 
 use std::{io, path::Path, process::Command};
 
-use super::{ExitReason, ConfinementGap, TaskPaths, UNSUPPORTED_REASON, ConfinementRules, ResourceUsage};
+use super::{
+    ConfinementGap, ConfinementRules, ExitReason, ResourceUsage, TaskPaths, UNSUPPORTED_REASON,
+};
 
 /// Why no program can run here.
 pub(crate) fn refusal() -> Option<String> {

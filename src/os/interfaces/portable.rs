@@ -53,7 +53,8 @@ pub(super) fn route_to(destination: IpAddr) -> Option<DefaultRoute> {
     let socket = UdpSocket::bind((any, 0)).ok()?;
     socket.connect((destination, 9)).ok()?;
     let own = socket.local_addr().ok()?.ip();
-    let interface = if_addrs::get_if_addrs().ok()?.into_iter().find(|interface| interface.ip() == own)?.index?;
+    let interface =
+        if_addrs::get_if_addrs().ok()?.into_iter().find(|interface| interface.ip() == own)?.index?;
     let source = if let IpAddr::V4(own) = own { Some(own) } else { None };
     Some(DefaultRoute { interface, gateway: native::gateway(interface, destination), source })
 }

@@ -55,7 +55,8 @@ fn lines_without_command(entry: &str) -> Vec<&str> {
 }
 
 pub(super) fn starts(file: &Path, program: &Path) -> bool {
-    exec_line_prefix(program).is_ok_and(|exec| fs::read_to_string(file).is_ok_and(|text| text.contains(&exec)))
+    exec_line_prefix(program)
+        .is_ok_and(|exec| fs::read_to_string(file).is_ok_and(|text| text.contains(&exec)))
 }
 
 /// Removes an entry and its icon.

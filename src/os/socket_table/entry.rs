@@ -29,7 +29,10 @@ impl SocketEntry {
 
 /// The unconnected socket that serves or blocks an address. On macOS and Windows, a socket on that address can exist
 /// together with a socket on all addresses, and then has precedence.
-pub(in crate::os) fn bound_to(sockets: &[SocketEntry], address: SocketAddr) -> Option<&SocketEntry> {
+pub(in crate::os) fn bound_to(
+    sockets: &[SocketEntry],
+    address: SocketAddr,
+) -> Option<&SocketEntry> {
     let blocking = sockets.iter().filter(|socket| {
         socket.remote.is_none()
             && socket.local.port() == address.port()

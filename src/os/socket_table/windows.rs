@@ -57,7 +57,8 @@ pub(in crate::os) fn tcp() -> io::Result<Vec<SocketEntry>> {
 }
 
 pub(in crate::os) fn udp() -> io::Result<Vec<SocketEntry>> {
-    let entry = |local, process| SocketEntry { local, remote: None, process: Some(process), serial: 0 };
+    let entry =
+        |local, process| SocketEntry { local, remote: None, process: Some(process), serial: 0 };
     // SAFETY: this class of table has these rows, for IPv4 and for IPv6.
     let (v4, v6) = unsafe {
         tables::<MIB_UDPROW_OWNER_PID, MIB_UDP6ROW_OWNER_PID>(|out, size, family| {

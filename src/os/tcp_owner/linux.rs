@@ -54,7 +54,8 @@ pub(crate) fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
 fn find(local: SocketAddr, remote: SocketAddr) -> Option<SocketOwnerInfo> {
     let local = canonical(local);
     let remote = canonical(remote);
-    let from_tables = || tables().ok()?.iter().find_map(|table| find_connection_in_table(table, local, remote));
+    let from_tables =
+        || tables().ok()?.iter().find_map(|table| find_connection_in_table(table, local, remote));
     look_up(local, remote).or_else(from_tables)
 }
 
@@ -126,7 +127,11 @@ fn tables() -> io::Result<[String; 2]> {
     procfs::tables("tcp")
 }
 
-fn find_connection_in_table(table: &str, local: SocketAddr, remote: SocketAddr) -> Option<SocketOwnerInfo> {
+fn find_connection_in_table(
+    table: &str,
+    local: SocketAddr,
+    remote: SocketAddr,
+) -> Option<SocketOwnerInfo> {
     let mut lines = table.lines().filter_map(procfs::read_line);
     let line = lines.find(|line| line.local == local && line.remote == remote)?;
     Some(SocketOwnerInfo { user: line.user, inode: line.inode })

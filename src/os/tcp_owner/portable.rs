@@ -39,7 +39,8 @@ pub(crate) fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<User
 /// Whether this machine has a socket with these two ends.
 pub(crate) fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
     let ends = (canonical(local), Some(canonical(remote)));
-    socket_table::tcp().is_ok_and(|all| all.iter().any(|socket| (socket.local, socket.remote) == ends))
+    socket_table::tcp()
+        .is_ok_and(|all| all.iter().any(|socket| (socket.local, socket.remote) == ends))
 }
 
 /// Always false: the list does not tell a closed socket from the socket of a program that may not be inspected.

@@ -9,7 +9,7 @@ use std::{
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcgetwinsize, tcsetattr};
 use zeroize::Zeroizing;
 
-use super::{TerminalOutput, Size};
+use super::{Size, TerminalOutput};
 use crate::limits::PROMPT_BYTES_MAX;
 
 /// The controlling terminal of this process (tty(4)).

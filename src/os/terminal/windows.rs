@@ -17,7 +17,7 @@ use windows_sys::Win32::System::Console::{
 };
 use zeroize::Zeroizing;
 
-use super::{TerminalOutput, Size};
+use super::{Size, TerminalOutput};
 use crate::{limits::PROMPT_BYTES_MAX, os::windows::check};
 
 impl<T: IsTerminal + AsHandle> TerminalOutput for T {

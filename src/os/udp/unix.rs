@@ -33,7 +33,10 @@ pub(super) fn request_packet_info(socket: &UdpSocket) -> io::Result<()> {
 }
 
 /// Receives a datagram, and does not block. A datagram that is longer than the buffer is cut.
-pub(in crate::os) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Result<ReceivedDatagramInfo> {
+pub(in crate::os) fn try_receive(
+    socket: &Socket,
+    buffer: &mut [u8],
+) -> io::Result<ReceivedDatagramInfo> {
     let mut parts = [IoSliceMut::new(buffer)];
     let mut control = nix::cmsg_space!(libc::in6_pktinfo);
     let socket = socket.as_raw_fd();

@@ -70,7 +70,10 @@ pub(super) fn request_packet_info(socket: &UdpSocket) -> io::Result<()> {
 }
 
 /// Receives a datagram on a non-blocking socket. A datagram that is longer than the buffer is cut.
-pub(in crate::os) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Result<ReceivedDatagramInfo> {
+pub(in crate::os) fn try_receive(
+    socket: &Socket,
+    buffer: &mut [u8],
+) -> io::Result<ReceivedDatagramInfo> {
     let receive = receive_function(socket)?.ok_or(io::ErrorKind::Unsupported)?;
     let mut local = LocalAddress { control: [0; HEADER + 24], length: 0 };
     let capacity = u32::try_from(buffer.len()).unwrap_or(u32::MAX);

@@ -141,7 +141,11 @@ impl Batch {
             let header = &mut self.headers[n];
             *part = to_iovec(&mut self.queries[n][..DNS_UDP_QUERY_BYTES_MAX]);
             header.msg_hdr = message(&mut self.slots[n].from, ADDRESS_BYTES, part);
-            attach_control_message(&mut header.msg_hdr, &mut self.controls[n], size_of::<ControlMessage>() as u32);
+            attach_control_message(
+                &mut header.msg_hdr,
+                &mut self.controls[n],
+                size_of::<ControlMessage>() as u32,
+            );
         }
         let list = self.headers.as_mut_ptr();
         let len = most as libc::c_uint;
@@ -279,8 +283,10 @@ impl ReturnPath {
         answers: &mut [(ReturnPath, Vec<u8>)],
     ) -> io::Result<usize> {
         // SAFETY: all zeros is a value of both types: numbers and null pointers.
-        let (mut parts, mut headers): ([libc::iovec; DEFERRED_ANSWERS_PER_CALL], [libc::mmsghdr; DEFERRED_ANSWERS_PER_CALL]) =
-            unsafe { (zeroed(), zeroed()) };
+        let (mut parts, mut headers): (
+            [libc::iovec; DEFERRED_ANSWERS_PER_CALL],
+            [libc::mmsghdr; DEFERRED_ANSWERS_PER_CALL],
+        ) = unsafe { (zeroed(), zeroed()) };
 
         let count = answers.len().min(DEFERRED_ANSWERS_PER_CALL);
         for (((path, answer), part), header) in answers.iter_mut().zip(&mut parts).zip(&mut headers)
@@ -363,7 +369,11 @@ fn to_iovec(bytes: &mut [u8]) -> libc::iovec {
 
 /// A message header with one part and an address of at most `len` octets.
 #[inline]
-fn message(from: &mut RawSocketAddress, len: libc::socklen_t, part: &mut libc::iovec) -> libc::msghdr {
+fn message(
+    from: &mut RawSocketAddress,
+    len: libc::socklen_t,
+    part: &mut libc::iovec,
+) -> libc::msghdr {
     // SAFETY: all zeros is a valid value: numbers and null pointers.
     let mut header: libc::msghdr = unsafe { zeroed() };
     header.msg_name = ptr::from_mut(from).cast();

@@ -33,7 +33,8 @@ struct WakeState {
 
 /// Creates both sides.
 pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
-    let signal = Arc::new(WakeState { event: PollableEvent::new()?, is_stopped: AtomicBool::new(false) });
+    let signal =
+        Arc::new(WakeState { event: PollableEvent::new()?, is_stopped: AtomicBool::new(false) });
     Ok((Waker(signal.clone()), Waiter(signal)))
 }
 
@@ -66,7 +67,10 @@ impl Waiter {
     }
 
     /// Prepares for waiting for several sockets.
-    pub(crate) fn with<'s>(&'s self, sockets: &mut dyn Iterator<Item = &'s UdpSocket>) -> SocketSet<'s> {
+    pub(crate) fn with<'s>(
+        &'s self,
+        sockets: &mut dyn Iterator<Item = &'s UdpSocket>,
+    ) -> SocketSet<'s> {
         let mut polled = vec![PollFd::new(&self.0.event, PollFlags::IN)];
         polled.extend(sockets.map(|socket| PollFd::new(socket, PollFlags::IN)));
         SocketSet(polled)

@@ -66,7 +66,10 @@ impl Waiter {
     }
 
     /// Prepares for waiting for several sockets.
-    pub(crate) fn with<'s>(&'s self, sockets: &mut dyn Iterator<Item = &'s UdpSocket>) -> SocketSet<'s> {
+    pub(crate) fn with<'s>(
+        &'s self,
+        sockets: &mut dyn Iterator<Item = &'s UdpSocket>,
+    ) -> SocketSet<'s> {
         let mut polled = vec![entry(&self.0.socket)];
         polled.extend(sockets.map(entry));
         SocketSet(polled, PhantomData)

@@ -42,7 +42,11 @@ pub(crate) fn request_stop(_name: &str) -> io::Result<()> {
     unsupported()
 }
 
-pub(crate) fn set_access(_name: &str, _path: &Path, _access: Option<ServicePathAccess>) -> io::Result<()> {
+pub(crate) fn set_access(
+    _name: &str,
+    _path: &Path,
+    _access: Option<ServicePathAccess>,
+) -> io::Result<()> {
     unsupported()
 }
 

@@ -153,7 +153,11 @@ pub(crate) fn request_stop(name: &str) -> io::Result<()> {
 }
 
 /// Gives the virtual account of a service access to a path. `None` removes the access.
-pub(crate) fn set_access(name: &str, path: &Path, access: Option<ServicePathAccess>) -> io::Result<()> {
+pub(crate) fn set_access(
+    name: &str,
+    path: &Path,
+    access: Option<ServicePathAccess>,
+) -> io::Result<()> {
     let account = Sid::of_service(name);
     match access {
         Some(ServicePathAccess::Full) => permissions::share_dir(path, account),

@@ -72,15 +72,26 @@ impl<'de, const NAMED: bool> MessagePackReader<'de, NAMED> {
             Marker::I16 => MessagePackToken::Signed((self.read_number(2)? as i16).into()),
             Marker::I32 => MessagePackToken::Signed((self.read_number(4)? as i32).into()),
             Marker::I64 => MessagePackToken::Signed(self.read_number(8)? as i64),
-            Marker::F32 => MessagePackToken::Float(f32::from_bits(self.read_number(4)? as u32).into()),
+            Marker::F32 => {
+                MessagePackToken::Float(f32::from_bits(self.read_number(4)? as u32).into())
+            }
             Marker::F64 => MessagePackToken::Float(f64::from_bits(self.read_number(8)?)),
             Marker::FixStr(len) => self.read_text(len.into())?,
             Marker::Str8 => self.read_number(1).and_then(|len| self.read_text(len))?,
             Marker::Str16 => self.read_number(2).and_then(|len| self.read_text(len))?,
             Marker::Str32 => self.read_number(4).and_then(|len| self.read_text(len))?,
-            Marker::Bin8 => self.read_number(1).and_then(|len| self.take_bytes(len)).map(MessagePackToken::Bytes)?,
-            Marker::Bin16 => self.read_number(2).and_then(|len| self.take_bytes(len)).map(MessagePackToken::Bytes)?,
-            Marker::Bin32 => self.read_number(4).and_then(|len| self.take_bytes(len)).map(MessagePackToken::Bytes)?,
+            Marker::Bin8 => self
+                .read_number(1)
+                .and_then(|len| self.take_bytes(len))
+                .map(MessagePackToken::Bytes)?,
+            Marker::Bin16 => self
+                .read_number(2)
+                .and_then(|len| self.take_bytes(len))
+                .map(MessagePackToken::Bytes)?,
+            Marker::Bin32 => self
+                .read_number(4)
+                .and_then(|len| self.take_bytes(len))
+                .map(MessagePackToken::Bytes)?,
             Marker::FixArray(len) => MessagePackToken::Array(len.into()),
             Marker::Array16 => MessagePackToken::Array(self.read_number(2)? as u32),
             Marker::Array32 => MessagePackToken::Array(self.read_number(4)? as u32),
@@ -137,7 +148,11 @@ impl<'de, const NAMED: bool> MessagePackReader<'de, NAMED> {
     }
 
     #[inline]
-    fn visit_array<V: Visitor<'de>>(&mut self, len: u32, visitor: V) -> Result<V::Value, ReadError> {
+    fn visit_array<V: Visitor<'de>>(
+        &mut self,
+        len: u32,
+        visitor: V,
+    ) -> Result<V::Value, ReadError> {
         let mut elements = self.open_container(len)?;
         let value = visitor.visit_seq(&mut elements)?;
         elements.close_container().map(|()| value)
@@ -329,7 +344,9 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut MessagePackReader<'de, N
     ) -> Result<V::Value, ReadError> {
         let start = self.rest;
         match self.read_token()? {
-            MessagePackToken::Map(1) => visitor.visit_enum(EnumVariantAccess { reader: self, has_content: true }),
+            MessagePackToken::Map(1) => {
+                visitor.visit_enum(EnumVariantAccess { reader: self, has_content: true })
+            }
             MessagePackToken::Text(_) => {
                 self.rest = start;
                 visitor.visit_enum(EnumVariantAccess { reader: self, has_content: false })
@@ -418,7 +435,10 @@ struct EnumVariantAccess<'a, 'de, const NAMED: bool> {
 }
 
 impl<'a, 'de, const NAMED: bool> EnumVariantAccess<'a, 'de, NAMED> {
-    fn content_reader(self, expected: &str) -> Result<&'a mut MessagePackReader<'de, NAMED>, ReadError> {
+    fn content_reader(
+        self,
+        expected: &str,
+    ) -> Result<&'a mut MessagePackReader<'de, NAMED>, ReadError> {
         match self.has_content {
             true => Ok(self.reader),
             false => Err(Error::invalid_type(Unexpected::UnitVariant, &expected)),

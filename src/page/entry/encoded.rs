@@ -31,7 +31,8 @@ impl<'b> StrictCursor<'b> {
     /// A number of `width` octets, which must be at least `least`.
     #[inline]
     fn read_fixed_width(&mut self, width: usize, least: usize) -> Option<usize> {
-        let number = self.take_bytes(width)?.iter().fold(0, |n, octet| n << 8 | usize::from(*octet));
+        let number =
+            self.take_bytes(width)?.iter().fold(0, |n, octet| n << 8 | usize::from(*octet));
         (number >= least).then_some(number)
     }
 

@@ -20,7 +20,8 @@ pub(super) fn check(octets: &[u8]) -> Result<&[u8], Fault> {
     if !octets[1..4].iter().all(is_size) {
         return Err(Fault::LocationSize);
     }
-    let angle = |at: usize| (i64::from(read_big_endian(&octets[at..at + 4])) - ZERO_ANGLE_ON_WIRE).abs();
+    let angle =
+        |at: usize| (i64::from(read_big_endian(&octets[at..at + 4])) - ZERO_ANGLE_ON_WIRE).abs();
     if angle(4) > 90 * MILLIARCSECONDS_PER_DEGREE || angle(8) > 180 * MILLIARCSECONDS_PER_DEGREE {
         return Err(Fault::LocationRange);
     }
@@ -49,14 +50,22 @@ pub(super) fn parse(words: &mut TokenCursor<'_>, out: &mut Vec<u8>) -> Result<()
 }
 
 /// `degrees [minutes [seconds[.thousandths]]] N|S`.
-fn parse_angle(words: &mut TokenCursor<'_>, degrees_max: i64, [plus, minus]: [&str; 2]) -> Result<u32, Fault> {
+fn parse_angle(
+    words: &mut TokenCursor<'_>,
+    degrees_max: i64,
+    [plus, minus]: [&str; 2],
+) -> Result<u32, Fault> {
     let mut total = parse_fixed_point(words.next_plain_text()?, 0)? * MILLIARCSECONDS_PER_DEGREE;
     for unit in [60_000, 1] {
         let text = words.next_plain_text()?;
         if text.eq_ignore_ascii_case(plus) || text.eq_ignore_ascii_case(minus) {
             return encode_signed_angle(total, text.eq_ignore_ascii_case(minus), degrees_max);
         }
-        let value = if unit == 1 { parse_fixed_point(text, 3)? } else { parse_fixed_point(text, 0)? * unit };
+        let value = if unit == 1 {
+            parse_fixed_point(text, 3)?
+        } else {
+            parse_fixed_point(text, 0)? * unit
+        };
         if value >= 60 * if unit == 1 { 1000 } else { unit } {
             return Err(Fault::LocationRange);
         }

@@ -6,7 +6,7 @@ use crate::page::record::RecordType;
 
 use super::{
     Fault,
-    octets::{self, name_len, iter_character_strings},
+    octets::{self, iter_character_strings, name_len},
     text::{write_quoted, write_word},
     words::{self, TokenCursor, parse_ipv4, parse_ipv6, parse_u32},
 };
@@ -249,9 +249,9 @@ pub(super) fn write(mut octets: &[u8], out: &mut String) -> Option<()> {
 fn write_value(key: u16, value: &[u8], out: &mut String) -> Option<()> {
     let joined = |parts: Vec<String>| format!("={}", parts.join(","));
     let text = match key {
-        MANDATORY => {
-            joined(value.chunks_exact(2).map(|k| format_key(octets::read_big_endian(k) as u16)).collect())
-        }
+        MANDATORY => joined(
+            value.chunks_exact(2).map(|k| format_key(octets::read_big_endian(k) as u16)).collect(),
+        ),
         PORT => format!("={}", octets::read_big_endian(value)),
         IPV4HINT => {
             let parts = value.chunks_exact(4).map(|a| octets::read_ipv4(a).map(|a| a.to_string()));

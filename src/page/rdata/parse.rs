@@ -6,7 +6,10 @@ use super::{
     Fault, RdataRefusal, apl, loc, params,
     schema::RdataFieldKind,
     timestamp, track,
-    words::{TokenCursor, parse_ipv4, parse_ipv6, to_lossy_string, parse_u32, push_character_string, push_character_strings, push_token_bytes},
+    words::{
+        TokenCursor, parse_ipv4, parse_ipv6, parse_u32, push_character_string,
+        push_character_strings, push_token_bytes, to_lossy_string,
+    },
 };
 use crate::{
     limits::{NAME_BYTES_MAX, RDATA_BYTES_MAX},
@@ -18,15 +21,30 @@ use crate::{
 
 impl TokenCursor<'_> {
     /// Reads one field and appends its wire form; relative names end in `origin`.
-    pub(crate) fn parse_field(&mut self, kind: &RdataFieldKind, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
+    pub(crate) fn parse_field(
+        &mut self,
+        kind: &RdataFieldKind,
+        origin: &Name,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Fault> {
         match kind {
             RdataFieldKind::U8 => out.push(parse_u32(self.next_plain_text()?, 0xff)? as u8),
-            RdataFieldKind::U16 => out.extend((parse_u32(self.next_plain_text()?, 0xffff)? as u16).to_be_bytes()),
-            RdataFieldKind::U32 => out.extend(parse_u32(self.next_plain_text()?, u32::MAX)?.to_be_bytes()),
-            RdataFieldKind::Span => out.extend(parse_time_span(self.next_plain_text()?)?.to_be_bytes()),
-            RdataFieldKind::Time => out.extend(timestamp::parse(self.next_plain_text()?)?.to_be_bytes()),
+            RdataFieldKind::U16 => {
+                out.extend((parse_u32(self.next_plain_text()?, 0xffff)? as u16).to_be_bytes())
+            }
+            RdataFieldKind::U32 => {
+                out.extend(parse_u32(self.next_plain_text()?, u32::MAX)?.to_be_bytes())
+            }
+            RdataFieldKind::Span => {
+                out.extend(parse_time_span(self.next_plain_text()?)?.to_be_bytes())
+            }
+            RdataFieldKind::Time => {
+                out.extend(timestamp::parse(self.next_plain_text()?)?.to_be_bytes())
+            }
             RdataFieldKind::Word(width, words) => self.parse_mnemonic(*width, words, out)?,
-            RdataFieldKind::Type => out.extend(self.next_plain_text()?.parse::<RecordType>()?.0.to_be_bytes()),
+            RdataFieldKind::Type => {
+                out.extend(self.next_plain_text()?.parse::<RecordType>()?.0.to_be_bytes())
+            }
             RdataFieldKind::Ipv4 => out.extend(parse_ipv4(self.next_plain_text()?)?.octets()),
             RdataFieldKind::Ipv6 => out.extend(parse_ipv6(self.next_plain_text()?)?.octets()),
             RdataFieldKind::Eui(len) => parse_eui(self.next_plain_text()?, *len, out)?,
@@ -37,7 +55,9 @@ impl TokenCursor<'_> {
                     self.parse_name(origin, out)?;
                 }
             }
-            RdataFieldKind::Text | RdataFieldKind::DidKey | RdataFieldKind::Substitution => push_character_string(self.next_token()?, out)?,
+            RdataFieldKind::Text | RdataFieldKind::DidKey | RdataFieldKind::Substitution => {
+                push_character_string(self.next_token()?, out)?
+            }
             RdataFieldKind::Texts(..) | RdataFieldKind::Utf8Texts(..) => {
                 while self.peek().is_some() {
                     push_character_string(self.next_token()?, out)?;
@@ -83,7 +103,8 @@ impl TokenCursor<'_> {
         let text = self.next_plain_text()?;
         let known = words.iter().find(|(word, _)| word.eq_ignore_ascii_case(text));
         let max = if width == 1 { 0xff } else { 0xffff };
-        let value = known.map_or_else(|| parse_u32(text, max), |(_, value)| Ok(u32::from(*value)))?;
+        let value =
+            known.map_or_else(|| parse_u32(text, max), |(_, value)| Ok(u32::from(*value)))?;
         out.extend_from_slice(&value.to_be_bytes()[4 - width..]);
         Ok(())
     }
@@ -133,7 +154,8 @@ impl TokenCursor<'_> {
         let tag = HEXLOWER_PERMISSIVE
             .decode(tag_text.as_bytes())
             .map_err(|_| Fault::NotHex(tag_text.to_owned()))?;
-        let key = BASE64.decode(self.next_plain_text()?.as_bytes()).map_err(|_| Fault::NotBase64)?;
+        let key =
+            BASE64.decode(self.next_plain_text()?.as_bytes()).map_err(|_| Fault::NotBase64)?;
         out.push(u8::try_from(tag.len()).map_err(|_| Fault::InnerLength)?);
         out.push(algorithm);
         out.extend(u16::try_from(key.len()).map_err(|_| Fault::InnerLength)?.to_be_bytes());
@@ -144,10 +166,14 @@ impl TokenCursor<'_> {
 }
 
 /// `\# length hex…` (RFC 3597 section 5).
-pub(super) fn parse_generic_rdata(words: &mut TokenCursor<'_>, out: &mut Vec<u8>) -> Result<(), RdataRefusal> {
+pub(super) fn parse_generic_rdata(
+    words: &mut TokenCursor<'_>,
+    out: &mut Vec<u8>,
+) -> Result<(), RdataRefusal> {
     let wrong = |_| RdataRefusal::Generic;
     words.next_token().map_err(wrong)?;
-    let len = parse_u32(words.next_plain_text().map_err(wrong)?, RDATA_BYTES_MAX as u32).map_err(wrong)?;
+    let len = parse_u32(words.next_plain_text().map_err(wrong)?, RDATA_BYTES_MAX as u32)
+        .map_err(wrong)?;
     let start = out.len();
     if words.peek().is_some() {
         words.parse_rest_as_hex(out).map_err(wrong)?;
@@ -156,7 +182,11 @@ pub(super) fn parse_generic_rdata(words: &mut TokenCursor<'_>, out: &mut Vec<u8>
 }
 
 /// Appends a name in presentation form; see [`super::push_name`].
-pub(super) fn parse_domain_name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), NameRefusal> {
+pub(super) fn parse_domain_name(
+    raw: &[u8],
+    origin: &Name,
+    out: &mut Vec<u8>,
+) -> Result<(), NameRefusal> {
     match raw {
         b"@" => {
             out.extend_from_slice(origin.wire());

@@ -5,7 +5,9 @@ use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use super::{
     fault::Fault,
     parse,
-    words::{TokenCursor, parse_ipv4, parse_ipv6, to_lossy_string, parse_u32, push_character_string},
+    words::{
+        TokenCursor, parse_ipv4, parse_ipv6, parse_u32, push_character_string, to_lossy_string,
+    },
 };
 use crate::page::{name::Name, record::RecordType};
 
@@ -22,7 +24,9 @@ pub(super) fn parse_rare_type(
         34 => parse_atma(words, out),
         38 => parse_a6(words, origin, out),
         40 => parse_numbers(words, &[0xff; 3], out).and_then(|()| parse_base64_or_dash(words, out)),
-        104 | 106 => parse_numbers(words, &[0xffff], out).and_then(|()| parse_nid_or_l64(words, out)),
+        104 | 106 => {
+            parse_numbers(words, &[0xffff], out).and_then(|()| parse_nid_or_l64(words, out))
+        }
         259 => parse_numbers(words, &[u32::MAX, u32::MAX, 0xff], out)
             .and_then(|()| push_character_string(words.next_token()?, out))
             .and_then(|()| parse_base64_or_dash(words, out)),
@@ -32,7 +36,11 @@ pub(super) fn parse_rare_type(
 }
 
 /// Appends numbers up to these limits, each in as many octets as its limit has.
-fn parse_numbers(words: &mut TokenCursor<'_>, limits: &[u32], out: &mut Vec<u8>) -> Result<(), Fault> {
+fn parse_numbers(
+    words: &mut TokenCursor<'_>,
+    limits: &[u32],
+    out: &mut Vec<u8>,
+) -> Result<(), Fault> {
     for limit in limits {
         let value = parse_u32(words.next_plain_text()?, *limit)?.to_be_bytes();
         out.extend_from_slice(&value[limit.leading_zeros() as usize / 8..]);
@@ -54,13 +62,15 @@ fn parse_wks(words: &mut TokenCursor<'_>, out: &mut Vec<u8>) -> Result<(), Fault
     out.extend(parse_ipv4(words.next_plain_text()?)?.octets());
     let protocol = words.next_plain_text()?;
     let known = [("tcp", 6), ("udp", 17)].into_iter();
-    let known = known.filter(|(name, _)| name.eq_ignore_ascii_case(protocol)).map(|entry| entry.1).next();
+    let known =
+        known.filter(|(name, _)| name.eq_ignore_ascii_case(protocol)).map(|entry| entry.1).next();
     out.push(known.map_or_else(|| parse_u32(protocol, 0xff).map(|n| n as u8), Ok)?);
     let start = out.len();
     while words.peek().is_some() {
         let service = words.next_plain_text()?;
         let known = WKS_SERVICES.iter().find(|(name, _)| name.eq_ignore_ascii_case(service));
-        let port = known.map_or_else(|| parse_u32(service, 0xffff), |(_, port)| Ok(*port))? as usize;
+        let port =
+            known.map_or_else(|| parse_u32(service, 0xffff), |(_, port)| Ok(*port))? as usize;
         out.resize(out.len().max(start + port / 8 + 1), 0);
         out[start + port / 8] |= 0x80 >> (port % 8);
     }
@@ -139,7 +149,11 @@ fn parse_nid_or_l64(words: &mut TokenCursor<'_>, out: &mut Vec<u8>) -> Result<()
 }
 
 /// AMTRELAY: precedence, discovery bit, type, and an address or a name (RFC 8777 section 4.3.1).
-fn parse_amtrelay(words: &mut TokenCursor<'_>, origin: &Name, out: &mut Vec<u8>) -> Result<(), Fault> {
+fn parse_amtrelay(
+    words: &mut TokenCursor<'_>,
+    origin: &Name,
+    out: &mut Vec<u8>,
+) -> Result<(), Fault> {
     out.push(parse_u32(words.next_plain_text()?, 0xff)? as u8);
     let discovery = parse_u32(words.next_plain_text()?, 1)? as u8;
     let kind = parse_u32(words.next_plain_text()?, 127)? as u8;

@@ -115,7 +115,10 @@ mod tests {
         let node = SecretKey::from_seed(&[1; 32]).public().raw();
         let service = ServiceRecord { node };
         assert_eq!(SiteRecord::from_rdata(&site.to_rdata()), Some(site));
-        assert_eq!(SiteRecord::from_rdata(&[&site.to_rdata()[..], b"\x03new"].concat()), Some(site));
+        assert_eq!(
+            SiteRecord::from_rdata(&[&site.to_rdata()[..], b"\x03new"].concat()),
+            Some(site)
+        );
         assert_eq!(ServiceRecord::from_rdata(&service.to_rdata()).as_ref(), Some(&service));
         for (rtype, data) in
             [(RecordType::SITE, site.to_rdata()), (RecordType::SERVICE, service.to_rdata())]
@@ -131,7 +134,10 @@ mod tests {
         for data in [&b""[..], b"\x09x", b"\x01a\x01b\x01c\x01d"] {
             assert_eq!(rdata::check(RecordType::SITE, data), Ok(()));
             assert_eq!(rdata::check(RecordType::SERVICE, data), Ok(()));
-            assert_eq!((SiteRecord::from_rdata(data), ServiceRecord::from_rdata(data)), (None, None));
+            assert_eq!(
+                (SiteRecord::from_rdata(data), ServiceRecord::from_rdata(data)),
+                (None, None)
+            );
         }
     }
 }

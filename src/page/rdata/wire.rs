@@ -2,7 +2,7 @@
 
 use super::{
     Fault, apl, loc,
-    octets::{name_len, iter_character_strings},
+    octets::{iter_character_strings, name_len},
     params,
     schema::RdataFieldKind,
     track,
@@ -31,7 +31,10 @@ impl<'a> RdataReader<'a> {
         match kind {
             RdataFieldKind::U8 => self.read_bytes(1),
             RdataFieldKind::U16 | RdataFieldKind::Type => self.read_bytes(2),
-            RdataFieldKind::U32 | RdataFieldKind::Span | RdataFieldKind::Time | RdataFieldKind::Ipv4 => self.read_bytes(4),
+            RdataFieldKind::U32
+            | RdataFieldKind::Span
+            | RdataFieldKind::Time
+            | RdataFieldKind::Ipv4 => self.read_bytes(4),
             RdataFieldKind::Ipv6 => self.read_bytes(16),
             RdataFieldKind::Word(width, _) => self.read_bytes(*width),
             RdataFieldKind::Eui(len) | RdataFieldKind::Fixed(len) => self.read_bytes(*len),
@@ -75,7 +78,10 @@ impl<'a> RdataReader<'a> {
     }
 
     /// All remaining octets, which `check` must accept.
-    fn read_rest_checked(&mut self, check: impl Fn(&[u8]) -> Result<(), Fault>) -> Result<&'a [u8], Fault> {
+    fn read_rest_checked(
+        &mut self,
+        check: impl Fn(&[u8]) -> Result<(), Fault>,
+    ) -> Result<&'a [u8], Fault> {
         let rest = self.read_rest();
         check(rest).map(|()| rest)
     }

@@ -6,7 +6,7 @@ use data_encoding::{BASE32HEX_NOPAD, BASE64, HEXLOWER};
 
 use super::{
     apl, loc,
-    octets::{read_ipv4, read_ipv6, name_len, read_big_endian, iter_character_strings},
+    octets::{iter_character_strings, name_len, read_big_endian, read_ipv4, read_ipv6},
     params,
     schema::RdataFieldKind,
     text::{write_name, write_quoted, write_separator, write_word},
@@ -19,7 +19,11 @@ use crate::page::record::RecordType;
 /// text that reads back as the same octets.
 pub(super) fn write_field(kind: &RdataFieldKind, octets: &[u8], out: &mut String) -> Option<()> {
     match kind {
-        RdataFieldKind::U8 | RdataFieldKind::U16 | RdataFieldKind::U32 | RdataFieldKind::Span | RdataFieldKind::Word(..) => {
+        RdataFieldKind::U8
+        | RdataFieldKind::U16
+        | RdataFieldKind::U32
+        | RdataFieldKind::Span
+        | RdataFieldKind::Word(..) => {
             write_word(out, read_big_endian(octets));
         }
         RdataFieldKind::Time => write_word(out, SignatureTime(read_big_endian(octets))),

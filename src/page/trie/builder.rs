@@ -9,7 +9,7 @@ use super::{
     Trie, build_subtree,
     edit::build_from_children,
     nibble,
-    node::{TrieNode, LeafKeyValue},
+    node::{LeafKeyValue, TrieNode},
 };
 use crate::{id::Id, util::chunks::RecordArena};
 
@@ -56,7 +56,8 @@ impl Builder {
     }
 
     fn split_into_partitions(&mut self) {
-        let mut heaps: Vec<RecordArena> = (0..256).map(|_| RecordArena::with_large_chunks()).collect();
+        let mut heaps: Vec<RecordArena> =
+            (0..256).map(|_| RecordArena::with_large_chunks()).collect();
         for record in self.heaps.iter().flat_map(RecordArena::iter) {
             heaps[usize::from(record[0])].push(|to| to.extend_from_slice(record));
         }
@@ -66,7 +67,9 @@ impl Builder {
     /// The trie of all leaves.
     pub fn finish(self) -> Trie {
         if self.heaps.len() <= 1 {
-            return Trie { root: self.heaps.into_iter().next().and_then(|heap| build_from_partition(&heap, 0)) };
+            return Trie {
+                root: self.heaps.into_iter().next().and_then(|heap| build_from_partition(&heap, 0)),
+            };
         }
         let mut heaps = self.heaps.into_iter();
         // All heaps are split into the same parts: new ones would cost page faults for every heap.
@@ -81,7 +84,10 @@ impl Builder {
 }
 
 /// The subtree at `depth` with the child of each nibble.
-fn join_children(parts: impl Iterator<Item = Option<Arc<TrieNode>>>, depth: usize) -> Option<Arc<TrieNode>> {
+fn join_children(
+    parts: impl Iterator<Item = Option<Arc<TrieNode>>>,
+    depth: usize,
+) -> Option<Arc<TrieNode>> {
     let mut mask = 0;
     let mut children = Vec::with_capacity(16);
     for (n, part) in parts.enumerate() {
@@ -97,7 +103,11 @@ fn record_key(record: &[u8]) -> Id {
 }
 
 /// As [`build_from_partition`], for a heap that is larger than a processor's cache. It is copied into a part for each nibble.
-fn build_from_large_partition(heap: &RecordArena, depth: usize, parts: &mut [RecordArena; 16]) -> Option<Arc<TrieNode>> {
+fn build_from_large_partition(
+    heap: &RecordArena,
+    depth: usize,
+    parts: &mut [RecordArena; 16],
+) -> Option<Arc<TrieNode>> {
     parts.iter_mut().for_each(RecordArena::clear);
     for record in heap.iter() {
         parts[nibble(&record_key(record), depth)].push(|to| to.extend_from_slice(record));
@@ -108,7 +118,8 @@ fn build_from_large_partition(heap: &RecordArena, depth: usize, parts: &mut [Rec
 /// The subtree at `depth` of the leaves in a heap, which agree before it.
 fn build_from_partition(heap: &RecordArena, depth: usize) -> Option<Arc<TrieNode>> {
     let keys: Vec<Id> = heap.iter().map(record_key).collect();
-    let rows: Vec<LeafKeyValue> = keys.iter().zip(heap.iter().map(|record| &record[32..])).collect();
+    let rows: Vec<LeafKeyValue> =
+        keys.iter().zip(heap.iter().map(|record| &record[32..])).collect();
     let mut rows = sort_leaves(&rows);
     rows.dedup_by(|later, earlier| {
         let is_same = later.0 == earlier.0;

@@ -4,14 +4,18 @@ use std::sync::Arc;
 
 use super::{
     DEPTH_MAX, nibble,
-    node::{BranchNode, TrieNode, LeafKeyValue, SubtreeSize},
+    node::{BranchNode, LeafKeyValue, SubtreeSize, TrieNode},
     shape::build_subtree,
     subtree::Subtree,
 };
 use crate::id::Id;
 
 /// The subtree at `depth` with these children, at least one.
-pub(crate) fn build_from_children(mask: u16, children: Vec<Arc<TrieNode>>, depth: usize) -> Arc<TrieNode> {
+pub(crate) fn build_from_children(
+    mask: u16,
+    children: Vec<Arc<TrieNode>>,
+    depth: usize,
+) -> Arc<TrieNode> {
     if children.iter().map(|child| child.size()).sum::<SubtreeSize>().fits_in_bucket() {
         let rows: Vec<LeafKeyValue> =
             children.iter().flat_map(|child| Subtree::Node(child).iter_leaves()).collect();
@@ -27,11 +31,16 @@ pub(crate) fn insert(node: &mut Arc<TrieNode>, row: LeafKeyValue, depth: usize) 
         let place = bucket.binary_search_key(row.0);
         let (Ok(at) | Err(at)) = place;
         let after = at + usize::from(place.is_ok());
-        let rows = bucket.leaves_in_range(0, at).chain([row]).chain(bucket.leaves_in_range(after, bucket.len()));
+        let rows = bucket
+            .leaves_in_range(0, at)
+            .chain([row])
+            .chain(bucket.leaves_in_range(after, bucket.len()));
         *node = build_subtree(&rows.collect::<Vec<_>>(), depth);
         return place.is_err();
     }
-    let TrieNode::Branch(branch) = Arc::make_mut(node) else { unreachable!("buckets returned above") };
+    let TrieNode::Branch(branch) = Arc::make_mut(node) else {
+        unreachable!("buckets returned above")
+    };
     let nibble = nibble(row.0, depth);
     let place = branch.child_index(nibble);
     let is_new = if branch.has_child(nibble) {
@@ -75,7 +84,12 @@ fn rehash_and_collapse(node: &mut Arc<TrieNode>, depth: usize) {
 
 /// Adds the subtree `new`, which belongs at depth `at` or below it, to `node` at `depth`. Of equal keys the new one
 /// counts.
-pub(crate) fn insert_subtree(node: Option<&Arc<TrieNode>>, new: &Arc<TrieNode>, at: usize, depth: usize) -> Arc<TrieNode> {
+pub(crate) fn insert_subtree(
+    node: Option<&Arc<TrieNode>>,
+    new: &Arc<TrieNode>,
+    at: usize,
+    depth: usize,
+) -> Arc<TrieNode> {
     let Some(node) = node else {
         return match depth == at || new.size().leaves == 1 {
             true => new.clone(),
@@ -87,7 +101,8 @@ pub(crate) fn insert_subtree(node: Option<&Arc<TrieNode>>, new: &Arc<TrieNode>, 
     };
     let is_bucket = |node: &Arc<TrieNode>| matches!(**node, TrieNode::Bucket(_));
     if is_bucket(node) && is_bucket(new) {
-        let mut rows: std::collections::BTreeMap<&Id, &[u8]> = Subtree::Node(node).iter_leaves().collect();
+        let mut rows: std::collections::BTreeMap<&Id, &[u8]> =
+            Subtree::Node(node).iter_leaves().collect();
         rows.extend(Subtree::Node(new).iter_leaves());
         return build_subtree(&rows.into_iter().collect::<Vec<_>>(), depth);
     }

@@ -47,8 +47,15 @@ impl Trie {
 }
 
 /// A subtree at `depth`: the nodes on the way to the sorted `keys`, and the hashes of all other nodes.
-fn build_excerpt_node(tree: Subtree, keys: &[Id], depth: usize, like: Option<&ExcerptNode>) -> ExcerptNode {
-    if let Some((key, value)) = tree.single_leaf().filter(|(key, _)| keys.binary_search(key).is_ok()) {
+fn build_excerpt_node(
+    tree: Subtree,
+    keys: &[Id],
+    depth: usize,
+    like: Option<&ExcerptNode>,
+) -> ExcerptNode {
+    if let Some((key, value)) =
+        tree.single_leaf().filter(|(key, _)| keys.binary_search(key).is_ok())
+    {
         return match like {
             Some(same @ ExcerptNode::Leaf(leaf)) if (&leaf.key, &*leaf.value) == (key, value) => {
                 same.clone()
@@ -59,7 +66,8 @@ fn build_excerpt_node(tree: Subtree, keys: &[Id], depth: usize, like: Option<&Ex
     if keys.is_empty() || tree.single_leaf().is_some() {
         return ExcerptNode::Hidden(tree.hash(depth));
     }
-    if let Some(same) = like.filter(|node| node.leaf_count() == keys.len() && node.trie_hash() == tree.hash(depth))
+    if let Some(same) =
+        like.filter(|node| node.leaf_count() == keys.len() && node.trie_hash() == tree.hash(depth))
     {
         return same.clone();
     }
@@ -95,22 +103,25 @@ impl Excerpt {
     #[must_use]
     pub fn narrowed(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
         let keys: BTreeSet<Id> = keys.into_iter().collect_tree();
-        let root = self.root.map_leaves(&|leaf| (!keys.contains(&leaf.key)).then(|| leaf.to_hidden_node()));
+        let root = self
+            .root
+            .map_leaves(&|leaf| (!keys.contains(&leaf.key)).then(|| leaf.to_hidden_node()));
         Excerpt { root, malformed: self.malformed.clone() }
     }
 
     /// The excerpt of the trie in which these shown leaves have other values.
     pub(crate) fn with_values(&self, value: impl Fn(&Id, &[u8]) -> Option<Box<[u8]>>) -> Excerpt {
-        Excerpt::from_root(
-            self.root.map_leaves(&|leaf| {
-                Some(ExcerptNode::new_leaf(leaf.key, value(&leaf.key, &leaf.value)?))
-            }),
-        )
+        Excerpt::from_root(self.root.map_leaves(&|leaf| {
+            Some(ExcerptNode::new_leaf(leaf.key, value(&leaf.key, &leaf.value)?))
+        }))
     }
 
     /// The same excerpt, which shares its memory with `like` wherever they are equal.
     pub(crate) fn share_memory_with(&self, like: &Excerpt) -> Excerpt {
-        Excerpt { root: self.root.share_nodes_with(Some(&like.root), 0), malformed: self.malformed.clone() }
+        Excerpt {
+            root: self.root.share_nodes_with(Some(&like.root), 0),
+            malformed: self.malformed.clone(),
+        }
     }
 
     /// The caller has checked the places of the leaves.
@@ -173,7 +184,8 @@ impl Excerpt {
     /// The memory that it needs in addition to another excerpt, if they share all equal nodes.
     pub(crate) fn unshared_memory(&self, other: &Excerpt) -> usize {
         let mut memory = 0;
-        self.root.visit_nodes_not_in_base(Some(&other.root), 0, &mut |node| memory += node.own_memory());
+        self.root
+            .visit_nodes_not_in_base(Some(&other.root), 0, &mut |node| memory += node.own_memory());
         memory
     }
 
@@ -288,7 +300,9 @@ mod tests {
     use crate::page::{codec, entry::Rdata};
 
     fn parts(excerpt: &Excerpt) -> Vec<Part> {
-        codec::decode::<EncodedExcerpt<Vec<Part>>>(&codec::encode(excerpt), usize::MAX).unwrap().parts
+        codec::decode::<EncodedExcerpt<Vec<Part>>>(&codec::encode(excerpt), usize::MAX)
+            .unwrap()
+            .parts
     }
 
     fn key(n: u16) -> Id {

@@ -9,8 +9,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    TrieNode, Nodes, Path, Piece, ProofRefusal, LeafIter, Subtree, Trie, edit::build_from_children, insert_subtree, nibble,
-    node::SubtreeSize, piece::verify_and_build_subtrees,
+    LeafIter, Nodes, Path, Piece, ProofRefusal, Subtree, Trie, TrieNode, edit::build_from_children,
+    insert_subtree, nibble, node::SubtreeSize, piece::verify_and_build_subtrees,
 };
 use crate::{id::Id, limits::PIECE_BYTES_MAX};
 
@@ -131,7 +131,8 @@ impl Fetch {
 
     /// With an older local state, each request covers one level: that finds the differences.
     fn request_bytes_max(&self, path: &Path) -> u32 {
-        let has_several = |trie: &Trie| trie.subtree_at(path).is_some_and(|tree| tree.single_leaf().is_none());
+        let has_several =
+            |trie: &Trie| trie.subtree_at(path).is_some_and(|tree| tree.single_leaf().is_none());
         if self.sources.iter().any(has_several) { 0 } else { PIECE_BYTES_MAX }
     }
 
@@ -158,7 +159,8 @@ impl Fetch {
         else {
             return Ok(Fetched::default());
         };
-        let grown = verify_and_build_subtrees(nodes, path, &expected).inspect_err(|_| self.failed(path))?;
+        let grown =
+            verify_and_build_subtrees(nodes, path, &expected).inspect_err(|_| self.failed(path))?;
         self.asked.remove(path);
         self.waiting.remove(path);
         let size: SubtreeSize = grown.nodes.iter().map(|(_, node)| node.size()).sum();

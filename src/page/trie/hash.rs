@@ -25,7 +25,10 @@ struct ChildlessNodeHashState {
 static CHILDLESS: LazyLock<ChildlessNodeHashState> = LazyLock::new(|| {
     let mut blocks = [[0; 64]; SHA256_BLOCKS_PER_NODE];
     pad(&mut blocks, &[&[1], &empty_hash().as_bytes().repeat(16)]);
-    ChildlessNodeHashState { blocks, states: array::from_fn(|n| Midstate::INITIAL.absorb_blocks(&blocks[..n])) }
+    ChildlessNodeHashState {
+        blocks,
+        states: array::from_fn(|n| Midstate::INITIAL.absorb_blocks(&blocks[..n])),
+    }
 });
 
 pub(crate) fn leaf_hash(key: &Id, value_hash: &Id) -> Id {

@@ -54,7 +54,8 @@ fn hash_level_by_level(subtrees: &[SubtreeLeaves], batch: &mut BatchHasher) -> V
         spans.push(SubtreeSpan { rows, depth, first });
         first += rows.len();
     }
-    let nodes: Vec<SubtreeSpan> = spans.iter().copied().filter(|span| span.rows.len() > 1).collect();
+    let nodes: Vec<SubtreeSpan> =
+        spans.iter().copied().filter(|span| span.rows.len() > 1).collect();
     hash_nodes(&nodes, &mut hashes, batch);
     spans.iter().map(|span| hashes[span.first]).collect()
 }

@@ -114,7 +114,12 @@ impl LeafBucket {
 
     /// A bucket of these leaves, at least one, whose hash is known. Each is a key and the end of its value in `values`; the
     /// first value begins at `start`.
-    pub(crate) fn from_keys_and_values(hash: Id, leaves: &[(Id, usize)], start: usize, values: &[u8]) -> LeafBucket {
+    pub(crate) fn from_keys_and_values(
+        hash: Id,
+        leaves: &[(Id, usize)],
+        start: usize,
+        values: &[u8],
+    ) -> LeafBucket {
         let place = |(key, end): &(Id, usize)| KeyOffset { key: *key, end: (end - start) as u32 };
         let end = leaves.last().map_or(start, |(_, end)| *end);
         LeafBucket {
@@ -130,16 +135,26 @@ impl LeafBucket {
     }
 
     pub(crate) fn leaf_at(&self, at: usize) -> LeafKeyValue<'_> {
-        (&self.places[at].key, &self.values[self.value_start_offset(at)..self.places[at].end as usize])
+        (
+            &self.places[at].key,
+            &self.values[self.value_start_offset(at)..self.places[at].end as usize],
+        )
     }
 
-    pub(crate) fn leaves_in_range(&self, from: usize, to: usize) -> impl DoubleEndedIterator<Item = LeafKeyValue<'_>> {
+    pub(crate) fn leaves_in_range(
+        &self,
+        from: usize,
+        to: usize,
+    ) -> impl DoubleEndedIterator<Item = LeafKeyValue<'_>> {
         (from..to).map(|at| self.leaf_at(at))
     }
 
     /// The size of some of its leaves.
     pub(crate) fn size_of_range(&self, from: usize, to: usize) -> SubtreeSize {
-        SubtreeSize { leaves: to - from, bytes: self.value_start_offset(to) - self.value_start_offset(from) }
+        SubtreeSize {
+            leaves: to - from,
+            bytes: self.value_start_offset(to) - self.value_start_offset(from),
+        }
     }
 
     /// The place of a key, or the one that it would have.
@@ -148,7 +163,13 @@ impl LeafBucket {
     }
 
     /// The first place whose key has at least this nibble, among neighbours that agree before it.
-    pub(crate) fn nibble_lower_bound(&self, from: usize, to: usize, depth: usize, n: usize) -> usize {
+    pub(crate) fn nibble_lower_bound(
+        &self,
+        from: usize,
+        to: usize,
+        depth: usize,
+        n: usize,
+    ) -> usize {
         from + self.places[from..to].partition_point(|place| nibble(&place.key, depth) < n)
     }
 

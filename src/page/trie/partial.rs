@@ -192,7 +192,10 @@ impl PartialTrie {
         }
     }
 
-    fn missing_subtrees_below<'t>(&'t self, above: &'t Path) -> impl Iterator<Item = (&'t Path, &'t Id)> {
+    fn missing_subtrees_below<'t>(
+        &'t self,
+        above: &'t Path,
+    ) -> impl Iterator<Item = (&'t Path, &'t Id)> {
         let is_below = |path: &Path| path.nibbles().take(above.len()).eq(above.nibbles());
         self.hidden.range(above..).take_while(move |(path, _)| is_below(path))
     }
@@ -306,7 +309,8 @@ impl StoredBuckets {
     /// The number of leaves of the whole trie, if there are enough buckets to estimate it.
     pub fn estimate(&self) -> Option<u64> {
         let is_enough = self.leaves.len() >= ESTIMATE_LEAVES_MIN || self.is_complete();
-        let leaves = is_enough.then(|| ((self.leaves.len() as u128) << 64) / self.covered_key_range_size())?;
+        let leaves = is_enough
+            .then(|| ((self.leaves.len() as u128) << 64) / self.covered_key_range_size())?;
         leaves.try_into().ok()
     }
 
@@ -428,7 +432,8 @@ impl StoredBuckets {
 }
 
 fn leaves_with_prefix(trie: &Trie, prefix: KeyPrefix) -> Vec<(Id, Box<[u8]>)> {
-    let leaves = prefix.subtree_paths().flat_map(|path| trie.leaves_below(&path).collect::<Vec<_>>());
+    let leaves =
+        prefix.subtree_paths().flat_map(|path| trie.leaves_below(&path).collect::<Vec<_>>());
     leaves.map(|(key, value)| (*key, value.into())).collect()
 }
 

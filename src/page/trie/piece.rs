@@ -12,7 +12,7 @@ use super::{
     DEPTH_MAX, ProofRefusal, Trie, empty_hash,
     levels::{SubtreeLeaves, subtree_hashes},
     nibble,
-    node::{BranchNode, LeafBucket, TrieNode, LeafKeyValue, SubtreeSize},
+    node::{BranchNode, LeafBucket, LeafKeyValue, SubtreeSize, TrieNode},
     node_hash,
     part::{Part, Visited},
     subtree::{LeafIter, Subtree},
@@ -215,10 +215,14 @@ fn choose_piece_nodes(tree: Subtree<'_>, depth: usize, bytes_max: usize) -> Vec<
         let is_later = is_copy && !is_whole && whole <= small;
         if next == 0 || cost <= free_bytes && !is_later {
             free_bytes = free_bytes.saturating_sub(cost);
-            shown[next].extent = if is_whole { IncludedExtent::Whole } else { IncludedExtent::Top(shown.len()) };
+            shown[next].extent =
+                if is_whole { IncludedExtent::Whole } else { IncludedExtent::Top(shown.len()) };
             if !is_whole {
-                let below =
-                    |(_, tree)| ChosenSubtree { tree, depth: depth + 1, extent: IncludedExtent::Hidden };
+                let below = |(_, tree)| ChosenSubtree {
+                    tree,
+                    depth: depth + 1,
+                    extent: IncludedExtent::Hidden,
+                };
                 shown.extend(tree.children(depth).map(below));
             }
         }
@@ -240,7 +244,8 @@ fn write_chosen_subtrees(shown: &[ChosenSubtree], at: usize, visit: &mut dyn FnM
         IncludedExtent::Top(below) => {
             let mask = tree.child_mask(depth);
             visit(Visited::Branch(mask));
-            (0..mask.count_ones() as usize).for_each(|n| write_chosen_subtrees(shown, below + n, visit));
+            (0..mask.count_ones() as usize)
+                .for_each(|n| write_chosen_subtrees(shown, below + n, visit));
         }
     }
 }
@@ -269,7 +274,8 @@ impl Piece {
     /// # Errors
     /// Any [`ProofRefusal`].
     pub fn read(&self, path: &Path, expected: &Id) -> Result<Read, ProofRefusal> {
-        let VerifiedSubtrees { nodes, hidden } = verify_and_build_subtrees(&mut self.parts.iter(), path, expected)?;
+        let VerifiedSubtrees { nodes, hidden } =
+            verify_and_build_subtrees(&mut self.parts.iter(), path, expected)?;
         let leaves = nodes.iter().flat_map(|(_, node)| Subtree::Node(node).iter_leaves());
         let leaves = leaves.map(|(key, value)| (*key, value.to_vec())).collect();
         Ok(Read { leaves, hidden })
@@ -406,7 +412,9 @@ impl<N: Nodes> PieceReader<'_, N> {
             self.grown.nodes.extend(nodes.into_iter().map(|node| (depth, node)));
             return Ok(PieceSubtree::Part(hash));
         }
-        Ok(PieceSubtree::Whole(Arc::new(TrieNode::Branch(BranchNode::with_known_hash(hash, mask, nodes)))))
+        Ok(PieceSubtree::Whole(Arc::new(TrieNode::Branch(BranchNode::with_known_hash(
+            hash, mask, nodes,
+        )))))
     }
 
     /// Where the value of a loose leaf begins.
@@ -415,8 +423,13 @@ impl<N: Nodes> PieceReader<'_, N> {
     }
 
     /// The hashes of neighbours at `depth`, the last ones that were read, and the nodes of the complete neighbours.
-    fn finish_siblings(&mut self, seen: Vec<PieceSubtree>, depth: usize) -> (Vec<Id>, Vec<Arc<TrieNode>>) {
-        let mut bounds: Vec<usize> = seen.iter().filter_map(PieceSubtree::first_loose_leaf).collect();
+    fn finish_siblings(
+        &mut self,
+        seen: Vec<PieceSubtree>,
+        depth: usize,
+    ) -> (Vec<Id>, Vec<Arc<TrieNode>>) {
+        let mut bounds: Vec<usize> =
+            seen.iter().filter_map(PieceSubtree::first_loose_leaf).collect();
         bounds.push(self.loose.len());
         let mut buckets = self.pack_leaves_into_buckets(&bounds, depth).into_iter();
 
@@ -452,7 +465,12 @@ impl<N: Nodes> PieceReader<'_, N> {
 
         let bucket = |(ends, hash): (&[usize], Id)| {
             let leaves = &self.loose[ends[0]..ends[1]];
-            let bucket = LeafBucket::from_keys_and_values(hash, leaves, self.value_start_offset(ends[0]), &self.values);
+            let bucket = LeafBucket::from_keys_and_values(
+                hash,
+                leaves,
+                self.value_start_offset(ends[0]),
+                &self.values,
+            );
             Arc::new(TrieNode::Bucket(bucket))
         };
         let buckets = bounds.windows(2).zip(subtree_hashes(&subtrees)).map(bucket).collect();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{
     levels::{SubtreeLeaves, subtree_hashes},
     nibble,
-    node::{BUCKET_LEAVES_MAX, BranchNode, LeafBucket, TrieNode, LeafKeyValue, SubtreeSize},
+    node::{BUCKET_LEAVES_MAX, BranchNode, LeafBucket, LeafKeyValue, SubtreeSize, TrieNode},
 };
 
 /// The subtree at `depth` of sorted, distinct leaves, at least one, that agree before it.
@@ -18,7 +18,8 @@ pub(crate) fn build_subtree(rows: &[LeafKeyValue], depth: usize) -> Arc<TrieNode
     let mut nodes: Vec<Arc<TrieNode>> = Vec::new();
     for mask in shape.masks {
         if mask == 0 {
-            let bucket = buckets.next().map(|((rows, _), hash)| LeafBucket::with_known_hash(hash, rows));
+            let bucket =
+                buckets.next().map(|((rows, _), hash)| LeafBucket::with_known_hash(hash, rows));
             nodes.extend(bucket.map(|bucket| Arc::new(TrieNode::Bucket(bucket))));
         } else {
             let children = nodes.drain(nodes.len() - mask.count_ones() as usize..).collect();
@@ -39,7 +40,9 @@ struct SubtreeShape<'r> {
 impl<'r> SubtreeShape<'r> {
     fn add_subtree(&mut self, rows: &'r [LeafKeyValue<'r>], depth: usize) {
         let bytes = || rows.iter().map(|(_, value)| value.len()).sum();
-        if rows.len() <= BUCKET_LEAVES_MAX && (SubtreeSize { leaves: rows.len(), bytes: bytes() }).fits_in_bucket() {
+        if rows.len() <= BUCKET_LEAVES_MAX
+            && (SubtreeSize { leaves: rows.len(), bytes: bytes() }).fits_in_bucket()
+        {
             self.masks.push(0);
             return self.buckets.push((rows, depth));
         }

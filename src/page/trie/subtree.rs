@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{
     nibble,
-    node::{LeafBucket, TrieNode, LeafKeyValue, SubtreeSize, hash_sorted_leaves},
+    node::{LeafBucket, LeafKeyValue, SubtreeSize, TrieNode, hash_sorted_leaves},
     shape::build_subtree,
 };
 use crate::id::Id;

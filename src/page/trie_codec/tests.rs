@@ -108,7 +108,10 @@ fn longer_encodings_are_refused() {
     let check = |bytes: &[u8], expect| assert_eq!(read(bytes, MAX), Err(expect), "{bytes:?}");
     let zeros = [0; 32];
     check(&[&[TAG_ENTRY][..], &zeros, &[0, 1, b'a', 0, 0]].concat(), PartsRefusal::SecondSpelling);
-    check(&[TAG_ORIGIN_ENTRY, 0, 1, b'a', 0, 0, TAG_ORIGIN_ENTRY, 0, 1, b'a', 0, 0], PartsRefusal::SecondSpelling);
+    check(
+        &[TAG_ORIGIN_ENTRY, 0, 1, b'a', 0, 0, TAG_ORIGIN_ENTRY, 0, 1, b'a', 0, 0],
+        PartsRefusal::SecondSpelling,
+    );
     check(&[TAG_ORIGIN_ENTRY, 0x80, 0, 1, b'a', 0, 0], PartsRefusal::Length);
     check(&[TAG_ORIGIN_ENTRY, 1, 0, 0, 0], PartsRefusal::Length);
     check(&[9], PartsRefusal::UnknownKind(9));

@@ -122,7 +122,8 @@ impl<S> Neighbours<S> {
     }
 
     fn type_flags_at(&self, owner: &Owner) -> RecordTypeFlags {
-        self.find_index(owner).map_or_else(RecordTypeFlags::default, |index| self.entries[index].kinds)
+        self.find_index(owner)
+            .map_or_else(RecordTypeFlags::default, |index| self.entries[index].kinds)
     }
 
     /// Whether a name lies below a DNAME, where no record is ever found (RFC 6672 section 2.4).
@@ -136,7 +137,9 @@ impl<S> Neighbours<S> {
 
     /// Whether an entry exists at this name or below it.
     fn name_exists(&self, owner: &Owner) -> bool {
-        let at = self.entries.partition_point(|entry| order::compare_owners(&entry.owner, owner).is_lt());
+        let at = self
+            .entries
+            .partition_point(|entry| order::compare_owners(&entry.owner, owner).is_lt());
         self.get(at).is_some_and(|(there, _)| {
             let surplus = there.label_count().checked_sub(owner.label_count());
             surplus.is_some_and(|surplus| there.labels().skip(surplus).eq(owner.labels()))
@@ -148,10 +151,12 @@ impl<S> Neighbours<S> {
         if self.name_exists(owner) {
             return RecordTypeFlags::default();
         }
-        let encloser = ancestor_names(owner).find(|above| self.name_exists(above)).unwrap_or_default();
+        let encloser =
+            ancestor_names(owner).find(|above| self.name_exists(above)).unwrap_or_default();
         let wildcard = [b"\x01*", encloser.wire()].concat();
         // A wildcard that would be too long has no entry.
-        Owner::from_wire(&wildcard).map_or_else(|_| RecordTypeFlags::default(), |owner| self.type_flags_at(&owner))
+        Owner::from_wire(&wildcard)
+            .map_or_else(|_| RecordTypeFlags::default(), |owner| self.type_flags_at(&owner))
     }
 }
 
@@ -180,7 +185,10 @@ enum NsTargetStatus {
 impl<S> DeadNsSearch<'_, S> {
     /// Checks every NS record. One whose server lies below a delegation is checked again when that
     /// delegation turns out to be useless.
-    fn find_dead_ns_records(mut self, servers: &dyn Fn(&S) -> Vec<Name>) -> HashSet<(usize, usize)> {
+    fn find_dead_ns_records(
+        mut self,
+        servers: &dyn Fn(&S) -> Vec<Name>,
+    ) -> HashSet<(usize, usize)> {
         // Only servers within the page can be missing.
         let mut open: Vec<(usize, usize, Owner)> = Vec::new();
         let mut left: HashMap<usize, usize> = HashMap::new();
@@ -202,7 +210,9 @@ impl<S> DeadNsSearch<'_, S> {
         while let Some((index, nth, target)) = open.pop() {
             match self.check_ns_target(index, &target) {
                 NsTargetStatus::Found => {}
-                NsTargetStatus::Through(cut) => relying.entry(cut).or_default().push((index, nth, target)),
+                NsTargetStatus::Through(cut) => {
+                    relying.entry(cut).or_default().push((index, nth, target))
+                }
                 NsTargetStatus::Nowhere => {
                     dead_ends.insert((index, nth));
                     let left = left.entry(index).or_default();
@@ -306,7 +316,8 @@ mod tests {
         let again = read(text.as_bytes(), &page, &mut |_| {}).unwrap();
         assert_eq!(again.entries, contents.entries, "{text}");
         let words = |line: &str| line.split('\t').map(str::to_owned).collect::<Vec<_>>();
-        let lines = text.lines().filter_map(|line| line.strip_prefix(COMMENTED_RECORD_PREFIX)).map(words);
+        let lines =
+            text.lines().filter_map(|line| line.strip_prefix(COMMENTED_RECORD_PREFIX)).map(words);
         lines.map(|words| format!("{} {}", words[0], words[3])).collect()
     }
 

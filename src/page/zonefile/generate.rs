@@ -16,7 +16,8 @@ impl GenerateRange {
         let (range, step) = text.split_once('/').unwrap_or((text, "1"));
         let (start, stop) = range.split_once('-').ok_or_else(wrong)?;
         let number = |text: &str| text.parse::<u32>().map_err(|_| wrong());
-        let range = GenerateRange { start: number(start)?, stop: number(stop)?, step: number(step)? };
+        let range =
+            GenerateRange { start: number(start)?, stop: number(stop)?, step: number(step)? };
         match range.start <= range.stop && range.step > 0 && range.stop <= i32::MAX as u32 {
             true => Ok(range),
             false => Err(wrong()),
@@ -128,7 +129,8 @@ mod tests {
 
     #[test]
     fn a_range_ascends() {
-        let numbers = |text: &str| GenerateRange::parse(text).ok().map(|range| range.numbers().collect());
+        let numbers =
+            |text: &str| GenerateRange::parse(text).ok().map(|range| range.numbers().collect());
         assert_eq!(numbers("1-3"), Some(vec![1, 2, 3]));
         assert_eq!(numbers("0-5/2"), Some(vec![0, 2, 4]));
         assert_eq!(GenerateRange::parse("0-5/2").map(|range| range.line_count()).ok(), Some(3));

@@ -3,7 +3,8 @@
 use std::net::IpAddr;
 
 use super::{
-    EntryCallback, GENERATED_MAX, FaultAtOffset, TTL_DEFAULT, WARNINGS_MAX, ZoneContents, ZoneFault,
+    EntryCallback, FaultAtOffset, GENERATED_MAX, TTL_DEFAULT, WARNINGS_MAX, ZoneContents,
+    ZoneFault,
     foreign::server,
     generate::{self, GenerateRange},
     line_and_column,
@@ -96,7 +97,11 @@ impl<'a> ZoneFileParser<'a> {
     }
 
     /// Reads one line of at least one token; `blank` when it starts with white space.
-    pub(crate) fn process_line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), FaultAtOffset> {
+    pub(crate) fn process_line(
+        &mut self,
+        line: &[Token<'_>],
+        blank: bool,
+    ) -> Result<(), FaultAtOffset> {
         let first = line[0];
         let is_comment = !first.quoted && first.raw.starts_with(b"#");
         self.read_line(line, blank).map_err(|fault| match is_comment {
@@ -105,7 +110,9 @@ impl<'a> ZoneFileParser<'a> {
         })?;
         if is_comment {
             let text = to_lossy_string(first.raw);
-            self.add_warning(first.at, || format!("`{text}` is read as a name: comments begin with `;`"));
+            self.add_warning(first.at, || {
+                format!("`{text}` is read as a name: comments begin with `;`")
+            });
         }
         Ok(())
     }
@@ -113,7 +120,8 @@ impl<'a> ZoneFileParser<'a> {
     fn read_line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), FaultAtOffset> {
         let first = line[0];
         for token in line.iter().filter(|token| !token.quoted) {
-            if let Some(found) = look_alike(token.raw).or_else(|| find_control_character(token.raw)) {
+            if let Some(found) = look_alike(token.raw).or_else(|| find_control_character(token.raw))
+            {
                 return Err((token.at, ZoneFault::LookAlike(found)));
             }
         }
@@ -150,7 +158,11 @@ impl<'a> ZoneFileParser<'a> {
     }
 
     /// Checks all records, passes the entries to `each`, and returns the rest of the contents.
-    pub(crate) fn finish(mut self, text: &[u8], each: EntryCallback) -> Result<ZoneContents, FaultAtOffset> {
+    pub(crate) fn finish(
+        mut self,
+        text: &[u8],
+        each: EntryCallback,
+    ) -> Result<ZoneContents, FaultAtOffset> {
         if let Some(at) = self.alone {
             return Err((at, ZoneFault::NoType));
         }
@@ -183,7 +195,12 @@ impl<'a> ZoneFileParser<'a> {
     }
 
     /// Keeps a warning that counts unless the file has the name.
-    fn warn_unless_name_exists(&mut self, at: usize, name: Option<ReferencedName>, words: impl FnOnce() -> String) {
+    fn warn_unless_name_exists(
+        &mut self,
+        at: usize,
+        name: Option<ReferencedName>,
+        words: impl FnOnce() -> String,
+    ) {
         match self.notes.len() < WARNINGS_MAX {
             true => self.notes.push((at, words(), name)),
             false => self.contents.more_warnings += 1,
@@ -220,7 +237,8 @@ impl<'a> ZoneFileParser<'a> {
         if record.len() < 3 {
             return Err((at, ZoneFault::Generate));
         }
-        let range = GenerateRange::parse(&to_lossy_string(range.raw)).map_err(|fault| (range.at, fault))?;
+        let range =
+            GenerateRange::parse(&to_lossy_string(range.raw)).map_err(|fault| (range.at, fault))?;
         self.generated += range.line_count();
         if self.generated > GENERATED_MAX {
             return Err((at, ZoneFault::TooManyGenerated));
@@ -291,7 +309,11 @@ impl<'a> ZoneFileParser<'a> {
     }
 
     /// Reads `[TTL] [class] type data` of the current owner.
-    fn read_record(&mut self, tokens: &[Token<'_>], line: &[Token<'_>]) -> Result<(), FaultAtOffset> {
+    fn read_record(
+        &mut self,
+        tokens: &[Token<'_>],
+        line: &[Token<'_>],
+    ) -> Result<(), FaultAtOffset> {
         // Windows DNS marks records of its clients with their age.
         let tokens = match tokens.split_first() {
             Some((first, rest)) if first.raw.starts_with(b"[AGE:") => rest,
@@ -331,7 +353,8 @@ impl<'a> ZoneFileParser<'a> {
             self.count_skipped_record(rtype);
             return Ok(());
         }
-        if rtype == RecordType::DNAME && self.records.current_owner().is_some_and(<[u8]>::is_empty) {
+        if rtype == RecordType::DNAME && self.records.current_owner().is_some_and(<[u8]>::is_empty)
+        {
             self.records.discard_pending_rdata();
             self.add_warning(line[0].at, || {
                 "a DNAME at the page's own name is left out: a page cannot be an alias".to_owned()
@@ -341,7 +364,8 @@ impl<'a> ZoneFileParser<'a> {
         if let Some(doubt) = rdata::doubt(rtype, data, &self.origin) {
             let target = rdata::target(rtype, &self.records.rdata[start..]);
             let target = target.map(<[u8]>::to_ascii_lowercase);
-            let name = target.and_then(|target| strip_page_suffix(&target, self.page).map(<[u8]>::to_vec));
+            let name =
+                target.and_then(|target| strip_page_suffix(&target, self.page).map(<[u8]>::to_vec));
             self.warn_unless_name_exists(line[0].at, name, || doubt);
         }
         let is_text = [RecordType::TXT, RecordType::SPF].contains(&rtype);
@@ -398,7 +422,10 @@ impl<'a> ZoneFileParser<'a> {
 }
 
 /// Reads TTL and class in either order, and the type after them; `end` is the end of the line.
-fn read_ttl_class_and_type(tokens: &[Token<'_>], end: usize) -> Result<RecordLineHeader, FaultAtOffset> {
+fn read_ttl_class_and_type(
+    tokens: &[Token<'_>],
+    end: usize,
+) -> Result<RecordLineHeader, FaultAtOffset> {
     let mut ttl = None;
     let mut class = false;
     for (i, token) in tokens.iter().enumerate() {
@@ -409,7 +436,8 @@ fn read_ttl_class_and_type(tokens: &[Token<'_>], end: usize) -> Result<RecordLin
             if is_address {
                 return Err(refuse(ZoneFault::NoType));
             }
-            let seconds = rdata::seconds(raw).ok_or_else(|| refuse(ZoneFault::Ttl(to_lossy_string(raw))))?;
+            let seconds =
+                rdata::seconds(raw).ok_or_else(|| refuse(ZoneFault::Ttl(to_lossy_string(raw))))?;
             ttl = Some((seconds, token.at));
         } else if !class && is_class(raw) {
             if !raw.eq_ignore_ascii_case(b"IN") && !raw.eq_ignore_ascii_case(b"CLASS1") {
@@ -417,7 +445,11 @@ fn read_ttl_class_and_type(tokens: &[Token<'_>], end: usize) -> Result<RecordLin
             }
             class = true;
         } else {
-            return Ok(RecordLineHeader { rtype: parse_record_type(raw).map_err(refuse)?, ttl, data: i + 1 });
+            return Ok(RecordLineHeader {
+                rtype: parse_record_type(raw).map_err(refuse)?,
+                ttl,
+                data: i + 1,
+            });
         }
     }
     Err((end, ZoneFault::NoType))

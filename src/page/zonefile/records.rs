@@ -3,7 +3,9 @@
 //! A file may have millions of records: owners and data lie in one buffer each, and names are
 //! sorted by a key that compares bytewise instead of being hashed.
 
-use super::{EntryCallback, FaultAtOffset, WARNINGS_MAX, ZoneContents, ZoneFault, order, line_and_column};
+use super::{
+    EntryCallback, FaultAtOffset, WARNINGS_MAX, ZoneContents, ZoneFault, line_and_column, order,
+};
 use crate::page::{
     entry::{EntryRef, RecordSets, copy_sets, encoded},
     name::{Name, Owner},
@@ -110,7 +112,9 @@ impl RecordCollector {
     ) -> Result<(), FaultAtOffset> {
         self.drop_empty_run();
         let runs = self.sorted_runs();
-        let same = |a: &u32, b: &u32| self.sort_key_of_run(*a as usize) == self.sort_key_of_run(*b as usize);
+        let same = |a: &u32, b: &u32| {
+            self.sort_key_of_run(*a as usize) == self.sort_key_of_run(*b as usize)
+        };
         let mut first_fault: Option<FaultAtOffset> = None;
         let mut records = Vec::new();
         let mut entry = Vec::new();

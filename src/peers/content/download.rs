@@ -11,11 +11,11 @@ use tokio::{
     time::sleep,
 };
 
-use super::{Ask, Pin, ContentFetchStatus, Track, ContentTransfer};
+use super::{Ask, ContentFetchStatus, ContentTransfer, Pin, Track};
 use crate::{
     clock,
     limits::{CONTENT_PIECE_BYTES, CONTENT_SILENCE},
-    peers::{PeersService, PeersContext},
+    peers::{PeersContext, PeersService},
     time::Tick,
     util::mutex::lock,
 };
@@ -99,9 +99,13 @@ impl DownloadHandle {
                 return outcome;
             }
 
-            let bytes = u64::from(self.transfer.stored_piece_count().unwrap_or(0)) * CONTENT_PIECE_BYTES as u64;
+            let bytes = u64::from(self.transfer.stored_piece_count().unwrap_or(0))
+                * CONTENT_PIECE_BYTES as u64;
             let advanced_at = lock(&self.transfer.activity).advanced_at.max(since);
-            if !goes_on(bytes.min(self.transfer.track.size), clock::monotonic_now().since(advanced_at)) {
+            if !goes_on(
+                bytes.min(self.transfer.track.size),
+                clock::monotonic_now().since(advanced_at),
+            ) {
                 return Err(self.stalled_error());
             }
             clock::pause(CHECK_INTERVAL);
@@ -139,7 +143,9 @@ impl ContentTransfer {
             pin,
             partial: OnceLock::new(),
             plan: Mutex::default(),
-            state: watch::Sender::new(ContentFetchStatus::Waiting("no peer has responded yet".to_owned())),
+            state: watch::Sender::new(ContentFetchStatus::Waiting(
+                "no peer has responded yet".to_owned(),
+            )),
             liars: Mutex::default(),
             moved: Notify::new(),
             cancelled: Notify::new(),

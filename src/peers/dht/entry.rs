@@ -20,13 +20,13 @@ use crate::{
     config::dht::{DhtNode, USUAL},
     discovery::{
         self,
-        dht::{Dht, is_global, message, as_ipv4},
+        dht::{Dht, as_ipv4, is_global, message},
     },
     dns::{Resolver, Wanted, answer::Part, query_name::QueryName},
     limits::*,
     node::dht_memory::PublicDhtPermission,
     page::{name::Name, record::RecordType},
-    peers::{PeersService, PeersContext, ability::RequestFamily, lock},
+    peers::{PeersContext, PeersService, ability::RequestFamily, lock},
     util::octets,
 };
 
@@ -64,9 +64,13 @@ impl PeersService {
     /// Permits entering the public DHT. Returns the notice for the user, the first time that the permission has an effect.
     pub(crate) fn permit_public_dht(&self) -> Result<Option<&'static str>, Failure> {
         let shared = &self.shared;
-        let has_effect =
-            shared.dht.settings.as_ref().is_some_and(|own| shared.uses_default_bootstrap_hosts(own));
-        let permission = if has_effect { PublicDhtPermission::Explained } else { PublicDhtPermission::Given };
+        let has_effect = shared
+            .dht
+            .settings
+            .as_ref()
+            .is_some_and(|own| shared.uses_default_bootstrap_hosts(own));
+        let permission =
+            if has_effect { PublicDhtPermission::Explained } else { PublicDhtPermission::Given };
         let before = shared.node.update_dht_memory(|memory| {
             let before = memory.permission;
             memory.permission = before.max(permission);
@@ -118,12 +122,16 @@ impl PeersContext {
         let state = self.dht.state();
         let is_own =
             |node: &SocketAddrV4| state.serves_at == Some(node.port()) && own.contains(node.ip());
-        nodes.extend(self.request_dht_nodes_from_peers().await.into_iter().filter(|node| !is_own(node)));
+        nodes.extend(
+            self.request_dht_nodes_from_peers().await.into_iter().filter(|node| !is_own(node)),
+        );
         let memory = self.node.dht_memory();
         // A peer must not lead this node into the public DHT, unless an older version had joined it.
         let was_public = memory.nodes.iter().any(|node| node.port() != DHT_PORT);
         let is_configured = settings.address != USUAL || !settings.nodes.is_empty();
-        dht.set_private(memory.permission == PublicDhtPermission::None && !is_configured && !was_public);
+        dht.set_private(
+            memory.permission == PublicDhtPermission::None && !is_configured && !was_public,
+        );
         nodes.extend(memory.nodes);
         // An invitation does not lead a node with configured entries into another DHT.
         nodes.splice(..0, state.hinted.into_iter().filter(|_| settings.nodes.is_empty()));
@@ -134,8 +142,14 @@ impl PeersContext {
     }
 
     /// Joins through the shipped entries, if that is permitted. False: no node has responded.
-    pub(super) async fn join_dht_via_bootstrap_hosts(&self, settings: &DhtSettings, dht: &Dht) -> bool {
-        let Some(nodes) = self.resolve_bootstrap_hosts(settings, RecordType::A).await else { return false };
+    pub(super) async fn join_dht_via_bootstrap_hosts(
+        &self,
+        settings: &DhtSettings,
+        dht: &Dht,
+    ) -> bool {
+        let Some(nodes) = self.resolve_bootstrap_hosts(settings, RecordType::A).await else {
+            return false;
+        };
         dht.set_private(false);
         if nodes.is_empty() {
             lock(&self.dht.state).trouble = Some(DhtState::NoBootstrap);
@@ -154,7 +168,9 @@ impl PeersContext {
             return None;
         }
         if self.node.dht_memory().permission == PublicDhtPermission::Given {
-            self.update_stored_dht_state(|memory| memory.permission = PublicDhtPermission::Explained);
+            self.update_stored_dht_state(|memory| {
+                memory.permission = PublicDhtPermission::Explained
+            });
             tracing::warn!("{PUBLIC_DHT_NOTICE}");
         }
         let mut upstreams = self.dht.upstreams.subscribe();
@@ -163,13 +179,16 @@ impl PeersContext {
         let resolve = |(host, port)| async move {
             let ips =
                 upstreams.resolve_host(host, qtype).await.into_iter().filter(|ip| is_global(*ip));
-            ips.take(DHT_ADDRESSES_PER_BOOTSTRAP_HOST).map(|ip| SocketAddr::new(ip, port)).collect::<Vec<_>>()
+            ips.take(DHT_ADDRESSES_PER_BOOTSTRAP_HOST)
+                .map(|ip| SocketAddr::new(ip, port))
+                .collect::<Vec<_>>()
         };
         Some(join_all(DHT_BOOTSTRAP_HOSTS.map(resolve)).await.concat())
     }
 
     pub(super) fn may_use_bootstrap_hosts(&self, settings: &DhtSettings) -> bool {
-        self.node.dht_memory().permission != PublicDhtPermission::None && self.uses_default_bootstrap_hosts(settings)
+        self.node.dht_memory().permission != PublicDhtPermission::None
+            && self.uses_default_bootstrap_hosts(settings)
     }
 
     async fn join_dht_via(&self, dht: &Dht, nodes: Vec<SocketAddr>) -> bool {
@@ -193,7 +212,9 @@ impl PeersContext {
         let ask = async |peer| {
             let request = message::Request::Nodes(DHT_HANDED_MAX as u8).encode();
             let patience = INTRODUCTION_PATIENCE;
-            let answer = self.request_if_supported(peer, RequestFamily::Meeting, request, 256, patience).await?;
+            let answer = self
+                .request_if_supported(peer, RequestFamily::Meeting, request, 256, patience)
+                .await?;
             let look = looks.iter().find(|look| look.key == *peer)?;
             Some(message::read_nodes(&answer, look.address))
         };

@@ -43,7 +43,8 @@ impl PeersContext {
             if offered.is_none() && !is_seeking || !self.may_use_bootstrap_hosts(settings) {
                 (searches, tries_at) = (0, Tick::START);
             } else if now >= tries_at {
-                let pause = Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).nth_delay(searches);
+                let pause =
+                    Backoff::new(DHT_SEARCH_PAUSE, DHT_SEARCH_PAUSE_MAX).nth_delay(searches);
                 tries_at = now + pause;
                 searches += 1;
                 joined = self.join_ipv6_dht(settings, joined).await;
@@ -59,8 +60,11 @@ impl PeersContext {
                     (None, _) => {}
                 }
             }
-            let pause =
-                if is_seeking { DHT_SEARCH_PAUSE } else { clock::time_until_next_multiple(DOORBELL_POLL_INTERVAL) };
+            let pause = if is_seeking {
+                DHT_SEARCH_PAUSE
+            } else {
+                clock::time_until_next_multiple(DOORBELL_POLL_INTERVAL)
+            };
             let _ = timeout(pause, self.dht.wake_ipv6.notified()).await;
         }
     }

@@ -50,7 +50,9 @@ impl PeersContext {
         let mut sought = Vec::new();
         for (page, why, count, seeks_hosts) in sources {
             // The parents' hosts lead to the pages of a tree, which may be thousands (N14).
-            if !is_page_in_use(why, kept.get(&page).copied()) || self.node.is_chosen_only_by_tree(&page) {
+            if !is_page_in_use(why, kept.get(&page).copied())
+                || self.node.is_chosen_only_by_tree(&page)
+            {
                 continue;
             }
             let held = self.node.page(&page);
@@ -142,10 +144,13 @@ impl PeersContext {
     async fn find_page_peers(&self, dht: &Dht, page: Id) {
         let mut found = 0;
         dht.find(Topic::Page(page), |address| {
-            let may_try = found < DHT_TRIED_MAX && !self.doorbell.is_backing_off(address, clock::monotonic_now());
+            let may_try = found < DHT_TRIED_MAX
+                && !self.doorbell.is_backing_off(address, clock::monotonic_now());
             if may_try && self.is_new_address(&address.into()) {
                 found += 1;
-                self.queue.try_push_closure(move |engine| engine.on_dht_announcement(&page, address.into()));
+                self.queue.try_push_closure(move |engine| {
+                    engine.on_dht_announcement(&page, address.into())
+                });
             }
         })
         .await;
@@ -157,7 +162,8 @@ impl PeersContext {
         let now = clock::monotonic_now();
         dht.find_peers_under_key(topic.key(), JobPriority::Routine, |address| {
             let silent_until = lock(&self.dht.silent).peek(&address).copied();
-            let is_new = silent_until.is_none_or(|until| until <= now) && self.is_new_address(&address);
+            let is_new =
+                silent_until.is_none_or(|until| until <= now) && self.is_new_address(&address);
             if is_new && found.len() < DHT_TRIED_MAX {
                 found.push(address);
             }

@@ -89,7 +89,8 @@ async fn the_dht_of_earlier_nodes_is_understood() {
 
 #[test]
 fn private_addresses_are_not_served() {
-    let role_at = |address, is_chosen| choose_dht_role(&DhtSettings { address, is_chosen, nodes: vec![] });
+    let role_at =
+        |address, is_chosen| choose_dht_role(&DhtSettings { address, is_chosen, nodes: vec![] });
     assert_eq!(role_at("127.0.0.1:0".parse().unwrap(), true), DhtRole::Server);
     let is_public = entry::own_dht_addresses(config::dht::USUAL).into_iter().any(is_public);
     let expect = if is_public { DhtRole::ServerForDjdns } else { DhtRole::Client };

@@ -17,7 +17,7 @@ use crate::{
     dns::Lacking,
     governance::{
         chain::Known,
-        known_seal::{KnownSealAgreement, KnownSeal},
+        known_seal::{KnownSeal, KnownSealAgreement},
     },
     id::Id,
     key::PublicKey,
@@ -32,12 +32,11 @@ use crate::{
         log::replay::Cause,
         retention::choice::PageChooser,
     },
-    peers::{PeersService, PeersContext, ability::RequestFamily, wanted::FetchReason},
+    peers::{PeersContext, PeersService, ability::RequestFamily, wanted::FetchReason},
     sync::{
-        Pace, Replica, ResponseProgress,
+        Pace, Replica, ResponseProgress, local_seat_excerpts,
         proofs::{PeerRequestFn, known_seal},
         request_kind::RequestKind,
-        local_seat_excerpts,
         transfer_timeout::time_at_minimum_rate,
     },
     time::Tick,
@@ -67,14 +66,19 @@ pub(super) struct PendingProofWork {
 
 impl PendingProofWork {
     pub(crate) fn for_page(node: &Node, page: &Id) -> Option<PendingProofWork> {
-        let unproved = known_seals::find_unproved_seal(&node.lock_state(), page).map(|(_, known)| known);
+        let unproved =
+            known_seals::find_unproved_seal(&node.lock_state(), page).map(|(_, known)| known);
         let unproved = unproved.filter(|_| node.light_choice(page) != Some(true));
 
         let mut to_compare = known_seals::seals_to_compare(node, page);
-        to_compare.retain(|seal| known_seals::compare_with_stored_copy(node, page, *seal) != Some(KnownSealAgreement::Agrees));
+        to_compare.retain(|seal| {
+            known_seals::compare_with_stored_copy(node, page, *seal)
+                != Some(KnownSealAgreement::Agrees)
+        });
 
-        let hole = holes::last_snapshot_seal(node, page)
-            .filter(|_| node.backfills_skipped_seals(page) && backfill::find_false_seal(node, page).is_none());
+        let hole = holes::last_snapshot_seal(node, page).filter(|_| {
+            node.backfills_skipped_seals(page) && backfill::find_false_seal(node, page).is_none()
+        });
 
         let to_recall = recall::requested_height(node, page);
         if unproved.is_none() && to_compare.is_empty() && hole.is_none() && to_recall.is_none() {
@@ -108,7 +112,9 @@ pub(super) fn attempt_pending_work(shared: &Arc<PeersContext>, page: &Id) -> boo
         let is_other = match peers.compare_with_known_seal(known) {
             KnownSealAgreement::Contradicts => true,
             // A copy of the same history would have caught up since the last attempt.
-            KnownSealAgreement::Behind => before == Some(KnownSealAgreement::Behind) && !peers.is_downloading(),
+            KnownSealAgreement::Behind => {
+                before == Some(KnownSealAgreement::Behind) && !peers.is_downloading()
+            }
             KnownSealAgreement::Agrees | KnownSealAgreement::Unproved => false,
         };
         if is_other {
@@ -123,7 +129,8 @@ fn replace_copy_contradicting_link(shared: &PeersContext, page: &Id, known: Know
     let node = &shared.node;
     let state = node.lock_state();
     let Some(name) = state.page_name(page).cloned() else { return };
-    if !node.is_history_decided_by_link(&state, page) || known_seals::required_seal(&state, page, &name) != Some(known)
+    if !node.is_history_decided_by_link(&state, page)
+        || known_seals::required_seal(&state, page, &name) != Some(known)
     {
         return;
     }
@@ -241,7 +248,8 @@ impl PagePeers<'_> {
 
         self.try_each_peer(&mut |source| {
             let node = self.shared.node.clone();
-            let Some((replayed, log)) = backfill::fetch_history_up_to(&node, &page, known, source) else {
+            let Some((replayed, log)) = backfill::fetch_history_up_to(&node, &page, known, source)
+            else {
                 return false;
             };
 
@@ -261,8 +269,9 @@ impl PagePeers<'_> {
 
     fn is_downloading(&self) -> bool {
         let page = self.page;
-        let bytes =
-            self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.fetched_bytes(&page));
+        let bytes = self
+            .shared
+            .query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.fetched_bytes(&page));
         bytes.is_none_or(|bytes| bytes > Some(0))
     }
 
@@ -274,7 +283,8 @@ impl PagePeers<'_> {
             let mut deadline = clock::monotonic_now() + self.timeout;
             let mut latest = clock::monotonic_now() + self.timeout * PEER_TIME_LIMIT_FACTOR;
             let mut source = |request: Vec<u8>, bytes_max: usize| {
-                let patience = deadline.min(latest).since(clock::monotonic_now()).min(self.timeout * 4);
+                let patience =
+                    deadline.min(latest).since(clock::monotonic_now()).min(self.timeout * 4);
                 let response = self.send_request(peer, request, bytes_max, patience, latest)?;
                 let millis_at = |rate: u64| response.len() as u64 * 1000 / rate.max(1);
 
@@ -295,7 +305,8 @@ impl PagePeers<'_> {
 
     fn best_peers(&self) -> Vec<PublicKey> {
         let page = self.page;
-        let progress = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.progress(&page));
+        let progress =
+            self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.progress(&page));
         let peers = progress.flatten().map(|progress| progress.peers).unwrap_or_default();
         let mut peers: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
 
@@ -343,7 +354,14 @@ impl PagePeers<'_> {
                 }
             };
             shared
-                .request_if_supported_with_progress(&peer, family, request, bytes_max, patience, &on_progress)
+                .request_if_supported_with_progress(
+                    &peer,
+                    family,
+                    request,
+                    bytes_max,
+                    patience,
+                    &on_progress,
+                )
                 .await
         };
 

@@ -58,15 +58,22 @@ impl FetchReason {
 
     /// The time without progress after which a try has failed.
     pub(super) fn timeout(self) -> Option<Duration> {
-        matches!(self, FetchReason::Query | FetchReason::Parent | FetchReason::Tree).then_some(MISS_SOUGHT)
+        matches!(self, FetchReason::Query | FetchReason::Parent | FetchReason::Tree)
+            .then_some(MISS_SOUGHT)
     }
 
     pub(super) fn backoff(self) -> Backoff {
         match self {
-            FetchReason::Query | FetchReason::Parent => Backoff::new(MISS_RETRY_FIRST, MISS_RETRY_MAX),
-            FetchReason::Tree | FetchReason::Successor => Backoff::new(TREE_RETRY_DELAY, TREE_RETRY_DELAY_MAX),
+            FetchReason::Query | FetchReason::Parent => {
+                Backoff::new(MISS_RETRY_FIRST, MISS_RETRY_MAX)
+            }
+            FetchReason::Tree | FetchReason::Successor => {
+                Backoff::new(TREE_RETRY_DELAY, TREE_RETRY_DELAY_MAX)
+            }
             FetchReason::Subpage => Backoff::new(SUBPAGE_RETRY_DELAY, SUBPAGE_RETRY_DELAY),
-            FetchReason::Comparison | FetchReason::Chosen => Backoff::new(Duration::ZERO, Duration::ZERO),
+            FetchReason::Comparison | FetchReason::Chosen => {
+                Backoff::new(Duration::ZERO, Duration::ZERO)
+            }
         }
     }
 

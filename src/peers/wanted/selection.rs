@@ -7,7 +7,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{PageDemand, FetchReason};
+use super::{FetchReason, PageDemand};
 use crate::{
     clock,
     content::budget::RetentionPriority,
@@ -41,7 +41,11 @@ pub(in crate::peers) async fn run_selection_loop(shared: Arc<PeersContext>) {
         let selecting = shared.clone();
         let pass = spawn_blocking(move || {
             let has_queue = select_subpages(&selecting);
-            set_wanted_pages(&selecting, FetchReason::Parent, selecting.report_parents_and_list_missing());
+            set_wanted_pages(
+                &selecting,
+                FetchReason::Parent,
+                selecting.report_parents_and_list_missing(),
+            );
             Pass {
                 has_queue,
                 successors: select_successors(&selecting, &successors),
@@ -51,25 +55,37 @@ pub(in crate::peers) async fn run_selection_loop(shared: Arc<PeersContext>) {
         let pass = pass.await.unwrap_or_default();
         successors = pass.successors;
 
-        let pause = if pass.is_tree_growing { TREE_PASS_PAUSE } else { SUBPAGE_SELECTION_INTERVAL_MIN };
+        let pause =
+            if pass.is_tree_growing { TREE_PASS_PAUSE } else { SUBPAGE_SELECTION_INTERVAL_MIN };
         sleep(pause.max(clock::monotonic_now().since(started) * PAUSE_FACTOR)).await;
 
-        let longest_wait = if pass.has_queue { SUBPAGE_SEARCH_TURN / 4 } else { SUBPAGE_RETRY_DELAY };
+        let longest_wait =
+            if pass.has_queue { SUBPAGE_SEARCH_TURN / 4 } else { SUBPAGE_RETRY_DELAY };
         let _ = timeout(longest_wait, shared.selection_due.notified()).await;
     }
 }
 
 fn set_wanted_pages(shared: &PeersContext, reason: FetchReason, pages: Vec<Lacking>) {
     let demands = pages.into_iter().map(|page| reason.demand_for_page(page)).collect();
-    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(reason, demands, clock::monotonic_now()));
+    shared.update_wanted_pages(|wanted| {
+        wanted.replace_pages_for_reason(reason, demands, clock::monotonic_now())
+    });
 }
 
 /// Returns whether missing subpages wait for their turn.
 fn select_subpages(shared: &PeersContext) -> bool {
     let links = shared.node.links_of_hosted_pages();
-    shared.handed.load().link_hosts().set_links(links.iter().map(|link| link.page), current_moment());
+    shared
+        .handed
+        .load()
+        .link_hosts()
+        .set_links(links.iter().map(|link| link.page), current_moment());
 
-    let refused = shared.lock_wanted_pages().pages_in_backoff(FetchReason::Subpage).into_iter().collect_tree();
+    let refused = shared
+        .lock_wanted_pages()
+        .pages_in_backoff(FetchReason::Subpage)
+        .into_iter()
+        .collect_tree();
     let missing = shared.node.choose_subpages(links, &refused);
     let has_queue = missing.len() > SUBPAGE_SEARCHES_MAX;
 
@@ -100,7 +116,9 @@ fn select_trees(shared: &PeersContext) -> bool {
     if is_missing && shared.node.make_space(0, RetentionPriority::Spare).is_err() {
         demands.clear();
     }
-    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(FetchReason::Tree, demands, clock::monotonic_now()));
+    shared.update_wanted_pages(|wanted| {
+        wanted.replace_pages_for_reason(FetchReason::Tree, demands, clock::monotonic_now())
+    });
     is_missing
 }
 
@@ -117,12 +135,17 @@ fn select_successors(shared: &PeersContext, earlier: &[Id]) -> Vec<Id> {
     let mut demands = Vec::new();
     for (old, id) in node.wanted_successors() {
         endorsed.push(id);
-        let is_stored = node.page(&id).is_some() || node.loading.is_pending(&id) || node.is_damaged(&id);
+        let is_stored =
+            node.page(&id).is_some() || node.loading.is_pending(&id) || node.is_damaged(&id);
         if !is_stored && let Some(old) = node.page(&old) {
-            demands.push(successor_demand(old.page(), id).with_size_limit(successor_size_limit(old.page())));
+            demands.push(
+                successor_demand(old.page(), id).with_size_limit(successor_size_limit(old.page())),
+            );
         }
     }
-    shared.update_wanted_pages(|wanted| wanted.replace_pages_for_reason(FetchReason::Successor, demands, clock::monotonic_now()));
+    shared.update_wanted_pages(|wanted| {
+        wanted.replace_pages_for_reason(FetchReason::Successor, demands, clock::monotonic_now())
+    });
 
     for id in earlier.iter().filter(|id| !endorsed.contains(id)) {
         node.remove_unused_comparison_page(id);

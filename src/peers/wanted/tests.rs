@@ -28,8 +28,16 @@ fn a_page_with_two_reasons_survives_the_end_of_one() {
     for wide in reasons {
         for narrow in reasons.into_iter().filter(|reason| *reason != wide) {
             let mut wanted = WantedPages::default();
-            wanted.replace_pages_for_reason(wide, vec![demand(wide, 1, "ct").with_size_limit(900)], NOW);
-            wanted.replace_pages_for_reason(narrow, vec![demand(narrow, 1, "ct").with_size_limit(5)], NOW);
+            wanted.replace_pages_for_reason(
+                wide,
+                vec![demand(wide, 1, "ct").with_size_limit(900)],
+                NOW,
+            );
+            wanted.replace_pages_for_reason(
+                narrow,
+                vec![demand(narrow, 1, "ct").with_size_limit(5)],
+                NOW,
+            );
             assert_eq!(step(&mut wanted, NOW), [Some(900)]);
 
             wanted.replace_pages_for_reason(wide, Vec::new(), NOW);
@@ -44,7 +52,11 @@ fn a_page_with_two_reasons_survives_the_end_of_one() {
 #[test]
 fn a_small_limit_does_not_fail_a_later_query() {
     let mut wanted = WantedPages::default();
-    wanted.replace_pages_for_reason(FetchReason::Subpage, vec![demand(FetchReason::Subpage, 1, "ct")], NOW);
+    wanted.replace_pages_for_reason(
+        FetchReason::Subpage,
+        vec![demand(FetchReason::Subpage, 1, "ct")],
+        NOW,
+    );
     step(&mut wanted, NOW);
     wanted.request_for_query(demand(FetchReason::Query, 1, "ct"), NOW);
     wanted.on_failed(&page(1), NOW);
@@ -63,7 +75,10 @@ fn queries_share_a_search_and_its_growing_pauses() {
     let mut now = NOW;
     for seconds in [15, 30, 60, 120, 120] {
         assert!(wanted.request_for_query(query(), now) && !wanted.request_for_query(query(), now));
-        assert!(wanted.may_query_wait(&page(1), now) && !wanted.may_query_wait(&page(1), now + MISS_HOPE));
+        assert!(
+            wanted.may_query_wait(&page(1), now)
+                && !wanted.may_query_wait(&page(1), now + MISS_HOPE)
+        );
         step(&mut wanted, now);
         now += MISS_SOUGHT;
         assert_eq!(step(&mut wanted, now), [None]);
@@ -72,13 +87,18 @@ fn queries_share_a_search_and_its_growing_pauses() {
         assert!(!wanted.request_for_query(query(), now - Duration::from_millis(1)));
         assert_eq!(step(&mut wanted, now), []);
     }
-    assert!(wanted.request_for_query(demand(FetchReason::Query, 1, "ct"), now - Duration::from_secs(1)));
+    assert!(
+        wanted.request_for_query(demand(FetchReason::Query, 1, "ct"), now - Duration::from_secs(1))
+    );
 }
 
 #[test]
 fn waiting_queries_and_failures_are_limited() {
     let mut wanted = WantedPages::default();
-    assert_eq!((0..999).filter(|_| wanted.try_add_waiter(page(0))).count(), MISS_WAITING_PER_PAGE_MAX);
+    assert_eq!(
+        (0..999).filter(|_| wanted.try_add_waiter(page(0))).count(),
+        MISS_WAITING_PER_PAGE_MAX
+    );
     wanted.remove_waiter(&page(0));
     assert!(wanted.try_add_waiter(page(0)));
 
@@ -96,7 +116,10 @@ fn waiting_queries_and_failures_are_limited() {
 fn dead_links_block_no_query() {
     let mut wanted = WantedPages::default();
     for n in 0..200 {
-        wanted.request_for_query(demand(FetchReason::Query, n, &format!("n{n}.dead")), Tick(n as u64));
+        wanted.request_for_query(
+            demand(FetchReason::Query, n, &format!("n{n}.dead")),
+            Tick(n as u64),
+        );
     }
 
     assert!(wanted.request_for_query(demand(FetchReason::Query, 900, "ff.ct"), Tick(200)));
@@ -108,7 +131,11 @@ fn dead_links_block_no_query() {
 #[test]
 fn dead_links_keep_no_page_of_a_tree_from_its_turn() {
     let mut wanted = WantedPages::default();
-    wanted.replace_pages_for_reason(FetchReason::Tree, (0..200).map(|n| demand(FetchReason::Tree, n, "ct")).collect(), NOW);
+    wanted.replace_pages_for_reason(
+        FetchReason::Tree,
+        (0..200).map(|n| demand(FetchReason::Tree, n, "ct")).collect(),
+        NOW,
+    );
 
     let mut tried = HashSet::new();
     for second in 0..200 {
@@ -122,7 +149,11 @@ fn dead_links_keep_no_page_of_a_tree_from_its_turn() {
 #[test]
 fn a_stalled_download_is_retried_after_a_pause() {
     let mut wanted = WantedPages::default();
-    wanted.replace_pages_for_reason(FetchReason::Tree, vec![demand(FetchReason::Tree, 1, "ct").with_size_limit(99)], NOW);
+    wanted.replace_pages_for_reason(
+        FetchReason::Tree,
+        vec![demand(FetchReason::Tree, 1, "ct").with_size_limit(99)],
+        NOW,
+    );
     step(&mut wanted, NOW);
 
     assert_eq!(wanted.take_lookup_changes(&|_| Some(9), NOW + MISS_SOUGHT), []);
@@ -136,7 +167,11 @@ fn a_stalled_download_is_retried_after_a_pause() {
 fn a_comparison_ends_after_its_last_request() {
     let mut wanted = WantedPages::default();
     for (n, now) in [(1, NOW), (2, NOW), (2, Tick(5))] {
-        wanted.request_urgently(FetchReason::Comparison, demand(FetchReason::Comparison, n, "ct"), now);
+        wanted.request_urgently(
+            FetchReason::Comparison,
+            demand(FetchReason::Comparison, n, "ct"),
+            now,
+        );
     }
     assert_eq!(wanted.expire_comparisons(NOW + CANDIDATE_PAGE_RETENTION), [page(1)]);
     assert_eq!(wanted.pages_being_searched(), [page(2)]);

@@ -60,17 +60,29 @@ pub(super) async fn poll_web_addresses(shared: Arc<PeersContext>, peer: PublicKe
     }
 }
 
-async fn request_web_addresses(shared: &Arc<PeersContext>, peer: PublicKey, at: SocketAddr) -> Option<()> {
+async fn request_web_addresses(
+    shared: &Arc<PeersContext>,
+    peer: PublicKey,
+    at: SocketAddr,
+) -> Option<()> {
     let is_member = shared.network()?.is_own_node(&peer);
     let count = if is_member { WEB_ADDRESSES_SENT_MAX } else { 0 };
     let request = codec::encode(&RawRequest::WebAddresses(count as u32));
     let response = shared
-        .request_if_supported(&peer, RequestFamily::WebAddresses, request, RESPONSE_BYTES_MAX, ASK_PATIENCE)
+        .request_if_supported(
+            &peer,
+            RequestFamily::WebAddresses,
+            request,
+            RESPONSE_BYTES_MAX,
+            ASK_PATIENCE,
+        )
         .await?;
-    let (mut own, others): WebAddressesResponse = codec::decode(&response, RESPONSE_BYTES_MAX).ok()?;
+    let (mut own, others): WebAddressesResponse =
+        codec::decode(&response, RESPONSE_BYTES_MAX).ok()?;
 
     let own = own.pop();
-    let is_named = is_member || shared.handed.load().named_nodes().is_named_by_user(Some(&peer), &at);
+    let is_named =
+        is_member || shared.handed.load().named_nodes().is_named_by_user(Some(&peer), &at);
     let verified_ip = match &own {
         Some(address) if !is_named => verify_peer_web_ip(shared, peer, at, address).await,
         _ => None,

@@ -45,7 +45,10 @@ pub(super) fn start(
     server.start(runtime, listener)
 }
 
-async fn serve_connection(network: Network, AcceptedConnection { stream, peer, slot: _slot, .. }: AcceptedConnection) {
+async fn serve_connection(
+    network: Network,
+    AcceptedConnection { stream, peer, slot: _slot, .. }: AcceptedConnection,
+) {
     let _ = stream.set_nodelay(true);
     let respond = move |request: Request<Incoming>| {
         let visitor = forwarded_for(request.headers()).unwrap_or(peer.ip());

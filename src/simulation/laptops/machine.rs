@@ -21,8 +21,13 @@ pub(crate) enum ConsensusMessage {
 
 impl ConsensusMessage {
     /// A prevote and a precommit.
-    pub(crate) fn prevote_and_precommit(node: RawKey, round: u32, seal: Option<Id>) -> [ConsensusMessage; 2] {
-        [Step::Prevote, Step::Precommit].map(|step| ConsensusMessage::Vote(Vote { round, step, seal }, node))
+    pub(crate) fn prevote_and_precommit(
+        node: RawKey,
+        round: u32,
+        seal: Option<Id>,
+    ) -> [ConsensusMessage; 2] {
+        [Step::Prevote, Step::Precommit]
+            .map(|step| ConsensusMessage::Vote(Vote { round, step, seal }, node))
     }
 
     fn new_proposal(node: RawKey, proposed: Proposed) -> ConsensusMessage {
@@ -117,7 +122,8 @@ impl SimulatedLaptop {
         let round = self.rounds.round();
         let mut is_changed = false;
         for message in messages {
-            is_changed |= !self.messages.contains(message) && self.store_if_useful(message, electorate);
+            is_changed |=
+                !self.messages.contains(message) && self.store_if_useful(message, electorate);
         }
         if self.rule == SealingRuleVersion::Current {
             self.rounds.record_online_nodes(online, now / 1000, electorate);

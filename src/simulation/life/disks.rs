@@ -43,9 +43,14 @@ pub(super) fn restore_from_backup(
     let store = open_store(&disk)?;
     mark_restored(&store, is_same_node).map_err(to_failure)?;
 
-    let old =
-        OldMachineSetup { node: Some(old_node.to_string()), earlier_nodes, ..OldMachineSetup::default() };
-    store.save(files::OLD_MACHINE, &serde_json::to_vec(&old).map_err(to_failure)?).map_err(to_failure)?;
+    let old = OldMachineSetup {
+        node: Some(old_node.to_string()),
+        earlier_nodes,
+        ..OldMachineSetup::default()
+    };
+    store
+        .save(files::OLD_MACHINE, &serde_json::to_vec(&old).map_err(to_failure)?)
+        .map_err(to_failure)?;
     Ok(disk)
 }
 

@@ -2,7 +2,7 @@
 
 use std::{net::Ipv4Addr, sync::atomic::Ordering, time::Duration};
 
-use super::{CONNECT_TIME, FOUNDERS_MIN, RunFailure, ClubSimulation, PERSON_NAMES};
+use super::{CONNECT_TIME, ClubSimulation, FOUNDERS_MIN, PERSON_NAMES, RunFailure};
 use crate::{
     governance::{
         ballot::Choice,
@@ -88,7 +88,10 @@ impl ClubSimulation<'_> {
         self.follow_advice(person)?;
 
         let choice = if self.happens_with_percent(12) { Choice::Reject } else { Choice::Approve };
-        if self.happens_with_percent(85) && self.vote_on_open_proposals(person, choice)? && choice == Choice::Reject {
+        if self.happens_with_percent(85)
+            && self.vote_on_open_proposals(person, choice)?
+            && choice == Choice::Reject
+        {
             self.log_story_line(format!("{} rejects what is open", self.people[person].name));
         }
 
@@ -104,7 +107,9 @@ impl ClubSimulation<'_> {
         let may_change_members = changing < 2 && self.count_faulty_seats() == 0;
 
         match self.random_index(10) {
-            0 if may_change_members && self.people.len() < PERSON_NAMES.len() => self.propose_newcomer(author),
+            0 if may_change_members && self.people.len() < PERSON_NAMES.len() => {
+                self.propose_newcomer(author)
+            }
             1 if may_change_members && self.people.len() - changing > FOUNDERS_MIN => {
                 self.propose_removal(author)
             }
@@ -168,7 +173,10 @@ impl ClubSimulation<'_> {
 
         if !has_loan && !is_changing && self.lend_seat(lender, delegate)? {
             self.people[lender].lent_to = Some(self.people[delegate].machine);
-            self.log_story_line(format!("the first lends her seat: {}", self.format_names(&[lender, delegate])));
+            self.log_story_line(format!(
+                "the first lends her seat: {}",
+                self.format_names(&[lender, delegate])
+            ));
         }
         Ok(())
     }

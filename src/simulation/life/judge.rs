@@ -2,7 +2,7 @@
 
 use std::{net::Ipv4Addr, time::Duration};
 
-use super::{RunFailure, ClubSimulation};
+use super::{ClubSimulation, RunFailure};
 use crate::{
     api::problem::{InternalProblem, Problem, ProblemKind, Remedy, stop::PageStall},
     daemon::handlers::problems,
@@ -44,7 +44,9 @@ impl ClubSimulation<'_> {
             }
 
             let before = self.newest_votes();
-            if self.run_until(STATUS_CHECK_INTERVAL, &|life| has_outage && life.newest_votes() != before)? {
+            if self.run_until(STATUS_CHECK_INTERVAL, &|life| {
+                has_outage && life.newest_votes() != before
+            })? {
                 self.drop_messages_briefly()?;
                 has_outage = false;
             }
@@ -70,7 +72,9 @@ impl ClubSimulation<'_> {
     fn end_wait_for_absent(&mut self, person: usize, quorum: &[usize]) -> Result<(), RunFailure> {
         let Some(node) = self.node_of(person) else { return Ok(()) };
         let is_present = |member: &PublicKey| {
-            quorum.iter().any(|other| people::participant_secret_key(self.people[*other].name).public() == *member)
+            quorum.iter().any(|other| {
+                people::participant_secret_key(self.people[*other].name).public() == *member
+            })
         };
         if awaited_members(&node).is_none_or(|members| members.iter().any(is_present)) {
             return Ok(());
@@ -137,7 +141,8 @@ impl ClubSimulation<'_> {
         let has_change = |person: &usize| {
             let Some(page) = self.page_of(*person) else { return false };
             let mut open = page.proposals().filter_map(|proposal| proposal.sets());
-            self.is_final_for(*person) || open.any(|sets| people::has_address(sets, LAST_CHANGE_ADDRESS))
+            self.is_final_for(*person)
+                || open.any(|sets| people::has_address(sets, LAST_CHANGE_ADDRESS))
         };
 
         if !quorum.iter().any(has_change) {
@@ -149,7 +154,9 @@ impl ClubSimulation<'_> {
 
     fn is_final_for(&self, person: usize) -> bool {
         let Some(page) = self.page_of(person) else { return false };
-        let entry = people::parse_owner(&page, LAST_CHANGE_NAME).ok().and_then(|owner| page.page().entry(&owner));
+        let entry = people::parse_owner(&page, LAST_CHANGE_NAME)
+            .ok()
+            .and_then(|owner| page.page().entry(&owner));
         entry.is_some_and(|entry| people::has_address(&entry.sets, LAST_CHANGE_ADDRESS))
     }
 
@@ -210,7 +217,11 @@ impl ClubSimulation<'_> {
 
             let state = node.lock_state().entry_or_default(&self.page).sealing.describe_next_seal();
             lines.extend(state.map(|state| format!("  {state}")));
-            lines.extend(problems::collect_sealing_problems(node).iter().map(|problem| format!("  {problem}")));
+            lines.extend(
+                problems::collect_sealing_problems(node)
+                    .iter()
+                    .map(|problem| format!("  {problem}")),
+            );
         }
         lines.join("\n") + "\nThe run has failed"
     }

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::{CONNECT_TIME, FOUNDING_TIMEOUT, RunFailure, ClubSimulation};
+use super::{CONNECT_TIME, ClubSimulation, FOUNDING_TIMEOUT, RunFailure};
 use crate::{
     governance::{Governance, ballot::Choice, seal::Step},
     simulation::member::{
@@ -152,7 +152,10 @@ impl ClubSimulation<'_> {
             self.switch_on(self.people[*lender].machine)?;
             if self.run_host_command(*lender, true)? {
                 self.people[*lender].lent_to = None;
-                self.log_story_line(format!("{} runs `host --old-node-lost`", self.people[*lender].name));
+                self.log_story_line(format!(
+                    "{} runs `host --old-node-lost`",
+                    self.people[*lender].name
+                ));
             }
         }
         Ok(())

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::{CONNECT_TIME, RunFailure, ClubSimulation};
+use super::{CONNECT_TIME, ClubSimulation, RunFailure};
 use crate::{
     governance::{
         ballot::Choice,
@@ -95,7 +95,11 @@ impl ClubSimulation<'_> {
         let locked = later.or(self.world.chance.choose(&candidates).copied())?;
 
         self.delay_message(round, LateMessage::Proposal, outside);
-        self.delay_message(round, LateMessage::Vote(Step::Prevote, locked), &[inside, outside].concat());
+        self.delay_message(
+            round,
+            LateMessage::Vote(Step::Prevote, locked),
+            &[inside, outside].concat(),
+        );
         Some(locked)
     }
 
@@ -153,7 +157,10 @@ impl ClubSimulation<'_> {
                 continue;
             };
             newest_round = vote.round.max(newest_round);
-            self.release_some_late_messages(newest_round, if newest_round < rounds { 2 } else { 10 });
+            self.release_some_late_messages(
+                newest_round,
+                if newest_round < rounds { 2 } else { 10 },
+            );
             self.disturb_voter(person, vote)?;
         }
         Ok(())

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use super::{RunFailure, ClubSimulation};
+use super::{ClubSimulation, RunFailure};
 use crate::{
     beacon::Beacon,
     governance::{
@@ -17,7 +17,7 @@ use crate::{
     key::SecretKey,
     node::Node,
     simulation::{
-        actions::{clean_shutdown_disk_state, build_proposal, sign},
+        actions::{build_proposal, clean_shutdown_disk_state, sign},
         people,
     },
 };
@@ -52,7 +52,8 @@ impl ClubSimulation<'_> {
         let statements = draft(SigningMember { node: &node, page: &page, key: &key, sequence })?;
 
         let machine = self.people[person].machine;
-        let is_accepted = !statements.is_empty() && self.world.submit_statements(machine, &node, &statements);
+        let is_accepted =
+            !statements.is_empty() && self.world.submit_statements(machine, &node, &statements);
         self.world.report_changes_and_check(machine);
         Ok(is_accepted)
     }
@@ -66,7 +67,13 @@ impl ClubSimulation<'_> {
     ) -> Result<bool, RunFailure> {
         self.sign_and_submit(person, &|SigningMember { node, page, key, sequence }| {
             let owner = people::parse_owner(page, name)?;
-            let proposed = build_proposal(page, (node, key), sequence, &owner, people::address_record_sets(address));
+            let proposed = build_proposal(
+                page,
+                (node, key),
+                sequence,
+                &owner,
+                people::address_record_sets(address),
+            );
             Ok(proposed?.unwrap_or_default())
         })
     }
@@ -87,13 +94,18 @@ impl ClubSimulation<'_> {
             let operation = Operation { author: key.public().raw(), slot, base, change };
             let operation = sign(page, Body::Operation(operation), key)?;
 
-            let approval = people::build_ballot(key, sequence, vec![(operation.id(), Choice::Approve)]);
+            let approval =
+                people::build_ballot(key, sequence, vec![(operation.id(), Choice::Approve)]);
             Ok(vec![operation, sign(page, approval, key)?])
         })
     }
 
     /// `djdns vote`, on each open proposal on which she has not made this choice.
-    pub(super) fn vote_on_open_proposals(&mut self, person: usize, choice: Choice) -> Result<bool, RunFailure> {
+    pub(super) fn vote_on_open_proposals(
+        &mut self,
+        person: usize,
+        choice: Choice,
+    ) -> Result<bool, RunFailure> {
         self.sign_and_submit(person, &|SigningMember { page, key, sequence, .. }| {
             let mut rows: Vec<(Id, Choice)> = Vec::new();
             for proposal in page.proposals() {
@@ -111,7 +123,11 @@ impl ClubSimulation<'_> {
     }
 
     /// `djdns host`, with or without `--old-node-lost`.
-    pub(super) fn run_host_command(&mut self, person: usize, is_old_lost: bool) -> Result<bool, RunFailure> {
+    pub(super) fn run_host_command(
+        &mut self,
+        person: usize,
+        is_old_lost: bool,
+    ) -> Result<bool, RunFailure> {
         let machine = &self.world.members[self.people[person].machine];
         let node = machine.key.raw();
         let mut beacons: Vec<String> = machine.beacon().iter().map(Beacon::to_string).collect();

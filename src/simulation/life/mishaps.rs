@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::{RunFailure, ClubSimulation, SimulatedPerson, disks};
+use super::{ClubSimulation, RunFailure, SimulatedPerson, disks};
 use crate::{
     governance::{Governance, speakers::Speaker},
     simulation::people,
@@ -69,11 +69,18 @@ impl ClubSimulation<'_> {
     }
 
     /// Restores a backup on a new machine, with a new node key. The old machine is lost, or runs until the next pause.
-    pub(super) fn replace_machine(&mut self, person: usize, is_lost: bool) -> Result<(), RunFailure> {
+    pub(super) fn replace_machine(
+        &mut self,
+        person: usize,
+        is_lost: bool,
+    ) -> Result<(), RunFailure> {
         let name = self.people[person].name;
         let old = self.people[person].machine;
-        let disk =
-            disks::restore_from_backup(&self.people[person].backup, self.world.members[old].key, false)?;
+        let disk = disks::restore_from_backup(
+            &self.people[person].backup,
+            self.world.members[old].key,
+            false,
+        )?;
         self.mark_seats_faulty(person);
 
         if is_lost {
@@ -110,14 +117,19 @@ impl ClubSimulation<'_> {
         let key = self.world.members[self.people[person].machine].key;
         let disk = disks::restore_from_backup(&self.people[person].backup, key, true)?;
 
-        self.log_story_line(format!("{} restores her backup with --same-node", self.people[person].name));
+        self.log_story_line(format!(
+            "{} restores her backup with --same-node",
+            self.people[person].name
+        ));
         let now = people::SIMULATION_START_TIME + self.world.now() / 1000;
         self.swap_disk(person, disk, Some(now)).map(drop)
     }
 
     /// Puts an older data directory back, in a way that the node cannot notice.
     fn roll_back_data_directory(&mut self, person: usize) -> Result<(), RunFailure> {
-        let disk = self.people[person].backup.reboot(crate::simulation::actions::clean_shutdown_disk_state());
+        let disk = self.people[person]
+            .backup
+            .reboot(crate::simulation::actions::clean_shutdown_disk_state());
 
         self.log_story_line(format!("the machine of {} is rolled back", self.people[person].name));
         self.swap_disk(person, disk, None).map(drop)
@@ -128,7 +140,10 @@ impl ClubSimulation<'_> {
         self.switch_off(machine);
         let copy = disks::copy_disk(&self.world.members[machine].disk)?;
 
-        self.log_story_line(format!("{} works with a copy of her data directory", self.people[person].name));
+        self.log_story_line(format!(
+            "{} works with a copy of her data directory",
+            self.people[person].name
+        ));
         self.people[person].twin = Some(self.swap_disk(person, copy, None)?);
         Ok(())
     }
@@ -136,7 +151,10 @@ impl ClubSimulation<'_> {
     fn switch_to_copied_directory(&mut self, person: usize) -> Result<(), RunFailure> {
         let Some(twin) = self.people[person].twin.take() else { return Ok(()) };
 
-        self.log_story_line(format!("{} works with her other data directory", self.people[person].name));
+        self.log_story_line(format!(
+            "{} works with her other data directory",
+            self.people[person].name
+        ));
         let other = self.swap_disk(person, twin, None)?;
         self.people[person].twin = Some(other).filter(|_| self.happens_with_percent(50));
         Ok(())
@@ -198,7 +216,10 @@ impl ClubSimulation<'_> {
     /// Ends the fault of each seat whose machine has seen two later seals, and is the only node that can vote for the seat.
     fn clear_faults(&mut self) {
         for person in 0..self.people.len() {
-            if self.page_of(person).is_some_and(|page| self.has_recovered_from_fault(&self.people[person], &page)) {
+            if self
+                .page_of(person)
+                .is_some_and(|page| self.has_recovered_from_fault(&self.people[person], &page))
+            {
                 self.people[person].faulty_since = None;
             }
         }
@@ -211,6 +232,8 @@ impl ClubSimulation<'_> {
 
         person.twin.is_none()
             && person.faulty_since.is_some_and(|height| page.page().height() >= height + 2)
-            && page.speaker(&people::participant_secret_key(person.name).public()).is_some_and(is_sealed)
+            && page
+                .speaker(&people::participant_secret_key(person.name).public())
+                .is_some_and(is_sealed)
     }
 }

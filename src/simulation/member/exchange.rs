@@ -58,7 +58,9 @@ impl SimulatedNode {
 
     /// Reads an incremental bundle. Returns whether the node has accepted it.
     pub(crate) fn import_bundle(&self, file: &[u8]) -> bool {
-        let (Some(node), Ok(increment)) = (&self.node, IncrementalBundle::decode(file)) else { return false };
+        let (Some(node), Ok(increment)) = (&self.node, IncrementalBundle::decode(file)) else {
+            return false;
+        };
         self.check_before_messages(node, Some((&increment.messages, MessageChannel::File)));
 
         let is_read = visit::import_increment(node, file).is_ok();
@@ -87,7 +89,10 @@ impl SimulatedNode {
     }
 
     /// The messages in a response about the rounds. The late ones are removed from the input.
-    fn take_rounds_response(&mut self, input: &mut Input) -> Option<(RoundMessages, MessageChannel)> {
+    fn take_rounds_response(
+        &mut self,
+        input: &mut Input,
+    ) -> Option<(RoundMessages, MessageChannel)> {
         if let Input::Left { peer } = input {
             self.asked_for_rounds.retain(|_, asked| asked != peer);
         }
@@ -115,7 +120,11 @@ impl SimulatedNode {
     }
 
     /// Timers and local statements also make the node step. What it did then is judged without the messages that arrive now.
-    fn check_before_messages(&self, node: &Node, arrival: Option<(&RoundMessages, MessageChannel)>) {
+    fn check_before_messages(
+        &self,
+        node: &Node,
+        arrival: Option<(&RoundMessages, MessageChannel)>,
+    ) {
         self.check_after_messages(node, None);
         if let Some((messages, source)) = arrival.filter(|_| self.is_honest) {
             self.watch.borrow_mut().on_messages_arrived(messages, source);

@@ -11,7 +11,7 @@ mod votes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::{
-    record::{HeightRecord, HeightObservation, RuleViolation},
+    record::{HeightObservation, HeightRecord, RuleViolation},
     states::RareState,
 };
 use crate::{
@@ -94,8 +94,9 @@ impl VoteRuleChecker {
         self.heights.values_mut().for_each(HeightRecord::excuse_earlier_votes);
         self.responders.clear();
         self.has_other_disk = true;
-        self.awaited =
-            restored_at.map_or(FirstVotePrecondition::Nothing, |restored_at| FirstVotePrecondition::Quorum { restored_at });
+        self.awaited = restored_at.map_or(FirstVotePrecondition::Nothing, |restored_at| {
+            FirstVotePrecondition::Quorum { restored_at }
+        });
     }
 
     pub(crate) fn on_node_start(&mut self, node: &Node, disk: &FakeDisk) {
@@ -135,7 +136,11 @@ impl VoteRuleChecker {
     }
 
     /// Checks what the node has done since the last look. `taken`: the messages on which it has just acted.
-    pub(crate) fn check_new_steps(&mut self, node: &Node, taken: Option<(&RoundMessages, MessageChannel)>) {
+    pub(crate) fn check_new_steps(
+        &mut self,
+        node: &Node,
+        taken: Option<(&RoundMessages, MessageChannel)>,
+    ) {
         self.has_failed_write |= node.store.is_full();
 
         let is_file = taken.is_some_and(|(_, source)| source == MessageChannel::File);
@@ -149,7 +154,9 @@ impl VoteRuleChecker {
         for page in pages {
             self.end_wait_if_reminded(node, &page);
 
-            let Some(revision) = read_open_height(node, &page, &OpenHeight::messages_revision).flatten() else {
+            let Some(revision) =
+                read_open_height(node, &page, &OpenHeight::messages_revision).flatten()
+            else {
                 continue;
             };
             if self.revisions.insert(page, revision) != Some(revision) {
@@ -177,13 +184,17 @@ impl VoteRuleChecker {
             // A file is read in several passes, so the node may have acted on a part of it. The replacement of a lost node
             // may have to refuse a seal (S5).
             owes_progress: !is_file && height.encode_replacement_state().is_none(),
-            is_active: height.is_open() && height.own_power() > 0 && node.seal_wait_reason(id).is_none(),
-            lacks_timer: height.has_quorum_online() && height.peer_exchange_state().wake_at == u64::MAX,
+            is_active: height.is_open()
+                && height.own_power() > 0
+                && node.seal_wait_reason(id).is_none(),
+            lacks_timer: height.has_quorum_online()
+                && height.peer_exchange_state().wake_at == u64::MAX,
         };
 
         let at_height = |what: &str| format!("{what}, at height {}", messages.place.height);
         let has_voted = self.height_record_mut(&messages.place).check_step(&observation);
-        if has_voted.map_err(|what| at_height(&what))? && !matches!(self.awaited, FirstVotePrecondition::Nothing)
+        if has_voted.map_err(|what| at_height(&what))?
+            && !matches!(self.awaited, FirstVotePrecondition::Nothing)
         {
             return Err(at_height("votes before enough peers have shown its earlier votes"));
         }
@@ -215,7 +226,12 @@ impl VoteRuleChecker {
     }
 
     /// Checks messages that leave the node, after a look.
-    pub(crate) fn check_sent_messages(&mut self, node: &Node, disk: &FakeDisk, messages: &RoundMessages) {
+    pub(crate) fn check_sent_messages(
+        &mut self,
+        node: &Node,
+        disk: &FakeDisk,
+        messages: &RoundMessages,
+    ) {
         let place = messages.place;
         if !self.height_record_mut(&place).has_unsent_vote(messages) || !is_open_at(node, &place) {
             return;
@@ -224,7 +240,9 @@ impl VoteRuleChecker {
         let journal = read_durable_journal(node, disk, &place.page);
         let journal = journal.unwrap_or_else(|| RoundMessages::new(place));
         let result = self.height_record_mut(&place).check_journal(&journal);
-        self.record_violation_if_any(result.map_err(|what| format!("{what}, at height {}", place.height)));
+        self.record_violation_if_any(
+            result.map_err(|what| format!("{what}, at height {}", place.height)),
+        );
     }
 
     /// S9: a response has the votes and the wanted seals that the requester lacks. A restored node relies on that (S5).
@@ -242,12 +260,16 @@ impl VoteRuleChecker {
         let mut left_out = held.votes.iter().filter(|vote| !response.votes.contains(vote));
         let may_be_full = held.votes.len() > VOTES_CHECKED_MAX;
         if !may_be_full && left_out.any(|vote| !known.contains(&vote.mark())) {
-            self.record_violation_if_any(Err(format!("leaves a vote out of a response, at height {height}")));
+            self.record_violation_if_any(Err(format!(
+                "leaves a vote out of a response, at height {height}"
+            )));
         }
 
         let has_wanted = held.values.iter().any(|value| request.wanted.contains(&value.seal.id()));
         if has_wanted && response.values.is_empty() {
-            self.record_violation_if_any(Err(format!("does not send a wanted seal, at height {height}")));
+            self.record_violation_if_any(Err(format!(
+                "does not send a wanted seal, at height {height}"
+            )));
         }
     }
 
@@ -267,12 +289,17 @@ impl VoteRuleChecker {
 const VOTES_CHECKED_MAX: usize = 200;
 
 /// Reads from the open height of a page, without opening it.
-pub(crate) fn read_open_height<T>(node: &Node, page: &Id, read: &dyn Fn(&OpenHeight) -> T) -> Option<T> {
+pub(crate) fn read_open_height<T>(
+    node: &Node,
+    page: &Id,
+    read: &dyn Fn(&OpenHeight) -> T,
+) -> Option<T> {
     node.lock_state().open_height(page).map(read)
 }
 
 fn is_open_at(node: &Node, place: &PageHeight) -> bool {
-    let previous = read_open_height(node, &place.page, &|height| height.peer_exchange_state().previous);
+    let previous =
+        read_open_height(node, &place.page, &|height| height.peer_exchange_state().previous);
     previous == Some(place.previous)
 }
 

@@ -4,8 +4,8 @@ use serde::Serialize;
 
 use super::{
     figures,
-    network::{ScaleNetwork, START_WINDOW_MS},
-    page::{HOST_COUNT, ChangeStage},
+    network::{START_WINDOW_MS, ScaleNetwork},
+    page::{ChangeStage, HOST_COUNT},
 };
 use crate::{key::PublicKey, limits::PEERS_MAX, sync::How};
 

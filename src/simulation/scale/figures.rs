@@ -4,7 +4,7 @@ use std::{cmp::Reverse, collections::BinaryHeap};
 
 use serde::Serialize;
 
-use super::network::{ChangeArrival, ScaleNetwork, ScaleNode, NodeTraffic, size_on_wire};
+use super::network::{ChangeArrival, NodeTraffic, ScaleNetwork, ScaleNode, size_on_wire};
 use crate::util::sort::CompactSort as _;
 
 /// How a change reached the nodes.

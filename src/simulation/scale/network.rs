@@ -9,16 +9,18 @@ use std::{
 
 use super::{
     super::{people::SIMULATION_START_TIME, rng::SeededRng},
-    page::{HOST_COUNT, SinglePageReplica, PrecomputedPage, ChangeStage},
+    page::{ChangeStage, HOST_COUNT, PrecomputedPage, SinglePageReplica},
 };
 use crate::{
     beacon::Beacon,
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::{BEACON_LIFE, DOORBELL_POLL_INTERVAL, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX},
+    limits::{
+        BEACON_LIFE, DOORBELL_POLL_INTERVAL, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX,
+    },
     sync::{
-        Book, DialAction, Event, Handed, How, Input, Moment, NetworkFacts, Output, SourceReport, SyncEngine,
-        answer,
+        Book, DialAction, Event, Handed, How, Input, Moment, NetworkFacts, Output, SourceReport,
+        SyncEngine, answer,
         message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
     },
     time::to_millis,
@@ -269,7 +271,8 @@ impl ScaleNetwork {
     pub(crate) fn make_decoy_beacon_lists(&mut self, first: usize) {
         let count = self.nodes.len().saturating_sub(first) as u64;
         for _ in 0..DECOY_BEACON_LISTS {
-            let some = (0..PEERS_ANSWER_MAX).map(|_| first + self.chance.next_below(count) as usize);
+            let some =
+                (0..PEERS_ANSWER_MAX).map(|_| first + self.chance.next_below(count) as usize);
             let beacons = some.map(|n| self.nodes[n].beacon.clone()).collect();
             let handed = Handed::default();
             handed.set_page_beacons(self.page.id, beacons);
@@ -341,7 +344,13 @@ impl ScaleNetwork {
     }
 
     /// Counts a message, and schedules its arrival.
-    fn send_message(&mut self, from: usize, to: usize, (bytes, is_change): (usize, bool), what: ScaleEvent) {
+    fn send_message(
+        &mut self,
+        from: usize,
+        to: usize,
+        (bytes, is_change): (usize, bool),
+        what: ScaleEvent,
+    ) {
         let bytes = size_on_wire(bytes);
         let count = |traffic: &mut NodeTraffic, sent, received| {
             traffic.messages += u64::from(sent > 0);
@@ -382,7 +391,9 @@ impl ScaleNetwork {
             ScaleEvent::Answered { from, to, ask, answer } if self.are_connected(to, from) => {
                 self.deliver_input(to, Input::Answered { ask, answer: Ok(answer) });
             }
-            ScaleEvent::Notice { .. } | ScaleEvent::Request { .. } | ScaleEvent::Answered { .. } => {}
+            ScaleEvent::Notice { .. }
+            | ScaleEvent::Request { .. }
+            | ScaleEvent::Answered { .. } => {}
             ScaleEvent::Joined { from, to } => self.connect_nodes(from, to),
             ScaleEvent::Report { from, to, report } => self.deliver_report(from, to, &report),
         }
@@ -435,7 +446,9 @@ impl ScaleNetwork {
     fn deliver_input(&mut self, n: usize, input: Input) {
         let now = self.now;
         let node = &mut self.nodes[n];
-        let Some(engine) = &mut node.engine else { return self.handle_input_as_attacker(n, &input) };
+        let Some(engine) = &mut node.engine else {
+            return self.handle_input_as_attacker(n, &input);
+        };
         let outputs = engine.handle(moment_at(now), input, &node.replica);
         let calls = engine.take_dial_actions();
         if let Some(at) = engine.wake_at()
@@ -461,14 +474,22 @@ impl ScaleNetwork {
                 if let Some(&to) = self.keys.get(&peer) {
                     // The response is one more packet.
                     let bytes = report.len() + size_on_wire(1) as usize;
-                    self.send_message(from, to, (bytes, false), ScaleEvent::Report { from, to, report });
+                    self.send_message(
+                        from,
+                        to,
+                        (bytes, false),
+                        ScaleEvent::Report { from, to, report },
+                    );
                 }
             }
             DialAction::Ring(callee) => {
                 let polls =
                     |to: &usize| !self.nodes[*to].is_reachable && !self.nodes[*to].is_settled();
                 if let Some(to) = self.node_at(&callee.addresses).filter(polls) {
-                    self.schedule_event(to_millis(DOORBELL_POLL_INTERVAL), ScaleEvent::Joined { from, to });
+                    self.schedule_event(
+                        to_millis(DOORBELL_POLL_INTERVAL),
+                        ScaleEvent::Joined { from, to },
+                    );
                 }
             }
             // This network has no relays, streams or host names.
@@ -492,7 +513,8 @@ impl ScaleNetwork {
     }
 
     fn deliver_report(&mut self, from: usize, to: usize, report: &[u8]) {
-        let Some(report) = SourceReport::decode(report).filter(|_| self.are_connected(to, from)) else {
+        let Some(report) = SourceReport::decode(report).filter(|_| self.are_connected(to, from))
+        else {
             return;
         };
         let peer = self.nodes[from].key;
@@ -514,7 +536,12 @@ impl ScaleNetwork {
             Output::Ask { ask, peer, request, .. } => {
                 if let Some(&to) = self.keys.get(&peer) {
                     let size = (request.len(), is_about_changes(&request, false));
-                    self.send_message(n, to, size, ScaleEvent::Request { from: n, to, ask, request });
+                    self.send_message(
+                        n,
+                        to,
+                        size,
+                        ScaleEvent::Request { from: n, to, ask, request },
+                    );
                 }
             }
             Output::Connect { addresses, key } => {

@@ -120,12 +120,19 @@ impl PrecomputedPage {
         }
         let chain = CertificateChain::new(page.page());
         let said = page.said();
-        let (record, next, chain) = seal_open_statements(&page, chain, &hosts[0].0, SIMULATION_START_TIME - 7200, &said)?;
+        let (record, next, chain) =
+            seal_open_statements(&page, chain, &hosts[0].0, SIMULATION_START_TIME - 7200, &said)?;
         let first_seal = (record.seal.id(), record.encode());
         page = next;
         let owner = Owner::parse("www", &name).map_err(|why| why.to_string())?;
         let sets = people::address_record_sets([192, 0, 2, 1].into());
-        let body = people::build_operation((&page, SIMULATION_START_TIME), &participant(1), 0, &owner, sets);
+        let body = people::build_operation(
+            (&page, SIMULATION_START_TIME),
+            &participant(1),
+            0,
+            &owner,
+            sets,
+        );
         let change = say(&mut page, ChangeStage::Proposed, body, &participant(1))?;
         let vote = |n| people::build_ballot(&participant(n), 1, vec![(change, Choice::Approve)]);
         say(&mut page, ChangeStage::Proposed, vote(1), &participant(1))?;
@@ -133,7 +140,8 @@ impl PrecomputedPage {
         let ballot = say(&mut page, ChangeStage::Voted, vote(0), &participant(0))?;
         let voted = build_local_page(&page, &chain);
         let said = page.said();
-        let (record, sealed, chain) = seal_open_statements(&page, chain, &hosts[0].0, SIMULATION_START_TIME - 3600, &said)?;
+        let (record, sealed, chain) =
+            seal_open_statements(&page, chain, &hosts[0].0, SIMULATION_START_TIME - 3600, &said)?;
         stored.insert(first_seal.0, (ChangeStage::Proposed, first_seal.1));
         stored.insert(record.seal.id(), (ChangeStage::Sealed, record.encode()));
         Ok(PrecomputedPage {
@@ -142,7 +150,10 @@ impl PrecomputedPage {
             stored,
             ballot,
             seal: record.seal.id(),
-            round: build_round_messages(&record, &hosts.iter().map(|(key, _)| key).collect::<Vec<_>>()),
+            round: build_round_messages(
+                &record,
+                &hosts.iter().map(|(key, _)| key).collect::<Vec<_>>(),
+            ),
             beacons: hosts.iter().map(|(_, beacon)| beacon.clone()).collect(),
         })
     }
@@ -198,7 +209,9 @@ impl SinglePageReplica {
     pub(crate) fn originate_stage(&self, stage: ChangeStage) {
         self.giver.set(None);
         match stage {
-            ChangeStage::Sealed => self.votes.borrow_mut().cast_due_votes(&self.me, &self.page.round),
+            ChangeStage::Sealed => {
+                self.votes.borrow_mut().cast_due_votes(&self.me, &self.page.round)
+            }
             _ => self.stage.set(stage),
         }
     }
@@ -253,7 +266,9 @@ impl Replica for SinglePageReplica {
 
     fn admit(&self, _: &Id, from: &PublicKey, statements: Vec<Vec<u8>>) -> Vec<Verdict> {
         let admit = |bytes: &Vec<u8>| match statement_id(bytes) {
-            Some(id) if id == self.page.ballot && self.receive_stage(ChangeStage::Voted, from) => Verdict::New,
+            Some(id) if id == self.page.ballot && self.receive_stage(ChangeStage::Voted, from) => {
+                Verdict::New
+            }
             Some(id) if self.page.stored.contains_key(&id) => Verdict::Known,
             _ => Verdict::Fault("the statement does not belong to this simulation".to_owned()),
         };
@@ -285,7 +300,10 @@ impl Replica for SinglePageReplica {
     }
 
     fn run_rounds(&self, _: &Id) -> Option<OpenRounds> {
-        self.votes.borrow().open_rounds(&self.page.round).filter(|_| self.stage() < ChangeStage::Sealed)
+        self.votes
+            .borrow()
+            .open_rounds(&self.page.round)
+            .filter(|_| self.stage() < ChangeStage::Sealed)
     }
 
     fn round_news(&self, _: &Id, peer: &PublicKey) -> News {

@@ -33,7 +33,8 @@ pub(crate) fn add_upkeep_traffic(network: &mut ScaleNetwork, span: Duration) {
             bytes += every(ADDRESS_CHECK_INTERVAL, ADDRESS_CHECK_BYTES);
         }
         if !node.is_settled() && !node.is_reachable {
-            bytes += every(DOORBELL_POLL_INTERVAL, DOORBELL_NODES_PER_POLL as u64 * DHT_QUERY_BYTES);
+            bytes +=
+                every(DOORBELL_POLL_INTERVAL, DOORBELL_NODES_PER_POLL as u64 * DHT_QUERY_BYTES);
         }
         for other in node.links.keys() {
             let is_relaxed = relaxed[n].contains(&network.nodes[*other].key)

@@ -81,7 +81,11 @@ impl VoteGossipState {
     }
 
     /// The messages that a peer lacks, which count as sent from now on.
-    pub(crate) fn take_messages_for_peer(&mut self, peer: &PublicKey, round: &RoundMessages) -> RoundMessages {
+    pub(crate) fn take_messages_for_peer(
+        &mut self,
+        peer: &PublicKey,
+        round: &RoundMessages,
+    ) -> RoundMessages {
         let is_first = !self.of_peers.contains_key(peer);
         let mut messages = if is_first { round.clone() } else { RoundMessages::new(round.place) };
         messages.votes = self.votes_missing_at_peer(peer, round).cloned().collect();

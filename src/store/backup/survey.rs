@@ -18,7 +18,7 @@ use crate::{
         PetitionBox, Store, atomic_file,
         disk::RealDisk,
         files::{
-            FileClass, FileSpec, FileFormat, FileLossKind, LostFile,
+            FileClass, FileFormat, FileLossKind, FileSpec, LostFile,
             inventory::Inventory,
             ledger::{FileOnDisk, REPAIRED_SUFFIX, path_with_suffix},
         },
@@ -93,12 +93,18 @@ impl BackupSurvey {
                         Err(_) => fs::File::open(&path).map(|_| FileLossKind::Damaged)?,
                     }
                 }
-                FileOnDisk::Sound(bytes) if self.inventory.has_key_changed(declared, &bytes) => FileLossKind::Changed,
+                FileOnDisk::Sound(bytes) if self.inventory.has_key_changed(declared, &bytes) => {
+                    FileLossKind::Changed
+                }
                 FileOnDisk::Sound(bytes) => return Ok(FileVerdict::Bytes(bytes)),
-                FileOnDisk::Lost(FileLossKind::Missing) if !self.inventory.has.contains_key(declared.name) => {
+                FileOnDisk::Lost(FileLossKind::Missing)
+                    if !self.inventory.has.contains_key(declared.name) =>
+                {
                     return Ok(FileVerdict::Nothing);
                 }
-                FileOnDisk::Lost(loss @ FileLossKind::Unreadable(_)) => fs::File::open(&path).map(|_| loss)?,
+                FileOnDisk::Lost(loss @ FileLossKind::Unreadable(_)) => {
+                    fs::File::open(&path).map(|_| loss)?
+                }
                 FileOnDisk::Lost(loss) => loss,
             };
             if declared.class == FileClass::Cache {
@@ -110,10 +116,14 @@ impl BackupSurvey {
         let bytes = match fs::read(&path) {
             Ok(bytes) => Zeroizing::new(bytes),
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            Err(_) if part.is_some() => return Ok(FileVerdict::Damaged(describe_site_file_loss(&FileLossKind::Missing))),
+            Err(_) if part.is_some() => {
+                return Ok(FileVerdict::Damaged(describe_site_file_loss(&FileLossKind::Missing)));
+            }
             Err(_) => return Ok(FileVerdict::Nothing),
         };
-        let is_letter = |tray: PetitionBox| atomic_file::verify_and_strip_header(&bytes, &tray.magic()).is_some();
+        let is_letter = |tray: PetitionBox| {
+            atomic_file::verify_and_strip_header(&bytes, &tray.magic()).is_some()
+        };
         Ok(match file.part {
             Part::Node if !journal::is_intact_file(&bytes) => {
                 FileVerdict::DamagedVotes(bytes, damaged(FileLossKind::Damaged))

@@ -126,7 +126,8 @@ impl ContentStore {
             return Ok(Vec::new());
         }
 
-        let eviction = budget::plan_eviction(self.stored_items(), pin.evictable_priority(), lacking, 0);
+        let eviction =
+            budget::plan_eviction(self.stored_items(), pin.evictable_priority(), lacking, 0);
         if !eviction.is_enough {
             return Err(ContentError::NoRoom { wanted, held, max });
         }

@@ -25,7 +25,8 @@ pub(super) fn content_id_if_tree_missing(file: &Path) -> Option<Id> {
 /// it is unknown whether a person wanted them.
 pub(super) fn rebuild_lost_trees(files: &[PathBuf]) -> Vec<PathBuf> {
     let rebuild = |file: &PathBuf| {
-        rebuild_tree(file, &content_id_if_tree_missing(file)?, Pin::Person).map(|_| file.with_extension("tree"))
+        rebuild_tree(file, &content_id_if_tree_missing(file)?, Pin::Person)
+            .map(|_| file.with_extension("tree"))
     };
     files.iter().filter_map(rebuild).collect()
 }

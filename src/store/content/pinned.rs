@@ -6,7 +6,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{ContentError, ContentStore, Pin, list_dir, mend::content_id_if_tree_missing, read_tree};
+use super::{
+    ContentError, ContentStore, Pin, list_dir, mend::content_id_if_tree_missing, read_tree,
+};
 use crate::id::Id;
 
 /// A whole content that a person added or pinned.

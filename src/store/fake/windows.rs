@@ -15,7 +15,7 @@ use std::{
     path::Path,
 };
 
-use super::{FsNode, FakeDiskState};
+use super::{FakeDiskState, FsNode};
 
 /// The open files of a disk that follows the rules of Windows.
 #[derive(Debug, Default)]
@@ -33,7 +33,11 @@ fn busy_error<T>() -> io::Result<T> {
 
 impl FakeDiskState {
     /// The name in a directory that `name` refers to.
-    pub(super) fn find_name_ignoring_case(&self, names: &BTreeMap<String, usize>, name: &str) -> Option<String> {
+    pub(super) fn find_name_ignoring_case(
+        &self,
+        names: &BTreeMap<String, usize>,
+        name: &str,
+    ) -> Option<String> {
         self.windows.as_ref()?;
         names.keys().find(|other| other.eq_ignore_ascii_case(name)).cloned()
     }
@@ -64,7 +68,9 @@ impl FakeDiskState {
     fn holds_open_file(&self, handles: &OpenHandles, node: usize) -> bool {
         match &self.nodes[node] {
             FsNode::File(_) => handles.open.contains_key(&node),
-            FsNode::Dir(dir) => dir.live.values().any(|child| self.holds_open_file(handles, *child)),
+            FsNode::Dir(dir) => {
+                dir.live.values().any(|child| self.holds_open_file(handles, *child))
+            }
         }
     }
 

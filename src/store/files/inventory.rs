@@ -7,7 +7,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use super::{FileSpec, INVENTORY, FileLossKind, LostFile};
+use super::{FileLossKind, FileSpec, INVENTORY, LostFile};
 use crate::{
     id::Id,
     store::{
@@ -19,8 +19,11 @@ use crate::{
 
 const SINCE_0_6_MARKER: &str = "since 0.6";
 const MAGIC: Magic = *b"djdnsin1";
-const LOSS_NAMES: [(&str, FileLossKind); 3] =
-    [("damaged", FileLossKind::Damaged), ("missing", FileLossKind::Missing), ("changed", FileLossKind::Changed)];
+const LOSS_NAMES: [(&str, FileLossKind); 3] = [
+    ("damaged", FileLossKind::Damaged),
+    ("missing", FileLossKind::Missing),
+    ("changed", FileLossKind::Changed),
+];
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::store) struct Inventory {
@@ -39,7 +42,9 @@ impl Inventory {
         for line in String::from_utf8_lossy(&text).lines() {
             inventory.is_since_0_6 |= line == SINCE_0_6_MARKER;
             let words: Vec<&str> = line.split(' ').collect();
-            let Some(file) = words.get(1).and_then(|name| FileSpec::for_path(name)) else { continue };
+            let Some(file) = words.get(1).and_then(|name| FileSpec::for_path(name)) else {
+                continue;
+            };
             match words[..] {
                 ["has", _, hash] => _ = inventory.has.insert(file.name, Id::from_hex(hash)),
                 ["lost", _, word, hash] => {
@@ -58,7 +63,8 @@ impl Inventory {
         let hash = |hash: &Option<Id>| hash.map_or_else(|| "-".to_owned(), |id| id.to_string());
         let has = self.has.iter().map(|(name, id)| format!("has {name} {}\n", hash(id)));
         let lost = self.lost.iter().map(|(name, lost)| {
-            let word = LOSS_NAMES.iter().find(|(_, loss)| *loss == lost.loss).map(|(word, _)| *word);
+            let word =
+                LOSS_NAMES.iter().find(|(_, loss)| *loss == lost.loss).map(|(word, _)| *word);
             format!("lost {name} {} {}\n", word.unwrap_or("damaged"), hash(&lost.fingerprint))
         });
         let origin = self.is_since_0_6.then(|| format!("{SINCE_0_6_MARKER}\n"));

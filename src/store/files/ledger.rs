@@ -12,7 +12,10 @@ use std::{
 
 use zeroize::Zeroizing;
 
-use super::{FileClass, FileSpec, FileNotice, FileFormat, INVENTORY, FileLossKind, LostFile, inventory::Inventory};
+use super::{
+    FileClass, FileFormat, FileLossKind, FileNotice, FileSpec, INVENTORY, LostFile,
+    inventory::Inventory,
+};
 use crate::{
     limits::{DAMAGED_FILES_KEPT, NOTE_BYTES_MAX},
     store::{
@@ -166,14 +169,15 @@ impl Store {
     /// Checks all small files, and handles each loss by its class. Returns a notice for each file that was mended or
     /// dropped. [`Store::lost_files`] has the other losses.
     pub(crate) fn check_files(&self) -> Vec<FileNotice> {
-        let is_empty =
-            self.lock_ledger().written.is_none() && self.pages().is_ok_and(|pages| pages.is_empty());
+        let is_empty = self.lock_ledger().written.is_none()
+            && self.pages().is_ok_and(|pages| pages.is_empty());
         let mut ledger = self.lock_ledger();
         let mut messages = Vec::new();
         if ledger.written.is_none() {
             let read = Inventory::read(&*self.disk, &self.dir);
             if read.is_none() && self.disk.exists(&self.dir.join(INVENTORY.name)).unwrap_or(true) {
-                messages.push(FileNotice::Dropped(INVENTORY.name.to_owned(), FileLossKind::Damaged));
+                messages
+                    .push(FileNotice::Dropped(INVENTORY.name.to_owned(), FileLossKind::Damaged));
             }
             ledger.inventory = read.unwrap_or_default();
             ledger.inventory.is_since_0_6 |= is_empty;
@@ -194,7 +198,8 @@ impl Store {
 
     fn check_file(&self, ledger: &mut FileLedger, file: &'static FileSpec) -> Option<FileNotice> {
         // The node has started without this choice, so a later change would overwrite it.
-        let stays_blocked = file.class == FileClass::Choice && ledger.blocked.contains_key(file.name);
+        let stays_blocked =
+            file.class == FileClass::Choice && ledger.blocked.contains_key(file.name);
         if stays_blocked || ledger.unsaved.contains(file.name) {
             return None;
         }
@@ -209,7 +214,9 @@ impl Store {
                 return None;
             }
             FileOnDisk::Sound(_) => FileLossKind::Changed,
-            FileOnDisk::Lost(FileLossKind::Missing) if !ledger.inventory.has.contains_key(file.name) => {
+            FileOnDisk::Lost(FileLossKind::Missing)
+                if !ledger.inventory.has.contains_key(file.name) =>
+            {
                 ledger.blocked.remove(file.name);
                 return None;
             }
@@ -242,7 +249,8 @@ impl Store {
                 ledger.blocked.remove(file.name);
                 ledger.inventory.record_loss(file, loss);
             }
-            FileClass::Choice if !is_unreadable && self.record_loss_and_quarantine(ledger, file).is_ok() => {}
+            FileClass::Choice
+                if !is_unreadable && self.record_loss_and_quarantine(ledger, file).is_ok() => {}
             _ => _ = ledger.blocked.insert(file.name, ledger.inventory.describe_loss(file, loss)),
         }
         None
@@ -261,7 +269,9 @@ impl Store {
             ledger.inventory.lost.remove(file.name);
         }
         // A password that the user deletes must not return.
-        if file.class != FileClass::Cache && !matches!(file.format, FileFormat::Password | FileFormat::Mail) {
+        if file.class != FileClass::Cache
+            && !matches!(file.format, FileFormat::Password | FileFormat::Mail)
+        {
             ledger.sound.insert(file.name, bytes);
         }
     }
@@ -275,7 +285,11 @@ impl Store {
     }
 
     /// Records the loss before the file is moved, so that a crash cannot hide the loss.
-    fn record_loss_and_quarantine(&self, ledger: &mut FileLedger, file: &'static FileSpec) -> Result<(), StoreError> {
+    fn record_loss_and_quarantine(
+        &self,
+        ledger: &mut FileLedger,
+        file: &'static FileSpec,
+    ) -> Result<(), StoreError> {
         ledger.sound.remove(file.name);
         ledger.inventory.record_loss(file, FileLossKind::Damaged);
         self.write_inventory(ledger).and_then(|()| self.rename_as_damaged(file))
@@ -382,7 +396,8 @@ impl Store {
 
     /// Renames a file to `NAME.damaged-N`, if it exists. The last number is reused when all are taken.
     fn rename_as_damaged(&self, file: &FileSpec) -> Result<(), StoreError> {
-        let exists = |path: &Path| self.disk.exists(path).map_err(io_error_context("look for", path));
+        let exists =
+            |path: &Path| self.disk.exists(path).map_err(io_error_context("look for", path));
         let path = self.dir.join(file.name);
         if !exists(&path)? {
             return Ok(());

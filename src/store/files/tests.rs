@@ -33,7 +33,10 @@ fn damage_is_mended_from_memory() {
     store.save(NAME_KEYS, b"keys").unwrap();
     let sound = disk.bytes(path);
     disk.set_bytes(path, b"garbage");
-    assert_eq!(store.check_files(), [FileNotice::Rewritten("name-keys".to_owned(), FileLossKind::Damaged)]);
+    assert_eq!(
+        store.check_files(),
+        [FileNotice::Rewritten("name-keys".to_owned(), FileLossKind::Damaged)]
+    );
     assert_eq!((disk.bytes(path), store.lost_files()), (sound, Vec::new()));
     assert_eq!(disk.bytes(Path::new("/data/name-keys.damaged-1")), b"garbage");
 }

@@ -166,7 +166,11 @@ impl SledIndex {
     }
 
     /// Sets or removes the position of a shortened log.
-    pub(crate) fn set_shortened_log_position(&self, page: &Id, end: Option<&LogPosition>) -> Result<(), IndexFault> {
+    pub(crate) fn set_shortened_log_position(
+        &self,
+        page: &Id,
+        end: Option<&LogPosition>,
+    ) -> Result<(), IndexFault> {
         self.write_and_schedule_flush(&|| match end {
             Some(end) => {
                 self.short_places.insert(page.as_bytes(), &encode_position(end)[..]).map(drop)
@@ -224,7 +228,8 @@ impl SledIndex {
             let mut ids = Vec::new();
             for row in self.spots.scan_prefix(&bytes) {
                 let id = row?.0.get(..32).and_then(decode_page_key);
-                let id = id.ok_or_else(|| unsupported_error("an index entry has an invalid key"))?;
+                let id =
+                    id.ok_or_else(|| unsupported_error("an index entry has an invalid key"))?;
                 if id.has_hex_prefix(prefix) && ids.last() != Some(&id) {
                     ids.push(id);
                 }
@@ -251,7 +256,10 @@ impl SledIndex {
     }
 
     /// Runs a call that writes, and schedules the flush.
-    fn write_and_schedule_flush(&self, call: &dyn Fn() -> sled::Result<()>) -> Result<(), IndexFault> {
+    fn write_and_schedule_flush(
+        &self,
+        call: &dyn Fn() -> sled::Result<()>,
+    ) -> Result<(), IndexFault> {
         let written = catch_sled_panic(|| with_timer_slack(call));
         self.flusher.schedule_flush();
         written

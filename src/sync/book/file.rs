@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Book, Known, Lie, Source, DialAttempts, UnkeyedAddress};
+use super::{Book, DialAttempts, Known, Lie, Source, UnkeyedAddress};
 use crate::{
     beacon::{Beacon, BeaconRefusal},
     key::{KeyRefusal, PublicKey, RawKey},
@@ -78,7 +78,11 @@ impl Book {
     /// Encodes the book.
     pub fn write(&self) -> Vec<u8> {
         let nodes = self.nodes().map(|(key, known)| to_node_row(key, known)).collect();
-        let places = self.places.iter().map(|(at, place)| (encode_address(at), encode_discovery_method(place.how))).collect();
+        let places = self
+            .places
+            .iter()
+            .map(|(at, place)| (encode_address(at), encode_discovery_method(place.how)))
+            .collect();
         let liars = self.liars.iter();
         let liars = liars.map(|(key, lie)| (key.raw(), lie.what.clone(), lie.at)).collect();
         codec::encode(&AddressBookFile { version: VERSION, nodes, places, liars })
@@ -94,7 +98,12 @@ impl Book {
             return Err(BookRefusal::Version(file.version));
         }
         let rows = file.nodes.len() + file.places.len() + file.liars.len();
-        if rows > BOOK_MET_MAX + DISCOVERY_METHODS.len() * BOOK_HEARD_MAX + BOOK_PLACES_MAX + BOOK_LIARS_MAX {
+        if rows
+            > BOOK_MET_MAX
+                + DISCOVERY_METHODS.len() * BOOK_HEARD_MAX
+                + BOOK_PLACES_MAX
+                + BOOK_LIARS_MAX
+        {
             return Err(BookRefusal::TooMany(rows));
         }
         let mut book = Book::new(me, seed);
@@ -102,7 +111,11 @@ impl Book {
             book.liars.insert(PublicKey::admit(key)?, Lie { what, at });
         }
         for (at, how) in file.places {
-            let place = UnkeyedAddress { how: decode_discovery_method(how)?, key: None, tries: DialAttempts::default() };
+            let place = UnkeyedAddress {
+                how: decode_discovery_method(how)?,
+                key: None,
+                tries: DialAttempts::default(),
+            };
             book.places.insert(decode_address(&at)?, place);
         }
         for row in file.nodes {

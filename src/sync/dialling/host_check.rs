@@ -4,7 +4,9 @@
 
 use crate::{
     key::PublicKey,
-    limits::{CONNECT_PATIENCE, HOST_CHECK_CALLS_MAX, HOST_CROSS_CHECK_INTERVAL, STALE_CHECK_PAUSE},
+    limits::{
+        CONNECT_PATIENCE, HOST_CHECK_CALLS_MAX, HOST_CROSS_CHECK_INTERVAL, STALE_CHECK_PAUSE,
+    },
     time::Tick,
     util::backoff::Backoff,
 };
@@ -74,7 +76,12 @@ impl HostCheck {
     }
 
     /// Takes the host that the step has called, if it found one. Returns whether peers are asked for further hosts.
-    pub(crate) fn end_step(&mut self, called: Option<PublicKey>, now: Tick, after: JitteredPause) -> bool {
+    pub(crate) fn end_step(
+        &mut self,
+        called: Option<PublicKey>,
+        now: Tick,
+        after: JitteredPause,
+    ) -> bool {
         let Some(running) = &mut self.running else { return false };
 
         // The known hosts may have moved or changed.
@@ -104,7 +111,8 @@ impl HostCheck {
 
         let mut pause = HOST_CROSS_CHECK_INTERVAL;
         if self.is_stale {
-            pause = Backoff::new(STALE_CHECK_PAUSE, HOST_CROSS_CHECK_INTERVAL).nth_delay(self.stale_checks);
+            pause = Backoff::new(STALE_CHECK_PAUSE, HOST_CROSS_CHECK_INTERVAL)
+                .nth_delay(self.stale_checks);
             self.stale_checks = self.stale_checks.saturating_add(1);
         }
         self.due_at = Some(after(pause));

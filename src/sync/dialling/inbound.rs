@@ -31,13 +31,19 @@ impl SyncEngine {
     }
 
     /// Decides on a caller, and disconnects the peer that gives way to it.
-    pub(super) fn admit_inbound_peer(&mut self, key: &PublicKey, address: SocketAddr) -> InboundAdmission {
+    pub(super) fn admit_inbound_peer(
+        &mut self,
+        key: &PublicKey,
+        address: SocketAddr,
+    ) -> InboundAdmission {
         let named_by = self.manager.named.named_by(Some(key), &address);
         if named_by.is_some() || self.has_capacity_for_address(address) {
             if self.long_term_peers().count() < self.dialler.places {
                 return InboundAdmission::Place;
             }
-            if let Some(old) = self.choose_long_term_peer_to_evict(NetworkGroup::from_address(&address), named_by) {
+            if let Some(old) =
+                self.choose_long_term_peer_to_evict(NetworkGroup::from_address(&address), named_by)
+            {
                 self.disconnect_peer(old, NO_CAPACITY_REASON);
                 return InboundAdmission::Place;
             }
@@ -48,7 +54,8 @@ impl SyncEngine {
         }
 
         if self.short_term_peers().count() >= VISITORS_MAX {
-            let Some(old) = self.choose_visitor_to_evict(NetworkGroup::from_address(&address)) else {
+            let Some(old) = self.choose_visitor_to_evict(NetworkGroup::from_address(&address))
+            else {
                 return InboundAdmission::Refused;
             };
             self.disconnect_peer(old, NO_CAPACITY_REASON);
@@ -100,8 +107,9 @@ impl SyncEngine {
     /// The rest of the network's limit for one address stays free for visits.
     fn has_capacity_for_address(&self, address: SocketAddr) -> bool {
         let Some(own) = rate_limit_subnet(address.ip()) else { return true };
-        let neighbours =
-            self.long_term_peers().filter(|(_, peer)| rate_limit_subnet(peer.address.ip()) == Some(own));
+        let neighbours = self
+            .long_term_peers()
+            .filter(|(_, peer)| rate_limit_subnet(peer.address.ip()) == Some(own));
         is_relayed(address) || neighbours.count() < INBOUND_PEERS_PER_ADDRESS
     }
 
@@ -112,7 +120,9 @@ impl SyncEngine {
     ) -> Option<PublicKey> {
         let now = self.manager.now.tick();
         let turn = self.manager.next_random();
-        let sizes = count_occurrences(self.long_term_peers().map(|(_, peer)| NetworkGroup::from_address(&peer.address)));
+        let sizes = count_occurrences(
+            self.long_term_peers().map(|(_, peer)| NetworkGroup::from_address(&peer.address)),
+        );
         let size = |network: NetworkGroup| sizes.get(&network).copied().unwrap_or(0);
 
         let mut strangers = Vec::new();
@@ -127,7 +137,8 @@ impl SyncEngine {
                 ));
             }
         }
-        pick_lowest_ranked(strangers.into_iter(), turn).or_else(|| self.choose_named_peer_to_evict(named_by?, turn))
+        pick_lowest_ranked(strangers.into_iter(), turn)
+            .or_else(|| self.choose_named_peer_to_evict(named_by?, turn))
     }
 
     /// A peer of the page with the most places, so that a page with many nodes cannot shut out another page.
@@ -138,7 +149,8 @@ impl SyncEngine {
 
         let sizes = count_occurrences(self.long_term_peers().map(|(_, peer)| peer.named_by));
         let size = |by: Option<NamedBy>| sizes.get(&by).copied().unwrap_or(0);
-        let larger = self.long_term_peers().filter(|(_, peer)| size(peer.named_by) > size(Some(new)) + 1);
+        let larger =
+            self.long_term_peers().filter(|(_, peer)| size(peer.named_by) > size(Some(new)) + 1);
         pick_lowest_ranked(
             larger.map(|(key, peer)| ((Reverse(size(peer.named_by)), peer.gave_news_at), *key)),
             turn,
@@ -147,15 +159,22 @@ impl SyncEngine {
 
     /// The oldest idle visitor of the largest network, if it has had a moment or its network has more than its share.
     fn choose_visitor_to_evict(&self, network: NetworkGroup) -> Option<PublicKey> {
-        let sizes = count_occurrences(self.short_term_peers().map(|(_, peer)| NetworkGroup::from_address(&peer.address)));
+        let sizes = count_occurrences(
+            self.short_term_peers().map(|(_, peer)| NetworkGroup::from_address(&peer.address)),
+        );
         let size = |network: NetworkGroup| sizes.get(&network).copied().unwrap_or(0);
         let rank = |peer: &ConnectedPeer| {
-            (Reverse(size(NetworkGroup::from_address(&peer.address))), peer.ties.busy_at, peer.since.tick())
+            (
+                Reverse(size(NetworkGroup::from_address(&peer.address))),
+                peer.ties.busy_at,
+                peer.since.tick(),
+            )
         };
         let (key, oldest) = self.short_term_peers().min_by_key(|(_, peer)| rank(peer))?;
 
         let has_had_time = self.manager.now.tick().since(oldest.since.tick()) >= VISIT_DURATION_MIN;
-        (has_had_time || size(NetworkGroup::from_address(&oldest.address)) > size(network) + 1).then_some(*key)
+        (has_had_time || size(NetworkGroup::from_address(&oldest.address)) > size(network) + 1)
+            .then_some(*key)
     }
 }
 

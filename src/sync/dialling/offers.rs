@@ -21,7 +21,9 @@ impl SyncEngine {
         if how == How::Told {
             self.manager.add_user_named_node(Some(key), beacon.addresses());
         }
-        if self.manager.peers.contains_key(&key) || self.manager.connection_refusal_reason(&key).is_some() {
+        if self.manager.peers.contains_key(&key)
+            || self.manager.connection_refusal_reason(&key).is_some()
+        {
             return;
         }
 
@@ -56,7 +58,8 @@ impl SyncEngine {
     pub(crate) fn on_dht_announcement(&mut self, page: &Id, address: SocketAddr) {
         self.on_address_discovered(address, How::Dht);
         if self.pages.get(page).is_none_or(|page| page.supply.wants_hole_punching()) {
-            self.dialler.push_action(DialAction::Ring(Candidate { key: None, addresses: vec![address] }));
+            self.dialler
+                .push_action(DialAction::Ring(Candidate { key: None, addresses: vec![address] }));
         }
     }
 
@@ -67,7 +70,8 @@ impl SyncEngine {
             let addresses = beacon.addresses().to_vec();
             if addresses.iter().any(|address| address.is_ipv4() && is_global(address.ip())) {
                 self.dialler.push_action(DialAction::Ring(Candidate { key: Some(key), addresses }));
-            } else if !self.manager.peers.contains_key(&key) && self.manager.connection_refusal_reason(&key).is_none()
+            } else if !self.manager.peers.contains_key(&key)
+                && self.manager.connection_refusal_reason(&key).is_none()
             {
                 self.add_beacon_to_book(beacon, How::Exchange, None);
                 self.try_connect(Some(key), addresses);
@@ -81,8 +85,10 @@ impl SyncEngine {
             return;
         }
         for (key, known) in self.manager.book.nodes().filter(|(key, _)| is_member(key)) {
-            self.dialler
-                .push_action(DialAction::Ring(Candidate { key: Some(*key), addresses: known.addresses() }));
+            self.dialler.push_action(DialAction::Ring(Candidate {
+                key: Some(*key),
+                addresses: known.addresses(),
+            }));
         }
     }
 
@@ -107,12 +113,19 @@ impl SyncEngine {
         let mut pages =
             self.pages.iter().filter(|(id, _)| self.manager.named.has_seat(id, key)).peekable();
         pages.peek().is_some()
-            && pages.all(|(_, page)| page.supply.receives_updates() && !page.seat_calls.has_lost_hosts())
+            && pages.all(|(_, page)| {
+                page.supply.receives_updates() && !page.seat_calls.has_lost_hosts()
+            })
     }
 
     /// Whether a node that was found in this way is called at once: a person named it, or the DHT did, there is capacity, and
     /// it has not just failed.
-    fn should_dial_at_once(&self, how: How, key: Option<&PublicKey>, addresses: &[SocketAddr]) -> bool {
+    fn should_dial_at_once(
+        &self,
+        how: How,
+        key: Option<&PublicKey>,
+        addresses: &[SocketAddr],
+    ) -> bool {
         let rests = |address| self.manager.book.rests(key, address, self.manager.now);
         how == How::Told
             || how == How::Dht
@@ -121,7 +134,12 @@ impl SyncEngine {
     }
 
     /// Adds a beacon to the address book.
-    pub(crate) fn add_beacon_to_book(&mut self, beacon: &Beacon, how: How, introducer: Option<PublicKey>) {
+    pub(crate) fn add_beacon_to_book(
+        &mut self,
+        beacon: &Beacon,
+        how: How,
+        introducer: Option<PublicKey>,
+    ) {
         let now = self.manager.now;
         let outcome = self.manager.book.hear(beacon, Source { how, teller: introducer }, now);
         if matches!(outcome, BeaconOutcome::New | BeaconOutcome::Newer) {

@@ -72,7 +72,8 @@ impl SyncEngine {
 
     /// Whether each page that this node reads has a host, or the peers that a host has recommended.
     pub(super) fn has_recommended_sources(&self) -> bool {
-        let mut pages = self.pages.values().filter(|page| page.supply.role == LocalPageRole::Reader);
+        let mut pages =
+            self.pages.values().filter(|page| page.supply.role == LocalPageRole::Reader);
         pages.all(|page| {
             page.supply.has_host && !page.light.has_light_copy()
                 || page.seat_calls.recommended.len() >= RECOMMENDED_PEERS_PER_PAGE
@@ -80,7 +81,11 @@ impl SyncEngine {
     }
 
     /// Chooses nodes for the default outbound places.
-    pub(super) fn choose_dial_candidates(&mut self, links: &[Link], count: usize) -> Vec<Candidate> {
+    pub(super) fn choose_dial_candidates(
+        &mut self,
+        links: &[Link],
+        count: usize,
+    ) -> Vec<Candidate> {
         let now = self.manager.now;
         let is_light = self.dialler.demand.keeps_only_needed_peers();
         let is_direct = !self.may_dial_indirectly(None, &[]);

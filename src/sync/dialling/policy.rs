@@ -147,20 +147,25 @@ pub(crate) enum PeerDemand {
 
 impl PeerDemand {
     pub(crate) fn from_pages(pages: impl Iterator<Item = SourceSummary>) -> PeerDemand {
-        let pages: Vec<SourceSummary> = pages.filter(|page| page.role != LocalPageRole::Guest).collect();
+        let pages: Vec<SourceSummary> =
+            pages.filter(|page| page.role != LocalPageRole::Guest).collect();
         let is_club = |page: &SourceSummary| page.role == LocalPageRole::Member && !page.has_enough;
         let has_club = pages.iter().any(is_club);
 
         // A small page may have no more than its host. No stranger can add to a club, whose members are called by name.
         let is_supplied = |page: &SourceSummary| page.has_enough || page.has_host || is_club(page);
         // But a club needs introducers and relays, which the sources of another page can be.
-        let has_helpers = |page: &SourceSummary| page.has_enough && (!has_club || page.remote_sources > 0);
+        let has_helpers =
+            |page: &SourceSummary| page.has_enough && (!has_club || page.remote_sources > 0);
 
         if !pages.iter().all(is_supplied) || !pages.iter().any(has_helpers) {
             PeerDemand::Seeking
         } else if pages.iter().any(|page| page.role == LocalPageRole::Member && page.has_enough) {
             PeerDemand::Hosting
-        } else if pages.iter().any(|page| page.role == LocalPageRole::Reader && page.distance.is_none()) {
+        } else if pages
+            .iter()
+            .any(|page| page.role == LocalPageRole::Reader && page.distance.is_none())
+        {
             PeerDemand::Adrift
         } else if has_club {
             PeerDemand::InClub
@@ -176,7 +181,10 @@ impl PeerDemand {
 }
 
 /// The sources that a page keeps.
-pub(crate) fn choose_sources_to_keep(role: LocalPageRole, sources: &[SourcePeer]) -> Vec<PublicKey> {
+pub(crate) fn choose_sources_to_keep(
+    role: LocalPageRole,
+    sources: &[SourcePeer],
+) -> Vec<PublicKey> {
     let wanted = match role {
         LocalPageRole::Member => {
             let is_small = sources.len() <= OUTBOUND_WANTED;
@@ -186,7 +194,9 @@ pub(crate) fn choose_sources_to_keep(role: LocalPageRole, sources: &[SourcePeer]
         }
         LocalPageRole::Reader => PAGE_SOURCES_WANTED,
         LocalPageRole::Guest if sources.iter().any(|source| source.is_host) => 1,
-        LocalPageRole::Guest => sources.iter().filter(|source| source.is_recommended).count().max(1),
+        LocalPageRole::Guest => {
+            sources.iter().filter(|source| source.is_recommended).count().max(1)
+        }
     };
 
     let host = preferred_host(sources);
@@ -229,9 +239,14 @@ mod tests {
 
     #[test]
     fn a_club_seeks_no_peers_beside_a_served_page() {
-        let club = SourceSummary { role: LocalPageRole::Member, sources: 2, ..SourceSummary::default() };
-        let popular =
-            SourceSummary { has_enough: true, remote_sources: 4, distance: Some(1), ..SourceSummary::default() };
+        let club =
+            SourceSummary { role: LocalPageRole::Member, sources: 2, ..SourceSummary::default() };
+        let popular = SourceSummary {
+            has_enough: true,
+            remote_sources: 4,
+            distance: Some(1),
+            ..SourceSummary::default()
+        };
         let local = SourceSummary { remote_sources: 0, ..popular };
         let large_club = SourceSummary { role: LocalPageRole::Member, ..popular };
 

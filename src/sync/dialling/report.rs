@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use crate::{
     id::Id,
     limits::{
-        BEACON_BYTES_MAX, HOSTS_PER_REFERRAL, READERS_PER_REFERRAL, REPORTED_PAGES_MAX, REQUEST_BYTES_MAX,
+        BEACON_BYTES_MAX, HOSTS_PER_REFERRAL, READERS_PER_REFERRAL, REPORTED_PAGES_MAX,
+        REQUEST_BYTES_MAX,
     },
     page::{
         codec::{self, tagged},

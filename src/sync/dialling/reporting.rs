@@ -14,7 +14,10 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::entry::Rdata,
-    sync::{How, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath, peer_manager::ConnectedPeer},
+    sync::{
+        How, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath,
+        peer_manager::ConnectedPeer,
+    },
     util::backoff::Backoff,
 };
 
@@ -131,7 +134,10 @@ impl SyncEngine {
             let peers = if hosts.is_empty() { others } else { hosts };
             let is_wanted =
                 page.supply.wants_referrals() || calls.hosts.is_empty() && !page.supply.has_host;
-            if is_wanted && !peers.is_empty() && self.dialler.check_due_or_schedule(calls.referrals_at, now) {
+            if is_wanted
+                && !peers.is_empty()
+                && self.dialler.check_due_or_schedule(calls.referrals_at, now)
+            {
                 asked.push(peers[self.manager.random_index(peers.len())]);
                 let pause = Backoff::new(REFERRALS_PAUSE_FIRST, REFERRALS_PAUSE_MAX)
                     .nth_delay(calls.referral_requests);
@@ -158,7 +164,8 @@ impl SyncEngine {
         hosts.retain(|beacon| beacon.key() != *requester);
 
         // A quiet page has no recent callers.
-        let mut readers = self.dialler.recent_readers.beacons_for_page(&id, self.manager.now.tick());
+        let mut readers =
+            self.dialler.recent_readers.beacons_for_page(&id, self.manager.now.tick());
         readers.retain(is_reader);
         let connected = page.context.peers.keys().filter_map(|key| self.manager.peers.get(key));
         let mut connected: Vec<Beacon> =
@@ -208,7 +215,8 @@ impl SyncEngine {
         if sequence > peer.ties.received_sequence {
             let served = status.distances.iter().filter(|(_, distance)| *distance != NO_DISTANCE);
             let pages: Vec<Id> = served.map(|(id, _)| *id).collect();
-            let pause = Duration::from_secs(status.visit_pause.into()).min(REQUESTED_VISIT_PAUSE_MAX);
+            let pause =
+                Duration::from_secs(status.visit_pause.into()).min(REQUESTED_VISIT_PAUSE_MAX);
             let is_reachable = status.is_reachable;
             self.manager.book.record_peer_status(key, is_reachable, status.is_crowded);
             peer.ties.received_sequence = sequence;
@@ -254,7 +262,7 @@ impl SyncEngine {
 }
 
 fn reachable_beacon(peer: &ConnectedPeer) -> Option<Beacon> {
-    let is_reachable =
-        peer.ties.received.as_ref()?.is_reachable && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp;
+    let is_reachable = peer.ties.received.as_ref()?.is_reachable
+        && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp;
     peer.beacon.clone().filter(|_| is_reachable)
 }

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{
-    policy::{PeerDemand, LocalPageRole, SourcePeer, SourceSummary, choose_sources_to_keep},
+    policy::{LocalPageRole, PeerDemand, SourcePeer, SourceSummary, choose_sources_to_keep},
     state::{DialAction, NetworkFacts},
 };
 use crate::{
@@ -15,8 +15,8 @@ use crate::{
     key::PublicKey,
     limits::*,
     sync::{
-        Pace, engine::SyncEngine, introduction::ConnectionPath, named_nodes::NamedBy, page::PageSync,
-        peer_manager::ConnectedPeer,
+        Pace, engine::SyncEngine, introduction::ConnectionPath, named_nodes::NamedBy,
+        page::PageSync, peer_manager::ConnectedPeer,
     },
     time::Tick,
     util::{collect::CollectTree as _, sort::CompactSort as _},
@@ -69,7 +69,8 @@ impl SyncEngine {
     /// Whether the absent hosts of a page are worth a search in the DHT.
     pub(crate) fn seeks_hosts(&self, id: &Id) -> bool {
         self.pages.get(id).is_some_and(|page| {
-            page.context.source_peers().count() < PAGE_SOURCES_WANTED && !page.supply.receives_updates()
+            page.context.source_peers().count() < PAGE_SOURCES_WANTED
+                && !page.supply.receives_updates()
                 || page.supply.role == LocalPageRole::Reader
                     && (page.supply.distance.is_none()
                         || page.seat_calls.has_lost_hosts()
@@ -140,7 +141,8 @@ impl SyncEngine {
 
     /// Events come in bursts, and one review covers them all.
     pub(in crate::sync) fn schedule_peer_review(&mut self) {
-        self.dialler.review_at = self.dialler.review_at.min(self.manager.now.tick() + SOURCE_REVIEW_DELAY);
+        self.dialler.review_at =
+            self.dialler.review_at.min(self.manager.now.tick() + SOURCE_REVIEW_DELAY);
     }
 
     pub(in crate::sync) fn review_peers(&mut self) {
@@ -189,8 +191,10 @@ impl SyncEngine {
             let ties = &peer.ties;
             let lacks_report =
                 self.dialler.calls.is_some() && peer.outbound && ties.received.is_none();
-            let is_undecided =
-                lacks_report && !self.dialler.check_due_or_schedule(peer.since.tick() + FIRST_REPORT_TIMEOUT, now);
+            let is_undecided = lacks_report
+                && !self
+                    .dialler
+                    .check_due_or_schedule(peer.since.tick() + FIRST_REPORT_TIMEOUT, now);
             if is_undecided || ties.is_short_term_connection() || ties.visitor_pause.is_some() {
                 unusable.insert(*key);
             }
@@ -203,7 +207,8 @@ impl SyncEngine {
         let is_chosen = match &page.context.lookup {
             Some(lookup) => lookup.terms.is_lasting,
             None => {
-                page.seat_calls.is_chosen && (page.context.local.is_some() || page.light.has_light_copy())
+                page.seat_calls.is_chosen
+                    && (page.context.local.is_some() || page.light.has_light_copy())
             }
         };
         let is_followed =
@@ -295,7 +300,8 @@ impl SyncEngine {
             && supply.distance.is_some()
         {
             let since = *calls.short_since.get_or_insert(now);
-            supply.has_enough = !self.dialler.check_due_or_schedule(since + SOURCE_REPLACEMENT_TIMEOUT, now);
+            supply.has_enough =
+                !self.dialler.check_due_or_schedule(since + SOURCE_REPLACEMENT_TIMEOUT, now);
         }
 
         let before = replace(&mut page.supply, supply);
@@ -344,10 +350,12 @@ impl SyncEngine {
             let is_interchangeable =
                 demand.keeps_only_needed_peers() && (hosts.contains(key) || ties.is_crowded());
             let is_pinned = peer.named_by == Some(NamedBy::User) && !is_interchangeable;
-            let is_busy =
-                ties.busy_at.is_some_and(|at| !self.dialler.check_due_or_schedule(at + SPARE_PEER_IDLE_TIMEOUT, now));
-            let fills_place =
-                !demand.keeps_only_needed_peers() && (peer.outbound || ties.is_called) && !ties.is_crowded();
+            let is_busy = ties.busy_at.is_some_and(|at| {
+                !self.dialler.check_due_or_schedule(at + SPARE_PEER_IDLE_TIMEOUT, now)
+            });
+            let fills_place = !demand.keeps_only_needed_peers()
+                && (peer.outbound || ties.is_called)
+                && !ties.is_crowded();
 
             ties.is_needed = kept.contains(key) || is_pinned || is_busy || fills_place;
         }
@@ -388,7 +396,11 @@ impl SyncEngine {
         }
 
         // A command may have opened the connection, and a full node may still find a place.
-        let grace = if ties.is_called && !ties.is_short_term_connection() { IDLE_VISIT_DURATION } else { SPARE_PEER_IDLE_TIMEOUT };
+        let grace = if ties.is_called && !ties.is_short_term_connection() {
+            IDLE_VISIT_DURATION
+        } else {
+            SPARE_PEER_IDLE_TIMEOUT
+        };
         Some(peer.since.tick() + grace)
     }
 

@@ -80,9 +80,10 @@ impl SyncEngine {
             let read_at = self.load_page_beacons(id, replica);
             next = read_at.min(match self.manager.named.has_seat(id, &self.manager.me) {
                 true => self.dial_more_seat_nodes(id, replica.is_chosen(id)),
-                false => {
-                    self.contact_seat_node(id).min(self.dial_referred_nodes(id)).min(self.cross_check_other_host(id, replica))
-                }
+                false => self
+                    .contact_seat_node(id)
+                    .min(self.dial_referred_nodes(id))
+                    .min(self.cross_check_other_host(id, replica)),
             });
         } else if page.light.has_light_copy() {
             next = self.dial_referred_nodes(id).min(self.cross_check_other_host(id, replica));
@@ -166,7 +167,8 @@ impl SyncEngine {
         if missing == 0 {
             return Tick::NEVER;
         }
-        let free = OUTBOUND_SEAT_PEERS_MAX.saturating_sub(self.count_named_outbound_peers() + self.dialler.connecting.len());
+        let free = OUTBOUND_SEAT_PEERS_MAX
+            .saturating_sub(self.count_named_outbound_peers() + self.dialler.connecting.len());
         let (missing, reserved) =
             if is_chosen { (missing, 0) } else { (missing.min(free), SEAT_CALLS_RESERVED) };
         if missing == 0 {
@@ -175,7 +177,11 @@ impl SyncEngine {
         let is_wanted = |key: Option<&PublicKey>, _: &_| key.is_some_and(has_seat);
         let chosen = self.manager.book.candidates_matching(&links, missing, now, is_wanted);
         if chosen.is_empty() {
-            return self.manager.book.next_retry_matching(&links, now, is_wanted).unwrap_or(Tick::NEVER);
+            return self
+                .manager
+                .book
+                .next_retry_matching(&links, now, is_wanted)
+                .unwrap_or(Tick::NEVER);
         }
         for candidate in chosen {
             let known = candidate.key.and_then(|key| self.manager.book.get(&key));
@@ -188,8 +194,9 @@ impl SyncEngine {
 
     /// The number of outbound peers that a page names.
     fn count_named_outbound_peers(&self) -> usize {
-        let is_visited =
-            |peer: &&ConnectedPeer| peer.outbound && matches!(peer.named_by, Some(NamedBy::Page(_)));
+        let is_visited = |peer: &&ConnectedPeer| {
+            peer.outbound && matches!(peer.named_by, Some(NamedBy::Page(_)))
+        };
         self.manager.peers.values().filter(is_visited).count()
     }
 
@@ -210,8 +217,8 @@ impl SyncEngine {
         if since.is_some_and(|since| now.tick().since(since) >= VISIT_PAUSE_MAX) {
             calls.visits = 0;
         }
-        let can_wait =
-            page.supply.receives_updates() || page.supply.role == LocalPageRole::Guest && page.supply.sources > 0;
+        let can_wait = page.supply.receives_updates()
+            || page.supply.role == LocalPageRole::Guest && page.supply.sources > 0;
         let visit_at =
             if can_wait { calls.visit_at.max(calls.paused_until) } else { calls.visit_at };
         if visit_at > now.tick() {
@@ -253,13 +260,15 @@ impl SyncEngine {
         let calls = &mut page.seat_calls;
 
         // A whole copy without a host makes visits instead.
-        let is_visiting = !page.light.has_light_copy() && !page.supply.has_host && !calls.check.is_stale();
+        let is_visiting =
+            !page.light.has_light_copy() && !page.supply.has_host && !calls.check.is_stale();
         if is_visiting || page.context.policy.pace == Pace::Paused {
             return Tick::NEVER;
         }
 
         let is_followed = page.supply.role != LocalPageRole::Guest;
-        let due_at = calls.check.due_at(is_followed, &mut |span| self.manager.jittered_deadline(span));
+        let due_at =
+            calls.check.due_at(is_followed, &mut |span| self.manager.jittered_deadline(span));
         let due_at = due_at.max(calls.paused_until);
         if due_at > now {
             return due_at;
@@ -322,7 +331,11 @@ impl SyncEngine {
     }
 
     /// Calls a host that is not connected, if possible a host that has places and has not failed. Returns that host.
-    fn dial_unconnected_host(&mut self, id: &Id, is_host: &dyn Fn(&PublicKey) -> bool) -> Option<PublicKey> {
+    fn dial_unconnected_host(
+        &mut self,
+        id: &Id,
+        is_host: &dyn Fn(&PublicKey) -> bool,
+    ) -> Option<PublicKey> {
         let now = self.manager.now;
         let turn = self.manager.next_random();
         let calls = &self.pages.get(id)?.seat_calls;
@@ -346,7 +359,8 @@ impl SyncEngine {
         hosts.extend(unknown.map(|key| (1, key)));
 
         hosts.retain(|(_, key)| {
-            !self.manager.peers.contains_key(key) && self.manager.connection_refusal_reason(key).is_none()
+            !self.manager.peers.contains_key(key)
+                && self.manager.connection_refusal_reason(key).is_none()
         });
         let key = pick_lowest_ranked(hosts.into_iter(), turn)?;
         let beacon = calls.hosts.iter().find(|host| host.key() == key).cloned();
@@ -394,8 +408,11 @@ impl SyncEngine {
             .iter()
             .filter_map(|key| self.manager.peers.get(key))
             .any(|peer| peer.ties.received.is_some());
-        let is_wanted =
-            if has_reports { !supply.has_host && !supply.receives_updates() } else { supply.has_enough };
+        let is_wanted = if has_reports {
+            !supply.has_host && !supply.receives_updates()
+        } else {
+            supply.has_enough
+        };
         if is_live
             && is_wanted
             && let Some(peer) = self.manager.choose_best_peer(connected)
@@ -410,10 +427,9 @@ impl SyncEngine {
 
     /// The known nodes that are called only for visits. Readers that filled their places with these nodes would crowd them.
     pub(super) fn visit_only_nodes(&self) -> BTreeSet<PublicKey> {
-        let pages = self
-            .pages
-            .iter()
-            .filter(|(_, page)| page.supply.role != LocalPageRole::Member && page.supply.has_enough);
+        let pages = self.pages.iter().filter(|(_, page)| {
+            page.supply.role != LocalPageRole::Member && page.supply.has_enough
+        });
         let seatings: Vec<_> = pages.map(|(id, _)| self.manager.named.seating(id)).collect();
         // Another page may need these hosts: they introduce the machines of their subpages.
         let is_pinned = |known: &Known| {
@@ -503,7 +519,9 @@ impl SyncEngine {
         // A new peer counts as called until it has had time to become a source.
         let peers = &self.manager.peers;
         let is_new = |key: &PublicKey| {
-            peers.get(key).is_none_or(|peer| now.since(peer.since.tick()) < VISIT_PEER_REQUEST_DELAY)
+            peers
+                .get(key)
+                .is_none_or(|peer| now.since(peer.since.tick()) < VISIT_PEER_REQUEST_DELAY)
         };
         let is_source = |key: &PublicKey| {
             page.context.peers.contains_key(key)
@@ -516,7 +534,8 @@ impl SyncEngine {
         }
 
         // Beside a host, the recommended peers of one page are enough for all pages.
-        let most = if page.supply.has_host { RECOMMENDED_PEERS_PER_PAGE } else { RECOMMENDED_PEERS_MAX };
+        let most =
+            if page.supply.has_host { RECOMMENDED_PEERS_PER_PAGE } else { RECOMMENDED_PEERS_MAX };
         let wants_recommended = calls.is_spare_recommended
             && (page.supply.role == LocalPageRole::Reader || !page.supply.has_host)
             && recommended < most;

@@ -27,7 +27,11 @@ impl SyncEngine {
     }
 
     /// Takes the result of a [`DialAction::Stream`], or of the user's own call.
-    pub(crate) fn on_stream_result(&mut self, address: &WebAddress, result: Result<PublicKey, String>) {
+    pub(crate) fn on_stream_result(
+        &mut self,
+        address: &WebAddress,
+        result: Result<PublicKey, String>,
+    ) {
         let now = self.manager.now;
         if let Ok(key) = result {
             self.manager.peers.entry(key).and_modify(|peer| peer.ties.is_called = true);
@@ -48,8 +52,9 @@ impl SyncEngine {
         order.order_by_key(|at| self.manager.book.web.all[*at].failures());
         for at in order {
             let entry = &self.manager.book.web.all[at];
-            let is_wanted =
-                !entry.is_dialled && self.peer_at_web_address(entry).is_none() && self.is_worth_dialling(entry);
+            let is_wanted = !entry.is_dialled
+                && self.peer_at_web_address(entry).is_none()
+                && self.is_worth_dialling(entry);
             let has_place = is_wanted && self.has_stream_capacity(entry);
 
             let entry = &mut self.manager.book.web.all[at];
@@ -75,8 +80,11 @@ impl SyncEngine {
         let now = self.manager.now.tick();
         for at in 0..self.manager.book.web.all.len() {
             let entry = &self.manager.book.web.all[at];
-            let Some((key, peer)) = entry.node.zip(self.peer_at_web_address(entry)) else { continue };
-            let is_stream = peer.outbound && ConnectionPath::from_address(peer.address) == ConnectionPath::Stream;
+            let Some((key, peer)) = entry.node.zip(self.peer_at_web_address(entry)) else {
+                continue;
+            };
+            let is_stream = peer.outbound
+                && ConnectionPath::from_address(peer.address) == ConnectionPath::Stream;
             let since = peer.since.tick();
             let source = entry.source;
             if !self.dialler.check_due_or_schedule(since + WEB_DIAL_AFTER, now) {
@@ -97,18 +105,26 @@ impl SyncEngine {
     /// The node of an address, if it responds without a relay.
     fn peer_at_web_address(&self, entry: &WebAddressEntry) -> Option<&ConnectedPeer> {
         let key = entry.node.filter(|key| !self.dialler.facts.silent.contains(key))?;
-        self.manager.peers.get(&key).filter(|peer| ConnectionPath::from_address(peer.address) != ConnectionPath::Relay)
+        self.manager
+            .peers
+            .get(&key)
+            .filter(|peer| ConnectionPath::from_address(peer.address) != ConnectionPath::Relay)
     }
 
     fn has_udp(&self) -> bool {
         let mut responding =
             self.manager.peers.iter().filter(|(key, _)| !self.dialler.facts.silent.contains(key));
-        responding.any(|(_, peer)| ConnectionPath::from_address(peer.address) == ConnectionPath::Udp && self.is_remote_peer(peer))
+        responding.any(|(_, peer)| {
+            ConnectionPath::from_address(peer.address) == ConnectionPath::Udp
+                && self.is_remote_peer(peer)
+        })
     }
 
     fn is_worth_dialling(&self, entry: &WebAddressEntry) -> bool {
         let is_own = self.dialler.facts.web_address.as_ref() == Some(&entry.address);
-        if is_own || entry.node.is_some_and(|key| self.manager.connection_refusal_reason(&key).is_some()) {
+        if is_own
+            || entry.node.is_some_and(|key| self.manager.connection_refusal_reason(&key).is_some())
+        {
             return false;
         }
         entry.source == WebAddressSource::User
@@ -124,7 +140,10 @@ impl SyncEngine {
             && !self.has_udp()
     }
 
-    fn pages_wanting_stream<'a>(&'a self, entry: &'a WebAddressEntry) -> impl Iterator<Item = &'a Id> {
+    fn pages_wanting_stream<'a>(
+        &'a self,
+        entry: &'a WebAddressEntry,
+    ) -> impl Iterator<Item = &'a Id> {
         let wanting = self.pages.iter().filter(|(id, page)| {
             entry.source > WebAddressSource::Stranger
                 && page.supply.role != LocalPageRole::Guest
@@ -138,7 +157,9 @@ impl SyncEngine {
     fn has_stream_capacity(&self, entry: &WebAddressEntry) -> bool {
         let now = self.manager.now.tick();
         let is_streamed = |other: &WebAddressEntry| {
-            self.peer_at_web_address(other).is_some_and(|peer| ConnectionPath::from_address(peer.address) == ConnectionPath::Stream)
+            self.peer_at_web_address(other).is_some_and(|peer| {
+                ConnectionPath::from_address(peer.address) == ConnectionPath::Stream
+            })
         };
         let entries = self.manager.book.web.all.iter().filter(|other| other.source >= entry.source);
         let active: Vec<&WebAddressEntry> =
@@ -156,7 +177,8 @@ impl SyncEngine {
     pub(super) fn needed_gateways(&self) -> impl Iterator<Item = PublicKey> {
         let entries = self.manager.book.web.all.iter();
         let wanted = entries.filter(|entry| {
-            entry.source == WebAddressSource::User || self.pages_wanting_stream(entry).next().is_some()
+            entry.source == WebAddressSource::User
+                || self.pages_wanting_stream(entry).next().is_some()
         });
         wanted.filter_map(|entry| entry.node)
     }
@@ -164,8 +186,8 @@ impl SyncEngine {
     /// The user's pages that have nodes on the internet, and no responding peer there.
     pub(crate) fn cut_off_pages(&self) -> Vec<Id> {
         let pages = self.pages.values().filter(|page| page.supply.role != LocalPageRole::Guest);
-        let cut_off =
-            pages.filter(|page| !self.has_internet_peer(page) && self.has_absent_internet_node(page));
+        let cut_off = pages
+            .filter(|page| !self.has_internet_peer(page) && self.has_absent_internet_node(page));
         cut_off.map(|page| page.context.id).collect()
     }
 
@@ -173,7 +195,10 @@ impl SyncEngine {
         let responding =
             page.context.peers.keys().filter(|key| !self.dialler.facts.silent.contains(key));
         let mut peers = responding.filter_map(|key| self.manager.peers.get(key));
-        peers.any(|peer| ConnectionPath::from_address(peer.address) != ConnectionPath::Udp || is_global(peer.address.ip()))
+        peers.any(|peer| {
+            ConnectionPath::from_address(peer.address) != ConnectionPath::Udp
+                || is_global(peer.address.ip())
+        })
     }
 
     fn has_absent_internet_node(&self, page: &PageSync) -> bool {
@@ -198,7 +223,8 @@ impl SyncEngine {
     pub(crate) fn describe_web_dial_failure(&self, page: Option<&Id>) -> Option<String> {
         let is_meant = |entry: &&WebAddressEntry| {
             page.is_none_or(|id| {
-                entry.source > WebAddressSource::Stranger && entry.may_have_page(id, self.manager.now.tick())
+                entry.source > WebAddressSource::Stranger
+                    && entry.may_have_page(id, self.manager.now.tick())
             })
         };
         let mut entries = self.manager.book.web.all.iter().filter(is_meant);

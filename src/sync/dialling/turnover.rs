@@ -17,7 +17,7 @@ use crate::{
     limits::*,
     sync::{
         How, Output,
-        book::{NetworkGroup, Known, Link},
+        book::{Known, Link, NetworkGroup},
         engine::SyncEngine,
         named_nodes::NamedBy,
         page::PageSync,
@@ -144,14 +144,20 @@ impl SyncEngine {
             |page: &PageSync| page.context.local.is_none() || page.context.peers.is_empty();
         // Strangers without a common page will give way.
         let idle = self.manager.outbound_strangers().filter(|(key, peer)| {
-            self.manager.has_been_connected_for(peer, IDLE_VISIT_DURATION) && self.pages_of_peer(key).next().is_none()
+            self.manager.has_been_connected_for(peer, IDLE_VISIT_DURATION)
+                && self.pages_of_peer(key).next().is_none()
         });
         self.pages.values().any(lacks_source) && taken - idle.count() < OUTBOUND_STRANGERS_MAX
     }
 
     /// Whether helpers are missing, and a node at this address could be one.
     fn needs_helper_at(&self, address: &SocketAddr) -> bool {
-        let called = self.dialler.connecting.keys().filter(|at| is_global(at.ip())).map(NetworkGroup::from_address);
+        let called = self
+            .dialler
+            .connecting
+            .keys()
+            .filter(|at| is_global(at.ip()))
+            .map(NetworkGroup::from_address);
         let networks: BTreeSet<NetworkGroup> =
             self.manager.relay_helpers().into_keys().chain(called).collect_tree();
         is_global(address.ip())
@@ -178,7 +184,11 @@ impl SyncEngine {
 
     /// Whether the end of an outbound connection after `lasted` milliseconds counts as a failed attempt. A full node has
     /// probably given the place to the next newcomer, and this node does not need it.
-    pub(in crate::sync) fn counts_as_failed_attempt(&self, key: &PublicKey, lasted: Duration) -> bool {
+    pub(in crate::sync) fn counts_as_failed_attempt(
+        &self,
+        key: &PublicKey,
+        lasted: Duration,
+    ) -> bool {
         if self.manager.peers.get(key).is_some_and(|peer| peer.ties.is_short_term_connection()) {
             return true;
         }
@@ -193,7 +203,9 @@ impl SyncEngine {
     pub(super) fn rotate_outbound_peer(&mut self, links: &[Link]) {
         let now = self.manager.now;
         // A light node closes its spare connections in the review, and needs all others.
-        if self.manager.outbound_count() > OUTBOUND_WANTED && !self.dialler.demand.keeps_only_needed_peers() {
+        if self.manager.outbound_count() > OUTBOUND_WANTED
+            && !self.dialler.demand.keeps_only_needed_peers()
+        {
             if let Some(old) = self.least_useful_peer() {
                 self.disconnect_peer(old, "this node has enough other peers");
             }
@@ -205,7 +217,9 @@ impl SyncEngine {
         let is_first = self.dialler.turnover_at == Tick::START;
         self.dialler.turnover_at = self.manager.jittered_deadline(TURNOVER_EVERY);
         self.dialler.replacement = None;
-        if is_first || self.dialler.demand.keeps_only_needed_peers() && self.has_recommended_sources() {
+        if is_first
+            || self.dialler.demand.keeps_only_needed_peers() && self.has_recommended_sources()
+        {
             return;
         }
         let Some(old) = self.least_useful_peer() else { return };

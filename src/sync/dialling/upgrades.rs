@@ -51,7 +51,8 @@ impl SyncEngine {
         let attempts = if addresses.is_subset(&retry.addresses) { retry.attempts } else { 0 };
         if self.dialler.check_due_or_schedule(retry.tried_at + backoff.nth_delay(attempts), now) {
             *retry = UpgradeRetry { addresses, tried_at: now, attempts: attempts + 1 };
-            self.dialler.review_at = self.dialler.review_at.min(now + backoff.nth_delay(attempts + 1));
+            self.dialler.review_at =
+                self.dialler.review_at.min(now + backoff.nth_delay(attempts + 1));
             self.dialler.push_action(DialAction::Upgrade(key, targets));
         }
     }

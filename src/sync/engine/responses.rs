@@ -71,7 +71,11 @@ impl SyncEngine {
                 // The request was sent before the greeting of an older peer had arrived.
                 if (failed, asked.form) == (AskFailed::NotUnderstood, RequestEncoding::Heads)
                     && let Some(page) = asked.request.page().and_then(|id| self.pages.get_mut(&id))
-                    && page.context.send_request(&asked.peer, asked.request.clone(), &mut self.manager)
+                    && page.context.send_request(
+                        &asked.peer,
+                        asked.request.clone(),
+                        &mut self.manager,
+                    )
                 {
                     return;
                 }
@@ -110,18 +114,29 @@ impl SyncEngine {
         if let Request::Open(parts) = request {
             let open = answer.and_then(|answer| {
                 let read = request.read_open(answer);
-                read.inspect_err(|why| manager.ban_for_false_data(peer, format!("invalid response: {why}"))).ok()
+                read.inspect_err(|why| {
+                    manager.ban_for_false_data(peer, format!("invalid response: {why}"))
+                })
+                .ok()
             });
             return page.on_open_set_response(peer, parts, open, manager, replica);
         }
 
         if let Request::Rounds(_) = request {
             let messages = match answer.map(|answer| request.read_rounds(answer)) {
-                Some(Err(why)) => return manager.ban_for_false_data(peer, format!("invalid response: {why}")),
+                Some(Err(why)) => {
+                    return manager.ban_for_false_data(peer, format!("invalid response: {why}"));
+                }
                 Some(Ok(messages)) => messages,
                 None => None,
             };
-            return rounds::on_response(peer, messages.as_ref(), &mut page.context, manager, replica);
+            return rounds::on_response(
+                peer,
+                messages.as_ref(),
+                &mut page.context,
+                manager,
+                replica,
+            );
         }
 
         // Seals are decoded against the sealed page.
@@ -138,10 +153,15 @@ impl SyncEngine {
         let items: Option<Vec<Rdata>> = answer.and_then(|answer| {
             let read = match request {
                 Request::Statements(_) => request.read_packed(answer, |_| Some(Common::page(&id))),
-                Request::Seals(next) => seal_delta::decode_response(answer, peer, next, sealed, replica),
+                Request::Seals(next) => {
+                    seal_delta::decode_response(answer, peer, next, sealed, replica)
+                }
                 _ => request.read_items(answer),
             };
-            read.inspect_err(|why| manager.ban_for_false_data(peer, format!("invalid response: {why}"))).ok()
+            read.inspect_err(|why| {
+                manager.ban_for_false_data(peer, format!("invalid response: {why}"))
+            })
+            .ok()
         });
         page.on_items(peer, request, items, manager, replica);
     }
@@ -156,7 +176,9 @@ impl SyncEngine {
         let Some(answer) = answer else { return };
         let standings = match request.read_standings(answer) {
             Ok(standings) => standings,
-            Err(why) => return self.manager.ban_for_false_data(peer, format!("invalid response: {why}")),
+            Err(why) => {
+                return self.manager.ban_for_false_data(peer, format!("invalid response: {why}"));
+            }
         };
 
         self.host_searches.has_news = true;

@@ -3,7 +3,8 @@
 //! This only assembles the proofs. Their checks (T1, T9) follow, as for a ladder that came whole.
 
 use super::message::{
-    HeadsResponse, LadderRequest, PARTS_MAX, PartsRequest, WantedExcerpt, excerpt_digests, want_full_excerpts,
+    HeadsResponse, LadderRequest, PARTS_MAX, PartsRequest, WantedExcerpt, excerpt_digests,
+    want_full_excerpts,
 };
 use crate::{
     governance::chain::{
@@ -65,7 +66,11 @@ pub(crate) fn local_seat_excerpts(held: &LocalPage) -> Vec<Excerpt> {
 
 impl LadderFetch {
     /// Reads the response to a request for heads. `sources` are the seats that this node has.
-    pub(crate) fn begin(page: Id, response: &[u8], sources: Vec<Excerpt>) -> Result<HeadsOutcome, LadderFailure> {
+    pub(crate) fn begin(
+        page: Id,
+        response: &[u8],
+        sources: Vec<Excerpt>,
+    ) -> Result<HeadsOutcome, LadderFailure> {
         let (heads, parts) = match HeadsResponse::decode(response)? {
             HeadsResponse::Whole(proofs) => return Ok(HeadsOutcome::Whole(proofs)),
             HeadsResponse::Heads(heads, parts) => (heads, parts),
@@ -146,7 +151,13 @@ impl LadderFetch {
 
             for (part, Rdata(bytes)) in wanted.parts.iter().zip(parts.by_ref()) {
                 let free_memory = LADDER_MEMORY_MAX - self.memory;
-                self.memory += match current.verify_and_add_part(part, bytes, base, &self.sources, free_memory) {
+                self.memory += match current.verify_and_add_part(
+                    part,
+                    bytes,
+                    base,
+                    &self.sources,
+                    free_memory,
+                ) {
                     Err(PieceRefusal::Encoding(PartsRefusal::TooLarge(_))) => {
                         return Err(LadderFailure::TooLarge);
                     }

@@ -103,11 +103,19 @@ pub(crate) fn decode_proofs(items: &[Rdata]) -> Result<Vec<ChainProof>, CodecRef
 /// The digests of the excerpts that heads name, each once, in the order in which they are fetched.
 pub(super) fn excerpt_digests(heads: &[ProofHead]) -> Vec<Id> {
     let mut seen = BTreeSet::new();
-    heads.iter().flat_map(GenericProof::excerpts).copied().filter(|digest| seen.insert(*digest)).collect()
+    heads
+        .iter()
+        .flat_map(GenericProof::excerpts)
+        .copied()
+        .filter(|digest| seen.insert(*digest))
+        .collect()
 }
 
 /// Wants the whole excerpts from a position on, each with the previous excerpt as its base.
-pub(super) fn want_full_excerpts(digests: &[Id], from: usize) -> impl Iterator<Item = WantedExcerpt> {
+pub(super) fn want_full_excerpts(
+    digests: &[Id],
+    from: usize,
+) -> impl Iterator<Item = WantedExcerpt> {
     (from..digests.len()).map(|position| {
         let digest = digests[position];
         WantedExcerpt {

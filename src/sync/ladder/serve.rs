@@ -5,7 +5,7 @@ use super::message::{
     WantedExcerpt, excerpt_digests, want_full_excerpts,
 };
 use crate::{
-    governance::chain::compact::{GenericProof, CompactProof, ExcerptsByDigest, ProofHead},
+    governance::chain::compact::{CompactProof, ExcerptsByDigest, GenericProof, ProofHead},
     id::Id,
     limits::{CHAIN_PROOF_BYTES_MAX, KIB, MIB, PLAIN_LADDER_BYTES_MAX, REQUEST_BYTES_MAX},
     page::{codec, entry::Rdata, excerpt_parts::write_part, trie::Excerpt},
@@ -67,13 +67,15 @@ pub(in crate::sync) fn expanded_bytes(ladder: &[CompactProof]) -> usize {
 }
 
 fn encode_full_ladder(ladder: &[CompactProof]) -> Vec<u8> {
-    let items: Vec<Rdata> = ladder.iter().map(|proof| Rdata(proof.to_signers_only_proof().encode().into())).collect();
+    let items: Vec<Rdata> =
+        ladder.iter().map(|proof| Rdata(proof.to_signers_only_proof().encode().into())).collect();
     codec::encode(&items)
 }
 
 fn heads_response(request: &HeadsRequest, replica: &dyn Replica) -> Vec<u8> {
     let held = replica.held(&request.page);
-    let ladder = held.map(|held| build_ladder_via_heights(&held, request.above, &request.through, replica));
+    let ladder =
+        held.map(|held| build_ladder_via_heights(&held, request.above, &request.through, replica));
     let ladder = ladder.unwrap_or_default();
 
     if expanded_bytes(&ladder) <= PLAIN_LADDER_BYTES_MAX {
@@ -89,7 +91,8 @@ pub(in crate::sync) fn encode_heads(ladder: &[CompactProof], has_seats: bool) ->
     if !has_seats {
         let wanted: Vec<WantedExcerpt> =
             want_full_excerpts(&excerpt_digests(&heads), 0).take(PARTS_MAX).collect();
-        let excerpts: Vec<Excerpt> = ladder.iter().flat_map(GenericProof::excerpts).cloned().collect();
+        let excerpts: Vec<Excerpt> =
+            ladder.iter().flat_map(GenericProof::excerpts).cloned().collect();
         parts = write_parts(&wanted, excerpts, FIRST_PARTS_BYTES);
     }
     HeadsResponse::encode_heads(&heads, &parts)

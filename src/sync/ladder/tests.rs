@@ -10,7 +10,7 @@ use super::{
 use crate::{
     governance::chain::{
         Known,
-        compact::{GenericProof, CompactProof, reusable_seats},
+        compact::{CompactProof, GenericProof, reusable_seats},
         tests::compact::ladders_with_churn,
     },
     id::Id,

@@ -78,7 +78,11 @@ impl LightSync {
         let reason = |key: &PublicKey| {
             let seat = copy.buckets.leaves().get(&participant_key(key))?;
             // Anyone can list any key. Only the user's signature lifts the size limit of pages for queries.
-            Some(if has_signed_presence(seat, key, &page.id) { Want::Anchor } else { Want::Resolve })
+            Some(if has_signed_presence(seat, key, &page.id) {
+                Want::Anchor
+            } else {
+                Want::Resolve
+            })
         };
         if let Some(why) = keys.iter().filter_map(reason).max() {
             self.whole_at = manager.jittered_deadline(LIGHT_FULL_FETCH_RETRY_DELAY);

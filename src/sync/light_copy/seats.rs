@@ -28,7 +28,11 @@ impl LightSeats {
     fn new(excerpts: Vec<Excerpt>) -> LightSeats {
         let empty = Excerpt::default();
         let previous = [&empty].into_iter().chain(&excerpts);
-        let memory = excerpts.iter().zip(previous).map(|(excerpt, base)| excerpt.unshared_memory(base)).sum();
+        let memory = excerpts
+            .iter()
+            .zip(previous)
+            .map(|(excerpt, base)| excerpt.unshared_memory(base))
+            .sum();
         LightSeats { excerpts: excerpts.into(), memory }
     }
 
@@ -43,7 +47,9 @@ impl LightSeats {
     /// Whether a file with the `saved` seats lacks enough to be written again.
     pub fn outdates(&self, saved: &LightSeats) -> bool {
         match (self.excerpts.last(), saved.excerpts.last()) {
-            (Some(own), Some(saved)) => own.unshared_memory(saved) > self.memory / UNSAVED_SEATS_DIVISOR,
+            (Some(own), Some(saved)) => {
+                own.unshared_memory(saved) > self.memory / UNSAVED_SEATS_DIVISOR
+            }
             (own, saved) => own.is_some() != saved.is_some(),
         }
     }

@@ -191,7 +191,10 @@ fn a_new_petition_goes_out_before_a_backlog() {
         outbox.keep(petition(number), NOW + number).unwrap();
     }
     let errands = outbox.due(&[host(10)], &[], NOW + 40);
-    assert_eq!((errands.len(), errands[0].petition), (PETITION_REQUESTS_IN_ROW_MAX, petition(39).id()));
+    assert_eq!(
+        (errands.len(), errands[0].petition),
+        (PETITION_REQUESTS_IN_ROW_MAX, petition(39).id())
+    );
     assert_eq!(outbox.next(&[host(10)], NOW + 40), Some(NOW + 40));
 }
 

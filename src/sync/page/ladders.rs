@@ -8,7 +8,7 @@ use crate::{
         ladder::{LadderOutcome, decode_proofs, local_seat_excerpts},
         light::light_store,
         message::{CertificatesRequest, Request},
-        peer_manager::{RequestEncoding, PeerManager},
+        peer_manager::{PeerManager, RequestEncoding},
     },
 };
 
@@ -50,16 +50,24 @@ impl PageSync {
         let page = &mut self.context;
         match form {
             RequestEncoding::Heads => self.ladder.on_heads(*peer, above, response, page, manager),
-            RequestEncoding::Parts(transfer) => self.ladder.on_parts(transfer, response, page, manager),
+            RequestEncoding::Parts(transfer) => {
+                self.ladder.on_parts(transfer, response, page, manager)
+            }
             RequestEncoding::Plain => {
                 let proofs = response.and_then(|response| {
                     let items = Request::Chain(above).read_items(response);
                     let proofs = items.and_then(|items| Ok(decode_proofs(&items)?));
-                    let lied =
-                        |why| manager.ban_for_false_data(peer, format!("invalid certificate proof: {why}"));
+                    let lied = |why| {
+                        manager
+                            .ban_for_false_data(peer, format!("invalid certificate proof: {why}"))
+                    };
                     proofs.map_err(lied).ok()
                 });
-                self.dispatch_ladder_outcome(LadderOutcome { peer: *peer, above, proofs }, manager, replica);
+                self.dispatch_ladder_outcome(
+                    LadderOutcome { peer: *peer, above, proofs },
+                    manager,
+                    replica,
+                );
             }
         }
         self.dispatch_ladder_outcomes(manager, replica);
@@ -71,7 +79,12 @@ impl PageSync {
         }
     }
 
-    fn dispatch_ladder_outcome(&mut self, outcome: LadderOutcome, manager: &mut PeerManager, replica: &dyn Replica) {
+    fn dispatch_ladder_outcome(
+        &mut self,
+        outcome: LadderOutcome,
+        manager: &mut PeerManager,
+        replica: &dyn Replica,
+    ) {
         let LadderOutcome { peer, above, proofs } = outcome;
         let page = &mut self.context;
 

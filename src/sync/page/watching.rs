@@ -7,7 +7,7 @@ use crate::{
         Pace,
         peer_manager::PeerManager,
         peer_state::PeerState,
-        stall::{self, ProgressCounters, MissingDataKind, Stall},
+        stall::{self, MissingDataKind, ProgressCounters, Stall},
     },
     time::Tick,
 };
@@ -57,7 +57,10 @@ impl PageSync {
     }
 
     /// What a node with a seat has shown, and is missing here.
-    fn missing_data_shown_by_seat(&self, manager: &PeerManager) -> Option<(PublicKey, MissingDataKind)> {
+    fn missing_data_shown_by_seat(
+        &self,
+        manager: &PeerManager,
+    ) -> Option<(PublicKey, MissingDataKind)> {
         let page = &self.context;
         let ours = page.local_standing()?;
         let announcers = self.want_list.announcers();
@@ -81,7 +84,11 @@ impl PageSync {
 
     /// What any peer claims: a higher seal, or else statements that no peer has delivered. Where a response is stuck, the news of
     /// a later seal is often stuck behind it.
-    fn missing_data_claimed_by_peer(&self, height: u64, unix: u64) -> Option<(PublicKey, MissingDataKind)> {
+    fn missing_data_claimed_by_peer(
+        &self,
+        height: u64,
+        unix: u64,
+    ) -> Option<(PublicKey, MissingDataKind)> {
         // A peer that has shown another history has nothing for this node.
         let ahead = self.context.peers.iter().find(|(_, state)| {
             has_due_seal_above(state, height, unix) && state.avoided_until == Tick::START

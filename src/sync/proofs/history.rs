@@ -5,9 +5,13 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::{GenesisEntriesChunk, ProofRequest, SEALS_BYTES, SEALS_MAX, PeerRequestFn, send_request};
+use super::{
+    GenesisEntriesChunk, PeerRequestFn, ProofRequest, SEALS_BYTES, SEALS_MAX, send_request,
+};
 use crate::{
-    governance::{covered::BatchCoverage, known_seal::KnownSeal, seal::SealRecord, statement::Statement},
+    governance::{
+        covered::BatchCoverage, known_seal::KnownSeal, seal::SealRecord, statement::Statement,
+    },
     id::Id,
     key::KnownKeys,
     limits::{PIECE_SHOWN_BYTES_MAX, RECORD_OVERHEAD_BYTES, SEAL_BYTES_MAX, STATEMENTS_IDS_MAX},
@@ -59,7 +63,11 @@ pub(crate) fn founding_entry(leaf: &[u8]) -> Option<&[u8]> {
 
 impl HistoryCollector<'_> {
     /// The history above a height, up to the seal `top`.
-    pub(crate) fn collect_segment(&mut self, above: u64, top: KnownSeal) -> Result<HistorySegment, CollectError> {
+    pub(crate) fn collect_segment(
+        &mut self,
+        above: u64,
+        top: KnownSeal,
+    ) -> Result<HistorySegment, CollectError> {
         let seals = self.collect_seals(above, top)?;
         let statements = self.collect_statements(&seals)?;
 
@@ -67,14 +75,20 @@ impl HistoryCollector<'_> {
         for record in &seals {
             let listed = || record.contents.ids().filter_map(|id| statements.get(id));
             let cover = BatchCoverage::new(&record.contents, listed());
-            if listed().any(|statement| statement.is_covered() && !cover.covers_operation(statement)) {
+            if listed()
+                .any(|statement| statement.is_covered() && !cover.covers_operation(statement))
+            {
                 return Err(CollectError::Missing);
             }
         }
         Ok(HistorySegment { seals, statements })
     }
 
-    fn collect_seals(&mut self, above: u64, top: KnownSeal) -> Result<Vec<SealRecord>, CollectError> {
+    fn collect_seals(
+        &mut self,
+        above: u64,
+        top: KnownSeal,
+    ) -> Result<Vec<SealRecord>, CollectError> {
         let mut seals = Vec::new();
         let mut received: Vec<SealRecord> = Vec::new();
         let mut next = top;
@@ -133,13 +147,17 @@ impl HistoryCollector<'_> {
         self.request_by_ids(ids)
     }
 
-    fn collect_statements(&mut self, seals: &[SealRecord]) -> Result<HashMap<Id, Statement>, CollectError> {
+    fn collect_statements(
+        &mut self,
+        seals: &[SealRecord],
+    ) -> Result<HashMap<Id, Statement>, CollectError> {
         let page = self.genesis.id();
         let mut keys = KnownKeys::default();
         let mut verify = |bytes: &[u8]| {
             let statement = Statement::admit_listed(&keys, bytes).ok();
-            let statement =
-                statement.filter(|statement| statement.page() == page).ok_or(CollectError::Missing)?;
+            let statement = statement
+                .filter(|statement| statement.page() == page)
+                .ok_or(CollectError::Missing)?;
             keys.learn(statement.author());
             Ok(statement)
         };
@@ -215,7 +233,8 @@ impl HistoryCollector<'_> {
 
         let mut position = 0;
         loop {
-            let (part, next) = self.request_genesis_entries(position).ok_or(CollectError::Missing)?;
+            let (part, next) =
+                self.request_genesis_entries(position).ok_or(CollectError::Missing)?;
             for bytes in self.charge_size_limit(part)? {
                 let entry = Entry::decode(&bytes, &self.genesis.raw().name);
                 let owner = entry.map_err(|_| CollectError::Missing)?.owner;
@@ -233,13 +252,15 @@ impl HistoryCollector<'_> {
         let page = self.genesis.id();
         let request = ProofRequest::Founding((page, position));
         if let Some(response) = (self.source)(request.encode(), SEAL_BYTES_MAX) {
-            let (entries, next): GenesisEntriesChunk = codec::decode(&response, SEAL_BYTES_MAX).ok()?;
+            let (entries, next): GenesisEntriesChunk =
+                codec::decode(&response, SEAL_BYTES_MAX).ok()?;
             let next = if entries.is_empty() { 0 } else { next };
             return Some((entries.into_iter().map(|entry| entry.0.into_vec()).collect(), next));
         }
 
         // A peer of 0.6 sends only its present state.
-        let response = (self.source)(small_page::encode_request(page), small_page::RESPONSE_BYTES_MAX)?;
+        let response =
+            (self.source)(small_page::encode_request(page), small_page::RESPONSE_BYTES_MAX)?;
         let state = SmallPage::decode(&page, &response)?.state.pop()?;
         let leaves = trie_codec::read_leaves(&state.0, PIECE_SHOWN_BYTES_MAX).ok()?;
         let entries = leaves.iter().filter_map(|(_, value)| founding_entry(&value.0));

@@ -1,13 +1,13 @@
 //! Gets the proof of a known seal from a peer, and compares a stored copy with it (T9).
 
-use super::{ProofRequest, PeerRequestFn};
+use super::{PeerRequestFn, ProofRequest};
 use crate::{
     governance::{
         chain::{
             ChainProof, Known,
             certificate_chain::{Standpoint, climb},
         },
-        known_seal::{KnownSealAgreement, KnownSeal},
+        known_seal::{KnownSeal, KnownSealAgreement},
         seal::Seal,
     },
     limits::{ANSWER_BYTES_MAX, CHAIN_PROOF_BYTES_MAX},
@@ -63,9 +63,14 @@ fn fetch_roll(seal: &Seal, source: PeerRequestFn) -> Option<(Excerpt, Roll)> {
 }
 
 /// Compares a whole copy with a known seal. `None` if this peer's proofs do not decide it.
-pub(crate) fn compare_full_copy(held: &LocalPage, known: KnownSeal, source: PeerRequestFn) -> Option<KnownSealAgreement> {
+pub(crate) fn compare_full_copy(
+    held: &LocalPage,
+    known: KnownSeal,
+    source: PeerRequestFn,
+) -> Option<KnownSealAgreement> {
     let page = held.governance.page();
-    let ladder = fetch_ladder(Known::genesis(page.genesis()), &[known], &local_seat_excerpts(held), source)?;
+    let ladder =
+        fetch_ladder(Known::genesis(page.genesis()), &[known], &local_seat_excerpts(held), source)?;
     let position = known.position_in(&ladder)?;
 
     if ladder[position..].iter().any(|proof| proof.seal.id() == page.seal()) {
@@ -73,7 +78,11 @@ pub(crate) fn compare_full_copy(held: &LocalPage, known: KnownSeal, source: Peer
     }
     if page.height() < known.height {
         let leads_there = climb(Standpoint::Page(page), &ladder[..=position]).is_ok();
-        return Some(if leads_there { KnownSealAgreement::Behind } else { KnownSealAgreement::Contradicts });
+        return Some(if leads_there {
+            KnownSealAgreement::Behind
+        } else {
+            KnownSealAgreement::Contradicts
+        });
     }
     if held.governance.seal_at(known.height).is_some_and(|own| own.seal != known.id) {
         return Some(KnownSealAgreement::Contradicts);
@@ -108,5 +117,9 @@ pub(crate) fn compare_light_copy(
     // A true seal can be proved from every height that its proof skips (T1). Its signers may have joined after lower seals.
     let skipped = later.iter().find(|proof| held.proof_spans_height(proof.seal.height))?;
     let (_, roll) = fetch_roll(&skipped.seal, source)?;
-    Some(if held.has_quorum_in(&roll) { KnownSealAgreement::Agrees } else { KnownSealAgreement::Contradicts })
+    Some(if held.has_quorum_in(&roll) {
+        KnownSealAgreement::Agrees
+    } else {
+        KnownSealAgreement::Contradicts
+    })
 }

@@ -43,7 +43,11 @@ impl HedgedRequest {
     }
 
     /// Leaves out peers that owe a late answer, unless this is the first request.
-    pub(crate) fn exclude_late_peers(self, mut peers: Vec<PublicKey>, manager: &PeerManager) -> Vec<PublicKey> {
+    pub(crate) fn exclude_late_peers(
+        self,
+        mut peers: Vec<PublicKey>,
+        manager: &PeerManager,
+    ) -> Vec<PublicKey> {
         if self.asked > 0 {
             let late = manager.late_peers();
             peers.retain(|peer| !late.contains_key(peer));

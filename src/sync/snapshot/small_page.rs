@@ -38,7 +38,8 @@ impl SnapshotSync {
             download.set_genesis_as_target(peer, page, manager, replica);
         } else {
             let above = CertificatesRequest { page: page.id, height: 0 };
-            let lied = |why| manager.ban_for_false_data(peer, format!("invalid certificate proof: {why}"));
+            let lied =
+                |why| manager.ban_for_false_data(peer, format!("invalid certificate proof: {why}"));
             let proofs = decode_proofs(&small.chain).map_err(lied).ok();
             self.on_chain(peer, above, proofs, page, manager, replica);
 

@@ -83,7 +83,13 @@ pub(crate) fn approval(page: &Governance, voter: u8, sequence: u64, of: &[Id]) -
     ballot(page, voter, sequence, of, "")
 }
 
-pub(crate) fn ballot(page: &Governance, voter: u8, sequence: u64, of: &[Id], reason: &str) -> Statement {
+pub(crate) fn ballot(
+    page: &Governance,
+    voter: u8,
+    sequence: u64,
+    of: &[Id],
+    reason: &str,
+) -> Statement {
     let mut rows: Vec<_> = of.iter().map(|id| (*id, Choice::Approve)).collect();
     rows.sort_unstable();
     let voter = person(voter);

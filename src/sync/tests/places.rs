@@ -129,7 +129,8 @@ fn one_page_cannot_keep_all_inbound_places() {
     let crowd: Vec<Beacon> = (0..=PEERS_MAX).map(remote).collect();
     let beacons = crowd.clone();
     lone.input(Input::Want { page: Id::ZERO, name: name(), beacons, why: Want::Resolve });
-    let refused: Vec<PublicKey> = crowd.iter().filter_map(|caller| lone.connect(caller, false)).collect();
+    let refused: Vec<PublicKey> =
+        crowd.iter().filter_map(|caller| lone.connect(caller, false)).collect();
     assert_eq!(refused, []);
     assert_eq!(lone.until(MINUTE, closed), Some(crowd[PEERS_MAX].key()));
     let friend = remote(2000);
@@ -159,9 +160,10 @@ fn a_full_node_admits_visitors() {
     for _ in 0..10 {
         lone.ticks += 3000;
         lone.input(Input::Wake);
-        lone.house
-            .sync
-            .set_network_facts(NetworkFacts { busy: [late.key()].into(), ..NetworkFacts::default() });
+        lone.house.sync.set_network_facts(NetworkFacts {
+            busy: [late.key()].into(),
+            ..NetworkFacts::default()
+        });
     }
     assert_eq!(lone.house.sync.peers().len(), PEERS_MAX + 1);
     assert_eq!(lone.until(MINUTE, closed), Some(late.key()));

@@ -20,7 +20,8 @@ use crate::{
     limits::*,
     page::{entry::Rdata, name::Name},
     sync::{
-        DialAction, How, Input, NetworkFacts, Output, Replica, SourceReport, WebAddressSource, answer,
+        DialAction, How, Input, NetworkFacts, Output, Replica, SourceReport, WebAddressSource,
+        answer,
         dialling::Referral,
         introduction::STREAM_PORT,
         message::{Follow, Notice, Standing},
@@ -109,7 +110,9 @@ fn a_queried_page_is_checked_at_another_host() {
     ] {
         let (mut lone, hosts) = guest();
         let page = lone.page();
-        lone.house.sync.on_pages_queried(query.map(|is_stale| (page, is_stale)).into_iter().collect());
+        lone.house
+            .sync
+            .on_pages_queried(query.map(|is_stale| (page, is_stale)).into_iter().collect());
 
         // The turnover of peers may call that host too, but does not search for it.
         let is_checked = (0..minutes * 60).any(|_| {
@@ -168,7 +171,9 @@ fn a_host_name_is_resolved_for_each_call() {
     presence.beacons = vec!["host:home.example:31415".to_owned()];
     lone.house.shelf.say(&Statement::sign(&id, Body::Presence(presence), &person(0)).unwrap());
     lone.input(Input::Changed { page: id });
-    lone.house.sync.set_network_facts(NetworkFacts { trusted: [id].into(), ..NetworkFacts::default() });
+    lone.house
+        .sync
+        .set_network_facts(NetworkFacts { trusted: [id].into(), ..NetworkFacts::default() });
     lone.source(&host, 0);
     lone.wait(2 * MINUTE);
 
@@ -210,7 +215,8 @@ fn a_club_adds_only_its_own_connections() {
 }
 
 fn streams(calls: Vec<DialAction>) -> Vec<WebAddress> {
-    let address = |call| if let DialAction::Stream(address, ..) = call { Some(address) } else { None };
+    let address =
+        |call| if let DialAction::Stream(address, ..) = call { Some(address) } else { None };
     calls.into_iter().filter_map(address).collect()
 }
 

@@ -35,7 +35,11 @@ impl Lone {
     }
 
     /// Wakes the node at its own times until it wants something, for at most `span` ms.
-    pub(crate) fn until<T>(&mut self, span: u64, wanted: impl Fn(&Output) -> Option<T>) -> Option<T> {
+    pub(crate) fn until<T>(
+        &mut self,
+        span: u64,
+        wanted: impl Fn(&Output) -> Option<T>,
+    ) -> Option<T> {
         let end = self.ticks + span;
         while let Some(at) = self.house.sync.wake_at().filter(|at| *at <= end) {
             self.ticks = self.ticks.max(at);

@@ -4,12 +4,12 @@ use std::fmt;
 
 use crate::{
     api::{
-        change::{ChangeDiff, EntryChange, FileChanges, DiffLine, SiteChange, SiteExternalHosts},
+        change::{ChangeDiff, DiffLine, EntryChange, FileChanges, SiteChange, SiteExternalHosts},
         totals::ChangeCounts,
     },
     features::sites::{
         api::SiteError,
-        hosts::{ListExcerpt, ExternalHosts},
+        hosts::{ExternalHosts, ListExcerpt},
     },
     page::{
         change::ChangeKind,
@@ -19,7 +19,7 @@ use crate::{
         record::RecordType,
     },
     text::{
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
         truncate_with_length,
     },
     util::plural::{format_count, format_percent, size},
@@ -80,7 +80,11 @@ pub(crate) fn supplementary_diff_lines(diff: &ChangeDiff) -> Vec<DiffLine> {
 }
 
 /// The records that a change removes and adds, and optionally the records that it keeps.
-pub(crate) fn diff_records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> Vec<DiffLine> {
+pub(crate) fn diff_records(
+    entry: &EntryChange,
+    with_unchanged: bool,
+    with_music: bool,
+) -> Vec<DiffLine> {
     let Some(before) = &entry.before else {
         return vec![DiffLine::remark("the previous records are not stored here")];
     };
@@ -103,12 +107,17 @@ pub(crate) fn diff_records(entry: &EntryChange, with_unchanged: bool, with_music
     }
     if with_unchanged && kept.len() <= UNCHANGED_MAX {
         let kept = kept.into_iter().filter(|record| is_shown(record));
-        let stays = |text: &String| format!("{} stays", truncate_with_length(text.clone(), LINE_CHARS_MAX));
+        let stays =
+            |text: &String| format!("{} stays", truncate_with_length(text.clone(), LINE_CHARS_MAX));
         lines.extend(kept.map(|(_, text)| DiffLine::remark(stays(text))));
     } else if with_unchanged {
         let mut types: Vec<String> = kept.iter().map(|(rtype, _)| rtype.to_string()).collect();
         types.dedup();
-        lines.push(DiffLine::remark(format!("{} more records stay: {}", kept.len(), types.join(", "))));
+        lines.push(DiffLine::remark(format!(
+            "{} more records stay: {}",
+            kept.len(),
+            types.join(", ")
+        )));
     }
     lines
 }
@@ -153,7 +162,8 @@ pub(crate) fn describe_site_change(site: &SiteChange) -> Vec<DiffLine> {
     let SiteChange::Published { files, bytes, .. } = site else {
         return vec![DiffLine::remark("the site and all its files are removed")];
     };
-    let size = DiffLine::remark(format!("site: {}, {}", format_count(*files, "file"), size(*bytes)));
+    let size =
+        DiffLine::remark(format!("site: {}, {}", format_count(*files, "file"), size(*bytes)));
     [size].into_iter().chain(describe_site_files(site)).collect()
 }
 
@@ -162,7 +172,9 @@ pub(crate) fn describe_site_files(site: &SiteChange) -> Vec<DiffLine> {
     let SiteChange::Published { changes, hosts, preview, .. } = site else { return Vec::new() };
     let mut lines = Vec::from_iter(explain_missing_file_list(changes).map(DiffLine::remark));
     lines.extend(warn_of_external_hosts(hosts).into_iter().map(DiffLine::remark));
-    lines.extend(format_file_totals(changes).map(|totals| DiffLine::remark(format!("files: {totals}"))));
+    lines.extend(
+        format_file_totals(changes).map(|totals| DiffLine::remark(format!("files: {totals}"))),
+    );
     lines.extend(list_changed_files(changes));
     lines.extend(preview.iter().map(|url| DiffLine::remark(format!("preview: {url}"))));
     lines

@@ -1,10 +1,10 @@
 //! Describes a batch that admits or removes many people as one change.
 
-use super::{format_key, domain_name_part, roster::add_forecast_notes};
+use super::{domain_name_part, format_key, roster::add_forecast_notes};
 use crate::{
     api::{
-        change::{ChangeDetails, OperationEffect, NotVanished},
-        sentence::{Clause, ChangeDescription, RichText, SentencePart},
+        change::{ChangeDetails, NotVanished, OperationEffect},
+        sentence::{ChangeDescription, Clause, RichText, SentencePart},
     },
     governance::operation::RosterChange,
     page::name::Owner,
@@ -19,7 +19,10 @@ use crate::{
 const NAMED_IN_SENTENCE_MAX: usize = 3;
 
 /// `None` unless there are several effects, which all add a participant with power 1, or all remove a participant.
-pub(super) fn describe(change: &ChangeDetails, effects: &[OperationEffect]) -> Option<ChangeDescription> {
+pub(super) fn describe(
+    change: &ChangeDetails,
+    effects: &[OperationEffect],
+) -> Option<ChangeDescription> {
     let mut admitted = Vec::new();
     let mut removed = Vec::new();
     let mut outlooks = Vec::new();
@@ -74,7 +77,10 @@ pub(super) fn describe(change: &ChangeDetails, effects: &[OperationEffect]) -> O
     Some(description)
 }
 
-fn note_not_vanished(NotVanished { named, count }: &NotVanished, description: &mut ChangeDescription) {
+fn note_not_vanished(
+    NotVanished { named, count }: &NotVanished,
+    description: &mut ChangeDescription,
+) {
     if *count == 0 {
         description.note("As far as this machine knows, all of them have vanished.");
         return;
@@ -84,7 +90,10 @@ fn note_not_vanished(NotVanished { named, count }: &NotVanished, description: &m
     let names = RichText::list(names, count.saturating_sub(named.len()), "and");
     let verb = singular_or_plural(*count, "has", "have");
     description.warn(words![
-        format!("As far as this machine knows, {} of them {verb} not vanished: ", format_number(*count)),
+        format!(
+            "As far as this machine knows, {} of them {verb} not vanished: ",
+            format_number(*count)
+        ),
         names,
         "."
     ]);

@@ -3,7 +3,7 @@
 use super::{describe, format_key};
 use crate::{
     api::{
-        people::{BatchOutcomeCounts, ProposalWithSetback, ProposalSetback},
+        people::{BatchOutcomeCounts, ProposalSetback, ProposalWithSetback},
         sentence::{ChangeReview, RichText, SentencePart},
     },
     text::{sentence::words, shell_word::quote_page_name},
@@ -14,7 +14,11 @@ use crate::{
 pub(crate) fn describe_setback(own: &ProposalWithSetback) -> Vec<RichText> {
     let cause = match &own.cause {
         Some(cause) => {
-            words![SentencePart::Possessive(format_key(cause.author)), " proposal ", describe(cause).aim()]
+            words![
+                SentencePart::Possessive(format_key(cause.author)),
+                " proposal ",
+                describe(cause).aim()
+            ]
         }
         None => "another proposal".into(),
     };
@@ -24,7 +28,9 @@ pub(crate) fn describe_setback(own: &ProposalWithSetback) -> Vec<RichText> {
             "needs more votes than before",
             words!["The votes were counted again when ", cause, " became final."],
         ),
-        ProposalSetback::VoteWithdrawn => ("needs more votes", "A member has taken a vote back.".into()),
+        ProposalSetback::VoteWithdrawn => {
+            ("needs more votes", "A member has taken a vote back.".into())
+        }
         ProposalSetback::Blocked => (
             "has its votes, but has to wait",
             words!["It builds on ", cause, ", which still needs votes."],
@@ -43,7 +49,9 @@ pub(crate) fn describe_setback(own: &ProposalWithSetback) -> Vec<RichText> {
         ProposalSetback::ParentFailed => {
             ("cannot take effect", words!["It builds on ", cause, ", which has failed."])
         }
-        ProposalSetback::Expired => ("has expired", "It did not get enough votes within 30 days.".into()),
+        ProposalSetback::Expired => {
+            ("has expired", "It did not get enough votes within 30 days.".into())
+        }
         ProposalSetback::NotSealedInTime => (
             "has expired",
             "It had its votes, but too few machines were on to make it final within 30 days."

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{display_domain_ascii, diff::format_rdata, format_key, domain_name_part, quote_user_text};
+use super::{
+    diff::format_rdata, display_domain_ascii, domain_name_part, format_key, quote_user_text,
+};
 use crate::{
     api::{
         change::{EntryChange, EntryEffect, PageContext},
-        sentence::{Clause, ChangeDescription, RichText, SentencePart},
+        sentence::{ChangeDescription, Clause, RichText, SentencePart},
     },
     key::PublicKey,
     limits::REVIEW_VALUES_MAX,
@@ -16,11 +18,11 @@ use crate::{
         rdata::{AgentEntry, ServiceRecord, SiteRecord},
         record::{PageLink, RecordType},
     },
-    text::sentence::{format_number_with_noun, format_number, words},
+    text::sentence::{format_number, format_number_with_noun, words},
     time::lasted,
     util::{
         collect::CollectTree as _,
-        plural::{singular_or_plural, format_percent, size},
+        plural::{format_percent, singular_or_plural, size},
     },
 };
 
@@ -69,7 +71,8 @@ pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> ChangeDescri
 pub(super) fn describe_removed_records(page: &PageContext, effect: &EntryEffect) -> RichText {
     let entry = EntryDescriber::new(page, effect);
     let held = changed_type_families(&effect.entry).into_iter();
-    let held = held.map(|rtype| entry.format_records_with_noun(rtype, &records_of_type(entry.before, rtype)));
+    let held = held
+        .map(|rtype| entry.format_records_with_noun(rtype, &records_of_type(entry.before, rtype)));
 
     let held = RichText::list(held, 0, "and");
     if held.is_empty() { held } else { words![", with ", held] }
@@ -110,7 +113,14 @@ impl<'a> EntryDescriber<'a> {
     fn new(page: &'a PageContext, effect: &'a EntryEffect) -> EntryDescriber<'a> {
         let EntryChange { owner, after, .. } = &effect.entry;
         let before = effect.entry.known_before();
-        EntryDescriber { page, effect, owner, name: domain_name_part(&page.name, owner), before, after }
+        EntryDescriber {
+            page,
+            effect,
+            owner,
+            name: domain_name_part(&page.name, owner),
+            before,
+            after,
+        }
     }
 
     fn describe_type_change(&self, rtype: RecordType, description: &mut ChangeDescription) {
@@ -123,7 +133,9 @@ impl<'a> EntryDescriber<'a> {
         }
         let is_kept = before.len() > removed.len();
         let clause = match (rtype, &added[..]) {
-            (RecordType::SITE, [(_, data)]) if !is_kept => self.describe_site(data, removed.is_empty()),
+            (RecordType::SITE, [(_, data)]) if !is_kept => {
+                self.describe_site(data, removed.is_empty())
+            }
             (RecordType::PAGE, [(_, data)]) if !is_kept => self.describe_link(data, description),
             _ => None,
         };
@@ -162,7 +174,10 @@ impl<'a> EntryDescriber<'a> {
     ) -> Clause {
         let name = self.name.clone();
         if added.is_empty() {
-            return Clause::act("remove", words![self.format_records_with_noun(rtype, removed), " from ", name]);
+            return Clause::act(
+                "remove",
+                words![self.format_records_with_noun(rtype, removed), " from ", name],
+            );
         }
         let new = self.format_values(added);
         let old = self.format_values(removed);
@@ -184,7 +199,10 @@ impl<'a> EntryDescriber<'a> {
             (Some((verb, to)), false) => {
                 Clause::about(name, verb, words![to, new, " instead of ", old])
             }
-            (None, true) => Clause::act("add", words![self.format_records_with_noun(rtype, added), " to ", name]),
+            (None, true) => Clause::act(
+                "add",
+                words![self.format_records_with_noun(rtype, added), " to ", name],
+            ),
             (None, false) => {
                 let things = self.format_records_with_noun(rtype, removed);
                 Clause::act("replace", words![things, " at ", name, " with ", new])
@@ -196,7 +214,11 @@ impl<'a> EntryDescriber<'a> {
         let site = SiteRecord::from_rdata(data)?;
         let (verb, which) =
             if is_new { ("publish", "a site at ") } else { ("update", "the site at ") };
-        let files = format!(", {} ({})", format_number_with_noun(site.files as usize, "file"), size(site.bytes));
+        let files = format!(
+            ", {} ({})",
+            format_number_with_noun(site.files as usize, "file"),
+            size(site.bytes)
+        );
         Some(Clause::act(verb, words![which, self.name.clone(), files]))
     }
 
@@ -210,7 +232,11 @@ impl<'a> EntryDescriber<'a> {
         Some(match self.effect.linked_participants.filter(|people| *people > 1) {
             Some(people) => Clause::act(
                 "link",
-                words![self.name.clone(), " to a page with ", format_number_with_noun(people, "member")],
+                words![
+                    self.name.clone(),
+                    " to a page with ",
+                    format_number_with_noun(people, "member")
+                ],
             ),
             None => Clause::act("claim", words![self.name.clone(), " as a separate page"]),
         })
@@ -221,14 +247,21 @@ impl<'a> EntryDescriber<'a> {
         let which = words![format!("the {rtype} records of "), self.name.clone()];
         match self.before.get(rtype) {
             Some(before) if before.ttl != after.ttl => {
-                let times = format!(" from {} to {}", format_exact_duration(before.ttl), format_exact_duration(after.ttl));
+                let times = format!(
+                    " from {} to {}",
+                    format_exact_duration(before.ttl),
+                    format_exact_duration(after.ttl)
+                );
                 let rest = words!["the cache time of ", which, times];
                 description.clauses.push(Clause::act("change", rest));
             }
             None if after.ttl > LONG_TTL_THRESHOLD => description.note(words![
                 "Other machines may cache ",
                 which,
-                format!(" for {}, so a later change takes that long.", format_exact_duration(after.ttl))
+                format!(
+                    " for {}, so a later change takes that long.",
+                    format_exact_duration(after.ttl)
+                )
             ]),
             _ => {}
         }
@@ -248,7 +281,8 @@ impl<'a> EntryDescriber<'a> {
 
     fn format_values(&self, records: &[TypedRdata<'_>]) -> RichText {
         let listed = records.iter().take(REVIEW_VALUES_MAX).map(|(rtype, data)| {
-            self.format_value(*rtype, data).unwrap_or_else(|| quote_user_text(&format_rdata(*rtype, data)))
+            self.format_value(*rtype, data)
+                .unwrap_or_else(|| quote_user_text(&format_rdata(*rtype, data)))
         });
         RichText::list(listed, records.len().saturating_sub(REVIEW_VALUES_MAX), "and")
     }
@@ -270,14 +304,18 @@ impl<'a> EntryDescriber<'a> {
             (RecordType::SRV, [priority, weight, port, name]) => {
                 words![host(name), format!(" (port {port}, priority {priority}, weight {weight})")]
             }
-            (RecordType::TXT | RecordType::SPF, _) => quote_user_text(&parse_character_strings(data)?.concat()),
+            (RecordType::TXT | RecordType::SPF, _) => {
+                quote_user_text(&parse_character_strings(data)?.concat())
+            }
             (RecordType::BEACON, _) => quote_user_text(&parse_character_strings(data)?.join(" ")),
             (RecordType::PAGE, _) => {
                 format!("page {}", PageLink::from_rdata(data)?.page.short()).into()
             }
-            (RecordType::SITE, _) => {
-                format!("with {}", format_number_with_noun(SiteRecord::from_rdata(data)?.files as usize, "file")).into()
-            }
+            (RecordType::SITE, _) => format!(
+                "with {}",
+                format_number_with_noun(SiteRecord::from_rdata(data)?.files as usize, "file")
+            )
+            .into(),
             (RecordType::SERVICE, _) => {
                 let node = PublicKey::admit(ServiceRecord::from_rdata(data)?.node).ok()?;
                 words!["on ", self.describe_machine(&node)]
@@ -286,7 +324,9 @@ impl<'a> EntryDescriber<'a> {
                 let agent = AgentEntry::from_rdata(data)?;
                 let offers = match agent.capabilities.is_empty() {
                     true => RichText::default(),
-                    false => words![" (offers ", quote_user_text(&agent.capabilities.join(", ")), ")"],
+                    false => {
+                        words![" (offers ", quote_user_text(&agent.capabilities.join(", ")), ")"]
+                    }
                 };
                 words![agent.agent.stub(), offers]
             }

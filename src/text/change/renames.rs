@@ -3,8 +3,8 @@
 use super::{domain_name_part, records};
 use crate::{
     api::{
-        change::{OperationEffect, EntryChange, PageContext},
-        sentence::{Clause, ChangeDescription},
+        change::{EntryChange, OperationEffect, PageContext},
+        sentence::{ChangeDescription, Clause},
     },
     governance::owners::owned_name_for_record,
     page::entry::RecordSets,
@@ -30,8 +30,10 @@ pub(super) fn describe<'e>(
 
         let from = domain_name_part(&page.name, &old.entry.owner);
         let to = domain_name_part(&page.name, &new.entry.owner);
-        let clause =
-            Clause::act("rename", words![from, " to ", to, records::describe_removed_records(page, old)]);
+        let clause = Clause::act(
+            "rename",
+            words![from, " to ", to, records::describe_removed_records(page, old)],
+        );
 
         // The warnings about a new name hold for a renamed name too.
         let notes = records::describe(page, new).notes;
@@ -42,7 +44,8 @@ pub(super) fn describe<'e>(
 
 fn is_rename(old: &EntryChange, new: &EntryChange) -> bool {
     let is_plain = new.after.iter().all(|set| !set.rtype.is_private());
-    let is_owner_record = owned_name_for_record(&old.owner).or(owned_name_for_record(&new.owner)).is_some();
+    let is_owner_record =
+        owned_name_for_record(&old.owner).or(owned_name_for_record(&new.owner)).is_some();
 
     old.after.is_empty()
         && !new.after.is_empty()

@@ -1,10 +1,10 @@
 //! Describes who asked for a change, and changes of the owners of names (G13, G15).
 
-use super::{format_key, domain_name_part, quote_user_text};
+use super::{domain_name_part, format_key, quote_user_text};
 use crate::{
     api::{
-        change::{EntryChange, RequestObjection, RequestOrigin, CitedRequests},
-        sentence::{Clause, ChangeDescription, DescriptionNote, RichText, SentencePart},
+        change::{CitedRequests, EntryChange, RequestObjection, RequestOrigin},
+        sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
     },
     governance::{
         corrections::REPLACED_REASON,
@@ -22,17 +22,27 @@ use crate::{
 
 /// Adds a note for each request, and for the votes by rule.
 pub(super) fn describe(page: &Name, requests: &CitedRequests, description: &mut ChangeDescription) {
-    description.notes.extend(requests.objections.iter().map(|request_objection| describe_objection(page, request_objection)));
+    description.notes.extend(
+        requests
+            .objections
+            .iter()
+            .map(|request_objection| describe_objection(page, request_objection)),
+    );
     for request in &requests.listed {
         description.notes.push(describe_request_origin(page, request));
         description.notes.extend(request.zone_sender.map(zone_sender_note));
     }
     if requests.more > 0 {
-        description.note(format!("Not listed here: {}.", format_number_with_noun(requests.more, "more request")));
+        description.note(format!(
+            "Not listed here: {}.",
+            format_number_with_noun(requests.more, "more request")
+        ));
     }
     if !requests.by_rule.is_empty() {
-        let voters = RichText::list(requests.by_rule.iter().map(|key| person_part(*key).into()), 0, "and");
-        let machines = singular_or_plural(requests.by_rule.len(), "The machine of ", "The machines of ");
+        let voters =
+            RichText::list(requests.by_rule.iter().map(|key| person_part(*key).into()), 0, "and");
+        let machines =
+            singular_or_plural(requests.by_rule.len(), "The machine of ", "The machines of ");
         description.note(words![machines, voters, " voted by rule, without a person."]);
     }
 }
@@ -56,7 +66,10 @@ fn describe_objection(page: &Name, objection: &RequestObjection) -> DescriptionN
         words![" was refused by ", person_part(*refused_by), ": ", quote_user_text(reason)]
     };
 
-    DescriptionNote { text: words!["The request by ", person_part(*requester), subject, end], is_warning: true }
+    DescriptionNote {
+        text: words!["The request by ", person_part(*requester), subject, end],
+        is_warning: true,
+    }
 }
 
 /// "Requested by zoe for shop.ourclub (from the owner, signature checked): “…”".
@@ -66,14 +79,16 @@ fn describe_request_origin(page: &Name, request: &RequestOrigin) -> DescriptionN
         None => words!["Requested by "],
         Some(voter) => words!["According to ", person_part(*voter), ", requested by "],
     };
-    let listed = names.iter().take(REVIEW_VALUES_MAX).map(|owner| domain_name_part(page, owner).into());
+    let listed =
+        names.iter().take(REVIEW_VALUES_MAX).map(|owner| domain_name_part(page, owner).into());
     let listed = RichText::list(listed, names.len().saturating_sub(REVIEW_VALUES_MAX), "and");
     let listed = if listed.is_empty() { listed } else { words![" for ", listed] };
     let mark = from_owner.map(|is| if is { "from the owner" } else { "not from the owner" });
     let check = if claimed_by.is_none() { "signature checked" } else { "not checked" };
     let marks: Vec<&str> = mark.into_iter().chain([check]).collect();
     let end = if message.is_empty() { words!["."] } else { words![": ", quote_user_text(message)] };
-    let text = words![start, person_part(*requester), listed, format!(" ({})", marks.join(", ")), end];
+    let text =
+        words![start, person_part(*requester), listed, format!(" ({})", marks.join(", ")), end];
     DescriptionNote { text, is_warning: *from_owner == Some(false) }
 }
 

@@ -1,20 +1,23 @@
 //! Describes changes of participants, rules and links, and what they do to the number of votes that changes need (G4).
 
 use super::{
-    abbreviate_key, format_key, domain_name_part,
+    abbreviate_key, domain_name_part, format_key,
     records::{format_exact_duration, warn_of_link},
 };
 use crate::{
     api::{
-        change::{ChangeDetails, PageContext, RosterEffect, RosterForecast, ChangeTense, VoteThreshold, ThresholdChanges},
-        sentence::{Clause, ChangeDescription, RichText, SentencePart},
+        change::{
+            ChangeDetails, ChangeTense, PageContext, RosterEffect, RosterForecast,
+            ThresholdChanges, VoteThreshold,
+        },
+        sentence::{ChangeDescription, Clause, RichText, SentencePart},
     },
     governance::operation::{RosterChange, SetLink},
     key::RawKey,
     page::{genesis::Parameters, name::Owner},
     text::{
         grants,
-        sentence::{format_number_with_noun, format_number, words},
+        sentence::{format_number, format_number_with_noun, words},
     },
     util::plural::format_percent,
 };
@@ -27,7 +30,8 @@ pub(super) fn describe_link_change(page: &PageContext, link: &SetLink) -> Change
         description.warn(words![name, " and all names below it then stop working."]);
         return description;
     }
-    let mut description = ChangeDescription::of(Clause::act("link", words![name, " to another page"]));
+    let mut description =
+        ChangeDescription::of(Clause::act("link", words![name, " to another page"]));
     warn_of_link(page, &link.owner, &mut description);
     description
 }
@@ -89,7 +93,9 @@ pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeD
             }
             description
         }
-        RosterChange::SetParameters(new) => describe_rule_changes(effect.old_parameters.as_ref(), new, name),
+        RosterChange::SetParameters(new) => {
+            describe_rule_changes(effect.old_parameters.as_ref(), new, name)
+        }
     };
     if let Some(outlook) = &effect.outlook {
         if let RosterChange::Remove(key) = &effect.change {
@@ -196,7 +202,11 @@ fn format_vote_threshold(&VoteThreshold { least, most, participants }: &VoteThre
 }
 
 /// A clause for each rule that changes. Without the previous rules, for every rule.
-fn describe_rule_changes(old: Option<&Parameters>, new: &Parameters, page: SentencePart) -> ChangeDescription {
+fn describe_rule_changes(
+    old: Option<&Parameters>,
+    new: &Parameters,
+    page: SentencePart,
+) -> ChangeDescription {
     let old = old.map(format_rules);
     let mut description = ChangeDescription::default();
     for (n, (rule, value)) in format_rules(new).into_iter().enumerate() {
@@ -239,6 +249,9 @@ fn format_rules(parameters: &Parameters) -> [(&'static str, String); 6] {
         ("the minimum number of people who must agree", format_number(*min_voters as usize)),
         ("the time until changes become final", format_exact_duration(*seal_interval)),
         ("the cache time of changes that are not final", format_exact_duration(*soft_ttl_max)),
-        ("the limit of open proposals for each member", format_number(*open_operations_max as usize)),
+        (
+            "the limit of open proposals for each member",
+            format_number(*open_operations_max as usize),
+        ),
     ]
 }

@@ -42,7 +42,11 @@ impl AppliedChanges {
 }
 
 /// The command that undoes a change of participants, parameters or a subpage's owner.
-fn format_undo_command(page: &str, subject: &OperationSubject, previous: &PreviousValues) -> String {
+fn format_undo_command(
+    page: &str,
+    subject: &OperationSubject,
+    previous: &PreviousValues,
+) -> String {
     let word = |key: RawKey| PublicKey::admit(key).map_or(String::new(), |key| key.to_string());
     let with_power = |key: RawKey| {
         let power = previous.power.map_or_else(|| "POWER".to_owned(), |power| power.to_string());
@@ -103,8 +107,11 @@ mod tests {
         let key = SecretKey::from_seed(&[1; 32]).public();
         let name = Name::parse("ct").unwrap();
         let check = |subject: OperationSubject, is_known: bool, expect: &str| {
-            let known =
-                PreviousValues { link: None, power: Some(3), parameters: Some(Parameters::default()) };
+            let known = PreviousValues {
+                link: None,
+                power: Some(3),
+                parameters: Some(Parameters::default()),
+            };
             let previous = if is_known { known } else { PreviousValues::default() };
             assert_eq!(
                 format_undo_command("ct.", &subject, &previous),

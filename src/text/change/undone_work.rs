@@ -47,7 +47,8 @@ pub(crate) fn describe_by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Rich
             undone.iter().filter(|work| work.author == *author).collect();
         own.order_by_key(|work| work.owner.to_string());
 
-        let places = own.iter().take(REVIEW_VALUES_MAX).map(|work| describe_name_or_files(page, work));
+        let places =
+            own.iter().take(REVIEW_VALUES_MAX).map(|work| describe_name_or_files(page, work));
         texts.push(words![
             SentencePart::Possessive(author.to_string()),
             singular_or_plural(own.len(), " change of ", " changes of "),

@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Formatter};
 
 use crate::{
     api::{
-        error::action::{ActionError, ExhaustedSlots, SlotIncreaseProposal, FinalityEstimate},
+        error::action::{ActionError, ExhaustedSlots, FinalityEstimate, SlotIncreaseProposal},
         files::SERVICE_DATA_DIR,
         petition::PetitionState,
         proposal::ProposalState,
@@ -14,7 +14,7 @@ use crate::{
     page::{entry::EntryRefusal, name::Name},
     text::{
         self,
-        shell_word::{shell_quote, quote_full_name, quote_page_name},
+        shell_word::{quote_full_name, quote_page_name, shell_quote},
     },
     util::plural::{format_count, format_percent},
 };
@@ -24,7 +24,8 @@ pub(crate) const WATCHER_LOCK_HOLDER: &str = "djdns watch";
 pub(crate) const UNINSTALLER_LOCK_HOLDER: &str = "djdns uninstall";
 
 const JOIN_AGAIN_HINT: &str = "Run `djdns join` again to send a new request";
-const REVERT_CONFLICT_MESSAGE: &str = "nothing was proposed, because later changes touched the same records";
+const REVERT_CONFLICT_MESSAGE: &str =
+    "nothing was proposed, because later changes touched the same records";
 
 impl Display for ActionError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

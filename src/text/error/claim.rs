@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use crate::{
     api::error::claim::ClaimError,
     limits::NAME_KEYS_MAX,
-    text::shell_word::{shell_quote, quote_full_name, quote_page_name},
+    text::shell_word::{quote_full_name, quote_page_name, shell_quote},
 };
 
 impl Display for ClaimError {

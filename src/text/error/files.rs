@@ -7,7 +7,7 @@ use crate::{
     limits::CONTENT_BYTES_MAX,
     store::{
         content::ContentError,
-        files::{FileSpec, FileNotice, FileLossKind, LostFile, BackupPolicy},
+        files::{BackupPolicy, FileLossKind, FileNotice, FileSpec, LostFile},
     },
     text::{
         advice::{Advice, advice, display_advice},
@@ -17,7 +17,9 @@ use crate::{
 
 /// The consequence of a lost file. The test below checks that every file has a sentence.
 pub(crate) fn describe_file_loss(file: &FileSpec) -> &'static str {
-    let mut rows = FILE_LOSS_CONSEQUENCES.iter().chain(Features::FILE_LOSS_CONSEQUENCES.iter().copied().flatten());
+    let mut rows = FILE_LOSS_CONSEQUENCES
+        .iter()
+        .chain(Features::FILE_LOSS_CONSEQUENCES.iter().copied().flatten());
     let row = rows.find(|(names, _)| names.contains(&file.name));
     row.map_or("", |(_, consequence)| consequence)
 }
@@ -113,9 +115,9 @@ impl FileNotice {
             FileNotice::Dropped(name, loss) => {
                 let fact = advice!("the file `{name}` {loss}, and is made again");
                 match FileSpec::for_path(name) {
-                    Some(file) => {
-                        fact.because(advice!(": it held {}", file.holds; "{}", describe_file_loss(file)))
-                    }
+                    Some(file) => fact.because(
+                        advice!(": it held {}", file.holds; "{}", describe_file_loss(file)),
+                    ),
                     None => fact,
                 }
             }

@@ -10,7 +10,7 @@ use crate::{
     },
     limits::*,
     sync::outbox::OutboxRefusal,
-    text::people::{DisplayWithNames, DisplayNames, display_unnamed},
+    text::people::{DisplayNames, DisplayWithNames, display_unnamed},
 };
 
 impl SubmitError {
@@ -18,7 +18,10 @@ impl SubmitError {
         Failure::refused(match self {
             SubmitError::Refused(refusal) => refusal.to_string_with_names(people),
             SubmitError::Faulty(fault) => {
-                format!("this proposed change can never take effect: {}", fault.to_string_with_names(people))
+                format!(
+                    "this proposed change can never take effect: {}",
+                    fault.to_string_with_names(people)
+                )
             }
             SubmitError::SamePower(key, power) => {
                 format!("{} has the power {power} already", people.person(key))

@@ -6,7 +6,7 @@ use crate::{
     text::{
         advice::{Advice, advice},
         display_domain,
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
     },
     util::plural::singular_or_plural,
 };
@@ -34,9 +34,12 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
             "If that node is permanently lost and too few other nodes can sign, run \
              `djdns host {} --node {new} --old-node-lost`", shell_quote(page)
         ),
-        Outlook { page, shares, quorum, step } => {
-            describe_hosting_remedy(&quote_page_name(page), &shares.describe_as_members(*quorum), step).into()
-        }
+        Outlook { page, shares, quorum, step } => describe_hosting_remedy(
+            &quote_page_name(page),
+            &shares.describe_as_members(*quorum),
+            step,
+        )
+        .into(),
         DelegationOutlasts { name, shares, quorum } => advice!(
             "the delegation ends only with a final change after that time";
             "Changes of {0} become final once the machines of {1} have signed\n\
@@ -96,8 +99,9 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
 }
 
 fn describe_hosting_remedy(page: &str, members: &str, step: &HostingRemedy) -> String {
-    let so_far =
-        |count: usize| format!("so far {count} {} chosen a machine", singular_or_plural(count, "has", "have"));
+    let so_far = |count: usize| {
+        format!("so far {count} {} chosen a machine", singular_or_plural(count, "has", "have"))
+    };
     let signed = format!("once the machines of {members} have signed");
     let rest = match step {
         HostingRemedy::HostAsOthers { chosen } => format!(

@@ -8,12 +8,15 @@ use crate::{
         AuthorRelation,
         direct::OwnerRecordChange,
         plan::RequestSkipReason,
-        rule::{DATA_BYTES_MAX, OWNER_APPROVALS_MAX, RECORDS_MAX, ManualReviewReason, TOTAL_APPROVALS_MAX},
+        rule::{
+            DATA_BYTES_MAX, ManualReviewReason, OWNER_APPROVALS_MAX, RECORDS_MAX,
+            TOTAL_APPROVALS_MAX,
+        },
     },
     page::record::RecordType,
     text::{
-        people::{DisplayWithNames, DisplayNames, display_unnamed},
-        shell_word::{shell_quote, quote_page_name},
+        people::{DisplayNames, DisplayWithNames, display_unnamed},
+        shell_word::{quote_page_name, shell_quote},
     },
 };
 
@@ -147,8 +150,12 @@ fn describe_manual_review_reason(reason: &ManualReviewReason) -> String {
         ManualReviewReason::Standing(_) => "its author does not own all of its names".into(),
         ManualReviewReason::NewName(name) => format!("`{name}` is a new name"),
         ManualReviewReason::Wildcard(name) => format!("`{name}` is a wildcard"),
-        ManualReviewReason::Redirects(name, RecordType::PAGE) => format!("it concerns a link at `{name}`"),
-        ManualReviewReason::Redirects(name, rtype) => format!("it concerns {rtype} records at `{name}`"),
+        ManualReviewReason::Redirects(name, RecordType::PAGE) => {
+            format!("it concerns a link at `{name}`")
+        }
+        ManualReviewReason::Redirects(name, rtype) => {
+            format!("it concerns {rtype} records at `{name}`")
+        }
         ManualReviewReason::RemovesName(name) => format!("it removes `{name}`, and so its owner"),
         ManualReviewReason::TooLarge(name) => format!(
             "`{name}` would have more than {RECORDS_MAX} records or {DATA_BYTES_MAX} bytes of data"
@@ -156,7 +163,9 @@ fn describe_manual_review_reason(reason: &ManualReviewReason) -> String {
         ManualReviewReason::Moderated(name) => {
             format!("the moderators have changed `{name}` since its owner's last request")
         }
-        ManualReviewReason::Undecided(name) => format!("another proposal for `{name}` needs a decision first"),
+        ManualReviewReason::Undecided(name) => {
+            format!("another proposal for `{name}` needs a decision first")
+        }
         ManualReviewReason::HandedOver(name) => {
             format!("the owner's key has asked to part with `{name}`, so a thief may have that key")
         }
@@ -164,7 +173,9 @@ fn describe_manual_review_reason(reason: &ManualReviewReason) -> String {
         ManualReviewReason::OwnerRate => {
             format!("{OWNER_APPROVALS_MAX} requests of its owner were approved in the last hour")
         }
-        ManualReviewReason::TotalRate => format!("{TOTAL_APPROVALS_MAX} requests were approved in the last hour"),
+        ManualReviewReason::TotalRate => {
+            format!("{TOTAL_APPROVALS_MAX} requests were approved in the last hour")
+        }
         ManualReviewReason::Impossible(obstacle) => describe_obstacle(obstacle),
     }
 }

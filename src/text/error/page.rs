@@ -4,12 +4,12 @@ use std::fmt::{self, Display, Formatter};
 
 use crate::{
     api::{
-        error::page::{PageError, FullCopyReason},
+        error::page::{FullCopyReason, PageError},
         report::peers::PEERS_OFF_MESSAGE,
     },
     id::Id,
     limits::{TREES_MAX, WISHES_MAX},
-    text::shell_word::{shell_quote, quote_page_name},
+    text::shell_word::{quote_page_name, shell_quote},
 };
 
 const ROOT_NAME_HINT: &str = "there is no page `root` here\n\
@@ -25,7 +25,9 @@ impl Display for PageError {
         use PageError::*;
         match self {
             Unknown { selector } if selector == "root" => f.write_str(ROOT_NAME_HINT),
-            NotLinked { name } if crate::text::display_domain(name) == "root" => f.write_str(ROOT_NAME_HINT),
+            NotLinked { name } if crate::text::display_domain(name) == "root" => {
+                f.write_str(ROOT_NAME_HINT)
+            }
             Unknown { selector } if is_like_short_id(selector) => write!(
                 f,
                 "there is no page `{selector}` here\n\
@@ -58,7 +60,11 @@ impl Display for PageError {
                 page.short()
             ),
             LinkedMissing { name, page, progress } => {
-                write!(f, "{}", crate::text::tree::explain_missing_linked_page(name, page, progress.as_ref()))
+                write!(
+                    f,
+                    "{}",
+                    crate::text::tree::explain_missing_linked_page(name, page, progress.as_ref())
+                )
             }
             TooManyTrees => write!(
                 f,

@@ -5,7 +5,7 @@ use std::fmt;
 use crate::{
     api::error::plan::{PlanError, PlanNote},
     page::{record::RecordType, relations::NameReference},
-    text::{display_domain, change::full_name, shell_word::quote_page_name},
+    text::{change::full_name, display_domain, shell_word::quote_page_name},
 };
 
 impl fmt::Display for PlanError {

@@ -64,7 +64,11 @@ impl fmt::Display for RequestNote {
                 write!(f, "your request {} has this change already", request.short())
             }
             RequestNote::Replaced { withdrawn, sent: 0 } => {
-                write!(f, "withdrew {}. The records stay as they are", format_own_request_ids(withdrawn))
+                write!(
+                    f,
+                    "withdrew {}. The records stay as they are",
+                    format_own_request_ids(withdrawn)
+                )
             }
             RequestNote::Replaced { withdrawn, sent: 1 } => {
                 write!(f, "this takes the place of {}", format_own_request_ids(withdrawn))

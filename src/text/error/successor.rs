@@ -7,7 +7,7 @@ use crate::{
     id::Id,
     text::{
         display_domain,
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
     },
     util::plural::format_count,
 };

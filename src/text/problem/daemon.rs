@@ -227,7 +227,11 @@ impl Display for BindFailure {
 }
 
 /// Says in one line why `port` is used in place of port 53, with the next step.
-pub(super) fn summarize_port_fallback(platform: Platform, failure: &BindFailure, port: u16) -> String {
+pub(super) fn summarize_port_fallback(
+    platform: Platform,
+    failure: &BindFailure,
+    port: u16,
+) -> String {
     let why = match &failure.reason {
         BindReason::NotAllowed => "port 53 is not permitted".to_owned(),
         BindReason::Taken(Some(holder)) => format!("port 53 is taken by {}", holder.name),
@@ -278,9 +282,10 @@ fn non_linux_port_remedies(
             holder.pid
         )),
         BindReason::Taken(Some(holder)) => Some(format!("stop {}", holder.name)),
-        BindReason::Taken(None) => {
-            Some(format!("find that program: `{}`. Then stop it", failure.port_owner_command(platform)))
-        }
+        BindReason::Taken(None) => Some(format!(
+            "find that program: `{}`. Then stop it",
+            failure.port_owner_command(platform)
+        )),
         _ => None,
     };
     let other = match platform {
@@ -308,10 +313,12 @@ fn port_conflict_remedies(failure: &BindFailure, second: SocketAddr) -> Vec<Stri
         Some(holder) if holder.name.starts_with("djdns") => {
             "free the port: another djdns is running, see `djdns system status`".to_owned()
         }
-        Some(holder) => match KNOWN_PORT_53_PROGRAMS.iter().find(|(name, _)| *name == holder.name) {
-            Some((_, how)) => format!("free the port: {how}"),
-            None => format!("stop {}. `ps -fp {}` shows its command", holder.name, holder.pid),
-        },
+        Some(holder) => {
+            match KNOWN_PORT_53_PROGRAMS.iter().find(|(name, _)| *name == holder.name) {
+                Some((_, how)) => format!("free the port: {how}"),
+                None => format!("stop {}. `ps -fp {}` shows its command", holder.name, holder.pid),
+            }
+        }
         None => format!(
             "find that program, as root: `{}`. Then stop it",
             failure.port_owner_command(Platform::Linux)

@@ -41,9 +41,11 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
             (4, "a page has a false seal, and its names may be forged", NOTICES_HEADLINE)
         }
         NoRoot => (5, NO_ROOT, ""),
-        PageTooLarge { .. } => {
-            (6, "a page is too large for a 32-bit machine: names below it do not resolve", NOTICES_HEADLINE)
-        }
+        PageTooLarge { .. } => (
+            6,
+            "a page is too large for a 32-bit machine: names below it do not resolve",
+            NOTICES_HEADLINE,
+        ),
         PageDamaged { is_trusted: true, .. } => {
             (7, "a trusted page is damaged: names below it do not resolve", NOTICES_HEADLINE)
         }
@@ -57,16 +59,24 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
             "a trusted page is missing: names below it do not resolve",
             ". See the notices, or import it with `djdns page import`",
         ),
-        PageDamaged { .. } => (10, "a page is damaged: names below it do not resolve", NOTICES_HEADLINE),
-        PageRefetching { .. } | PageInRepair { .. } => {
-            (11, "a damaged page is being repaired, and its answers may be out of date", NOTICES_HEADLINE)
+        PageDamaged { .. } => {
+            (10, "a page is damaged: names below it do not resolve", NOTICES_HEADLINE)
         }
-        PageForked { .. } => {
-            (12, "a page has two histories, and is not updated until you choose one", NOTICES_HEADLINE)
-        }
-        PageBehind { .. } => {
-            (13, "this node may be behind on a page, and takes no changes of it yet", NOTICES_HEADLINE)
-        }
+        PageRefetching { .. } | PageInRepair { .. } => (
+            11,
+            "a damaged page is being repaired, and its answers may be out of date",
+            NOTICES_HEADLINE,
+        ),
+        PageForked { .. } => (
+            12,
+            "a page has two histories, and is not updated until you choose one",
+            NOTICES_HEADLINE,
+        ),
+        PageBehind { .. } => (
+            13,
+            "this node may be behind on a page, and takes no changes of it yet",
+            NOTICES_HEADLINE,
+        ),
         NoUpstream { .. } | UpstreamsDropped | UpstreamsDown { .. } | RootKeysRejected { .. } => {
             (14, ONLY_PAGES_RESOLVE, ". See below")
         }

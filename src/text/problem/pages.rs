@@ -7,7 +7,7 @@ use crate::{
     page::name::Name,
     text::{
         advice::{Advice, advice, display_advice},
-        people::{DisplayWithNames, DisplayNames, display_unnamed},
+        people::{DisplayNames, DisplayWithNames, display_unnamed},
         shell_word::quote_page_name,
     },
     time::lasted,

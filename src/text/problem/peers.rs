@@ -58,7 +58,9 @@ impl PeerProblem {
                 "Nodes behind other routers therefore often connect through a relay, which is slower\n\
                  For direct connections turn on UPnP in the router, forward UDP port {port} to this machine, or use IPv6"
             ),
-            CutOff { has_resolver, web_failure } => describe_isolation(*has_resolver, web_failure.as_deref()),
+            CutOff { has_resolver, web_failure } => {
+                describe_isolation(*has_resolver, web_failure.as_deref())
+            }
             PageCutOff { page, web_failure } => advice!(
                 "{} is cut off: none of its machines outside this network responds", display_page_name(page);
                 "UDP is blocked or turned off\n{}", suggest_https_fallback(web_failure.as_deref())
@@ -131,7 +133,9 @@ mod tests {
     fn a_refused_send_names_the_setting_of_its_system() {
         assert!(send_permission_hint(Platform::MacOs, true).contains("Local Network"));
         assert!(!send_permission_hint(Platform::MacOs, false).contains("Local Network"));
-        assert!(send_permission_hint(Platform::Windows, true).contains("Firewall & network protection"));
+        assert!(
+            send_permission_hint(Platform::Windows, true).contains("Firewall & network protection")
+        );
         assert!(send_permission_hint(Platform::Linux, false).contains("nftables"));
     }
 

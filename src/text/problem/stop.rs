@@ -6,13 +6,13 @@ use crate::{
     page::name::Name,
     text::{
         advice::{Advice, advice},
-        display_domain, capitalize,
+        capitalize, display_domain,
         people::DisplayNames,
         quorum,
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
     },
     time::lasted,
-    util::plural::{singular_or_plural, join_displayed},
+    util::plural::{join_displayed, singular_or_plural},
 };
 
 /// The awaited members that a message names (choice: one line).
@@ -44,7 +44,9 @@ impl PageStall {
                     None => "`djdns inbox` shows the successor that members have proposed".to_owned(),
                 }
             ),
-            PageStall::AwaitsWitnesses { page, members } => describe_awaited_witnesses(page, members, people),
+            PageStall::AwaitsWitnesses { page, members } => {
+                describe_awaited_witnesses(page, members, people)
+            }
             PageStall::TooManyBallots { page, operation } => advice!(
                 "the proposal {} on {} has passed, but has too many votes to become final", operation.short(), display_domain(page);
                 "One seal cannot hold all the votes that it needs. Other changes still become final\n\
@@ -79,8 +81,10 @@ fn describe_awaited_witnesses(page: &Name, members: &[PublicKey], people: &Displ
         );
     }
 
-    let mut names =
-        join_displayed(members.iter().take(LISTED_MEMBERS_MAX).map(|member| people.person(member)), ", ");
+    let mut names = join_displayed(
+        members.iter().take(LISTED_MEMBERS_MAX).map(|member| people.person(member)),
+        ", ",
+    );
     if members.len() > LISTED_MEMBERS_MAX {
         names += &format!(" and {} more", members.len() - LISTED_MEMBERS_MAX);
     }

@@ -6,7 +6,7 @@ use crate::{
     api::problem::{LogDamage, MemoryLimit, StorageProblem},
     id::Id,
     page::name::Name,
-    store::files::{FileSpec, FileLossKind, LostFile},
+    store::files::{FileLossKind, FileSpec, LostFile},
     text::advice::{Advice, advice, display_advice},
     util::plural::size,
 };
@@ -59,7 +59,11 @@ impl StorageProblem {
     }
 }
 
-pub(super) fn describe_lost_file(name: &str, loss: &FileLossKind, is_repair_waiting: bool) -> Advice {
+pub(super) fn describe_lost_file(
+    name: &str,
+    loss: &FileLossKind,
+    is_repair_waiting: bool,
+) -> Advice {
     let Some(file) = FileSpec::for_path(name) else { return advice!("the file `{name}` {loss}") };
     let lost = LostFile { file, loss: loss.clone(), fingerprint: None };
     if is_repair_waiting {

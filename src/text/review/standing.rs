@@ -9,7 +9,7 @@ use crate::{
         change::ChangeTense,
         petition::Petition,
         proposal::ProposalState,
-        quorum::{NextSigner, QuorumObstacle, ParticipantSample, QuorumWarning, SealProgress},
+        quorum::{NextSigner, ParticipantSample, QuorumObstacle, QuorumWarning, SealProgress},
         report::machines::NextSealStatus,
         review::VoterGroup,
         sentence::{ChangeReview, RichText, SentencePart},
@@ -23,14 +23,17 @@ use crate::{
         display_domain,
         people::DisplayNames,
         sentence::{ReaderContext, words},
-        shell_word::{shell_quote, quote_page_name},
+        shell_word::{quote_page_name, shell_quote},
     },
     time::{Timestamp, lasted, left},
-    util::plural::{singular_or_plural, format_count, join_displayed},
+    util::plural::{format_count, join_displayed, singular_or_plural},
 };
 
 /// The state of a proposal, as the words after its id.
-pub(crate) fn describe_proposal_state(state: ProposalState, expires_in: Option<Duration>) -> String {
+pub(crate) fn describe_proposal_state(
+    state: ProposalState,
+    expires_in: Option<Duration>,
+) -> String {
     use ProposalState::*;
     let words = match (state, expires_in) {
         (Open, Some(time)) => return format!("is open for {}", left(time.as_secs())),
@@ -56,7 +59,8 @@ pub(crate) fn describe_proposal_state(state: ProposalState, expires_in: Option<D
 pub(crate) const INCOMPLETE_BATCH_LABEL: &str =
     "is no longer offered, because one of its changes was withdrawn or has failed";
 /// The state of an operation that is no longer offered, after its id.
-pub(crate) const WOULD_SPLIT_BATCH_LABEL: &str = "is no longer offered, because a batch has changed the same name";
+pub(crate) const WOULD_SPLIT_BATCH_LABEL: &str =
+    "is no longer offered, because a batch has changed the same name";
 
 /// The warning about a target of a vote.
 pub(crate) fn describe_vote_caution(caution: VoteCaution, page: &str) -> String {
@@ -122,7 +126,12 @@ pub(crate) fn warn_already_withdrawn(batch: Id, later: Id, page: &str) -> String
 }
 
 /// The warning about an approval of a proposal that its author has taken back.
-pub(crate) fn warn_of_withdrawn_proposal(id: Id, author: &str, review: Option<&ChangeReview>, reader: ReaderContext<'_>) -> String {
+pub(crate) fn warn_of_withdrawn_proposal(
+    id: Id,
+    author: &str,
+    review: Option<&ChangeReview>,
+    reader: ReaderContext<'_>,
+) -> String {
     let mut lines = vec![format!("{author} has taken the proposal {} back", id.short())];
     if let Some(review) = review {
         lines.push(words!["It is ", review.description.aim(), "."].line(reader));
@@ -173,7 +182,11 @@ pub(crate) fn request_instead(petition: &Petition) -> String {
 }
 
 /// The line about the members without a vote, if there are any.
-pub(crate) fn not_voted(members: &VoterGroup, is_open: bool, reader: ReaderContext<'_>) -> Option<String> {
+pub(crate) fn not_voted(
+    members: &VoterGroup,
+    is_open: bool,
+    reader: ReaderContext<'_>,
+) -> Option<String> {
     let label = if is_open { "Not voted yet: " } else { "Did not vote: " };
     (!members.is_empty()).then(|| words![label, members.format_names("and"), "."].line(reader))
 }
@@ -243,7 +256,8 @@ pub(crate) fn advise_if_own_machine_awaited(
 impl NextSealStatus {
     /// Whose machines must sign: "3 of 4 members".
     pub fn signers(&self) -> String {
-        let members = self.needs.as_ref().map(|needs| needs.shares.describe_as_members(needs.quorum));
+        let members =
+            self.needs.as_ref().map(|needs| needs.shares.describe_as_members(needs.quorum));
         members.unwrap_or_else(|| self.quorum.clone())
     }
 
@@ -264,9 +278,14 @@ pub(crate) fn describe_obstacle(obstacle: &QuorumObstacle, reader: ReaderContext
     build_obstacle_advice("", obstacle, reader)
 }
 
-pub(crate) fn describe_quorum_warning(warning: &QuorumWarning, reader: ReaderContext<'_>) -> Advice {
+pub(crate) fn describe_quorum_warning(
+    warning: &QuorumWarning,
+    reader: ReaderContext<'_>,
+) -> Advice {
     match warning {
-        QuorumWarning::Obstacle(obstacle) => build_obstacle_advice("after this change, ", obstacle, reader),
+        QuorumWarning::Obstacle(obstacle) => {
+            build_obstacle_advice("after this change, ", obstacle, reader)
+        }
         QuorumWarning::AllNeeded { page, participants } => Advice::new(
             format!(
                 "after this change, the machines of all {participants} members are needed to make changes of {} final",
@@ -277,7 +296,11 @@ pub(crate) fn describe_quorum_warning(warning: &QuorumWarning, reader: ReaderCon
     }
 }
 
-fn build_obstacle_advice(when: &str, obstacle: &QuorumObstacle, reader: ReaderContext<'_>) -> Advice {
+fn build_obstacle_advice(
+    when: &str,
+    obstacle: &QuorumObstacle,
+    reader: ReaderContext<'_>,
+) -> Advice {
     let QuorumObstacle { page, shortfall, moved, lost, stranded, unnamed, .. } = obstacle;
     let host = format!("djdns host {}", quote_page_name(page));
     let names = |them| format_participants(them, reader);
@@ -328,7 +351,10 @@ fn build_obstacle_advice(when: &str, obstacle: &QuorumObstacle, reader: ReaderCo
     Advice::new(fact, lines.join("\n"))
 }
 
-fn format_participants(ParticipantSample { count, first }: &ParticipantSample, reader: ReaderContext<'_>) -> String {
+fn format_participants(
+    ParticipantSample { count, first }: &ParticipantSample,
+    reader: ReaderContext<'_>,
+) -> String {
     // A name, and never "you": the verbs are in the third person.
     let names = first.iter().map(|(key, unseen_for)| {
         let unseen = unseen_for.map(|seconds| format!(" (not seen for {})", lasted(seconds)));

@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::{
     api::{
         reader_news::SuccessorSupport,
-        successors::{SuccessorComparison, TruncatedList, Succession, Successor},
+        successors::{Succession, Successor, SuccessorComparison, TruncatedList},
     },
     text::successors::diff_records,
     time::Timestamp,
@@ -104,15 +104,17 @@ impl SuccessorJson {
             endorsers: map_sample(&successor.endorsers, ToString::to_string),
             power: successor.power,
             declined: successor.is_declined,
-            for_readers: match succession.hearing.classify_support(successor.page, successor.power) {
+            for_readers: match succession.hearing.classify_support(successor.page, successor.power)
+            {
                 SuccessorSupport::Quorum | SuccessorSupport::Remaining => "offered",
                 SuccessorSupport::Split(_) => "split",
                 SuccessorSupport::Few => "nothing",
             },
             name: stored.map(|stored| stored.name.to_string()),
             height: stored.map(|stored| stored.height),
-            differences: stored
-                .and_then(|stored| Some(DifferencesJson::new(stored.comparison.as_ref()?, &stored.last_seen))),
+            differences: stored.and_then(|stored| {
+                Some(DifferencesJson::new(stored.comparison.as_ref()?, &stored.last_seen))
+            }),
         }
     }
 }
@@ -134,12 +136,12 @@ impl DifferencesJson {
         DifferencesJson {
             left_out,
             added,
-            changed_power: map_sample(&comparison.changed_power, |(key, old, new)| ValueChangeJson {
-                name: key.to_string(),
-                old: *old,
-                new: *new,
+            changed_power: map_sample(&comparison.changed_power, |(key, old, new)| {
+                ValueChangeJson { name: key.to_string(), old: *old, new: *new }
             }),
-            parameters: parameters.map(|(name, old, new)| ValueChangeJson { name, old, new }).collect(),
+            parameters: parameters
+                .map(|(name, old, new)| ValueChangeJson { name, old, new })
+                .collect(),
             founded_differently: comparison.founding.is_some(),
             records: map_sample(&comparison.records, |difference| RecordDifferenceJson {
                 name: difference.owner.to_string(),

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     api::{
-        grants::{RevocationMethod, AccessGrant, GrantPage, GrantHolder, GrantedRight},
+        grants::{AccessGrant, GrantHolder, GrantPage, GrantedRight, RevocationMethod},
         report::PageSummary,
     },
     client::{
@@ -119,7 +119,9 @@ impl Client {
     fn load_old_and_new_key(&self, key: &RetiredKey) -> Result<(Option<StoredKey>, StoredKey)> {
         let ring = Keyring::open(self)?;
         let old = ring.find_by_public_key(&key.old)?.or_else(|| ring.find_archived_key(&key.old));
-        let new = ring.find_by_public_key(&key.new)?.ok_or_else(|| ring.missing_key_error(Some(&key.new.to_string())))?;
+        let new = ring
+            .find_by_public_key(&key.new)?
+            .ok_or_else(|| ring.missing_key_error(Some(&key.new.to_string())))?;
         Ok((old, new))
     }
 
@@ -173,7 +175,8 @@ impl Client {
         };
 
         for mut key in all {
-            if key.reviewed.is_some_and(|(seen, is_done)| seen == hash_page_states(&pages, is_done)) {
+            if key.reviewed.is_some_and(|(seen, is_done)| seen == hash_page_states(&pages, is_done))
+            {
                 continue;
             }
 
@@ -199,7 +202,9 @@ impl Client {
             }
 
             let is_done = key.remaining_grants(&review).is_empty();
-            if is_done && review.old_clubs.is_empty() && copies::read_recovery_state(self).replacements.is_empty()
+            if is_done
+                && review.old_clubs.is_empty()
+                && copies::read_recovery_state(self).replacements.is_empty()
             {
                 self.activate_new_key(&key.old, &new)?;
             }
@@ -219,10 +224,14 @@ impl Client {
         progress: &mut RetirementProgress,
     ) {
         let remaining = key.remaining_grants(review);
-        let current: Vec<Id> = remaining.iter().map(|grant| key.attempt_id(review, grant)).collect();
+        let current: Vec<Id> =
+            remaining.iter().map(|grant| key.attempt_id(review, grant)).collect();
         key.attempts.retain(|(attempt, _)| current.contains(attempt));
 
-        for grant in remaining.iter().filter(|grant| grant.right.revocation_method() == RevocationMethod::OnThisMachine) {
+        for grant in remaining
+            .iter()
+            .filter(|grant| grant.right.revocation_method() == RevocationMethod::OnThisMachine)
+        {
             match (Features::revoke_local_grant(self, grant), &grant.right) {
                 (Ok(true), GrantedRight::AgentTasks { agent }) => {
                     self.show_note(old_key::describe_agent_revocation(agent, &key.new));
@@ -234,10 +243,12 @@ impl Client {
         }
 
         // The old key needs its seat for everything else.
-        let (votes, others): (Vec<&AccessGrant>, Vec<&AccessGrant>) =
-            remaining.into_iter().partition(|grant| matches!(grant.right, GrantedRight::Vote { .. }));
+        let (votes, others): (Vec<&AccessGrant>, Vec<&AccessGrant>) = remaining
+            .into_iter()
+            .partition(|grant| matches!(grant.right, GrantedRight::Vote { .. }));
 
-        for grant in others.into_iter().chain(votes).filter(|grant| is_revocable_by_proposal(grant)) {
+        for grant in others.into_iter().chain(votes).filter(|grant| is_revocable_by_proposal(grant))
+        {
             let attempt = key.attempt_id(review, grant);
             let is_tried = key.attempts.iter().any(|(tried, _)| *tried == attempt);
             let page = grant.page.as_ref().filter(|page| !is_tried && is_ready(grant, page.id));
@@ -291,7 +302,8 @@ impl Client {
                 return self.propose_new_key(page.id, old()?, &pair.new).map(Some);
             }
             (GrantedRight::Machine { .. }, GrantHolder::Node(node)) => {
-                let is_old = pair.old.as_ref().is_some_and(|old_key| grant.people == [old_key.public()]);
+                let is_old =
+                    pair.old.as_ref().is_some_and(|old_key| grant.people == [old_key.public()]);
                 self.remove_stolen_machine(
                     &selector,
                     node,
@@ -316,7 +328,13 @@ impl Client {
                 Some(key) => {
                     let unlink = Change::Unlink { label: name.to_string() };
                     let id = self.propose_without_vote(&selector, &unlink, key)?.id;
-                    self.vote_with_key(&selector, &[id.to_string()], Choice::Approve, REVOCATION_REASON, key)?;
+                    self.vote_with_key(
+                        &selector,
+                        &[id.to_string()],
+                        Choice::Approve,
+                        REVOCATION_REASON,
+                        key,
+                    )?;
                 }
                 None => {
                     let unlink = |sets: &mut EntryRecordSets| {
@@ -346,7 +364,8 @@ impl Client {
         key: &SecretKey,
         edit: &dyn Fn(&mut EntryRecordSets) -> Result<()>,
     ) -> Result<()> {
-        let options = ProposeOptions { reason: Some(REVOCATION_REASON.to_owned()), ..Default::default() };
+        let options =
+            ProposeOptions { reason: Some(REVOCATION_REASON.to_owned()), ..Default::default() };
         EditPlan::with_key(self, &page.id.to_string(), key, &options)?
             .propose_or_request(self, &owner, edit)
             .map(drop)
@@ -379,7 +398,8 @@ impl Client {
 
         let mut kept: Vec<(PublicKey, MachineListing)> = Vec::new();
         for suspect in all.iter_mut().flat_map(|key| &mut key.suspects) {
-            if let (SuspectKind::Machine(node), Some(false)) = (&suspect.subject, suspect.is_stolen) {
+            if let (SuspectKind::Machine(node), Some(false)) = (&suspect.subject, suspect.is_stolen)
+            {
                 let due = suspect.listings.extract_if(.., |listing| listing.page == page);
                 kept.extend(due.map(|listing| (*node, listing)));
             }
@@ -397,7 +417,9 @@ impl Client {
             })?;
         }
 
-        read.iter().zip(&all).try_for_each(|(read, key)| self.store_retired_if_unchanged(read, key))?;
+        read.iter()
+            .zip(&all)
+            .try_for_each(|(read, key)| self.store_retired_if_unchanged(read, key))?;
         Ok(kept.iter().find(|(_, listing)| listing.is_sealing).map(|(node, _)| *node))
     }
 }

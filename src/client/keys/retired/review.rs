@@ -1,9 +1,11 @@
 //! Decides, from the list of grants, what an old key or a stolen machine can still do.
 
-use super::{MachineListing, ROWS_MAX, RetiredKey, SuspectKind, PossiblyStolenItem};
+use super::{MachineListing, PossiblyStolenItem, ROWS_MAX, RetiredKey, SuspectKind};
 use crate::{
     api::{
-        grants::{RevocationMethod, AccessGrant, GrantPage, GrantFilter, GrantHolder, GrantedRight},
+        grants::{
+            AccessGrant, GrantFilter, GrantHolder, GrantPage, GrantedRight, RevocationMethod,
+        },
         light::LightCopyReport,
         old_key::OldKeyProblem,
     },
@@ -66,7 +68,9 @@ impl OldKeyAudit {
             (GrantedRight::ClaimedName { subpage, .. }, GrantHolder::Unknown) => {
                 Some(SuspectKind::Subpage(*subpage))
             }
-            (GrantedRight::Agent { name }, GrantHolder::Unknown) => Some(SuspectKind::Agent(name.clone())),
+            (GrantedRight::Agent { name }, GrantHolder::Unknown) => {
+                Some(SuspectKind::Agent(name.clone()))
+            }
             _ => None,
         }
     }
@@ -77,7 +81,9 @@ impl RetiredKey {
     pub(crate) fn add_suspects(&mut self, review: &OldKeyAudit, lost: &[PublicKey]) {
         self.suspects.retain(|suspect| match suspect.subject {
             // An agent's name may be used again.
-            SuspectKind::Agent(_) => review.grants.iter().any(|grant| suspect.holds_grant(review, grant)),
+            SuspectKind::Agent(_) => {
+                review.grants.iter().any(|grant| suspect.holds_grant(review, grant))
+            }
             SuspectKind::LightCopy(id) => review.light_copies.iter().any(|page| page.id == id),
             SuspectKind::Machine(_) | SuspectKind::Subpage(_) => true,
         });
@@ -87,14 +93,17 @@ impl RetiredKey {
 
         let old = self.old;
         for grant in review.grants.iter().filter(|grant| grant.people.contains(&old)) {
-            let Some((subject, page)) = review.suspect_for_grant(grant).zip(grant.page.as_ref()) else {
+            let Some((subject, page)) = review.suspect_for_grant(grant).zip(grant.page.as_ref())
+            else {
                 continue;
             };
             let listing = match &grant.right {
                 GrantedRight::Machine { .. } if !review.old_clubs.contains(&page.id) => continue,
-                GrantedRight::Machine { name, is_sealing } => {
-                    Some(MachineListing { page: page.id, name: name.clone(), is_sealing: *is_sealing })
-                }
+                GrantedRight::Machine { name, is_sealing } => Some(MachineListing {
+                    page: page.id,
+                    name: name.clone(),
+                    is_sealing: *is_sealing,
+                }),
                 _ => None,
             };
             let label = match (&listing, &subject) {
@@ -125,7 +134,12 @@ impl RetiredKey {
         }
     }
 
-    fn add_suspect(&mut self, subject: SuspectKind, label: String, listing: Option<MachineListing>) {
+    fn add_suspect(
+        &mut self,
+        subject: SuspectKind,
+        label: String,
+        listing: Option<MachineListing>,
+    ) {
         let is_known = self.suspects.iter().any(|known| known.subject == subject);
         if !is_known && self.suspects.len() < ROWS_MAX {
             self.suspects.push(PossiblyStolenItem {
@@ -153,14 +167,18 @@ impl RetiredKey {
     /// Whether the user has yet to answer about a suspect. An answer about a machine covers its names.
     fn needs_answer(&self, review: &OldKeyAudit, suspect: &PossiblyStolenItem) -> bool {
         let is_open = |grant: &AccessGrant| {
-            let is_answered =
-                |other: &PossiblyStolenItem| other.is_stolen.is_some() && other.holds_grant(review, grant);
+            let is_answered = |other: &PossiblyStolenItem| {
+                other.is_stolen.is_some() && other.holds_grant(review, grant)
+            };
             recorded_name(grant).is_some() && !self.suspects.iter().any(is_answered)
         };
 
         suspect.is_stolen.is_none()
             && (suspect.is_listed
-                || review.grants.iter().any(|grant| suspect.holds_grant(review, grant) && is_open(grant)))
+                || review
+                    .grants
+                    .iter()
+                    .any(|grant| suspect.holds_grant(review, grant) && is_open(grant)))
     }
 
     /// Whether the user has said that the holder of a grant was stolen.
@@ -173,7 +191,9 @@ impl RetiredKey {
     /// The grants that the old key and the stolen machines still have.
     pub(crate) fn remaining_grants<'r>(&self, review: &'r OldKeyAudit) -> Vec<&'r AccessGrant> {
         let remains = |grant: &&AccessGrant| {
-            let is_in = |clubs: &[Id]| grant.page.as_ref().is_some_and(|grant_page| clubs.contains(&grant_page.id));
+            let is_in = |clubs: &[Id]| {
+                grant.page.as_ref().is_some_and(|grant_page| clubs.contains(&grant_page.id))
+            };
             let is_own = grant.people.iter().any(|key| [self.old, self.new].contains(key));
 
             match (&grant.right, grant.holder) {
@@ -192,7 +212,9 @@ impl RetiredKey {
                 }
                 (GrantedRight::ClaimedName { .. }, _) if grant.page.is_none() => false,
                 // Anyone can list another member's machine, and call it stolen.
-                _ if !is_own && (grant.is_sure || review.is_machine_listed_by_owner(grant)) => false,
+                _ if !is_own && (grant.is_sure || review.is_machine_listed_by_owner(grant)) => {
+                    false
+                }
                 _ => self.is_holder_stolen(review, grant),
             }
         };
@@ -278,7 +300,11 @@ impl RetiredKey {
     ///
     /// # Errors
     /// If an answer selects no machine or name, or several machines, or calls this machine stolen.
-    pub(crate) fn apply_answers(&mut self, review: &OldKeyAudit, answers: &TheftAnswers) -> Result<()> {
+    pub(crate) fn apply_answers(
+        &mut self,
+        review: &OldKeyAudit,
+        answers: &TheftAnswers,
+    ) -> Result<()> {
         for (texts, is_stolen) in [(&answers.kept, false), (&answers.stolen, true)] {
             for text in texts {
                 self.record_answer(review, text, is_stolen)?;
@@ -293,9 +319,11 @@ impl RetiredKey {
         let is_other = |suspect: &&PossiblyStolenItem| Some(&suspect.subject) != this.as_ref();
         let others = || self.suspects.iter().filter(is_other);
 
-        let named: Vec<&PossiblyStolenItem> = others().filter(|suspect| suspect.matches_name(text)).collect();
+        let named: Vec<&PossiblyStolenItem> =
+            others().filter(|suspect| suspect.matches_name(text)).collect();
         let choices = |suspects: &[&PossiblyStolenItem]| -> String {
-            let selectors = suspects.iter().take(PROBLEMS_MAX).map(|suspect| self.suspect_selector(suspect));
+            let selectors =
+                suspects.iter().take(PROBLEMS_MAX).map(|suspect| self.suspect_selector(suspect));
             sanitize(&selectors.collect::<Vec<_>>().join(", "))
         };
         if named.iter().filter(|suspect| suspect.is_listed).count() > 1 {
@@ -316,13 +344,16 @@ impl RetiredKey {
         }
 
         // An answer about a light copy must not clear a stolen machine that has the page's name.
-        let is_copy = |suspect: &PossiblyStolenItem| matches!(suspect.subject, SuspectKind::LightCopy(_));
-        let clears_copy =
-            !is_stolen && named.iter().any(|suspect| is_copy(suspect) && suspect.is_stolen != Some(false));
+        let is_copy =
+            |suspect: &PossiblyStolenItem| matches!(suspect.subject, SuspectKind::LightCopy(_));
+        let clears_copy = !is_stolen
+            && named.iter().any(|suspect| is_copy(suspect) && suspect.is_stolen != Some(false));
         let meant = named.iter().filter(|suspect| !clears_copy || is_copy(suspect));
 
         let subjects: Vec<SuspectKind> = meant.map(|suspect| suspect.subject.clone()).collect();
-        for suspect in self.suspects.iter_mut().filter(|suspect| subjects.contains(&suspect.subject)) {
+        for suspect in
+            self.suspects.iter_mut().filter(|suspect| subjects.contains(&suspect.subject))
+        {
             suspect.is_stolen = Some(is_stolen);
         }
         Ok(())
@@ -336,7 +367,9 @@ impl PossiblyStolenItem {
             _ => false,
         };
 
-        has_key || is_same_name(&self.label, &to_unicode_name(text.trim())) || self.label == display_domain(text)
+        has_key
+            || is_same_name(&self.label, &to_unicode_name(text.trim()))
+            || self.label == display_domain(text)
     }
 
     fn holds_grant(&self, review: &OldKeyAudit, grant: &AccessGrant) -> bool {
@@ -369,7 +402,8 @@ pub(super) fn recorded_name(grant: &AccessGrant) -> Option<&Name> {
 
 /// Whether djdns can propose or request the end of a grant.
 pub(super) fn is_revocable_by_proposal(grant: &AccessGrant) -> bool {
-    grant.right.revocation_method() != RevocationMethod::OnThisMachine && !matches!(grant.right, GrantedRight::Pass { .. })
+    grant.right.revocation_method() != RevocationMethod::OnThisMachine
+        && !matches!(grant.right, GrantedRight::Pass { .. })
 }
 
 fn first_line(error: &ClientError) -> String {
@@ -385,12 +419,17 @@ impl Client {
             _ => None,
         });
         let nodes = machines.chain(lost.iter().copied()).collect();
-        let grants = self.list_grants(GrantFilter { page: None, keys: vec![key.old, key.new], nodes })?;
+        let grants =
+            self.list_grants(GrantFilter { page: None, keys: vec![key.old, key.new], nodes })?;
 
         let review = OldKeyAudit {
             grants: grants.listed,
             old_clubs: self.list_clubs_of_key(&key.old)?,
-            new_clubs: if key.new == key.old { Vec::new() } else { self.list_clubs_of_key(&key.new)? },
+            new_clubs: if key.new == key.old {
+                Vec::new()
+            } else {
+                self.list_clubs_of_key(&key.new)?
+            },
             this_node: self.own_node_key(&key.old),
             is_restored: recovery::is_restored(self),
             unlisted: grants.unlisted,
@@ -449,7 +488,9 @@ impl Client {
     fn retired_key_problems(&mut self, key: &mut RetiredKey) -> Result<Vec<OldKeyProblem>> {
         let is_cleared = |page: &GrantPage| {
             let subject = SuspectKind::LightCopy(page.id);
-            key.suspects.iter().any(|suspect| suspect.subject == subject && suspect.is_stolen == Some(false))
+            key.suspects
+                .iter()
+                .any(|suspect| suspect.subject == subject && suspect.is_stolen == Some(false))
         };
         if key.is_settled() && self.chosen_light_copies()?.iter().all(is_cleared) {
             return Ok(Vec::new());
@@ -527,7 +568,10 @@ mod tests {
         let review =
             review(vec![laptop.clone(), desktop, service(10, 1), service(11, 1), service(10, 3)]);
 
-        assert_eq!(with_stolen_laptop(&review).remaining_grants(&review), [&laptop, &service(10, 1)]);
+        assert_eq!(
+            with_stolen_laptop(&review).remaining_grants(&review),
+            [&laptop, &service(10, 1)]
+        );
     }
 
     #[test]

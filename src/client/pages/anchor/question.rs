@@ -4,7 +4,7 @@ use super::NewAnchor;
 use crate::{
     api::report::{
         peers::JoinState,
-        replacement::{ReplacementComparison, NameSource, RosterComparison, KeySample},
+        replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
     },
     client::signing::KeyNames,
     util::{plural::format_count, sort::CompactSort as _},
@@ -65,7 +65,8 @@ fn describe_signers(rosters: &RosterComparison, people: &KeyNames) -> Vec<String
 }
 
 fn format_key_names(keys: &KeySample, people: &KeyNames) -> String {
-    let mut names: Vec<String> = keys.first.iter().map(|key| people.name_or_abbreviation(key)).collect();
+    let mut names: Vec<String> =
+        keys.first.iter().map(|key| people.name_or_abbreviation(key)).collect();
     names.order();
     match keys.count.saturating_sub(names.len()) {
         0 => names.join(", "),

@@ -175,7 +175,7 @@ fn parse_row(line: &str, format: AuditFormat) -> Option<AuditRow> {
 #[cfg(test)]
 mod tests {
     use super::{
-        super::{verify_export, format_rows},
+        super::{format_rows, verify_export},
         *,
     };
 

@@ -96,7 +96,8 @@ impl Client {
         let changed = || {
             let before = self.planned_loans();
             let others = before.iter().filter(|row| (row.page, row.key) != (page, key));
-            let rows: Vec<PlannedLoanRow> = new.iter().chain(others).take(PLANNED_LOANS_MAX).cloned().collect();
+            let rows: Vec<PlannedLoanRow> =
+                new.iter().chain(others).take(PLANNED_LOANS_MAX).cloned().collect();
             (rows != before).then_some(rows)
         };
 
@@ -177,7 +178,8 @@ impl Client {
         let mut problems = Vec::new();
 
         for PlannedLoanRow { page, key, choice, .. } in self.planned_loans() {
-            if let Ok(draft) = signing::fetch_draft_unchecked(self, &page.to_string(), &key, Vec::new(), 0)
+            if let Ok(draft) =
+                signing::fetch_draft_unchecked(self, &page.to_string(), &key, Vec::new(), 0)
                 && draft.presence.as_ref().is_some_and(|own| own.own_node().is_some())
             {
                 problems.push(SeatProblem::NotLent { page: draft.name, delegate: choice.delegate });

@@ -6,7 +6,9 @@ use std::{collections::BTreeSet, net::IpAddr};
 
 use crate::{
     client::{
-        pages::file_format::{LineKind, NameListFormat, parse_address, parse_dnsmasq_option, strip_comment},
+        pages::file_format::{
+            LineKind, NameListFormat, parse_address, parse_dnsmasq_option, strip_comment,
+        },
         propose::typed,
     },
     page::{name::Name, rdata, record::RecordType},
@@ -146,8 +148,7 @@ impl ParsedNameList {
             let mut source = text.lines().enumerate().peekable();
             let values = settings.get("dns").and_then(|dns| dns.get(key)?.as_array());
             for value in values.into_iter().flatten().filter_map(toml::Value::as_str) {
-                while source.next_if(|(_, line)| !strip_comment(line).contains(value)).is_some() {
-                }
+                while source.next_if(|(_, line)| !strip_comment(line).contains(value)).is_some() {}
                 self.line = source.peek().map_or(1, |(index, _)| index + 1);
                 match key {
                     "hosts" => self.read_host(value)?,
@@ -195,13 +196,15 @@ impl ParsedNameList {
 
     /// Reads `/DOMAIN[/DOMAIN…]/ADDRESS`, which also holds for all names below each domain.
     fn read_domains(&mut self, value: &str) -> Result<(), LineFault> {
-        let parts = value.trim_matches('"').strip_prefix('/').and_then(|rest| rest.rsplit_once('/'));
+        let parts =
+            value.trim_matches('"').strip_prefix('/').and_then(|rest| rest.rsplit_once('/'));
         let (domains, target) = parts.ok_or(LineFault::Address)?;
         // Without an address, the domains are blocked.
         if target.is_empty() || target == "#" {
             return Ok(());
         }
-        let address = parse_address(target).ok_or_else(|| LineFault::NoAddress(target.to_owned()))?;
+        let address =
+            parse_address(target).ok_or_else(|| LineFault::NoAddress(target.to_owned()))?;
 
         // `#` stands for all domains of the world.
         for domain in domains.split('/').filter(|domain| !["#", ""].contains(domain)) {
@@ -221,7 +224,8 @@ impl ParsedNameList {
         names.retain(|word| parse_address(word).is_none());
 
         // A mistyped address would become a name.
-        let is_numeric = |word: &str| word.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+        let is_numeric =
+            |word: &str| word.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
         if let Some(typo) = names.iter().find(|word| is_numeric(word) || word.contains(':')) {
             return Err(LineFault::NoAddress((*typo).to_owned()));
         }
@@ -341,7 +345,13 @@ impl ParsedNameList {
     ) -> Result<(), LineFault> {
         for text in names {
             let name = parse_name(text)?;
-            self.rows.push(NameListRecord { line: self.line, name, ttl, rtype, data: data.to_vec() });
+            self.rows.push(NameListRecord {
+                line: self.line,
+                name,
+                ttl,
+                rtype,
+                data: data.to_vec(),
+            });
         }
         Ok(())
     }

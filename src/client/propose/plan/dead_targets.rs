@@ -5,7 +5,7 @@ use crate::{
     api::error::plan::PlanNote,
     client::{Client, propose::diff::EntryDiff},
     control::calls,
-    page::relations::{NameReference, loses_addresses, find_references},
+    page::relations::{NameReference, find_references, loses_addresses},
     text::display_domain,
     util::{plural::format_count, sort::CompactSort as _},
 };
@@ -13,7 +13,11 @@ use crate::{
 /// The most references that get a warning of their own (choice: half a screen).
 const WARNINGS_MAX: usize = 10;
 
-pub(super) fn warn_of_dangling_references(client: &mut Client, plan: &EditPlan, changes: &[&EntryDiff]) {
+pub(super) fn warn_of_dangling_references(
+    client: &mut Client,
+    plan: &EditPlan,
+    changes: &[&EntryDiff],
+) {
     let mut targets = Vec::new();
     for change in changes.iter().filter(|change| loses_addresses(&change.before, &change.after)) {
         targets.push(change.owner.clone());

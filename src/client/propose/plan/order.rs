@@ -133,8 +133,12 @@ mod tests {
 
     #[test]
     fn a_group_is_proposed_whole_or_not_at_all() {
-        let steps = [0, 1, 1, 1].map(|group| EntryPlanStep { group: Some(group), ..step("a", "", "") });
-        assert_eq!([0, 1, 3, 4, 9].map(|slots| count_fitting_steps(&steps, slots)), [0, 1, 1, 4, 4]);
+        let steps =
+            [0, 1, 1, 1].map(|group| EntryPlanStep { group: Some(group), ..step("a", "", "") });
+        assert_eq!(
+            [0, 1, 3, 4, 9].map(|slots| count_fitting_steps(&steps, slots)),
+            [0, 1, 1, 4, 4]
+        );
         assert_eq!([0, 1, 4].map(|start| count_groups(&steps[start..])), [2, 1, 0]);
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{EditPlan, steps::EntryPlanStep};
 use crate::{
     client::{Client, Result},
-    governance::owners::{direct, owner_record_name, owned_name_for_record},
+    governance::owners::{direct, owned_name_for_record, owner_record_name},
     page::{name::Owner, origin_version},
     util::collect::CollectTree as _,
 };
@@ -14,13 +14,18 @@ use crate::{
 pub(super) fn preserve_owner_dates(steps: &mut [EntryPlanStep]) {
     for EntryPlanStep { change, .. } in steps {
         if owned_name_for_record(&change.owner).is_some() {
-            change.after = direct::rewrite_owner_record(&change.before, std::mem::take(&mut change.after));
+            change.after =
+                direct::rewrite_owner_record(&change.before, std::mem::take(&mut change.after));
         }
     }
 }
 
 /// Removes the owner of each removed name, and withdraws that removal if the name stays after all.
-pub(super) fn sync_owner_removals(client: &mut Client, plan: &EditPlan, steps: Vec<EntryPlanStep>) -> Result<Vec<EntryPlanStep>> {
+pub(super) fn sync_owner_removals(
+    client: &mut Client,
+    plan: &EditPlan,
+    steps: Vec<EntryPlanStep>,
+) -> Result<Vec<EntryPlanStep>> {
     let written: BTreeSet<&Owner> = steps.iter().map(|step| &step.change.owner).collect_tree();
 
     let mut places = Vec::new();

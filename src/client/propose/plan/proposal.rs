@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{
     EditPlan, dead_targets, order, owners,
-    steps::{self, NameEdit, EntryPlanStep},
+    steps::{self, EntryPlanStep, NameEdit},
 };
 use crate::{
     api::{
@@ -31,7 +31,9 @@ use crate::{
     demo,
     governance::{
         ballot::Choice,
-        corrections::{REPLACED_REASON, addition_reason, coauthor_reason, import_reason, is_import},
+        corrections::{
+            REPLACED_REASON, addition_reason, coauthor_reason, import_reason, is_import,
+        },
         operation::{Change, SetEntry, Track},
         owners::owned_name_for_record,
         statement::Statement,
@@ -125,7 +127,9 @@ impl ProposalBuilder<'_> {
         if self.form == SingleOrBatch::Batch {
             work.check_links(client, self.plan)?;
         }
-        if !work.new.is_empty() && base::seal_if_base_is_old(client, self.key, &work.draft, Track::One)? {
+        if !work.new.is_empty()
+            && base::seal_if_base_is_old(client, self.key, &work.draft, Track::One)?
+        {
             work = self.classify_steps(client)?;
         }
 
@@ -149,7 +153,11 @@ impl ProposalBuilder<'_> {
 
         batch.withdrawn.extend(withdrawn);
         self.report_result(client, &work, &batch);
-        dead_targets::warn_of_dangling_references(client, self.plan, &work.entry_diffs(batch.left_out));
+        dead_targets::warn_of_dangling_references(
+            client,
+            self.plan,
+            &work.entry_diffs(batch.left_out),
+        );
         Ok(batch)
     }
 
@@ -169,7 +177,11 @@ impl ProposalBuilder<'_> {
     }
 
     /// Withdraws the replaced operations first, and gets their slots by a seal. Returns these operations.
-    fn withdraw_to_free_slots(&self, client: &mut Client, work: &mut ClassifiedSteps) -> Result<Vec<Id>> {
+    fn withdraw_to_free_slots(
+        &self,
+        client: &mut Client,
+        work: &mut ClassifiedSteps,
+    ) -> Result<Vec<Id>> {
         let withdrawn = std::mem::take(&mut work.replaced);
         if !withdrawn.is_empty() {
             signing::build_and_submit(client, &mut |client| {
@@ -197,7 +209,12 @@ impl ProposalBuilder<'_> {
 
         let mut statements = Vec::new();
         for (step, slot) in taken.iter().zip(&work.draft.slots) {
-            statements.push(signing::sign_operation(&work.draft, self.key, *slot, step_to_change(step))?);
+            statements.push(signing::sign_operation(
+                &work.draft,
+                self.key,
+                *slot,
+                step_to_change(step),
+            )?);
         }
         let mut targets: Vec<Id> = statements.iter().map(Statement::id).collect();
         batch.proposals.extend(&targets);
@@ -279,7 +296,8 @@ impl ProposalBuilder<'_> {
     ///
     /// A removal is signed again if a slot is free. The votes on the earlier batch would count for it, but not for the correction.
     fn carry_batch_remainder(&self, work: &ClassifiedSteps, used: usize) -> Result<BatchRemainder> {
-        let mut slots = work.draft.slots.iter().take(signing::count_usable_slots(&work.draft)).skip(used);
+        let mut slots =
+            work.draft.slots.iter().take(signing::count_usable_slots(&work.draft)).skip(used);
 
         let mut carried = BatchRemainder::default();
         for part in &work.rest {
@@ -315,8 +333,13 @@ impl ProposalBuilder<'_> {
             replaced.to_vec(),
             moved.to_vec(),
         );
-        let ballots =
-            signing::sign_ballots(draft, self.key, client.call(call)?, Choice::Withdraw, REPLACED_REASON)?;
+        let ballots = signing::sign_ballots(
+            draft,
+            self.key,
+            client.call(call)?,
+            Choice::Withdraw,
+            REPLACED_REASON,
+        )?;
         if let Some(last) = ballots.last().and_then(Statement::as_ballot) {
             draft.sequence = last.sequence.saturating_add(1);
         }
@@ -324,7 +347,12 @@ impl ProposalBuilder<'_> {
     }
 
     /// Approves open operations in place of equal new operations, of which only one could take effect.
-    fn approve_equal_operations(&self, client: &mut Client, work: &ClassifiedSteps, targets: &[Id]) -> Result<()> {
+    fn approve_equal_operations(
+        &self,
+        client: &mut Client,
+        work: &ClassifiedSteps,
+        targets: &[Id],
+    ) -> Result<()> {
         let page = &self.plan.page.selector;
         let approval = self.plan.options.approval_reason();
 
@@ -354,7 +382,9 @@ impl ProposalBuilder<'_> {
         }
 
         Ok(match self.form {
-            SingleOrBatch::Single => OwnerError::NoSlotForOwner { name: self.edits[0].owner.clone() }.into(),
+            SingleOrBatch::Single => {
+                OwnerError::NoSlotForOwner { name: self.edits[0].owner.clone() }.into()
+            }
             SingleOrBatch::Batch => ClientError::refused(
                 "nothing was proposed, because the changes belong together and need more free slots\n\
                  Run this again when your other proposals are final, or after a vote for more slots",
@@ -401,7 +431,12 @@ impl ProposalBuilder<'_> {
 }
 
 impl ClassifiedSteps {
-    fn new(client: &mut Client, plan: &EditPlan, edits: &[NameEdit<'_>], form: SingleOrBatch) -> Result<ClassifiedSteps> {
+    fn new(
+        client: &mut Client,
+        plan: &EditPlan,
+        edits: &[NameEdit<'_>],
+        form: SingleOrBatch,
+    ) -> Result<ClassifiedSteps> {
         // The slots are read before the records. If another command of the author comes between, it takes the same slot,
         // and this command starts again. Each name may bring the record of its owner.
         let draft = fetch_draft_with_slots(client, plan, 2 * edits.len())?;
@@ -468,7 +503,12 @@ impl ClassifiedSteps {
     }
 
     /// Finds the operations that stay of the batches in which she replaces operations, and gets slots for their removals.
-    fn find_batch_remainder(&mut self, client: &mut Client, plan: &EditPlan, author: PublicKey) -> Result<()> {
+    fn find_batch_remainder(
+        &mut self,
+        client: &mut Client,
+        plan: &EditPlan,
+        author: PublicKey,
+    ) -> Result<()> {
         if self.replaced.is_empty() {
             return Ok(());
         }
@@ -492,7 +532,9 @@ impl ClassifiedSteps {
 
     fn check_links(&self, client: &mut Client, plan: &EditPlan) -> Result<()> {
         let mut links = Vec::new();
-        for EntryPlanStep { change, .. } in self.new.iter().chain(self.open.iter().map(|(step, _)| step)) {
+        for EntryPlanStep { change, .. } in
+            self.new.iter().chain(self.open.iter().map(|(step, _)| step))
+        {
             if entry::linked_page(&change.before).is_none() {
                 links.extend(NewLink::in_records(&plan.page.name, &change.owner, &change.after));
             }
@@ -584,13 +626,18 @@ impl FreeSlots {
         let wanted = max.saturating_sub(draft.slots.len()) + changes + 1;
         let wanted = u32::try_from(wanted).unwrap_or(OPEN_OPERATIONS_MAX);
 
-        let raise = (fits < changes)
-            .then(|| signing::suggest_slot_increase(&plan.page.selector, draft, wanted).to_string());
+        let raise = (fits < changes).then(|| {
+            signing::suggest_slot_increase(&plan.page.selector, draft, wanted).to_string()
+        });
         FreeSlots { fits, raise }
     }
 }
 
-pub(crate) fn count_free_slots(client: &mut Client, plan: &EditPlan, changes: usize) -> Result<FreeSlots> {
+pub(crate) fn count_free_slots(
+    client: &mut Client,
+    plan: &EditPlan,
+    changes: usize,
+) -> Result<FreeSlots> {
     Ok(FreeSlots::from_draft(plan, &fetch_draft_with_slots(client, plan, changes)?, changes))
 }
 
@@ -635,7 +682,9 @@ fn report_changes(client: &Client, batch: &ProposedBatch) {
 
 fn report_already_open(client: &Client, open: usize, all: usize) {
     if open == all && all > 0 {
-        client.show_note("all of these changes were already proposed, so they are not proposed again");
+        client.show_note(
+            "all of these changes were already proposed, so they are not proposed again",
+        );
     } else if open > 0 {
         client.show_note(format!(
             "{open} of {all} changes were already proposed, so they are not proposed again"

@@ -72,7 +72,8 @@ impl<'a> PendingRequests<'a> {
         // The other names of a request may be in further requests.
         let mut names = owners.to_vec();
         let mut reports = Vec::new();
-        while let Some(place) = undecided.iter().position(|request| affects_names(request, &names)) {
+        while let Some(place) = undecided.iter().position(|request| affects_names(request, &names))
+        {
             let report = undecided.swap_remove(place);
             for part in &report.parts {
                 if !names.contains(&part.owner) {
@@ -184,7 +185,11 @@ impl<'a> PendingRequests<'a> {
             let edit = edit.unwrap_or_else(|| Edit::from_diff(served, &asking.sets, false));
 
             if !part.is_granted() && edit.apply(&asking.sets, served) != served {
-                parts.push(RequestedEntry { owner: asking.owner.clone(), sets: asking.sets.clone(), edit });
+                parts.push(RequestedEntry {
+                    owner: asking.owner.clone(),
+                    sets: asking.sets.clone(),
+                    edit,
+                });
             }
         }
         Ok(parts)
@@ -240,7 +245,10 @@ impl<'a> PendingRequests<'a> {
     }
 
     /// The message of each earlier request, with its changes of the names that `edits` leave alone.
-    fn untouched_earlier_changes(&self, edits: &[RequestEdit<'_>]) -> Vec<(String, Vec<RequestedEntry>)> {
+    fn untouched_earlier_changes(
+        &self,
+        edits: &[RequestEdit<'_>],
+    ) -> Vec<(String, Vec<RequestedEntry>)> {
         let mut done: Vec<&Owner> = edits.iter().map(|edit| &edit.owner).collect();
         let mut requests = Vec::new();
 
@@ -298,7 +306,8 @@ impl<'a> PendingRequests<'a> {
         // The withdrawals come first, because an inbox holds only a few waiting requests of one key.
         let mut result = Err(ClientError::UnexpectedResponse);
         for request in &self.earlier {
-            result = Ok(client.withdraw_request_with_key(&request.report, self.key, REPLACED_REASON)?);
+            result =
+                Ok(client.withdraw_request_with_key(&request.report, self.key, REPLACED_REASON)?);
         }
 
         let withdrawn: Vec<Id> = self.earlier.iter().map(|request| request.report.id).collect();

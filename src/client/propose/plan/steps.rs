@@ -34,7 +34,10 @@ pub(crate) struct NameEdit<'e> {
 }
 
 impl<'e> NameEdit<'e> {
-    pub(crate) fn new(owner: Owner, edit: impl Fn(&mut EntryRecordSets) -> Result<()> + 'e) -> NameEdit<'e> {
+    pub(crate) fn new(
+        owner: Owner,
+        edit: impl Fn(&mut EntryRecordSets) -> Result<()> + 'e,
+    ) -> NameEdit<'e> {
         NameEdit { owner, edit: Box::new(edit), group: None, is_whole: false, after: None }
     }
 
@@ -88,7 +91,11 @@ impl EntryPlanStep {
 }
 
 /// The steps for the edits that change or withdraw something, in their order.
-pub(super) fn build_steps(client: &mut Client, plan: &EditPlan, edits: &[NameEdit<'_>]) -> Result<Vec<EntryPlanStep>> {
+pub(super) fn build_steps(
+    client: &mut Client,
+    plan: &EditPlan,
+    edits: &[NameEdit<'_>],
+) -> Result<Vec<EntryPlanStep>> {
     let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
 
     let mut steps = Vec::new();
@@ -127,7 +134,10 @@ fn find_added_types(
     for set in after {
         // A retry cannot put such a record beside the winner's record.
         let is_single = matches!(set.rtype, RecordType::CNAME | RecordType::DNAME);
-        if is_single || set.rtype.is_private() || find_record_set(&draft.ratified, set.rtype).is_some() {
+        if is_single
+            || set.rtype.is_private()
+            || find_record_set(&draft.ratified, set.rtype).is_some()
+        {
             continue;
         }
 
@@ -154,7 +164,11 @@ fn adds_record_type(edit: &NameEdit<'_>, draft: &EntryDraft, rtype: RecordType) 
 }
 
 /// The author's failed operations that an edit makes pointless. All other failures are still reported to her.
-fn find_obsolete_failures(edit: &NameEdit<'_>, draft: &EntryDraft, after: &EntryRecordSets) -> Vec<Id> {
+fn find_obsolete_failures(
+    edit: &NameEdit<'_>,
+    draft: &EntryDraft,
+    after: &EntryRecordSets,
+) -> Vec<Id> {
     let mut settled = Vec::new();
     for (id, failed) in &draft.failed {
         // The edit overrides the failed change if its result is the same with that change.
@@ -199,7 +213,8 @@ pub(super) fn apply_edit_to_draft(
         Ok(mut sets) => {
             // Records that take the place of her own deletion keep the served TTL, unless the edit gives a TTL.
             for set in sets.iter_mut().filter(|set| find_record_set(pending, set.rtype).is_none()) {
-                if let Some(same) = find_record_set(alone.as_deref().unwrap_or_default(), set.rtype) {
+                if let Some(same) = find_record_set(alone.as_deref().unwrap_or_default(), set.rtype)
+                {
                     set.ttl = same.ttl;
                 }
             }
@@ -211,7 +226,8 @@ pub(super) fn apply_edit_to_draft(
 
     // An edit that refuses the proposed records, as for a taken name, must not replace them. Only a link excludes all other
     // records, so there the later change stays.
-    let adds_link = |sets: &[RecordSet]| entry::linked_page(sets) != entry::linked_page(&draft.ratified);
+    let adds_link =
+        |sets: &[RecordSet]| entry::linked_page(sets) != entry::linked_page(&draft.ratified);
     if is_refused && !adds_link(pending) && !adds_link(&alone) {
         return Err(conflict);
     }
@@ -225,8 +241,9 @@ pub(super) fn apply_edit_to_draft(
         false => delta.merge(&mut merged, &[]),
     }
 
-    let is_ambiguous =
-        find_record_set(&merged, RecordType::SITE).and(find_record_set(&merged, RecordType::SERVICE)).is_some();
+    let is_ambiguous = find_record_set(&merged, RecordType::SITE)
+        .and(find_record_set(&merged, RecordType::SERVICE))
+        .is_some();
     match check(merged) {
         Ok(merged) if !is_ambiguous => Ok(merged),
         _ => Ok(alone),

@@ -4,7 +4,9 @@ use std::{env, path::PathBuf};
 
 use crate::{
     client::{Client, notices::settings::redact_url},
-    console::server::submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+    console::server::submission::{
+        FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+    },
     text::plain_text::join_lines,
 };
 

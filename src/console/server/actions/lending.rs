@@ -7,9 +7,11 @@ use crate::{
         signing::{self, KeyNames},
     },
     console::{
-        lending::DELEGATE_FIELD_NAMES,
         build_url,
-        server::submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+        lending::DELEGATE_FIELD_NAMES,
+        server::submission::{
+            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+        },
     },
     key::PublicKey,
     limits::BASIS_POINTS,
@@ -45,7 +47,9 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     for DelegateRow { member, share, .. } in &rows {
         match *share {
             BASIS_POINTS => form.command.add_option("to", member),
-            share => form.command.add_option("to", &format!("{member}={}", f64::from(share) / 100.0)),
+            share => {
+                form.command.add_option("to", &format!("{member}={}", f64::from(share) / 100.0))
+            }
         };
     }
     form.command.add_option("until", form.fields.get("until"));
@@ -55,11 +59,19 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         let delegates = resolve_delegates(client, &page, &rows)?;
         super::seats::check_onward_loan(client, form, &page, &delegates)?;
         if seat {
-            check_seat_loan(client, &page, form.signing_key_name().as_deref(), &delegates, allow_concentration)?;
+            check_seat_loan(
+                client,
+                &page,
+                form.signing_key_name().as_deref(),
+                &delegates,
+                allow_concentration,
+            )?;
         }
 
-        let key = participant::unlock_participant_key(client, &page, form.signing_key_name().as_deref())?;
-        let options = DelegateOptions { key: form.signing_key_name(), until, seat, allow_concentration };
+        let key =
+            participant::unlock_participant_key(client, &page, form.signing_key_name().as_deref())?;
+        let options =
+            DelegateOptions { key: form.signing_key_name(), until, seat, allow_concentration };
         let update =
             client.delegate_with_key(&page, &delegates, &options, &key, SeatControl::Checkbox)?;
 
@@ -85,7 +97,10 @@ fn parse_delegate_rows(form: &FormSubmission<'_>) -> Result<Vec<DelegateRow>, Fo
             if text.is_empty() {
                 continue;
             }
-            return Err(FormRefusal::for_field(field, "choose the member who gets this percentage"));
+            return Err(FormRefusal::for_field(
+                field,
+                "choose the member who gets this percentage",
+            ));
         };
 
         let mut share = 0;
@@ -94,7 +109,10 @@ fn parse_delegate_rows(form: &FormSubmission<'_>) -> Result<Vec<DelegateRow>, Fo
         } else {
             share = parse::parse_percentage(text).at_field(share_field)?;
             left = left.checked_sub(share).ok_or_else(|| {
-                FormRefusal::for_field(share_field, format!("only {} of your vote is left", format_percent(left)))
+                FormRefusal::for_field(
+                    share_field,
+                    format!("only {} of your vote is left", format_percent(left)),
+                )
             })?;
         }
         rows.push(DelegateRow { field, member, share });
@@ -106,7 +124,10 @@ fn parse_delegate_rows(form: &FormSubmission<'_>) -> Result<Vec<DelegateRow>, Fo
     for (done, (row, share_field)) in without_share.iter().enumerate() {
         let share = left / (without_share.len() - done) as u16;
         if share == 0 {
-            return Err(FormRefusal::for_field(share_field, "nothing of your vote is left for this member"));
+            return Err(FormRefusal::for_field(
+                share_field,
+                "nothing of your vote is left for this member",
+            ));
         }
         rows[*row].share = share;
         left -= share;

@@ -6,7 +6,7 @@ use crate::{
         build_url,
         server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
     },
-    text::{capitalize, machines as text, display_page_name},
+    text::{capitalize, display_page_name, machines as text},
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
@@ -23,8 +23,10 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
                 .add_arguments(&["machines", "add", &short_page])
                 .add_option("name", fields.get("name"));
             accept_with_action(move |client, form| {
-                let list =
-                    client.add_this_machine(&page, &AddMachineOptions { key: form.signing_key_name(), name })?;
+                let list = client.add_this_machine(
+                    &page,
+                    &AddMachineOptions { key: form.signing_key_name(), name },
+                )?;
                 Ok(format_as_sentences(&text::describe_added_machine(&list)))
             })
         }
@@ -41,8 +43,11 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
                     node,
                     &RemoveMachineOptions { key: form.signing_key_name(), is_lost },
                 )?;
-                let mut result =
-                    format!("{}\n{}", text::describe_removed_machine(&removal, is_lost), text::KEY_STAYS_WARNING);
+                let mut result = format!(
+                    "{}\n{}",
+                    text::describe_removed_machine(&removal, is_lost),
+                    text::KEY_STAYS_WARNING
+                );
                 if is_lost {
                     "key".clone_into(&mut form.back);
                     result += "\nTo prevent that, press “Replace my key” below";
@@ -56,7 +61,8 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             form.command.add_arguments(&["host", &short_page]).add_option("node", &node);
             accept_with_action(move |client, form| {
                 let node = Some(KeyRef::from(node));
-                let options = HostOptions { key: form.signing_key_name(), node, ..HostOptions::default() };
+                let options =
+                    HostOptions { key: form.signing_key_name(), node, ..HostOptions::default() };
                 let club = display_page_name(client.host(&page, &options)?.page);
                 Ok(format!("The always-on machine will make changes of {club} final for you."))
             })

@@ -51,7 +51,9 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
                 let mut lines = Vec::new();
                 for ended in client.revoke_grants(&grants, &form.propose_options()) {
                     lines.push(match ended.outcome?.zip(ended.grant.page) {
-                        Some((id, page)) => outcome::describe_new_proposal(client, &page.id.to_string(), id),
+                        Some((id, page)) => {
+                            outcome::describe_new_proposal(client, &page.id.to_string(), id)
+                        }
                         None => format!("The access to {subject} has ended."),
                     });
                 }
@@ -74,7 +76,9 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
                     RetryOutcome::Members(members) => {
                         members.vote_on.last().copied().unwrap_or_default()
                     }
-                    RetryOutcome::Batch(batch) => batch.vote_on.first().copied().unwrap_or_default(),
+                    RetryOutcome::Batch(batch) => {
+                        batch.vote_on.first().copied().unwrap_or_default()
+                    }
                 };
                 Ok(outcome::describe_new_proposal(client, &failed.page.to_string(), new))
             })
@@ -112,7 +116,8 @@ fn remove_members(form: &mut FormSubmission<'_>) -> FormParseResult {
             client.schedule_revocations(&page, &members, &proposed.proposals, &options)?;
         }
 
-        let lines = proposed.vote_on.iter().map(|id| outcome::describe_new_proposal(client, &page, *id));
+        let lines =
+            proposed.vote_on.iter().map(|id| outcome::describe_new_proposal(client, &page, *id));
         Ok(lines.collect::<Vec<_>>().join("\n"))
     })
 }

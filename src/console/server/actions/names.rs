@@ -8,11 +8,13 @@ use crate::{
         seats::LeavingMember,
     },
     console::{
-        strip_root_dot,
         server::{
             outcome,
-            submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+            submission::{
+                FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+            },
         },
+        strip_root_dot,
     },
 };
 
@@ -29,7 +31,10 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             form.command.add_arguments(&[verb, &short_page, "set", &owner, &rtype, &data]);
             let rtype = rtype.parse::<RecordType>().at_field("type")?;
             if rtype == RecordType::A && data.parse::<Ipv4Addr>().is_err() {
-                return Err(FormRefusal::for_field("data", "enter an IPv4 address, such as 192.0.2.1"));
+                return Err(FormRefusal::for_field(
+                    "data",
+                    "enter an IPv4 address, such as 192.0.2.1",
+                ));
             }
             let page = form.page_field()?;
             let change = Change::Set(NewRecord::new(owner, rtype, data));
@@ -41,8 +46,10 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             }
             form.reason_option = "words";
             accept_with_action(move |client, form| {
-                let options =
-                    RequestOptions { key: form.signing_key_name(), message: form.reason().unwrap_or_default() };
+                let options = RequestOptions {
+                    key: form.signing_key_name(),
+                    message: form.reason().unwrap_or_default(),
+                };
                 let petition = client.request(&page, &change, &options)?;
                 Ok(outcome::describe_new_request(client, &page, &petition))
             })
@@ -99,7 +106,8 @@ fn forget_page(client: &mut Client, page: &str, force: bool) -> Result<String, F
         ),
         error => error.into(),
     })?;
-    let name =
-        forgotten.name.map_or("the page".to_owned(), |name| strip_root_dot(&name.to_string()).to_owned());
+    let name = forgotten
+        .name
+        .map_or("the page".to_owned(), |name| strip_root_dot(&name.to_string()).to_owned());
     Ok(format!("You removed {name} from this machine."))
 }

@@ -6,8 +6,8 @@ use crate::{
     client::{
         Client, Name, RecordType,
         propose::typed::{
-            RecordInputSource, explain_name_error, to_ascii_host_name, is_text, noted_text, parse_target_name, warn_of_lost_backslash,
-            qualify_targets,
+            RecordInputSource, explain_name_error, is_text, noted_text, parse_target_name,
+            qualify_targets, to_ascii_host_name, warn_of_lost_backslash,
         },
     },
     console::server::submission::{FieldErrorExt, FormRefusal, FormSubmission},
@@ -20,7 +20,10 @@ use crate::{
 };
 
 /// The name in the field `owner`, with the service of an SRV record. An empty field means the page itself.
-pub(crate) fn parse_owner_name(form: &FormSubmission<'_>, page: &Name) -> Result<Owner, FormRefusal> {
+pub(crate) fn parse_owner_name(
+    form: &FormSubmission<'_>,
+    page: &Name,
+) -> Result<Owner, FormRefusal> {
     let text = form.get("owner");
     let owner = match text {
         "" => Owner::apex(),
@@ -28,11 +31,14 @@ pub(crate) fn parse_owner_name(form: &FormSubmission<'_>, page: &Name) -> Result
         _ if form.is_checked("exists") => Owner::parse(text, page).at_field("owner")?,
         "@" => Owner::apex(),
         _ => {
-            let ascii =
-                to_ascii_host_name(text.strip_prefix("*.").unwrap_or(text), text == "*").at_field("owner")?;
+            let ascii = to_ascii_host_name(text.strip_prefix("*.").unwrap_or(text), text == "*")
+                .at_field("owner")?;
             let ascii = if text.starts_with("*.") { format!("*.{ascii}") } else { ascii };
             let whole = Name::parse(&ascii).ok().and_then(|name| name.relative_to(page).ok());
-            whole.map_or_else(|| Owner::parse(&ascii, page), Ok).map_err(explain_name_error).at_field("owner")?
+            whole
+                .map_or_else(|| Owner::parse(&ascii, page), Ok)
+                .map_err(explain_name_error)
+                .at_field("owner")?
         }
     };
     // Only the form of a new SRV record has this field.
@@ -42,10 +48,15 @@ pub(crate) fn parse_owner_name(form: &FormSubmission<'_>, page: &Name) -> Result
         !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
     };
     if !is_word(service) || !is_word(&protocol) {
-        return Err(FormRefusal::for_field("service", "enter one word for the service, such as minecraft"));
+        return Err(FormRefusal::for_field(
+            "service",
+            "enter one word for the service, such as minecraft",
+        ));
     }
     let below = if owner.is_apex() { String::new() } else { format!(".{owner}") };
-    Owner::parse(&format!("_{service}._{protocol}{below}"), page).map_err(explain_name_error).at_field("service")
+    Owner::parse(&format!("_{service}._{protocol}{below}"), page)
+        .map_err(explain_name_error)
+        .at_field("service")
 }
 
 /// The type and data of the record that a form describes, and the field that holds its main value.
@@ -58,7 +69,9 @@ pub(crate) fn parse_record(
     let filled = |field: &'static str, missing: &str| {
         form.optional_field(field).ok_or_else(|| FormRefusal::for_field(field, missing))
     };
-    let target = || parse_target_name(&filled("target", "enter the name to point to")?, page).at_field("target");
+    let target = || {
+        parse_target_name(&filled("target", "enter the name to point to")?, page).at_field("target")
+    };
     let octets = |field| parse_u16_field(form, field, 0).map(u16::to_be_bytes);
     let (rtype, data, field) = match kind {
         RecordFormKind::Address => {
@@ -72,7 +85,11 @@ pub(crate) fn parse_record(
         RecordFormKind::Alias => (RecordType::CNAME, target()?.wire().to_vec(), "target"),
         RecordFormKind::Text => {
             filled("text", "enter the text")?;
-            (RecordType::TXT, record_kinds::encode_txt_rdata(form.fields.get_untrimmed("text")), "text")
+            (
+                RecordType::TXT,
+                record_kinds::encode_txt_rdata(form.fields.get_untrimmed("text")),
+                "text",
+            )
         }
         RecordFormKind::Mail => {
             let target = target()?;
@@ -91,11 +108,15 @@ pub(crate) fn parse_record(
             let rtype: RecordType =
                 filled("type", "enter the record's type, such as CAA")?.parse().at_field("type")?;
             if !rtype.is_data() {
-                return Err(FormRefusal::for_field("type", format!("a page cannot have {rtype} records")));
+                return Err(FormRefusal::for_field(
+                    "type",
+                    format!("a page cannot have {rtype} records"),
+                ));
             }
             let data = filled("data", "enter the record's data")?;
-            let data =
-                qualify_targets(rtype, &[data], page, RecordInputSource::Person).at_field("data")?.concat();
+            let data = qualify_targets(rtype, &[data], page, RecordInputSource::Person)
+                .at_field("data")?
+                .concat();
             let words = [data];
             let data = if is_text(rtype, &words) && !words[0].starts_with("\\# ") {
                 noted_text(client, rtype, &words).at_field("data")?.0.to_vec()
@@ -110,9 +131,15 @@ pub(crate) fn parse_record(
 }
 
 /// A field with a number of 16 bits.
-pub(crate) fn parse_u16_field(form: &FormSubmission<'_>, field: &'static str, least: u16) -> Result<u16, FormRefusal> {
+pub(crate) fn parse_u16_field(
+    form: &FormSubmission<'_>,
+    field: &'static str,
+    least: u16,
+) -> Result<u16, FormRefusal> {
     let number = form.get(field).parse::<u16>().ok().filter(|number| *number >= least);
-    number.ok_or_else(|| FormRefusal::for_field(field, format!("enter a number from {least} to 65535")))
+    number.ok_or_else(|| {
+        FormRefusal::for_field(field, format!("enter a number from {least} to 65535"))
+    })
 }
 
 fn parse_ip_address(text: &str) -> Result<IpAddr, &'static str> {
@@ -129,7 +156,11 @@ fn parse_ip_address(text: &str) -> Result<IpAddr, &'static str> {
 }
 
 /// Checks that the records of a name allow a record of this type.
-pub(crate) fn check_type_conflicts(rtype: RecordType, sets: &[RecordSet], name: &str) -> Result<(), String> {
+pub(crate) fn check_type_conflicts(
+    rtype: RecordType,
+    sets: &[RecordSet],
+    name: &str,
+) -> Result<(), String> {
     let has = |wanted| sets.iter().any(|set| set.rtype == wanted);
     let problem = match rtype {
         _ if has(RecordType::PAGE) => "is a subpage",
@@ -154,8 +185,12 @@ mod tests {
         let form = FormSubmission::new(&fields, 0);
         let read = parse_owner_name(&form, &page).and_then(|owner| {
             let client = Client::new(Options::default());
-            let (rtype, data, _) =
-                parse_record(&client, &form, RecordFormKind::parse(form.get("kind")).unwrap(), &page)?;
+            let (rtype, data, _) = parse_record(
+                &client,
+                &form,
+                RecordFormKind::parse(form.get("kind")).unwrap(),
+                &page,
+            )?;
             Ok(format!("{owner} {rtype} {}", format_rdata(rtype, &data.0)))
         });
         read.map_err(|refusal| refusal.field.unwrap())

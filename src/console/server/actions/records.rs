@@ -13,7 +13,9 @@ use crate::{
     console::server::{
         hooks::ServerHooks,
         outcome,
-        submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+        submission::{
+            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+        },
     },
     hooks::Features,
     page::{
@@ -75,11 +77,16 @@ struct RecordInput {
 }
 
 impl RecordInput {
-    fn from_form(client: &Client, form: &FormSubmission<'_>, target: &TargetName) -> Result<RecordInput, FormRefusal> {
+    fn from_form(
+        client: &Client,
+        form: &FormSubmission<'_>,
+        target: &TargetName,
+    ) -> Result<RecordInput, FormRefusal> {
         let kind = RecordFormKind::parse(form.get("kind"))
             .ok_or_else(|| FormRefusal::new("the form has no kind of record. Reload the page"))?;
         let (rtype, data, field) = record_fields::parse_record(client, form, kind, &target.origin)?;
-        let ttl = form.optional_field("ttl").map(|ttl| ttl.parse::<u32>()).transpose().at_field("ttl")?;
+        let ttl =
+            form.optional_field("ttl").map(|ttl| ttl.parse::<u32>()).transpose().at_field("ttl")?;
         Ok(RecordInput { rtype, data, ttl, field })
     }
 
@@ -97,9 +104,10 @@ impl RecordInput {
             Err(EntryRefusal::TooLarge(_)) => {
                 Err(FormRefusal::for_field(self.field, "this is too long for one name"))
             }
-            Err(EntryRefusal::AtApex(RecordType::CNAME)) => {
-                Err(FormRefusal::for_field(name_field, "enter a name. The page itself cannot be an alias"))
-            }
+            Err(EntryRefusal::AtApex(RecordType::CNAME)) => Err(FormRefusal::for_field(
+                name_field,
+                "enter a name. The page itself cannot be an alias",
+            )),
             Err(refusal) => Err(FormRefusal::for_field(self.field, refusal)),
         }
     }
@@ -115,7 +123,11 @@ impl RecordInput {
     }
 }
 
-fn add_record(client: &mut Client, form: &mut FormSubmission<'_>, target: &TargetName) -> Result<String, FormRefusal> {
+fn add_record(
+    client: &mut Client,
+    form: &mut FormSubmission<'_>,
+    target: &TargetName,
+) -> Result<String, FormRefusal> {
     let record = RecordInput::from_form(client, form, target)?;
     let exists = form.is_checked("exists");
     submit_edit(client, form, target, Some(&record), &|sets| {
@@ -143,7 +155,11 @@ fn change_record(
         let was_last = remove_from_sets(sets, &old)?;
         record.add_to(sets, target, record.field)?;
         // No single command replaces one record of several.
-        Ok(if was_last && old.0 == record.rtype { record.command_arguments("set", target) } else { Vec::new() })
+        Ok(if was_last && old.0 == record.rtype {
+            record.command_arguments("set", target)
+        } else {
+            Vec::new()
+        })
     })
 }
 
@@ -202,15 +218,21 @@ fn stop_sharing(client: &mut Client, target: &TargetName) -> &'static str {
 /// The record that the form showed.
 fn parse_old_record(form: &FormSubmission<'_>) -> Result<(RecordType, Rdata), FormRefusal> {
     let rtype: RecordType = form.required_field("old-type")?.parse().map_err(FormRefusal::new)?;
-    let data = rdata::parse_text(rtype, form.get("old"), &Name::root()).map_err(FormRefusal::new)?;
+    let data =
+        rdata::parse_text(rtype, form.get("old"), &Name::root()).map_err(FormRefusal::new)?;
     Ok((rtype, Rdata(data.into())))
 }
 
 /// Removes a record. Returns whether it was the last record of its type.
-fn remove_from_sets(sets: &mut EntryRecordSets, (rtype, data): &(RecordType, Rdata)) -> Result<bool, FormRefusal> {
+fn remove_from_sets(
+    sets: &mut EntryRecordSets,
+    (rtype, data): &(RecordType, Rdata),
+) -> Result<bool, FormRefusal> {
     let set = sets.iter_mut().find(|set| set.rtype == *rtype && set.rdata.contains(data));
     let set = set.ok_or_else(|| {
-        FormRefusal::new("this record was changed in the meantime\nCheck its new value, and try again")
+        FormRefusal::new(
+            "this record was changed in the meantime\nCheck its new value, and try again",
+        )
     })?;
     set.rdata.retain(|other| other != data);
     let was_last = set.rdata.is_empty();
@@ -236,7 +258,15 @@ fn submit_edit(
 
     let field = record.map_or("owner", |record| record.field);
     if let Some(RecordInput { rtype, data, .. }) = record {
-        typed::check_record_can_answer(client, &plan, &target.owner, *rtype, data, RecordInputSource::Person).at_field(field)?;
+        typed::check_record_can_answer(
+            client,
+            &plan,
+            &target.owner,
+            *rtype,
+            data,
+            RecordInputSource::Person,
+        )
+        .at_field(field)?;
     }
 
     // The plan knows nothing of fields, so the form is checked first.

@@ -17,10 +17,15 @@ use crate::{
     console::{
         FormFields, build_url,
         seats::DEPARTURE_FIELD,
-        server::submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+        server::submission::{
+            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+        },
     },
     http::plain_text_response,
-    text::{advice::Advice, display_domain, old_key::OTHER_PAGES_NOTE, recovery::describe_restored_machine},
+    text::{
+        advice::Advice, display_domain, old_key::OTHER_PAGES_NOTE,
+        recovery::describe_restored_machine,
+    },
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
@@ -28,7 +33,8 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         "show-code" => {
             "key".clone_into(&mut form.back);
             accept_with_action(|client, form| {
-                form.recovery_code = Some(client.recovery_code(form.signing_key_name().as_deref())?.code);
+                form.recovery_code =
+                    Some(client.recovery_code(form.signing_key_name().as_deref())?.code);
                 Ok("Your recovery code is shown below.".to_owned())
             })
         }
@@ -59,14 +65,16 @@ fn replace_key(form: &mut FormSubmission<'_>) -> FormParseResult {
             return Err(FormRefusal::for_field(DEPARTURE_FIELD, preview));
         }
 
-        let replaced = client.replace_key_with_answers(form.signing_key_name().as_deref(), &answers)?;
+        let replaced =
+            client.replace_key_with_answers(form.signing_key_name().as_deref(), &answers)?;
         for proposal in replaced.proposals.iter().filter(|proposal| proposal.needs_other_machine) {
             client.warn(format!(
                 "{} cannot make this final without your other machine. If that machine is gone for good, remove it as lost",
                 display_domain(&proposal.page)
             ));
         }
-        let clubs: Vec<String> = replaced.proposals.iter().map(|proposal| display_domain(&proposal.page)).collect();
+        let clubs: Vec<String> =
+            replaced.proposals.iter().map(|proposal| display_domain(&proposal.page)).collect();
         let begun = match &clubs[..] {
             [] => "You asked to give your names to a new key".to_owned(),
             _ => format!("You proposed to replace your key in {}", clubs.join(", ")),
@@ -112,7 +120,10 @@ fn recover_key_from_code(form: &mut FormSubmission<'_>) -> FormParseResult {
     let text = SecretText::new(form.get("code").to_owned());
     code::parse_recovery_code(&text).at_field("code")?;
     let replace = form.is_checked("replace");
-    form.command.add_arguments(&["join", &line]).add_flag("recover", true).add_flag("replace", replace);
+    form.command
+        .add_arguments(&["join", &line])
+        .add_flag("recover", true)
+        .add_flag("replace", replace);
     form.back = build_url("returning", &[("id", &page.to_string())]);
     accept_with_action(move |client, form| {
         form.folds_notes = true;
@@ -137,13 +148,18 @@ fn restore(form: &mut FormSubmission<'_>) -> FormParseResult {
         .ok_or("the field `page` is not a full page id")
         .at_field("page")?;
     let member = PublicKey::parse(form.get("member")).at_field("member")?;
-    let lost = form.optional_field("lost").map(|node| PublicKey::parse(&node)).transpose().at_field("lost")?;
+    let lost = form
+        .optional_field("lost")
+        .map(|node| PublicKey::parse(&node))
+        .transpose()
+        .at_field("lost")?;
     form.back = String::new();
     accept_with_action(move |client, form| {
         form.folds_notes = true;
-        let mut result = describe_restored_machine(&client.restore_member(page, member, lost.as_slice())?)
-            .replace('\n', ".\n")
-            + ".";
+        let mut result =
+            describe_restored_machine(&client.restore_member(page, member, lost.as_slice())?)
+                .replace('\n', ".\n")
+                + ".";
         if lost.is_some() {
             result += "\nIf the old machine was stolen, its key can still vote as you. Replace the key under “Your key”.";
         }
@@ -155,7 +171,10 @@ fn request_new_key(form: &mut FormSubmission<'_>) -> FormParseResult {
     let (line, Invitation { name, page, .. }) = parse_invitation(form)?;
     let lost = PublicKey::parse(form.get("member")).at_field("member")?;
     let person = form.get("name");
-    form.command.add_arguments(&["join", &line]).add_option("name", person).add_flag("lost-key", true);
+    form.command
+        .add_arguments(&["join", &line])
+        .add_option("name", person)
+        .add_flag("lost-key", true);
     form.back = build_url("joining", &[("id", &page.to_string())]);
     accept_with_action(move |client, form| {
         form.folds_notes = true;
@@ -173,7 +192,10 @@ fn request_new_key(form: &mut FormSubmission<'_>) -> FormParseResult {
 /// The download of a recovery code. The code comes in the body of the request, so that it is in no address.
 pub(crate) fn download_recovery_code(fields: &FormFields) -> Response<Full<Bytes>> {
     let Ok(key) = code::parse_recovery_code(fields.get("code")) else {
-        return plain_text_response(StatusCode::BAD_REQUEST, "The form has no recovery code.\n".to_owned());
+        return plain_text_response(
+            StatusCode::BAD_REQUEST,
+            "The form has no recovery code.\n".to_owned(),
+        );
     };
     let text = format!(
         "djdns recovery code\n\n{}\n\n\

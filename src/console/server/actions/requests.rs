@@ -51,8 +51,10 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             .map(|(id, error)| format!("Request {} is left out: {error}", id.short()))
             .collect();
         if result.failed.len() > FAILURES_SHOWN {
-            failed
-                .push(format!("In all, {} are left out.", format_count(result.failed.len(), "request")));
+            failed.push(format!(
+                "In all, {} are left out.",
+                format_count(result.failed.len(), "request")
+            ));
         }
         if result.decided.is_empty() {
             return Err(FormRefusal::new(failed.join("\n")));

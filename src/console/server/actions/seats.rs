@@ -11,7 +11,9 @@ use crate::{
     console::{
         build_url,
         seats::{DEPARTURE_FIELD, VANISHED_FIELD},
-        server::submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+        server::submission::{
+            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+        },
     },
     key::PublicKey,
     text::{capitalize, member_batch, seats as text},
@@ -81,11 +83,16 @@ pub(super) fn check_onward_loan(
 
 fn departure_refusal(client: &mut Client, departure: &DepartureForecast) -> FormRefusal {
     let field = if departure.vanished.is_empty() { DEPARTURE_FIELD } else { VANISHED_FIELD };
-    FormRefusal::for_field(field, text::describe_departure(departure, KeyNames::load(client).people()))
+    FormRefusal::for_field(
+        field,
+        text::describe_departure(departure, KeyNames::load(client).people()),
+    )
 }
 
 /// A newcomer's choice in the form for joining.
-pub(super) fn parse_loan_choice(form: &mut FormSubmission<'_>) -> Result<Option<LoanChoice>, FormRefusal> {
+pub(super) fn parse_loan_choice(
+    form: &mut FormSubmission<'_>,
+) -> Result<Option<LoanChoice>, FormRefusal> {
     let Some(delegate) = form.optional_field("lend-to") else { return Ok(None) };
     let has_consent = form.is_checked("allow-concentration");
 

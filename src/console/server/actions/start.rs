@@ -20,12 +20,17 @@ use crate::{
         server::{
             command_line::abbreviate_if_id,
             joins, outcome,
-            submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+            submission::{
+                FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+            },
         },
     },
     governance::founding::FRIENDS_MAX,
     page::icann,
-    text::{advice::Advice, display_domain, capitalize, founding::warn_if_https_impossible, links::format_parent_name, display_page_name},
+    text::{
+        advice::Advice, capitalize, display_domain, display_page_name,
+        founding::warn_if_https_impossible, links::format_parent_name,
+    },
     util::plural::format_count,
 };
 
@@ -66,13 +71,18 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
         "host" => {
             let page = form.page_field()?;
             let old_node_lost = form.is_checked("old-node-lost");
-            form.command.add_arguments(&["host", &short_page]).add_flag("old-node-lost", old_node_lost);
+            form.command
+                .add_arguments(&["host", &short_page])
+                .add_flag("old-node-lost", old_node_lost);
             if form.get("back") == "joining" {
                 form.back = build_url("joining", &[("id", &page)]);
             }
             accept_with_action(move |client, form| {
-                let options =
-                    HostOptions { key: form.signing_key_name(), old_node_lost, ..HostOptions::default() };
+                let options = HostOptions {
+                    key: form.signing_key_name(),
+                    old_node_lost,
+                    ..HostOptions::default()
+                };
                 let update = client.host(&page, &options)?;
                 if update.seat_lent_to.is_some() {
                     let club = display_page_name(&update.page);
@@ -112,13 +122,19 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
                 .add_option("reason", DECLINE_REASON);
             form.back = invitation_view_url(&page);
             accept_with_action(move |client, form| {
-                let petition = client.refuse_petition(&id, DECLINE_REASON, form.signing_key_name().as_deref())?;
+                let petition = client.refuse_petition(
+                    &id,
+                    DECLINE_REASON,
+                    form.signing_key_name().as_deref(),
+                )?;
                 Ok(format!("You refused the request of {}.", petition.joins_as.unwrap_or_default()))
             })
         }
         "start-daemon" => {
             form.back = String::new();
-            accept_with_action(|client, _| start_daemon(client).map(|()| "djdns is running.".to_owned()))
+            accept_with_action(|client, _| {
+                start_daemon(client).map(|()| "djdns is running.".to_owned())
+            })
         }
         "cancel-join" => {
             let page = Id::from_hex(form.get("page"))
@@ -132,8 +148,11 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
             form.command.add_arguments(&["admit", &short_page]).add_flag("done", true);
             form.back = invitation_view_url(&page);
             accept_with_action(move |client, form| {
-                let admitted =
-                    client.admit(&page, &[], &AdmitOptions { key: form.signing_key_name(), done: true })?;
+                let admitted = client.admit(
+                    &page,
+                    &[],
+                    &AdmitOptions { key: form.signing_key_name(), done: true },
+                )?;
                 Ok(describe_step_after_admission(&admitted.page, admitted.founding))
             })
         }
@@ -157,7 +176,11 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
 }
 
 /// Creates a page with these participants. Returns its id and the result.
-fn create_page(client: &mut Client, name: Name, participants: &[(String, u32)]) -> Result<(Id, String)> {
+fn create_page(
+    client: &mut Client,
+    name: Name,
+    participants: &[(String, u32)],
+) -> Result<(Id, String)> {
     client.allow_creating_data_dir();
     let mut new = NewPage::new(name);
     for (text, power) in participants {
@@ -181,7 +204,8 @@ fn create_page(client: &mut Client, name: Name, participants: &[(String, u32)]) 
 }
 
 fn describe_trusted_page(page: &TrustedPage) -> String {
-    let mut result = format!("This machine now uses the names of {}.", display_page_name(&page.name));
+    let mut result =
+        format!("This machine now uses the names of {}.", display_page_name(&page.name));
     if let Some(replaced) = page.replaced {
         result += &format!("\nPage {} replaces page {}.", page.page.short(), replaced.short());
     }
@@ -209,7 +233,10 @@ pub(crate) fn start_daemon(client: &mut Client) -> Result<(), FormRefusal> {
 }
 
 /// The optional field with the user's own name.
-fn parse_own_name(form: &mut FormSubmission<'_>, field: &'static str) -> Result<Option<String>, FormRefusal> {
+fn parse_own_name(
+    form: &mut FormSubmission<'_>,
+    field: &'static str,
+) -> Result<Option<String>, FormRefusal> {
     let fields = form.fields;
     form.command
         .add_option("name", fields.get(field))
@@ -221,10 +248,14 @@ fn parse_own_name(form: &mut FormSubmission<'_>, field: &'static str) -> Result<
 fn parse_club_name(form: &FormSubmission<'_>) -> Result<Name, FormRefusal> {
     let name = parse::parse_name(&form.required_field("name")?.to_lowercase()).ok();
     let name = name.filter(|name| name.is_root() || Name::from_host(&name.to_host()).is_some());
-    let name = name.ok_or("use only letters, digits and hyphens, without spaces").at_field("name")?;
+    let name =
+        name.ok_or("use only letters, digits and hyphens, without spaces").at_field("name")?;
     let text = name.to_host();
     if text == "djdns" || name.labels().last().is_some_and(|label| label == b"localhost") {
-        return Err(FormRefusal::for_field("name", format!("“{text}” is reserved. Choose another name")));
+        return Err(FormRefusal::for_field(
+            "name",
+            format!("“{text}” is reserved. Choose another name"),
+        ));
     }
     if name.labels().count() == 1 && name.labels().any(icann::is_delegated) {
         let why = format!(
@@ -268,7 +299,8 @@ fn confirm_public_domain_clash(
     zone: Option<&ZoneFile>,
     page: &Name,
 ) -> Result<SuffixPolicy, FormRefusal> {
-    let Some((ending, question)) = zone.and_then(|zone| hosts::find_suffix_prompt(&zone.text, page))
+    let Some((ending, question)) =
+        zone.and_then(|zone| hosts::find_suffix_prompt(&zone.text, page))
     else {
         return Ok(SuffixPolicy::LeaveOut);
     };
@@ -288,7 +320,8 @@ fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
     let name = parse_club_name(form)?;
     form.command.add_arguments(&["found", &display_domain(&name)]);
 
-    if let Some(warning) = warn_if_https_impossible(&name).filter(|_| !form.is_checked("no-https")) {
+    if let Some(warning) = warn_if_https_impossible(&name).filter(|_| !form.is_checked("no-https"))
+    {
         return Err(FormRefusal::for_field("no-https", warning.to_string()));
     }
 
@@ -333,7 +366,9 @@ fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
 
         if wants_link {
             match client.link_to_parent(&name, page, key) {
-                Ok(Some(_)) => result += &format!("\nYou asked {} for the link.", format_parent_name(&name)),
+                Ok(Some(_)) => {
+                    result += &format!("\nYou asked {} for the link.", format_parent_name(&name))
+                }
                 Ok(None) => {}
                 Err(error) => client.warn(format!("the link is not requested: {error}")),
             }
@@ -353,7 +388,8 @@ fn admit(form: &mut FormSubmission<'_>) -> FormParseResult {
             .applicants_and_returning(&page)?
             .into_iter()
             .find(|applicant| applicant.key.to_string() == person);
-        let applicant = applicant.ok_or_else(|| FormRefusal::new("this request is already decided"))?;
+        let applicant =
+            applicant.ok_or_else(|| FormRefusal::new("this request is already decided"))?;
         Ok(admit_applicant(client, &page, applicant, form.signing_key_name())?)
     })
 }
@@ -417,14 +453,22 @@ pub(crate) fn admit_applicant(
     let admitted = client.admit(page, &[applicant], &AdmitOptions { key, done: false })?;
     let verb =
         if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
-    Ok(format!("You {verb} {name}.\n{}", describe_step_after_admission(&admitted.page, admitted.founding)))
+    Ok(format!(
+        "You {verb} {name}.\n{}",
+        describe_step_after_admission(&admitted.page, admitted.founding)
+    ))
 }
 
 /// The field `line`, as one line and as an invitation.
-pub(crate) fn parse_invitation(form: &FormSubmission<'_>) -> Result<(String, Invitation), FormRefusal> {
+pub(crate) fn parse_invitation(
+    form: &FormSubmission<'_>,
+) -> Result<(String, Invitation), FormRefusal> {
     let line = form.get("line").split_whitespace().collect::<Vec<_>>().join(" ");
     if line.is_empty() {
-        return Err(FormRefusal::for_field("line", "the invitation is missing. It begins with DJDNS:"));
+        return Err(FormRefusal::for_field(
+            "line",
+            "the invitation is missing. It begins with DJDNS:",
+        ));
     }
     let invitation: Invitation = line
         .parse()
@@ -462,7 +506,8 @@ fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
         let request = match client.request_join_before_fetch(&line, &options)? {
             Some(request) => Some(request),
             None => {
-                let joined = client.trust_and_start_fetch(&line, replace).map_err(consent_refusal)?;
+                let joined =
+                    client.trust_and_start_fetch(&line, replace).map_err(consent_refusal)?;
                 let id = page.to_string();
                 let person = options.name.clone().or(form.signing_key_name()).unwrap_or_default();
                 let own = client.machines(Some(&id), options.key.as_deref()).unwrap_or_default();

@@ -7,7 +7,9 @@ use crate::{
         build_url,
         server::{
             outcome,
-            submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+            submission::{
+                FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+            },
         },
     },
     text::display_domain,
@@ -66,29 +68,41 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             form.command.add_arguments(&["page", "switch", &old.short()]).add_flag("back", true);
 
             accept_with_action(move |client, form| {
-                let succession = client.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
+                let succession =
+                    client.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
                 client.switch_back_to_old_page(&succession, form.signing_key_name().as_deref())?;
-                Ok(format!("This machine uses the old page of {} again.", display_domain(&succession.name)))
+                Ok(format!(
+                    "This machine uses the old page of {} again.",
+                    display_domain(&succession.name)
+                ))
             })
         }
         "propose-missed" => {
             let old = parse_page_id(form, "page")?;
-            form.command.add_arguments(&["page", "switch", &old.short()]).add_flag("propose-changes", true);
+            form.command
+                .add_arguments(&["page", "switch", &old.short()])
+                .add_flag("propose-changes", true);
             "inbox".clone_into(&mut form.back);
 
             accept_with_action(move |client, form| {
-                let succession = client.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
-                let batch = client.propose_missed_changes(&succession, form.signing_key_name().as_deref())?;
+                let succession =
+                    client.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
+                let batch = client
+                    .propose_missed_changes(&succession, form.signing_key_name().as_deref())?;
 
                 Ok(match succession.switched_to.zip(batch.vote_on.first()) {
-                    Some((new, proposal)) => outcome::describe_new_proposal(client, &new.to_string(), *proposal),
+                    Some((new, proposal)) => {
+                        outcome::describe_new_proposal(client, &new.to_string(), *proposal)
+                    }
                     None => "Nothing was proposed.".to_owned(),
                 })
             })
         }
         "dismiss-missed" => {
             let old = parse_page_id(form, "page")?;
-            form.command.add_arguments(&["page", "switch", &old.short()]).add_flag("dismiss-changes", true);
+            form.command
+                .add_arguments(&["page", "switch", &old.short()])
+                .add_flag("dismiss-changes", true);
             "inbox".clone_into(&mut form.back);
 
             accept_with_action(move |client, _| {
@@ -108,14 +122,17 @@ fn renew_club(form: &mut FormSubmission<'_>) -> FormParseResult {
     let replace = form.is_checked("replace");
     let only_active = form.is_checked("only-active");
     let new_name = form.optional_field("rename");
-    let rename = new_name.as_deref().map(crate::client::parse::parse_name).transpose().at_field("rename")?;
+    let rename =
+        new_name.as_deref().map(crate::client::parse::parse_name).transpose().at_field("rename")?;
     let accept_leftovers = rename.is_some() && form.is_checked("leftovers");
     let refuse_few_signers = !form.is_checked("few-signers");
 
     form.back = settings_url(old);
     form.folds_notes = true;
     form.command.add_arguments(&["page", "renew", &old.short()]).add_flag("replace", replace);
-    form.command.add_option("rename", &new_name.unwrap_or_default()).add_flag("yes", accept_leftovers);
+    form.command
+        .add_option("rename", &new_name.unwrap_or_default())
+        .add_flag("yes", accept_leftovers);
     form.command.add_flag("only-active", only_active);
     for name in &names {
         form.command.add_option("without", name);
@@ -158,7 +175,10 @@ fn switch_to_successor(form: &mut FormSubmission<'_>) -> FormParseResult {
         let options = SwitchOptions { key: form.signing_key_name(), replace, accept_split };
         if rejoins {
             let name = client.rejoin_successor(old, new, &options)?;
-            return Ok(format!("You asked the members of {} to admit you again.", display_domain(&name)));
+            return Ok(format!(
+                "You asked the members of {} to admit you again.",
+                display_domain(&name)
+            ));
         }
 
         let switched = client.switch_to_successor(old, new, &options)?;

@@ -14,7 +14,8 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         "undo" => {
             let page = form.page_field()?;
             let step = form.required_field("step")?;
-            let id = Id::from_hex(form.get("id")).ok_or_else(|| FormRefusal::new("reload the page"))?;
+            let id =
+                Id::from_hex(form.get("id")).ok_or_else(|| FormRefusal::new("reload the page"))?;
             form.command.add_arguments(&["undo"]);
             accept_with_action(move |client, form| {
                 let key = form.signing_key_name();

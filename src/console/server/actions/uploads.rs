@@ -13,7 +13,12 @@ use crate::{
 const NOTES_SHOWN: usize = 6;
 
 pub(crate) fn uploaded_folder_path(form: &FormSubmission<'_>) -> Result<PathBuf, FormRefusal> {
-    form.upload.as_ref().ok_or("choose a folder first").at_field("upload")?.files_dir().at_field("upload")
+    form.upload
+        .as_ref()
+        .ok_or("choose a folder first")
+        .at_field("upload")?
+        .files_dir()
+        .at_field("upload")
 }
 
 /// Removes the temporary folder from the paths in a message.
@@ -25,7 +30,10 @@ fn strip_temp_folder(message: &str, folder: &Path) -> String {
 /// Shows an error at the folder, unless it is about another field.
 pub(crate) fn to_upload_refusal(error: ClientError, folder: &Path) -> FormRefusal {
     let refusal = FormRefusal::from(error);
-    FormRefusal::for_field(refusal.field.unwrap_or("upload"), strip_temp_folder(&refusal.message, folder))
+    FormRefusal::for_field(
+        refusal.field.unwrap_or("upload"),
+        strip_temp_folder(&refusal.message, folder),
+    )
 }
 
 /// Keeps the remarks about the folder, and drops the lists of songs and records that are meant for a terminal.

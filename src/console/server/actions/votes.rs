@@ -7,12 +7,14 @@ use crate::{
         propose::revert::RevertPlan,
         signing::KeyNames,
         timeline::seen,
-        vote::{VoteOutcome, VoteMode},
+        vote::{VoteMode, VoteOutcome},
     },
     console::server::{
         command_line::{CommandLine, abbreviate_if_id},
         outcome,
-        submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+        submission::{
+            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+        },
     },
     util::plural::format_count,
 };
@@ -24,7 +26,9 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         act @ ("approve" | "reject" | "withdraw") => {
             let page = form.page_field()?;
             let id = form.required_field("id")?;
-            form.command.add_arguments(&["vote", &page_word, &id_word]).add_flag(act, act != "approve");
+            form.command
+                .add_arguments(&["vote", &page_word, &id_word])
+                .add_flag(act, act != "approve");
             let choice = match act {
                 "approve" => Choice::Approve,
                 "reject" => Choice::Reject,
@@ -36,8 +40,13 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
                 }
 
                 let options = form.sign_options();
-                let VoteOutcome { tally, is_cast, .. } =
-                    client.vote_and_describe(&page, &[id], choice, &options, VoteMode::default())?;
+                let VoteOutcome { tally, is_cast, .. } = client.vote_and_describe(
+                    &page,
+                    &[id],
+                    choice,
+                    &options,
+                    VoteMode::default(),
+                )?;
                 if !is_cast {
                     return Ok("Your vote was not cast.".to_owned());
                 }
@@ -50,7 +59,9 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         "take-up" => {
             let page = form.page_field()?;
             let id = form.required_field("id")?;
-            form.command.add_arguments(&["propose", &page_word]).add_option("from-request", &id_word);
+            form.command
+                .add_arguments(&["propose", &page_word])
+                .add_option("from-request", &id_word);
             accept_with_action(move |client, form| Ok(accept_petition(client, &page, &id, form)?))
         }
         "refuse" => {
@@ -59,8 +70,13 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             let id = form.required_field("id")?;
             form.command.add_arguments(&["request", "refuse", &id_word]);
             accept_with_action(move |client, form| {
-                let petition = client.refuse_petition(&id, &reason, form.signing_key_name().as_deref())?;
-                Ok(outcome::describe_refused_request(client, &petition.page_id.to_string(), petition.id))
+                let petition =
+                    client.refuse_petition(&id, &reason, form.signing_key_name().as_deref())?;
+                Ok(outcome::describe_refused_request(
+                    client,
+                    &petition.page_id.to_string(),
+                    petition.id,
+                ))
             })
         }
         "withdraw-request" => {
@@ -85,7 +101,9 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             accept_with_action(move |client, form| propose_revert(client, &page, &id, form))
         }
         "mark-seen" => {
-            let mark = seen::parse_line(form.get("mark")).ok_or("the form names no club").at_field("mark")?;
+            let mark = seen::parse_line(form.get("mark"))
+                .ok_or("the form names no club")
+                .at_field("mark")?;
             accept_with_action(move |client, _| {
                 seen::save_seen_heights(client, &[mark])?;
                 Ok(String::new())
@@ -137,7 +155,12 @@ fn propose_revert(
 }
 
 /// Admits the author of a request to join, or proposes any other request.
-fn accept_petition(client: &mut Client, page: &str, id: &str, form: &mut FormSubmission<'_>) -> Result<String> {
+fn accept_petition(
+    client: &mut Client,
+    page: &str,
+    id: &str,
+    form: &mut FormSubmission<'_>,
+) -> Result<String> {
     let options = &form.propose_options();
     let petition = client.petition(id)?;
     // An admission carries no reason. After the founding, a proposal does the same and keeps the reason.

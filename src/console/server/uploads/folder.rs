@@ -95,7 +95,8 @@ impl UploadFolder {
     pub(super) fn write_pieces(&mut self, mut body: &[u8]) -> Result<(), String> {
         while !body.is_empty() {
             let (path, offset, data) = take_piece(&mut body).ok_or(DAMAGED_MESSAGE)?;
-            self.bytes_left = self.bytes_left.checked_sub(data.len() as u64).ok_or(DAMAGED_MESSAGE)?;
+            self.bytes_left =
+                self.bytes_left.checked_sub(data.len() as u64).ok_or(DAMAGED_MESSAGE)?;
             if offset == 0 {
                 self.files_left = self.files_left.checked_sub(1).ok_or(DAMAGED_MESSAGE)?;
                 let file = self.create_file(path)?;
@@ -229,8 +230,10 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let check = |pieces: &[Vec<u8>], says: &str| {
             let mut folder = UploadFolder::create(dir.path(), "a", 2, 4).unwrap();
-            let error =
-                folder.write_pieces(&pieces.concat()).and_then(|()| folder.files_dir_if_complete()).unwrap_err();
+            let error = folder
+                .write_pieces(&pieces.concat())
+                .and_then(|()| folder.files_dir_if_complete())
+                .unwrap_err();
             assert!(error.contains(says), "{error}");
             drop(folder);
             assert_eq!(dir.path().read_dir().unwrap().count(), 0);

@@ -215,7 +215,10 @@ fn caches_are_sources_but_no_copies() {
     let files = files(&[1]);
     let listeners = [1, 2, 3].map(|number| claiming(keeper(number, 0), &files, FileClaim::Cached));
     assert_eq!(count_known_copies(&files[0].root, &listeners), 0);
-    assert_eq!(plan_replication(&keeper(0, 1), capacity(9), &files, &listeners).take, [files[0].root]);
+    assert_eq!(
+        plan_replication(&keeper(0, 1), capacity(9), &files, &listeners).take,
+        [files[0].root]
+    );
 }
 
 /// C2 refuses: to drop a copy for the word of strangers, of older nodes, or of a peer that has left.
@@ -242,7 +245,8 @@ fn only_a_rare_file_displaces_released_copies() {
         claiming(keeper(1, 0), &files, FileClaim::Pinned),
         claiming(keeper(2, 0), &files[..1], FileClaim::Pinned),
     ];
-    let share = plan_replication(&keeper(0, 3), ReplicaCapacity { disk: 0, ..capacity(9) }, &files, &peers);
+    let share =
+        plan_replication(&keeper(0, 3), ReplicaCapacity { disk: 0, ..capacity(9) }, &files, &peers);
     assert_eq!(share.take, [files[1].root]);
     assert!(share.is_full);
 }
@@ -262,7 +266,8 @@ fn a_lower_limit_deletes_last_copies_last() {
 fn only_a_members_promise_counts_as_another_copy() {
     let files = files(&[1]);
     let me = claiming(keeper(0, 3), &files, FileClaim::Copy);
-    let stranger = ReplicaHolder { is_member: false, ..claiming(keeper(1, 3), &files, FileClaim::Pinned) };
+    let stranger =
+        ReplicaHolder { is_member: false, ..claiming(keeper(1, 3), &files, FileClaim::Pinned) };
     let older_node = claiming(keeper(2, 3), &files, FileClaim::Unspecified);
 
     assert_eq!(select_excess_copies(&me, 0, &files, &[stranger, older_node]).last, [files[0].root]);

@@ -53,7 +53,8 @@ pub(super) fn find_by_prefix(
         return Ok(proposed.map(SiteVersionMatch::PublishedBy));
     };
     if let Some((_, other)) = applied.iter().find(|(_, other)| other.owner != first.owner) {
-        let [one, other] = [first, other].map(|change| full_name(page.page().name(), &change.owner));
+        let [one, other] =
+            [first, other].map(|change| full_name(page.page().name(), &change.owner));
         return Err(Failure::refused(format!(
             "`{prefix}` is a version of both {one} and {other}\nGive the id of the proposal instead, which the page's history has"
         )));

@@ -82,13 +82,20 @@ pub(super) fn find_latest_decision(
 
     // A link is not older than its page.
     let founded = Timestamp(page.genesis().raw().created);
-    Some(NameDecision { name, event, version, time: (event == NameEvent::Linked).then_some(founded) })
+    Some(NameDecision {
+        name,
+        event,
+        version,
+        time: (event == NameEvent::Linked).then_some(founded),
+    })
 }
 
 /// Whether the user has switched from one of two pages to the other page.
 fn is_succession(node: &Node, page: &Page, other: Id) -> bool {
     node.chosen_successor(page) == Some(other)
-        || node.page(&other).is_some_and(|other| node.chosen_successor(other.page()) == Some(page.id()))
+        || node
+            .page(&other)
+            .is_some_and(|other| node.chosen_successor(other.page()) == Some(page.id()))
 }
 
 fn read_link_history(node: &Node, parent: &Governance, label: &Owner, page: Id) -> LinkHistory {
@@ -108,7 +115,9 @@ fn read_link_history(node: &Node, parent: &Governance, label: &Owner, page: Id) 
         }
 
         match previous(version) {
-            Some((_, sets)) if links_page(&sets) != is_linked => return LinkHistory::Changed(version),
+            Some((_, sets)) if links_page(&sets) != is_linked => {
+                return LinkHistory::Changed(version);
+            }
             Some((earlier, _)) => version = earlier,
             None => break,
         }

@@ -14,7 +14,7 @@ use crate::{
         Governance,
         history::Outcome,
         operation::Register,
-        owners::{OwnerRecord, owner_record_name, nearest_owner_key, owned_name_for_record},
+        owners::{OwnerRecord, nearest_owner_key, owned_name_for_record, owner_record_name},
     },
     id::Id,
     key::PublicKey,
@@ -35,7 +35,8 @@ pub(super) fn find_lost_names(
     let id = page.page().id();
     let version_of = |name: &Owner| page.version(&Register::Entry(name.clone()));
     let is_own = |sets: &RecordSets| {
-        OwnerRecord::from_record_sets(sets.as_slice()).is_some_and(|record| keys.contains(&record.key))
+        OwnerRecord::from_record_sets(sets.as_slice())
+            .is_some_and(|record| keys.contains(&record.key))
     };
 
     // Each name with the operation that may have taken it.
@@ -80,7 +81,10 @@ pub(super) fn find_lost_names(
 }
 
 /// The granted names that a light copy shows as deleted. It has no history, so only the user's requests show the owner.
-pub(super) fn find_lost_names_in_light_copy(copy: &LightCopy, requests: &[Petition]) -> Vec<NameDecision> {
+pub(super) fn find_lost_names_in_light_copy(
+    copy: &LightCopy,
+    requests: &[Petition],
+) -> Vec<NameDecision> {
     let decision = |name: &Owner| {
         let request = find_latest_granted_request(requests, copy.id(), name)?;
         let entry = find_entry_in_light_copy(copy, name).filter(|entry| entry.sets.is_empty())?;
@@ -99,7 +103,8 @@ pub(super) fn find_lost_names_in_light_copy(copy: &LightCopy, requests: &[Petiti
 /// The names that the user has requested, and the names of the page's latest changes.
 fn list_candidate_names(node: &Node, page: &Governance, requests: &[Petition]) -> BTreeSet<Owner> {
     let id = page.page().id();
-    let parts = requests.iter().filter(|request| request.page_id == id).flat_map(|request| &request.parts);
+    let parts =
+        requests.iter().filter(|request| request.page_id == id).flat_map(|request| &request.parts);
     let requested = parts.map(|part| part.owner.clone());
 
     let sealed = page.closed().filter(|(_, ended)| matches!(ended.outcome, Outcome::Sealed(_)));
@@ -119,10 +124,15 @@ fn list_candidate_names(node: &Node, page: &Governance, requests: &[Petition]) -
 }
 
 /// The newest request for a name or its owner's record that has taken effect.
-fn find_latest_granted_request<'r>(requests: &'r [Petition], page: Id, name: &Owner) -> Option<&'r Petition> {
+fn find_latest_granted_request<'r>(
+    requests: &'r [Petition],
+    page: Id,
+    name: &Owner,
+) -> Option<&'r Petition> {
     use ProposalState::{Passed, Ratified, Sealed};
 
-    let is_meant = |owner: &Owner| owner == name || owned_name_for_record(owner).as_ref() == Some(name);
+    let is_meant =
+        |owner: &Owner| owner == name || owned_name_for_record(owner).as_ref() == Some(name);
     let granted = requests.iter().filter(|request| {
         request.page_id == page
             && matches!(request.proposal_state, Some(Ratified | Passed | Sealed))
@@ -133,6 +143,8 @@ fn find_latest_granted_request<'r>(requests: &'r [Petition], page: Id, name: &Ow
 
 /// Whether the owner has asked to delete the name, to give it up, or to hand it over.
 fn gives_up_name(request: &Petition) -> bool {
-    matches!(request.purpose, PetitionPurpose::Records(OperationSubject::Entry { is_deletion: true, .. }))
-        || request.parts.iter().any(|part| owned_name_for_record(&part.owner).is_some())
+    matches!(
+        request.purpose,
+        PetitionPurpose::Records(OperationSubject::Entry { is_deletion: true, .. })
+    ) || request.parts.iter().any(|part| owned_name_for_record(&part.owner).is_some())
 }

@@ -110,7 +110,8 @@ fn interfaces(addresses: &[&str]) -> AddressEvidence {
 #[test]
 fn a_name_key_signs_for_its_own_page_alone() {
     let node = Machine::new().open();
-    let [one, other] = ["one", "other"].map(|text| claim_name(&node, &name(text), None).unwrap().page);
+    let [one, other] =
+        ["one", "other"].map(|text| claim_name(&node, &name(text), None).unwrap().page);
     let key = node.name_key(&one).unwrap();
     let presence = |author: crate::key::PublicKey| {
         let node = vec![node.key().raw()];
@@ -135,7 +136,10 @@ fn a_claim_moves_records_and_refuses_taken_names() {
     let home = claim_in_club("home.club").unwrap();
     assert_eq!(home.state, ClaimState::NotGranted);
     let apex = node.page(&home.page).unwrap().ratified(&Owner::apex()).0;
-    assert_eq!(addresses::addresses_in_records(&apex).collect::<Vec<_>>(), [std::net::IpAddr::from([9; 4])]);
+    assert_eq!(
+        addresses::addresses_in_records(&apex).collect::<Vec<_>>(),
+        [std::net::IpAddr::from([9; 4])]
+    );
     assert_eq!(claim_in_club("home.club").unwrap().page, home.page, "a second claim");
     for (text, why) in [
         ("taken.club", "is taken"),
@@ -172,8 +176,10 @@ fn a_name_follows_only_real_changes() {
         assert_eq!(node.store.bytes(&page) != before, is_written, "{evidence:?}");
         again
     };
-    let seen =
-        |last, own: &[&str]| AddressEvidence { dht: Some([9, 9, 9, last].into()), ..interfaces(own) };
+    let seen = |last, own: &[&str]| AddressEvidence {
+        dht: Some([9, 9, 9, last].into()),
+        ..interfaces(own)
+    };
     let both = ["10.0.0.2", "2001:db8::2"];
     let ipv4 = ["10.0.0.2"];
     check(interfaces(&ipv4), "[]", false);

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 
 use crate::{
     governance::{
-        Governance, operation::Change, owners, petition::citation::RequestCitation, statement::Statement,
+        Governance, operation::Change, owners, petition::citation::RequestCitation,
+        statement::Statement,
     },
     id::{Id, Kind},
     key::PublicKey,
@@ -47,7 +48,9 @@ pub(super) fn find_notable_operations(node: &Node, page: &Governance) -> HashMap
 
     // A citation is only its voter's claim.
     for (operation, requester) in of_owners {
-        if notable.get(&operation).and_then(|statement| find_name_owner(page, statement)) == Some(requester) {
+        if notable.get(&operation).and_then(|statement| find_name_owner(page, statement))
+            == Some(requester)
+        {
             notable.remove(&operation);
         }
     }

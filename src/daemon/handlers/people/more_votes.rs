@@ -73,7 +73,8 @@ pub(super) fn find_causing_roster_change(
         None => sealed.parameters(),
     };
     let track = proposal.operation().change.track();
-    let now = count_missing_votes(&proposal.tally(), track, sealed.parameters(), sealed.roster().len());
+    let now =
+        count_missing_votes(&proposal.tally(), track, sealed.parameters(), sealed.roster().len());
     (now > count_missing_votes(&then, track, rules, participants)).then_some(newest)
 }
 
@@ -128,7 +129,11 @@ fn power_after(
     key: RawKey,
     founding: &dyn Fn() -> Option<u32>,
 ) -> Option<u32> {
-    match changes.iter().map(|sealed| &sealed.change).find(|change| affected_keys(change).contains(&Some(key))) {
+    match changes
+        .iter()
+        .map(|sealed| &sealed.change)
+        .find(|change| affected_keys(change).contains(&Some(key)))
+    {
         Some(RosterChange::Add(new)) => Some(new.power),
         Some(RosterChange::SetPower(new)) => Some(new.power),
         Some(RosterChange::Replace(keys)) if keys.new == key => Some(1),
@@ -145,7 +150,12 @@ fn rules_after(changes: &[SealedRosterChange]) -> Option<&Parameters> {
 }
 
 /// The missing approval, in votes of power 1.
-fn count_missing_votes(tally: &Tally, track: Track, rules: &Parameters, participants: usize) -> u128 {
+fn count_missing_votes(
+    tally: &Tally,
+    track: Track,
+    rules: &Parameters,
+    participants: usize,
+) -> u128 {
     let power = tally.needed(track, rules).saturating_sub(tally.approve).div_ceil(POWER_UNITS);
     power.max(voters_needed(rules, participants).saturating_sub(tally.approvers as usize) as u128)
 }

@@ -13,13 +13,15 @@ use super::{more_votes, reported::ReportedHeights};
 use crate::{
     api::{
         change::ChangeDetails,
-        people::{ProposalWithSetback, ProposalSetback},
+        people::{ProposalSetback, ProposalWithSetback},
         request::Failure,
         review::{ReviewAnswer, ReviewRequest},
     },
-    daemon::handlers::{Api, operations::read_statement, review, superseded::read_last_choices, survey},
+    daemon::handlers::{
+        Api, operations::read_statement, review, superseded::read_last_choices, survey,
+    },
     governance::{
-        Fault, Governance, BlockingOperation, Proposal, State,
+        BlockingOperation, Fault, Governance, Proposal, State,
         agenda::{self, AgendaItem},
         ballot::Choice,
         history::{Ended, Outcome},
@@ -100,13 +102,21 @@ pub(in crate::daemon::handlers) fn list_setbacks(
             ids: ids.into_iter().collect(),
             viewers: Vec::new(),
         };
-        let ReviewAnswer::Reviews(changes) = review::collect_changes(api, request)? else { continue };
+        let ReviewAnswer::Reviews(changes) = review::collect_changes(api, request)? else {
+            continue;
+        };
         let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();
         all.extend(rows.into_iter().filter_map(|(row, parts, author)| {
             let cause = row.cause.and_then(change);
             // A co-author reads and retries the proposal as her own.
             let change = ChangeDetails { author, ..change(row.id)? };
-            Some(ProposalWithSetback { page: id, change, setback: row.setback.to_version_0_6(), cause, parts })
+            Some(ProposalWithSetback {
+                page: id,
+                change,
+                setback: row.setback.to_version_0_6(),
+                cause,
+                parts,
+            })
         }));
     }
     Ok(all)
@@ -150,7 +160,9 @@ impl ProposalHistory<'_> {
             failed.order_by_key(|(_, ended)| ended.tally.is_some_and(|tally| tally.approvers == 0));
             failed.truncate(INBOX_OPERATIONS_MAX);
         }
-        rows.extend(failed.into_iter().filter_map(|(id, ended)| self.setback_for_failed(*id, ended)));
+        rows.extend(
+            failed.into_iter().filter_map(|(id, ended)| self.setback_for_failed(*id, ended)),
+        );
         if rows.is_empty() {
             return Vec::new();
         }
@@ -236,7 +248,9 @@ impl ProposalHistory<'_> {
             (State::Defeated, _) => setback(ProposalSetback::Rejected, None),
             (State::Displaced(by), _) => setback(ProposalSetback::Displaced, Some(*by)),
             (State::Faulty(_), _) => setback(ProposalSetback::Impossible, None),
-            (_, Some(BlockingOperation::Rival(by))) => setback(ProposalSetback::Outranked, Some(by)),
+            (_, Some(BlockingOperation::Rival(by))) => {
+                setback(ProposalSetback::Outranked, Some(by))
+            }
             (State::Outvoted(by), _) => setback(ProposalSetback::Outranked, Some(*by)),
             (_, Some(BlockingOperation::FailedParent(parent))) => {
                 setback(ProposalSetback::ParentFailed, Some(parent))
@@ -268,12 +282,21 @@ impl ProposalHistory<'_> {
             return cause;
         }
 
-        let cause = more_votes::find_causing_roster_change(self.node, self.page, self.sealed_roster_changes(), proposal);
+        let cause = more_votes::find_causing_roster_change(
+            self.node,
+            self.page,
+            self.sealed_roster_changes(),
+            proposal,
+        );
         self.last_vote_count.replace(Some((count, cause)));
         cause
     }
 
-    fn setback_for_undecided(&self, item: &AgendaItem<'_>, proposal: &Proposal) -> Option<SetbackRow> {
+    fn setback_for_undecided(
+        &self,
+        item: &AgendaItem<'_>,
+        proposal: &Proposal,
+    ) -> Option<SetbackRow> {
         let id = proposal.statement().id();
         // The votes on the steps of a founding are cast without a person (G14).
         let is_founding = self.page.founder().is_some() && proposal.register() == Register::Roster;

@@ -6,7 +6,7 @@ use crate::{
     api::{change::EntryChange, people::ProposedChange, request::Failure},
     daemon::handlers::superseded::read_last_choices,
     governance::{
-        Governance, BlockingOperation, agenda::is_in_effect, ballot::Choice, history::Outcome,
+        BlockingOperation, Governance, agenda::is_in_effect, ballot::Choice, history::Outcome,
         operation::Change, statement::Statement,
     },
     id::Id,
@@ -41,7 +41,8 @@ pub(super) fn list_changes_to_redo(
             Change::SetEntry(_) => {
                 let change = versions.entry_change(id)?;
                 let winner = find_winner_by_same_author(node, page, versions.statement(id)?);
-                let correction = winner.and_then(|winner| rebase_as_correction(page, &change, &winner));
+                let correction =
+                    winner.and_then(|winner| rebase_as_correction(page, &change, &winner));
                 ProposedChange::Entry(correction.unwrap_or(change))
             }
             Change::SetLink(link) => ProposedChange::Link(link.clone()),
@@ -75,7 +76,11 @@ fn withdrawn_parts(node: &Node, batch: &Statement, ids: &[Id]) -> BTreeSet<Id> {
 }
 
 /// The operation that took the place of a failed operation, if both have the same author.
-fn find_winner_by_same_author(node: &Node, page: &Governance, failed: &Statement) -> Option<Statement> {
+fn find_winner_by_same_author(
+    node: &Node,
+    page: &Governance,
+    failed: &Statement,
+) -> Option<Statement> {
     let open = page.proposal(&failed.id()).and_then(|open| page.find_blocking_operation(open));
     let mut id = match open {
         Some(BlockingOperation::Rival(rival)) => rival,
@@ -98,7 +103,11 @@ fn find_winner_by_same_author(node: &Node, page: &Governance, failed: &Statement
 }
 
 /// A change as the correction of its author's earlier change, whose records it was meant to replace.
-fn rebase_as_correction(page: &Governance, change: &EntryChange, earlier: &Statement) -> Option<EntryChange> {
+fn rebase_as_correction(
+    page: &Governance,
+    change: &EntryChange,
+    earlier: &Statement,
+) -> Option<EntryChange> {
     let Change::SetEntry(earlier) = &earlier.as_operation()?.change else { return None };
     let admit = |sets| RecordSets::admit(sets, &change.owner, page.page().name()).ok();
 

@@ -69,9 +69,16 @@ mod tests {
         let mut reported = ReportedHeights::default();
         let days = SUPERSEDED_TOLD.as_secs();
         assert_eq!(reported.long_reported_height(Timestamp(100 * days)), None);
-        assert!(reported.record_report(5, Timestamp(1000)) && !reported.record_report(5, Timestamp(9000)));
-        assert!(reported.record_report(6, Timestamp(1001)) && reported.record_report(9, Timestamp(9000)));
-        let old = [1000, 1001, 9001].map(|time| reported.long_reported_height(Timestamp(time + days)));
+        assert!(
+            reported.record_report(5, Timestamp(1000))
+                && !reported.record_report(5, Timestamp(9000))
+        );
+        assert!(
+            reported.record_report(6, Timestamp(1001))
+                && reported.record_report(9, Timestamp(9000))
+        );
+        let old =
+            [1000, 1001, 9001].map(|time| reported.long_reported_height(Timestamp(time + days)));
         assert_eq!(old, [None, Some(6), Some(9)]);
         reported.record_report(12, Timestamp(3 * days));
         assert_eq!(reported.0, [(Timestamp(9000), 9), (Timestamp(3 * days), 12)]);

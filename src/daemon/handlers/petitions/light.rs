@@ -35,7 +35,11 @@ use crate::{
 /// Fetches a page for a request, as a light copy where that is allowed. No name resolves from it because of this.
 ///
 /// Returns `None` if the page is here already.
-pub(crate) fn fetch_page_for_request(api: Api<'_>, name: Name, page: Id) -> Result<Option<JoinProgress>, Failure> {
+pub(crate) fn fetch_page_for_request(
+    api: Api<'_>,
+    name: Name,
+    page: Id,
+) -> Result<Option<JoinProgress>, Failure> {
     let node = api.node;
     let stored = node.page(&page).map(|whole| whole.page().name().clone());
     if let Some(its_name) = stored.or_else(|| Some(node.light_copy(&page)?.name)) {
@@ -100,8 +104,15 @@ pub(super) fn queue_in_outbox(
     outbox::enqueue_petition(node, petition, now).map(drop)
 }
 
-pub(super) fn report_sent_request(copy: &LightCopy, request: &PetitionGroup<Sent>, now: Timestamp) -> Reported {
-    merge_part_reports(request, request.parts.iter().map(|row| report_sent_part(copy, row, now)).collect())
+pub(super) fn report_sent_request(
+    copy: &LightCopy,
+    request: &PetitionGroup<Sent>,
+    now: Timestamp,
+) -> Reported {
+    merge_part_reports(
+        request,
+        request.parts.iter().map(|row| report_sent_part(copy, row, now)).collect(),
+    )
 }
 
 fn report_sent_part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
@@ -115,7 +126,8 @@ fn report_sent_part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
     let entry = entry_change_for_display(&copy.name, petition, words.edit.as_ref(), before);
     let purpose = PetitionPurpose::Records(OperationSubject::of_entry(&entry));
     let link = super::newly_linked_page(&entry);
-    let lines = all_diff_lines(&ChangeDiff { id, entry, lists_unchanged: false, grant: None, site: None });
+    let lines =
+        all_diff_lines(&ChangeDiff { id, entry, lists_unchanged: false, grant: None, site: None });
     Reported {
         id,
         page: copy.name.clone(),

@@ -223,8 +223,13 @@ fn a_citation_takes_up_a_request_on_any_host() {
         inbox::hand_in(&host, [192, 0, 2, 1].into(), signed.bytes(), NOW);
         signed
     });
-    let question = petition_stages::StagesRequest { page, petitions: vec![asked.id(), copied.id()] };
-    let stages = || question.decode_response(&polls::serve_status_request(&host, &question.encode()).unwrap()).unwrap();
+    let question =
+        petition_stages::StagesRequest { page, petitions: vec![asked.id(), copied.id()] };
+    let stages = || {
+        question
+            .decode_response(&polls::serve_status_request(&host, &question.encode()).unwrap())
+            .unwrap()
+    };
     let before = stages();
     assert_eq!(before.stages, [PetitionStage::Waiting; 2]);
 

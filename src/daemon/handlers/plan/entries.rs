@@ -6,7 +6,7 @@ use crate::{
     api::plan::{EntryDraft, RetainedOperation},
     daemon::handlers::{entry_version::find_records_at_version, superseded::read_last_votes},
     governance::{
-        Governance, BlockingOperation, Proposal, State,
+        BlockingOperation, Governance, Proposal, State,
         agenda::{self, AgendaItem},
         ballot::Choice,
         corrections::{added_types, is_import},
@@ -57,7 +57,10 @@ pub(super) fn draft_entry(
         let Some(after) = proposal.sets() else { continue };
         let id = proposal.statement().id();
         let parent = proposal.operation().change.parent();
-        let delta = EntryDelta::new(find_records_at_version(page, owner, parent).as_slice(), after.as_slice());
+        let delta = EntryDelta::new(
+            find_records_at_version(page, owner, parent).as_slice(),
+            after.as_slice(),
+        );
 
         draft.is_imported |= is_import(author_vote_reason(proposal, &author));
 
@@ -83,7 +86,12 @@ pub(super) fn draft_entry(
 }
 
 /// The types that an author's approval of an operation or a batch marks as added. Only the log has the votes on ended proposals.
-pub(super) fn find_types_added_by(node: &Node, page: &Id, author: &PublicKey, id: Id) -> Vec<RecordType> {
+pub(super) fn find_types_added_by(
+    node: &Node,
+    page: &Id,
+    author: &PublicKey,
+    id: Id,
+) -> Vec<RecordType> {
     let statement = node.stored_statement(page, &id);
     let operations = match statement.as_ref().and_then(Statement::as_batch) {
         Some(batch) => BTreeSet::from_iter(batch.operations.iter().copied()),
@@ -190,7 +198,11 @@ fn find_removed_name(page: &Governance, operation: &Proposal) -> Option<(Owner, 
 }
 
 /// The sequence of the author's approval, if she has proposed this change of records, and it is not ratified.
-fn author_approval_sequence(page: &Governance, proposal: &Proposal, author: &PublicKey) -> Option<u64> {
+fn author_approval_sequence(
+    page: &Governance,
+    proposal: &Proposal,
+    author: &PublicKey,
+) -> Option<u64> {
     if !proposal.is_proposed_by(author) || proposal.sets().is_none() {
         return None;
     }
@@ -212,6 +224,7 @@ fn author_vote_reason<'p>(proposal: &'p Proposal, author: &PublicKey) -> &'p str
 fn can_take_effect(page: &Governance, proposal: &Proposal) -> bool {
     matches!(
         (page.state(proposal), page.find_blocking_operation(proposal)),
-        (State::Open, None) | (State::Open | State::Waiting, Some(BlockingOperation::OpenParent(_)))
+        (State::Open, None)
+            | (State::Open | State::Waiting, Some(BlockingOperation::OpenParent(_)))
     )
 }

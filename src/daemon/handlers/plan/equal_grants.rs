@@ -122,7 +122,8 @@ fn equal_operations<'p>(
         let register = own.register();
         let mut equal = Vec::new();
         for other in page.proposals_on(&register) {
-            let is_approved = other.author_vote().is_some_and(|cast| cast.choice == Choice::Approve);
+            let is_approved =
+                other.author_vote().is_some_and(|cast| cast.choice == Choice::Approve);
             if is_approved
                 && other.statement().author() != voter
                 && other.operation().change == own.operation().change

@@ -7,14 +7,19 @@ use crate::{
         quorum::{NodeAttendance, SeatAvailability},
     },
     governance::{
-        Governance, seal_date::OperationAgeSource, sealing::Unready, statement::Statement, tally::voters_needed,
+        Governance, seal_date::OperationAgeSource, sealing::Unready, statement::Statement,
+        tally::voters_needed,
     },
     key::PublicKey,
     limits::{BASE_SEAL_AGE_MAX, BASE_SEAL_TIMEOUT},
     page::genesis::reaches,
 };
 
-pub(super) fn assess_next_seal(api: Api<'_>, page: &Governance, author: &PublicKey) -> NextSealEffects {
+pub(super) fn assess_next_seal(
+    api: Api<'_>,
+    page: &Governance,
+    author: &PublicKey,
+) -> NextSealEffects {
     let node = api.node;
     let clock = node.now().saturating_sub(node.clock_lag(page).as_secs());
     let age = clock.saturating_sub(page.page().head().time);

@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
-use super::{KnownOperation, ChangeDescriber, members, roster};
+use super::{ChangeDescriber, KnownOperation, members, roster};
 use crate::{
-    api::change::{OperationEffect, EffectKind, EntryChange, EntryEffect, OperationsSummary},
+    api::change::{EffectKind, EntryChange, EntryEffect, OperationEffect, OperationsSummary},
     daemon::handlers::hooks::ReviewHooks,
     governance::{
         Governance,
@@ -31,7 +31,8 @@ type ChangedEntries<'a> = HashMap<&'a Owner, &'a EntryChange>;
 fn is_bookkeeping(found: &KnownOperation) -> bool {
     let KnownOperation::Entry(entry) = found else { return false };
     let read = |sets: &RecordSets| {
-        OwnerRecord::from_record_sets(sets.as_slice()).filter(|record| record.to_record_sets() == sets.as_slice())
+        OwnerRecord::from_record_sets(sets.as_slice())
+            .filter(|record| record.to_record_sets() == sets.as_slice())
     };
     let before = || OwnerRecord::from_record_sets(entry.known_before().as_slice());
     owned_name_for_record(&entry.owner).is_some()
@@ -74,7 +75,11 @@ fn classify_effect(found: &KnownOperation, changed: &ChangedEntries<'_>) -> Opti
     })
 }
 
-pub(super) fn rank_operations(reviewer: &ChangeDescriber<'_>, author: &PublicKey, all: &[KnownOperation]) -> OperationsSummary {
+pub(super) fn rank_operations(
+    reviewer: &ChangeDescriber<'_>,
+    author: &PublicKey,
+    all: &[KnownOperation],
+) -> OperationsSummary {
     let entries = all.iter().filter_map(|found| match found {
         KnownOperation::Entry(entry) => Some(entry),
         _ => None,
@@ -85,8 +90,10 @@ pub(super) fn rank_operations(reviewer: &ChangeDescriber<'_>, author: &PublicKey
     }
     let is_only_bookkeeping = all.iter().all(is_bookkeeping);
     let counted = all.iter().filter(|found| is_only_bookkeeping || !is_bookkeeping(found));
-    let mut ranked: Vec<(EffectKind, &KnownOperation)> =
-        counted.clone().filter_map(|found| Some((classify_effect(found, &changed)?, found))).collect();
+    let mut ranked: Vec<(EffectKind, &KnownOperation)> = counted
+        .clone()
+        .filter_map(|found| Some((classify_effect(found, &changed)?, found)))
+        .collect();
     // A new key or rule must not hide among many removals or admissions.
     let is_cut = ranked.len() > REVIEW_PARTS_MAX;
     ranked.order_by_key(|(kind, found)| match found {
@@ -103,7 +110,9 @@ pub(super) fn rank_operations(reviewer: &ChangeDescriber<'_>, author: &PublicKey
 
     let (listed, unlisted) = ranked.split_at(ranked.len().min(REVIEW_PARTS_MAX));
     let listed = listed.iter().filter_map(|(_, found)| match found {
-        KnownOperation::Entry(entry) => Some(OperationEffect::Entry(entry_effect(reviewer, author, entry))),
+        KnownOperation::Entry(entry) => {
+            Some(OperationEffect::Entry(entry_effect(reviewer, author, entry)))
+        }
         KnownOperation::Other(statement) => roster::describe_roster_effect(reviewer, statement),
         KnownOperation::Unknown => None,
     });
@@ -119,14 +128,22 @@ pub(super) fn rank_operations(reviewer: &ChangeDescriber<'_>, author: &PublicKey
     operations
 }
 
-fn entry_effect(reviewer: &ChangeDescriber<'_>, author: &PublicKey, entry: &EntryChange) -> EntryEffect {
+fn entry_effect(
+    reviewer: &ChangeDescriber<'_>,
+    author: &PublicKey,
+    entry: &EntryChange,
+) -> EntryEffect {
     let linked = entry.after.page_link().and_then(|link| reviewer.api.node.page(&link.page));
     let nodes_only_in = |sets: &RecordSets, other: &RecordSets| -> Vec<RawKey> {
         let services = rdata_for_type(sets.as_slice(), RecordType::SERVICE);
         let changed = services.filter(|record| {
             rdata_for_type(other.as_slice(), RecordType::SERVICE).all(|kept| kept != *record)
         });
-        changed.take(REVIEW_VALUES_MAX).filter_map(ServiceRecord::from_rdata).map(|service| service.node).collect()
+        changed
+            .take(REVIEW_VALUES_MAX)
+            .filter_map(ServiceRecord::from_rdata)
+            .map(|service| service.node)
+            .collect()
     };
     let before = entry.known_before();
     let after = &entry.after;
@@ -134,7 +151,9 @@ fn entry_effect(reviewer: &ChangeDescriber<'_>, author: &PublicKey, entry: &Entr
     EntryEffect {
         entry: entry.clone(),
         linked_participants: linked.map(|page| page.page().roster().len()),
-        hosts: nodes.filter_map(|node| Some((node, find_node_owner(reviewer.page, author, node)?))).collect(),
+        hosts: nodes
+            .filter_map(|node| Some((node, find_node_owner(reviewer.page, author, node)?)))
+            .collect(),
     }
 }
 

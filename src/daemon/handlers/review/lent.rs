@@ -1,7 +1,7 @@
 //! Adds lent votes to the votes on a proposal: whose vote is enough, and how a lender's vote was cast (G7).
 
 use crate::{
-    api::review::{VoterGroup, LentVote, Voter},
+    api::review::{LentVote, Voter, VoterGroup},
     daemon::handlers::vote_flow::leftover_share,
     governance::{Governance, Proposal, State, ballot::Choice},
     key::PublicKey,
@@ -17,13 +17,20 @@ pub(super) fn is_deciding_vote(page: &Governance, proposal: &Proposal, voter: &P
 }
 
 /// Whether a viewer carries lent votes, and her approval is all that these operations lack.
-pub(super) fn has_viewer_deciding_vote(page: &Governance, open: &[&Proposal], viewers: &[PublicKey]) -> bool {
-    let lacking =
-        || open.iter().filter(|proposal| matches!(page.state(proposal), State::Open | State::Defeated));
+pub(super) fn has_viewer_deciding_vote(
+    page: &Governance,
+    open: &[&Proposal],
+    viewers: &[PublicKey],
+) -> bool {
+    let lacking = || {
+        open.iter().filter(|proposal| matches!(page.state(proposal), State::Open | State::Defeated))
+    };
 
     viewers.iter().any(|viewer| {
         page.power_as_sole_voter(viewer).is_some_and(|power| power.lent > 0)
-            && lacking().all(|proposal| proposal.vote_by(viewer).is_none() && is_deciding_vote(page, proposal, viewer))
+            && lacking().all(|proposal| {
+                proposal.vote_by(viewer).is_none() && is_deciding_vote(page, proposal, viewer)
+            })
     })
 }
 

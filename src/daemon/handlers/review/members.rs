@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{KnownOperation, ChangeDescriber, roster};
+use super::{ChangeDescriber, KnownOperation, roster};
 use crate::{
-    api::change::{OperationEffect, NotVanished, RosterEffect, RosterForecast},
+    api::change::{NotVanished, OperationEffect, RosterEffect, RosterForecast},
     daemon::handlers::member_grants,
     governance::operation::{Change, RosterChange, SetRoster},
     id::Id,
@@ -16,7 +16,10 @@ use crate::{
 /// An effect for each operation. The first open operation has the outlook of the whole batch.
 ///
 /// `None` unless there are several operations, which all add a participant with power 1, or all remove a participant.
-pub(super) fn list_member_effects(reviewer: &ChangeDescriber<'_>, all: &[KnownOperation]) -> Option<Vec<OperationEffect>> {
+pub(super) fn list_member_effects(
+    reviewer: &ChangeDescriber<'_>,
+    all: &[KnownOperation],
+) -> Option<Vec<OperationEffect>> {
     if !(2..=ROSTER_CHAIN_MAX).contains(&all.len()) {
         return None;
     }
@@ -31,7 +34,8 @@ pub(super) fn list_member_effects(reviewer: &ChangeDescriber<'_>, all: &[KnownOp
 
     let open = operations.iter().filter(|(id, _)| reviewer.page.proposal(id).is_some());
     let removed: Vec<RawKey> = open.filter_map(|(_, set)| removed_member(&set.change)).collect();
-    let mut lasting = member_grants::list_grants_after_removal(reviewer.api, reviewer.page, &removed);
+    let mut lasting =
+        member_grants::list_grants_after_removal(reviewer.api, reviewer.page, &removed);
 
     let first_open = operations.iter().position(|(id, _)| reviewer.page.proposal(id).is_some());
     let mut effects = Vec::new();

@@ -15,15 +15,15 @@ use std::{
 };
 
 use super::{
-    KnownOperation, ChangeDescriber, cited_operations, lent, pages_with_participants,
-    votes::{reason_without_citation, classify_withdrawal},
+    ChangeDescriber, KnownOperation, cited_operations, lent, pages_with_participants,
+    votes::{classify_withdrawal, reason_without_citation},
 };
 use crate::{
     api::{
-        change::{ChangeDetails, ChangeContent, ChangeTense},
+        change::{ChangeContent, ChangeDetails, ChangeTense},
         proposal::{ProposalList, VotedProposals},
         request::Failure,
-        review::{FinalChange, VoterGroup, Timeline, Voter, VoteSummary},
+        review::{FinalChange, Timeline, VoteSummary, Voter, VoterGroup},
     },
     daemon::handlers::{
         Api, batch as batch_report, operations,
@@ -41,8 +41,9 @@ use crate::{
     id::{Id, Kind},
     key::PublicKey,
     limits::{
-        REVIEW_CITING_VOTERS_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_HISTORY_READS_MAX, REVIEW_OWN_VOTES_MAX,
-        REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES, REVIEW_REQUESTS_MAX,
+        REVIEW_CITING_VOTERS_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_HISTORY_READS_MAX,
+        REVIEW_OWN_VOTES_MAX, REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES,
+        REVIEW_REQUESTS_MAX,
     },
     node::{Node, sentence},
     page::entry::RecordSets,
@@ -114,7 +115,9 @@ impl LogTail {
         for (kind, bytes) in records.into_iter().rev() {
             match kind {
                 Some(Kind::Seal) => self.add_seal(&bytes),
-                _ => Statement::reopen(&bytes).into_iter().for_each(|said| self.add_statement(said)),
+                _ => {
+                    Statement::reopen(&bytes).into_iter().for_each(|said| self.add_statement(said))
+                }
             }
         }
         Ok(())
@@ -195,7 +198,10 @@ impl LogTail {
                     |id: &Id| self.ballots.get(id).is_some_and(|cast| cast.contains_key(voter));
                 batch.operations.iter().all(has_vote)
             };
-            all.extend(cast(first).filter(|(voter, (.., ballot))| cites_request(ballot) || is_on_all(voter)));
+            all.extend(
+                cast(first)
+                    .filter(|(voter, (.., ballot))| cites_request(ballot) || is_on_all(voter)),
+            );
         }
 
         all.order_by_key(|(_, (sequence, ..))| *sequence);
@@ -220,7 +226,10 @@ impl LogTail {
                 reason: reason_without_citation(ballot),
                 ..Voter::default()
             });
-            VoterGroup { named: named.collect(), more: voters.len().saturating_sub(REVIEW_PEOPLE_MAX) }
+            VoterGroup {
+                named: named.collect(),
+                more: voters.len().saturating_sub(REVIEW_PEOPLE_MAX),
+            }
         };
         let mut agreed = group(Choice::Approve);
         if let Some(tally) = page.ended(id).and_then(|ended| ended.tally) {
@@ -250,7 +259,8 @@ impl LogTail {
             let cast = ids.first().and_then(|id| self.ballots.get(id));
             cast.is_some_and(|cast| cast.values().any(|(.., ballot)| cites_request(ballot)))
         };
-        ids.len() <= REVIEW_ENDED_OPERATIONS_MAX || ids.len() <= 2 * REVIEW_REQUESTS_MAX && is_cited()
+        ids.len() <= REVIEW_ENDED_OPERATIONS_MAX
+            || ids.len() <= 2 * REVIEW_REQUESTS_MAX && is_cited()
     }
 
     /// The approvals of ended operations, the approvals by their author first.
@@ -285,7 +295,10 @@ fn cites_request(ballot: &Statement) -> bool {
 }
 
 /// The proposals that the viewers have voted on, by page.
-pub(super) fn list_voted_proposals(api: Api<'_>, viewers: &[PublicKey]) -> Result<Vec<VotedProposals>, Failure> {
+pub(super) fn list_voted_proposals(
+    api: Api<'_>,
+    viewers: &[PublicKey],
+) -> Result<Vec<VotedProposals>, Failure> {
     let node = api.node;
     let attendance = NodeAttendance::collect(api);
     let mut pages = Vec::new();
@@ -313,7 +326,8 @@ pub(super) fn list_voted_proposals(api: Api<'_>, viewers: &[PublicKey]) -> Resul
                     &statement,
                     &batch.operations,
                 )),
-                None => reports.extend(operations::report_open_or_ended(node, &page, &seats, &review.id)),
+                None => reports
+                    .extend(operations::report_open_or_ended(node, &page, &seats, &review.id)),
             }
         }
         operations::add_seal_delay(api, &page, &seats, &mut reports);
@@ -384,7 +398,9 @@ pub(super) fn build_timeline(
     // The changes that are asked for are below this height. The first seal has height 1.
     let top = below.unwrap_or(u64::MAX).min(page.page().height() + 1);
     let mut reads_left = if is_recent || top <= 1 { 0 } else { REVIEW_HISTORY_READS_MAX };
-    while reads_left > 0 && !tail.covers_entire_log() && tail.seals.iter().filter(is_meant).count() <= count
+    while reads_left > 0
+        && !tail.covers_entire_log()
+        && tail.seals.iter().filter(is_meant).count() <= count
     {
         // Skipping newer seals is not counted, so that the next part always begins at a lower height.
         reads_left -= usize::from(tail.lowest_height().is_some_and(|lowest| lowest < top));
@@ -415,7 +431,8 @@ pub(super) fn build_timeline(
         None => (!tail.covers_entire_log() && unread_below > 1).then_some(unread_below),
     };
     let mut reviewer = ChangeDescriber::new(api, page);
-    let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_OPERATIONS_MAX));
+    let groups =
+        seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_OPERATIONS_MAX));
     let small = groups.filter(|(_, ids)| tail.is_small_enough_to_describe(ids));
     reviewer.load_ended_operations(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
     let mut changes = Vec::new();
@@ -427,7 +444,8 @@ pub(super) fn build_timeline(
         changes,
         next,
         founded: (Timestamp(genesis.created), genesis.roster.len()),
-        has_gap: tail.covers_entire_log() && tail.lowest_height().unwrap_or(page.page().height() + 1) > 1,
+        has_gap: tail.covers_entire_log()
+            && tail.lowest_height().unwrap_or(page.page().height() + 1) > 1,
     })
 }
 
@@ -452,10 +470,13 @@ fn list_final_changes_of_seal(
             other.participant == presence.participant && other.sequence < presence.sequence
         });
         let content = match earlier.max_by_key(|other| other.sequence) {
-            None if !tail.covers_entire_log() && presence.away.is_empty() => Some(ChangeContent::PresenceUpdate),
-            None if !tail.covers_entire_log() => {
-                describe_presence_change(Some(&Presence { away: Vec::new(), ..presence.clone() }), presence)
+            None if !tail.covers_entire_log() && presence.away.is_empty() => {
+                Some(ChangeContent::PresenceUpdate)
             }
+            None if !tail.covers_entire_log() => describe_presence_change(
+                Some(&Presence { away: Vec::new(), ..presence.clone() }),
+                presence,
+            ),
             earlier => describe_presence_change(earlier, presence),
         };
         if let Some(content) = content {
@@ -479,11 +500,19 @@ fn build_final_change(
     let mut review = if is_small {
         reviewer.describe_operations(id, author, ChangeTense::Done, operations)
     } else {
-        reviewer.build_change(id, author, ChangeTense::Done, ChangeContent::Counted(operations.len()))
+        reviewer.build_change(
+            id,
+            author,
+            ChangeTense::Done,
+            ChangeContent::Counted(operations.len()),
+        )
     };
     tail.add_votes(reviewer.page, &mut review, &[]);
-    review.requests =
-        reviewer.find_cited_requests(operations, &tail.find_approvals(operations, &author), ChangeTense::Done);
+    review.requests = reviewer.find_cited_requests(
+        operations,
+        &tail.find_approvals(operations, &author),
+        ChangeTense::Done,
+    );
 
     // A link of a subpage is made like a change of names, but only a change of links takes it back.
     let changes_names = |id: &Id| match reviewer.find_operation(id) {
@@ -503,9 +532,16 @@ fn build_final_change(
 }
 
 /// The row of a change in a seal, without an offer to undo it.
-fn build_timeline_row(reviewer: &ChangeDescriber<'_>, seal: &AppliedSeal, review: ChangeDetails) -> FinalChange<ChangeDetails> {
+fn build_timeline_row(
+    reviewer: &ChangeDescriber<'_>,
+    seal: &AppliedSeal,
+    review: ChangeDetails,
+) -> FinalChange<ChangeDetails> {
     let read = || replaced_keys::list_for_page(reviewer.api.node, reviewer.page);
-    let replaced_keys = replaced_keys::filter_mentioned_in_change(reviewer.replaced_keys.get_or_init(read), &review);
+    let replaced_keys = replaced_keys::filter_mentioned_in_change(
+        reviewer.replaced_keys.get_or_init(read),
+        &review,
+    );
     FinalChange { review, time: seal.time, can_undo: false, replaced_keys }
 }
 

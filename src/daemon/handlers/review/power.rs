@@ -60,7 +60,11 @@ impl PowerHistogram {
     }
 
     /// [`PowerHistogram::approvals_needed_range`] for a new proposal among these participants.
-    pub(crate) fn new_proposal_threshold(&self, track: Track, parameters: &Parameters) -> Option<(usize, usize)> {
+    pub(crate) fn new_proposal_threshold(
+        &self,
+        track: Track,
+        parameters: &Parameters,
+    ) -> Option<(usize, usize)> {
         let tally =
             Tally { approve: 0, reject: 0, total: self.total_power() * POWER_UNITS, approvers: 0 };
         let count = self.participant_count();

@@ -4,7 +4,7 @@
 
 use std::collections::HashMap;
 
-use super::{KnownOperation, ChangeDescriber};
+use super::{ChangeDescriber, KnownOperation};
 use crate::{
     api::change::{EntryChange, VoterWarning},
     governance::{Governance, Proposal, ballot::Choice},
@@ -14,7 +14,7 @@ use crate::{
         icann,
         name::{Name, Owner},
         record::RecordType,
-        relations::{NameReference, loses_addresses, find_references, find_targets_in_page},
+        relations::{NameReference, find_references, find_targets_in_page, loses_addresses},
     },
     util::sort::CompactSort as _,
 };
@@ -25,7 +25,10 @@ struct PagePreview<'a> {
     entries: HashMap<&'a Owner, &'a EntryChange>,
 }
 
-pub(super) fn find_likely_mistakes(reviewer: &ChangeDescriber<'_>, found: &[KnownOperation]) -> Vec<VoterWarning> {
+pub(super) fn find_likely_mistakes(
+    reviewer: &ChangeDescriber<'_>,
+    found: &[KnownOperation],
+) -> Vec<VoterWarning> {
     let changed = PagePreview::new(reviewer.page, found);
 
     let mut remarks = Vec::new();
@@ -42,7 +45,10 @@ pub(super) fn find_likely_mistakes(reviewer: &ChangeDescriber<'_>, found: &[Know
 }
 
 /// The aliases and other records that these changes leave without a target. Delegations are in [`find_likely_mistakes`].
-pub(super) fn find_dangling_references(reviewer: &ChangeDescriber<'_>, found: &[KnownOperation]) -> Vec<NameReference> {
+pub(super) fn find_dangling_references(
+    reviewer: &ChangeDescriber<'_>,
+    found: &[KnownOperation],
+) -> Vec<NameReference> {
     let changed = PagePreview::new(reviewer.page, found);
     let origin = reviewer.page.page().name();
 
@@ -55,7 +61,8 @@ pub(super) fn find_dangling_references(reviewer: &ChangeDescriber<'_>, found: &[
 
         for reference in reviewer.references().find_by_target(&entry.owner) {
             let sets = changed.records_at(&reference.source);
-            let stays = find_references(origin, &reference.source, sets.as_slice()).contains(reference);
+            let stays =
+                find_references(origin, &reference.source, sets.as_slice()).contains(reference);
             if stays && reference.rtype != RecordType::NS {
                 dead.push(reference.clone());
             }
@@ -112,7 +119,11 @@ impl<'a> PagePreview<'a> {
     }
 
     /// The deletion of the last address of a nameserver to which a name is still delegated.
-    fn check_lost_glue(&self, reviewer: &ChangeDescriber<'_>, entry: &EntryChange) -> Option<VoterWarning> {
+    fn check_lost_glue(
+        &self,
+        reviewer: &ChangeDescriber<'_>,
+        entry: &EntryChange,
+    ) -> Option<VoterWarning> {
         let has_address =
             |sets: &RecordSets| sets.get(RecordType::A).or(sets.get(RecordType::AAAA)).is_some();
         if !has_address(entry.known_before()) || has_address(&entry.after) {

@@ -2,19 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use super::{KnownOperation, ChangeDescriber};
+use super::{ChangeDescriber, KnownOperation};
 use crate::{
-    api::change::{EntryChange, RequestObjection, RequestOrigin, CitedRequests, ChangeTense},
+    api::change::{ChangeTense, CitedRequests, EntryChange, RequestObjection, RequestOrigin},
     governance::{
         Governance, Proposal,
         ballot::Choice,
         operation::{Change, Register, SetLink},
-        owners::{OwnerRecord, nearest_record, plan::linked_page, nearest_owner_key, owned_name_for_record},
+        owners::{
+            OwnerRecord, nearest_owner_key, nearest_record, owned_name_for_record,
+            plan::linked_page,
+        },
         petition::{
             Petition,
             citation::RequestCitation,
             inbox::{Row, Verdict},
-            request::{self, PARTS_MAX, PetitionGroup, RequestKey, PetitionText},
+            request::{self, PARTS_MAX, PetitionGroup, PetitionText, RequestKey},
         },
         statement::Statement,
     },
@@ -92,12 +95,15 @@ impl InboxRequests {
                     entry.after.is_empty() && is_at_or_below(name, &top)
                 }
                 (Some(top), Some(_)) if top == *name => {
-                    key.is_some() && key == OwnerRecord::from_record_sets(&asking.sets).map(|heir| heir.key)
+                    key.is_some()
+                        && key == OwnerRecord::from_record_sets(&asking.sets).map(|heir| heir.key)
                 }
                 (Some(top), Some(_)) => entry.after.is_empty() && is_at_or_below(name, &top),
                 (Some(_), None) => false,
                 (None, Some(_)) if entry.after.is_empty() => is_at_or_below(name, &asking.owner),
-                (None, Some(_)) => key == Some(part.author()) && is_at_or_below(&asking.owner, name),
+                (None, Some(_)) => {
+                    key == Some(part.author()) && is_at_or_below(&asking.owner, name)
+                }
                 (None, None) => asking.owner == *name && self.petition_causes_change(part, entry),
             }
         })
@@ -133,8 +139,12 @@ fn is_at_or_below(name: &Owner, top: &Owner) -> bool {
 pub(super) fn open_ballots<'a>(open: &[&'a Proposal]) -> Vec<&'a Statement> {
     let own = open.iter().filter_map(|proposal| proposal.vote_by(&proposal.statement().author()));
     let first = open.iter().take(REVIEW_REQUESTS_MAX);
-    let others = first.flat_map(|proposal| proposal.cast().take(REVIEW_CITING_VOTERS_MAX).map(|(_, vote)| vote));
-    own.chain(others).filter(|cast| cast.choice == Choice::Approve).map(|vote| &vote.ballot).collect()
+    let others = first
+        .flat_map(|proposal| proposal.cast().take(REVIEW_CITING_VOTERS_MAX).map(|(_, vote)| vote));
+    own.chain(others)
+        .filter(|cast| cast.choice == Choice::Approve)
+        .map(|vote| &vote.ballot)
+        .collect()
 }
 
 impl ChangeDescriber<'_> {
@@ -143,14 +153,21 @@ impl ChangeDescriber<'_> {
     }
 
     /// The requests behind operations. Of several ballots that cite one request, the first counts.
-    pub(super) fn find_cited_requests(&self, ids: &[Id], ballots: &[&Statement], tense: ChangeTense) -> CitedRequests {
+    pub(super) fn find_cited_requests(
+        &self,
+        ids: &[Id],
+        ballots: &[&Statement],
+        tense: ChangeTense,
+    ) -> CitedRequests {
         let mut all = CitedRequests::default();
         let mut read = HashSet::new();
         let mut cited = HashSet::new();
         let mut members: Option<HashSet<&Id>> = None;
         for statement in ballots.iter().filter(|statement| read.insert(statement.id())) {
             let Some(ballot) = statement.as_ballot() else { continue };
-            let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason) else { continue };
+            let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason) else {
+                continue;
+            };
             if citation.by_rule && !all.by_rule.contains(&ballot.voter) {
                 all.by_rule.push(ballot.voter);
             }
@@ -158,7 +175,12 @@ impl ChangeDescriber<'_> {
                 let members = members.get_or_insert_with(|| ids.iter().collect());
                 let rows = ballot.rows.iter().map(|(id, _)| *id);
                 let rows = rows.partition(|id| members.contains(id));
-                all.listed.extend(self.describe_cited_request(citation, Some(statement.author()), rows, tense));
+                all.listed.extend(self.describe_cited_request(
+                    citation,
+                    Some(statement.author()),
+                    rows,
+                    tense,
+                ));
             }
         }
         // A proposal without a vote, or by version 0.3, cites nothing.
@@ -173,10 +195,19 @@ impl ChangeDescriber<'_> {
             }
         }
         for (request, ids) in uncited {
-            let citation = RequestCitation::from_petition(&self.inbox_requests().requests[&request].parts[0].petition);
-            all.listed.extend(self.describe_cited_request(citation, None, (ids, Vec::new()), tense));
+            let citation = RequestCitation::from_petition(
+                &self.inbox_requests().requests[&request].parts[0].petition,
+            );
+            all.listed.extend(self.describe_cited_request(
+                citation,
+                None,
+                (ids, Vec::new()),
+                tense,
+            ));
         }
-        all.listed.order_by_key(|request| (request.from_owner != Some(false), request.names.first().cloned()));
+        all.listed.order_by_key(|request| {
+            (request.from_owner != Some(false), request.names.first().cloned())
+        });
         // A later request can take over an operation of the request that it replaces.
         all.listed.dedup_by(|first, other| {
             (first.requester, first.claimed_by) == (other.requester, other.claimed_by)
@@ -195,7 +226,8 @@ impl ChangeDescriber<'_> {
     fn find_request_objections(&self, ids: &[Id]) -> Vec<RequestObjection> {
         let mut listed = BTreeSet::new();
         let objections = self.inbox_requests().objections.iter().filter(|objection| {
-            ids.contains(&objection.operation) && listed.insert(RequestKey::from_petition(&objection.petition))
+            ids.contains(&objection.operation)
+                && listed.insert(RequestKey::from_petition(&objection.petition))
         });
 
         let described = objections.map(|PetitionObjection { petition, refusal, .. }| {
@@ -230,7 +262,8 @@ impl ChangeDescriber<'_> {
         let is_asked = match link.page.first() {
             Some(page) => asking.owner == link.owner && linked_page(&asking.sets) == Some(*page),
             None => {
-                let name = owned_name_for_record(&asking.owner).unwrap_or_else(|| asking.owner.clone());
+                let name =
+                    owned_name_for_record(&asking.owner).unwrap_or_else(|| asking.owner.clone());
                 asking.sets.is_empty() && name == link.owner
             }
         };
@@ -251,11 +284,17 @@ impl ChangeDescriber<'_> {
     ) -> Option<RequestOrigin> {
         let entries = |ids: &[Id]| -> Vec<EntryChange> {
             let found = ids.iter().map(|id| self.find_operation(id));
-            found.filter_map(|entry| if let KnownOperation::Entry(entry) = entry { Some(entry) } else { None }).collect()
+            found
+                .filter_map(|entry| {
+                    if let KnownOperation::Entry(entry) = entry { Some(entry) } else { None }
+                })
+                .collect()
         };
         let changes = entries(&shown);
         let requester = citation.requester;
-        let name = |change: &EntryChange| owned_name_for_record(&change.owner).unwrap_or_else(|| change.owner.clone());
+        let name = |change: &EntryChange| {
+            owned_name_for_record(&change.owner).unwrap_or_else(|| change.owner.clone())
+        };
         let mut names: Vec<Owner> = changes.iter().map(name).collect();
         let link = self.sole_link_change(&shown);
         names.extend(link.iter().map(|link| link.owner.clone()));
@@ -274,10 +313,12 @@ impl ChangeDescriber<'_> {
             let is_newer_than_record = |entry: &EntryChange| {
                 let record = OwnerRecord::from_record_sets(entry.known_before().as_slice());
                 owned_name_for_record(&entry.owner).is_some()
-                    && record
-                        .is_some_and(|record| record.key == requester && record.date.0 < first.asking().created)
+                    && record.is_some_and(|record| {
+                        record.key == requester && record.date.0 < first.asking().created
+                    })
             };
-            let fits_link = link.as_ref().is_some_and(|link| self.requests_link_change(request, link));
+            let fits_link =
+                link.as_ref().is_some_and(|link| self.requests_link_change(request, link));
             let fits_entries = !changes.is_empty()
                 && changes.len() == shown.len()
                 && changes.iter().all(|entry| held.requests_change(request, entry))
@@ -288,8 +329,8 @@ impl ChangeDescriber<'_> {
         });
         let claimed_by = if verified.is_some() { None } else { Some(voter?.raw()) };
         let words = verified.unwrap_or(citation.words);
-        let zone_sender =
-            zone_sender::classify_sender(&words, requester, held.job).filter(|_| tense == ChangeTense::Wants);
+        let zone_sender = zone_sender::classify_sender(&words, requester, held.job)
+            .filter(|_| tense == ChangeTense::Wants);
         let requester = requester.raw();
         Some(RequestOrigin { requester, names, words, from_owner, claimed_by, zone_sender })
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{ChangeDescriber, power::PowerHistogram};
 use crate::{
-    api::change::{OperationEffect, RosterEffect, RosterForecast, VoteThreshold, ThresholdChanges},
+    api::change::{OperationEffect, RosterEffect, RosterForecast, ThresholdChanges, VoteThreshold},
     daemon::handlers::{
         member_grants::{self, LastingGrants},
         seats,
@@ -21,13 +21,19 @@ use crate::{
 };
 
 /// The effect of an operation on track 2.
-pub(super) fn describe_roster_effect(reviewer: &ChangeDescriber<'_>, statement: &Statement) -> Option<OperationEffect> {
+pub(super) fn describe_roster_effect(
+    reviewer: &ChangeDescriber<'_>,
+    statement: &Statement,
+) -> Option<OperationEffect> {
     let set = match &statement.as_operation()?.change {
         Change::SetRoster(set) => set,
         Change::SetLink(link) => return Some(OperationEffect::Link(link.clone())),
         Change::SetEntry(_) => return None,
     };
-    let before = reviewer.page.proposal(&statement.id()).map(|_| RosterSnapshot::at_version(reviewer, set.parent));
+    let before = reviewer
+        .page
+        .proposal(&statement.id())
+        .map(|_| RosterSnapshot::at_version(reviewer, set.parent));
     let mut effect = RosterEffect {
         change: set.change.clone(),
         ends_founding: false,
@@ -50,7 +56,10 @@ pub(super) fn describe_roster_effect(reviewer: &ChangeDescriber<'_>, statement: 
 }
 
 /// The thresholds before and after admitting a key. `None` if the key takes part already.
-pub(super) fn thresholds_with_newcomer(reviewer: &ChangeDescriber<'_>, key: &PublicKey) -> Option<ThresholdChanges> {
+pub(super) fn thresholds_with_newcomer(
+    reviewer: &ChangeDescriber<'_>,
+    key: &PublicKey,
+) -> Option<ThresholdChanges> {
     if reviewer.page.page().roster().power(key).is_some() {
         return None;
     }
@@ -135,12 +144,20 @@ impl RosterSnapshot {
     }
 }
 
-fn forecast_change(reviewer: &ChangeDescriber<'_>, before: &RosterSnapshot, change: &RosterChange) -> RosterForecast {
+fn forecast_change(
+    reviewer: &ChangeDescriber<'_>,
+    before: &RosterSnapshot,
+    change: &RosterChange,
+) -> RosterForecast {
     let earlier = before.earlier;
     if let (Some((founder, _)), RosterChange::Add(new)) = (reviewer.page.founder(), change)
         && new.power == 1
     {
-        return RosterForecast { earlier, founder: Some(founder.raw()), ..RosterForecast::default() };
+        return RosterForecast {
+            earlier,
+            founder: Some(founder.raw()),
+            ..RosterForecast::default()
+        };
     }
     let mut after = before.clone();
     after.apply_change(reviewer, change);
@@ -154,7 +171,9 @@ fn forecast_change(reviewer: &ChangeDescriber<'_>, before: &RosterSnapshot, chan
         (key, thousandths as u16 * 10)
     });
     let lasting = match change {
-        RosterChange::Remove(key) => member_grants::list_grants_after_removal(reviewer.api, reviewer.page, &[*key]),
+        RosterChange::Remove(key) => {
+            member_grants::list_grants_after_removal(reviewer.api, reviewer.page, &[*key])
+        }
         _ => LastingGrants::default(),
     };
     RosterForecast {
@@ -205,7 +224,8 @@ fn changes_before(reviewer: &ChangeDescriber<'_>, mut version: Id) -> (Vec<Roste
     let mut changes = Vec::new();
     while changes.len() < REVIEW_ROSTER_STEPS_MAX
         && let Some(statement) = reviewer.find_statement(&version)
-        && let Some(Change::SetRoster(set)) = statement.as_operation().map(|operation| &operation.change)
+        && let Some(Change::SetRoster(set)) =
+            statement.as_operation().map(|operation| &operation.change)
     {
         changes.push(set.change.clone());
         version = set.parent;
@@ -224,7 +244,11 @@ fn past_parameters(reviewer: &ChangeDescriber<'_>, version: Id) -> Option<Parame
 }
 
 /// Whether the founder gives up deciding alone by this operation, or did so (G14).
-fn is_founder_handover(reviewer: &ChangeDescriber<'_>, statement: &Statement, set: &SetRoster) -> bool {
+fn is_founder_handover(
+    reviewer: &ChangeDescriber<'_>,
+    statement: &Statement,
+    set: &SetRoster,
+) -> bool {
     if let Some(proposal) = reviewer.page.proposal(&statement.id()) {
         return reviewer.page.is_founder_handover(proposal);
     }

@@ -29,7 +29,9 @@ pub(in crate::daemon::handlers) fn handle(
     Ok(match request {
         TimelineRequest::LastChange(page, owner) => {
             let page = api.node.select(&page.to_string())?;
-            TimelineAnswer::LastChange(last_change::find_last_change(api, &page, &owner)?.map(Box::new))
+            TimelineAnswer::LastChange(
+                last_change::find_last_change(api, &page, &owner)?.map(Box::new),
+            )
         }
         TimelineRequest::Find { page, digits } => {
             let page = page.map(|page| api.node.select(&page)).transpose()?;
@@ -39,9 +41,11 @@ pub(in crate::daemon::handlers) fn handle(
             let page = api.node.select(&page.to_string())?;
             TimelineAnswer::Card(Box::new(proposal::card(api, &page, id)?))
         }
-        TimelineRequest::Events(page, ids) => {
-            TimelineAnswer::Events(events::build_proposal_cards(api, &api.node.select(&page)?, &ids)?)
-        }
+        TimelineRequest::Events(page, ids) => TimelineAnswer::Events(events::build_proposal_cards(
+            api,
+            &api.node.select(&page)?,
+            &ids,
+        )?),
         TimelineRequest::Unseen { keys, seen, count } => {
             TimelineAnswer::Unseen(unseen::list_unseen_changes(api, &keys, &seen, count)?)
         }
@@ -50,7 +54,10 @@ pub(in crate::daemon::handlers) fn handle(
             let file = CandidateChange {
                 people: author.iter().map(PublicKey::raw).collect(),
                 is_file: true,
-                entries: entries.into_iter().map(|entry| pair_with_served_version(&page, entry)).collect(),
+                entries: entries
+                    .into_iter()
+                    .map(|entry| pair_with_served_version(&page, entry))
+                    .collect(),
             };
             TimelineAnswer::Undone(undoing::find_undone_work(api, &page, &[file])?.concat())
         }
@@ -85,7 +92,11 @@ pub(super) fn add_undone_work(
     Ok(())
 }
 
-fn candidate_from_proposal(reviewer: &ChangeDescriber<'_>, change: &ChangeDetails, statement: &Statement) -> CandidateChange {
+fn candidate_from_proposal(
+    reviewer: &ChangeDescriber<'_>,
+    change: &ChangeDetails,
+    statement: &Statement,
+) -> CandidateChange {
     let mut entries = Vec::new();
     for id in reviewer.covered_operations(statement) {
         let Some(proposal) = reviewer.page.proposal(&id) else { continue };
@@ -101,13 +112,17 @@ fn candidate_from_proposal(reviewer: &ChangeDescriber<'_>, change: &ChangeDetail
     }
 
     // An import is a batch, also if it changes one name.
-    let is_file =
-        statement.as_batch().is_some() || requests.iter().any(|request| is_zone_file_message(&request.words));
+    let is_file = statement.as_batch().is_some()
+        || requests.iter().any(|request| is_zone_file_message(&request.words));
     CandidateChange { people, is_file, entries }
 }
 
-fn candidate_from_request(reviewer: &ChangeDescriber<'_>, change: &ChangeDetails) -> Result<CandidateChange, Failure> {
-    let stored = petition_changes::find_stored_petition(reviewer.api.node, reviewer.page, &change.id)?;
+fn candidate_from_request(
+    reviewer: &ChangeDescriber<'_>,
+    change: &ChangeDetails,
+) -> Result<CandidateChange, Failure> {
+    let stored =
+        petition_changes::find_stored_petition(reviewer.api.node, reviewer.page, &change.id)?;
     let mut proposed =
         CandidateChange { people: vec![change.author], is_file: false, entries: Vec::new() };
     // Once a request is taken up, its proposal says what it undoes.
@@ -115,7 +130,8 @@ fn candidate_from_request(reviewer: &ChangeDescriber<'_>, change: &ChangeDetails
         return Ok(proposed);
     };
 
-    proposed.is_file = change.diffs.len() > 1 || is_zone_file_message(&stored.petition.asking().words);
+    proposed.is_file =
+        change.diffs.len() > 1 || is_zone_file_message(&stored.petition.asking().words);
     for diff in &change.diffs {
         let sets = diff.entry.after.as_slice().to_vec();
         let entry = ProposedEntry { owner: diff.entry.owner.clone(), sets, files: None };

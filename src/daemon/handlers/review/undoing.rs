@@ -12,7 +12,8 @@ use crate::{
         hooks::{EarlierChange, ReviewHooks},
     },
     governance::{
-        Governance, operation::Change, owners, petition::citation::RequestCitation, statement::Statement,
+        Governance, operation::Change, owners, petition::citation::RequestCitation,
+        statement::Statement,
     },
     hooks::Features,
     id::{Id, Kind},
@@ -71,7 +72,12 @@ pub(super) fn find_undone_work(
     Ok(found)
 }
 
-fn record_undone_work(all: &mut Vec<UndoneWork>, author: PublicKey, owner: &Owner, files: Vec<String>) {
+fn record_undone_work(
+    all: &mut Vec<UndoneWork>,
+    author: PublicKey,
+    owner: &Owner,
+    files: Vec<String>,
+) {
     let mut of_name = all.iter_mut().rev().take_while(|work| work.owner == *owner);
     match of_name.find(|work| work.author == author) {
         Some(work) => work.add_files(files),
@@ -92,7 +98,11 @@ struct EntryChangeChain<'a> {
 }
 
 /// The chains in which another person may have had a part.
-fn build_change_chains<'a>(node: &Node, page: &Governance, proposals: &'a [CandidateChange]) -> Vec<EntryChangeChain<'a>> {
+fn build_change_chains<'a>(
+    node: &Node,
+    page: &Governance,
+    proposals: &'a [CandidateChange],
+) -> Vec<EntryChangeChain<'a>> {
     let mut chains = Vec::new();
     let mut searched = 0;
     for (proposal, proposed) in proposals.iter().enumerate() {
@@ -124,7 +134,8 @@ fn earlier_changes(node: &Node, page: &Governance, mut version: Id) -> Vec<Earli
     let mut changes: Vec<EarlierChange> = Vec::new();
     while changes.len() < UNDONE_STEPS_MAX
         && let Some(statement) = node.stored_statement(&page.page().id(), &version)
-        && let Some(Change::SetEntry(set)) = statement.as_operation().map(|operation| &operation.change)
+        && let Some(Change::SetEntry(set)) =
+            statement.as_operation().map(|operation| &operation.change)
     {
         if let Some(later) = changes.last_mut() {
             later.before = Some(set.sets.clone());
@@ -151,7 +162,8 @@ fn fill_oldest_records(
         return Ok(());
     }
 
-    let oldest: Vec<Id> = chains.iter().filter_map(|chain| Some(chain.changes.last()?.id)).collect();
+    let oldest: Vec<Id> =
+        chains.iter().filter_map(|chain| Some(chain.changes.last()?.id)).collect();
     let versions = EntryVersionLog::read_for_operations(node, page.page(), &oldest)?;
     for change in chains.iter_mut().filter_map(|chain| chain.changes.last_mut()) {
         let before = versions.entry_change(&change.id).and_then(|changed| changed.before);

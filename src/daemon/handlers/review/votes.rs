@@ -6,11 +6,11 @@ use super::{ChangeDescriber, lent};
 use crate::{
     api::{
         change::WithdrawalKind,
-        review::{VoterGroup, MissingApprovals, Voter, VoteSummary},
+        review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
     },
     governance::{
-        Cast, Governance, Proposal, State, ballot::Choice, corrections::REPLACED_REASON, operation::Track,
-        petition::citation::RequestCitation, statement::Statement, tally::Tally,
+        Cast, Governance, Proposal, State, ballot::Choice, corrections::REPLACED_REASON,
+        operation::Track, petition::citation::RequestCitation, statement::Statement, tally::Tally,
     },
     key::PublicKey,
     limits::{BASIS_POINTS, LARGE_PAGE_MEMBERS, REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
@@ -35,12 +35,17 @@ pub(super) fn report_votes(
     viewers: &[PublicKey],
 ) -> Option<VoteSummary> {
     let page = reviewer.page;
-    let needs_votes = |proposal: &Proposal| matches!(page.state(proposal), State::Open | State::Defeated);
+    let needs_votes =
+        |proposal: &Proposal| matches!(page.state(proposal), State::Open | State::Defeated);
     let required = |proposal: &Proposal| {
         proposal.tally().needed(proposal.operation().change.track(), page.page().parameters())
     };
     let weakest = open.iter().copied().max_by_key(|proposal| {
-        (needs_votes(proposal), required(proposal).saturating_sub(proposal.tally().approve), proposal.tally().reject)
+        (
+            needs_votes(proposal),
+            required(proposal).saturating_sub(proposal.tally().approve),
+            proposal.tally().reject,
+        )
     })?;
     let tally = weakest.tally();
     let choice_on = |proposal: &Proposal, key| proposal.vote_by(key).map(|cast| cast.choice);
@@ -61,16 +66,21 @@ pub(super) fn report_votes(
         ..VoteSummary::default()
     };
     if !page.is_abandoned(weakest) {
-        votes.lent = lent::report_lent_votes(page, viewers, &|key| Some(weakest.vote_by(key)?.choice), None);
+        votes.lent =
+            lent::report_lent_votes(page, viewers, &|key| Some(weakest.vote_by(key)?.choice), None);
     }
     if needs_votes(weakest) {
         let missing = list_missing_voters(page, weakest);
-        let named: Vec<Voter> =
-            missing.iter().take(REVIEW_PEOPLE_MAX).map(|key| describe_missing_voter(page, key)).collect();
+        let named: Vec<Voter> = missing
+            .iter()
+            .take(REVIEW_PEOPLE_MAX)
+            .map(|key| describe_missing_voter(page, key))
+            .collect();
         let count =
             page.page().roster().len().saturating_sub(votes.agreed.len() + votes.against.len());
         votes.missing = VoterGroup { more: count.saturating_sub(named.len()), named };
-        let VoteShortfall { needed, deciders, absent: away } = compute_shortfall(reviewer, weakest, &missing);
+        let VoteShortfall { needed, deciders, absent: away } =
+            compute_shortfall(reviewer, weakest, &missing);
         votes.deciders = deciders;
         if page.page().roster().len() > LARGE_PAGE_MEMBERS {
             let lacking = required(weakest).saturating_sub(tally.approve);
@@ -82,7 +92,9 @@ pub(super) fn report_votes(
         votes.absent = away.map(|(key, time)| (key.to_string(), *time)).collect();
 
         // The power can be enough while too few people have agreed.
-        if let MissingApprovals::Between { least, .. } | MissingApprovals::About { least, .. } = needed {
+        if let MissingApprovals::Between { least, .. } | MissingApprovals::About { least, .. } =
+            needed
+        {
             let agreed = votes.agreed.len();
             votes.percent = votes.percent.min((agreed * 100 / (agreed + least).max(1)) as u8);
         }
@@ -95,14 +107,20 @@ pub(super) fn report_votes(
 type VoterSortKey = (bool, bool, bool, Reverse<u64>);
 
 /// The voters with one choice: the author, the viewers, objectors who give a reason, and then the voters who carry the most power.
-fn list_voters_with_choice(page: &Governance, proposal: &Proposal, choice: Choice, viewers: &[PublicKey]) -> VoterGroup {
+fn list_voters_with_choice(
+    page: &Governance,
+    proposal: &Proposal,
+    choice: Choice,
+    viewers: &[PublicKey],
+) -> VoterGroup {
     let author = proposal.statement().author();
     // Only the first few are kept in order, because a proposal can have many thousand voters.
     let mut first: Vec<(VoterSortKey, &PublicKey, &Cast)> = Vec::new();
     let mut count = 0;
     for (key, cast) in proposal.cast().filter(|(_, cast)| cast.choice == choice) {
         count += 1;
-        let has_reason = choice == Choice::Reject && !reason_without_citation(&cast.ballot).is_empty();
+        let has_reason =
+            choice == Choice::Reject && !reason_without_citation(&cast.ballot).is_empty();
         let power = page.absorbed(proposal, key).map_or(0, |power| power.own + power.lent);
         let rank = (*key != author, !viewers.contains(key), !has_reason, Reverse(power));
         let at = first.partition_point(|(other, ..)| *other <= rank);
@@ -120,7 +138,10 @@ fn list_voters_with_choice(page: &Governance, proposal: &Proposal, choice: Choic
 
 /// The reason of a ballot, without the citation of a request.
 pub(super) fn reason_without_citation(ballot: &Statement) -> String {
-    ballot.as_ballot().map_or("", |ballot| RequestCitation::strip_from_reason(&ballot.reason)).to_owned()
+    ballot
+        .as_ballot()
+        .map_or("", |ballot| RequestCitation::strip_from_reason(&ballot.reason))
+        .to_owned()
 }
 
 /// What an author means by the ballot with which she withdraws or rejects her proposal.
@@ -151,7 +172,11 @@ fn describe_missing_voter(page: &Governance, key: &PublicKey) -> Voter {
     Voter { key: key.to_string(), lends_to: lends_to.collect(), ..Voter::default() }
 }
 
-fn compute_shortfall(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, missing: &[PublicKey]) -> VoteShortfall {
+fn compute_shortfall(
+    reviewer: &ChangeDescriber<'_>,
+    proposal: &Proposal,
+    missing: &[PublicKey],
+) -> VoteShortfall {
     let page = reviewer.page;
     let count = || {
         let needed = count_needed_approvals(reviewer, proposal, missing);
@@ -178,7 +203,11 @@ fn compute_shortfall(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, missin
     reviewer.needed.borrow_mut().entry(ballots).or_insert_with(count).clone()
 }
 
-fn count_needed_approvals(reviewer: &ChangeDescriber<'_>, proposal: &Proposal, missing: &[PublicKey]) -> MissingApprovals {
+fn count_needed_approvals(
+    reviewer: &ChangeDescriber<'_>,
+    proposal: &Proposal,
+    missing: &[PublicKey],
+) -> MissingApprovals {
     let page = reviewer.page;
     let track = proposal.operation().change.track();
     let roster = page.page().roster();

@@ -80,8 +80,9 @@ pub(super) fn preview_departure(
         |loan: &Presence| loan.away.iter().any(|(delegate, _)| raw_leavers.contains(delegate));
     let mut lenders = 0;
     if !page.seat_table().delegates.is_disjoint(&raw_leavers) {
-        lenders =
-            staying().filter(|(key, _)| page.lending_presence(key).is_some_and(lends_to_leaver)).count();
+        lenders = staying()
+            .filter(|(key, _)| page.lending_presence(key).is_some_and(lends_to_leaver))
+            .count();
     }
 
     let mut machines = page.seats_by_node();
@@ -101,9 +102,13 @@ pub(super) fn preview_departure(
 
     let mut passing = Vec::new();
     if let Some(rows) = lends_to {
-        for proposal in page.proposals_passing_if_lent(&leavers, rows).into_iter().take(LOAN_NAMES_MAX) {
-            passing
-                .push((proposal.statement().id(), operations::describe_subject(page, proposal.operation())));
+        for proposal in
+            page.proposals_passing_if_lent(&leavers, rows).into_iter().take(LOAN_NAMES_MAX)
+        {
+            passing.push((
+                proposal.statement().id(),
+                operations::describe_subject(page, proposal.operation()),
+            ));
         }
     }
     if lenders == 0 && borrowed == 0 && passing.is_empty() {

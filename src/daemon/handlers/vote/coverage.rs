@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{
     api::{
         change::EntryChange,
-        vote::{VoteCaution, BatchReplacement},
+        vote::{BatchReplacement, VoteCaution},
     },
     governance::{
         Governance, Proposal,
@@ -38,7 +38,12 @@ pub(super) struct VoteCoverage {
 }
 
 impl VoteCoverage {
-    pub(crate) fn compute(node: &Node, page: &Governance, voter: RawKey, targets: &[Id]) -> VoteCoverage {
+    pub(crate) fn compute(
+        node: &Node,
+        page: &Governance,
+        voter: RawKey,
+        targets: &[Id],
+    ) -> VoteCoverage {
         let mut coverage = VoteCoverage::default();
         let mut approved = CoveredOperations::default();
 
@@ -54,7 +59,8 @@ impl VoteCoverage {
                 coverage.replacements.push(BatchReplacement { batch: *target, later, author });
             }
 
-            let is_corrected_in_part = correction.is_some() && item.approvable_operations().is_some();
+            let is_corrected_in_part =
+                correction.is_some() && item.approvable_operations().is_some();
             let caution = if is_outdated(node, page, &item, voter)
                 || is_corrected_in_part && !can_remainder_apply_alone(node, page, &item)
             {
@@ -95,13 +101,20 @@ impl VoteCoverage {
             (!dropped.is_empty() && !rest.is_empty()).then_some(rest)
         });
         self.remainders.extend(remainder.map(|remainder| (item.id(), remainder)));
-        if let Some(later) = item.correcting_batch().filter(|later| !contains_all_operations(page, item, later)) {
+        if let Some(later) =
+            item.correcting_batch().filter(|later| !contains_all_operations(page, item, later))
+        {
             self.cautions.push(VoteCaution::Corrected { target: item.id(), later: later.id() });
         }
     }
 
     /// Notes each batch of which the vote names some operations, and leaves other operations without a vote.
-    pub(crate) fn record_partial_batches(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
+    pub(crate) fn record_partial_batches(
+        &mut self,
+        page: &Governance,
+        voter: RawKey,
+        covered: &[Id],
+    ) {
         let all = BTreeSet::from_iter(covered.iter().copied());
         let mut seen = BTreeSet::new();
 
@@ -113,16 +126,23 @@ impl VoteCoverage {
             }
 
             let Some(item) = AgendaItem::find(page, &batch) else { continue };
-            let mut rest = item.operations.iter().filter(|proposal| !all.contains(&proposal.statement().id()));
+            let mut rest =
+                item.operations.iter().filter(|proposal| !all.contains(&proposal.statement().id()));
             let is_author = item.statement.author().raw() == voter;
-            if rest.any(|proposal| is_author || proposal.cast().all(|(key, _)| key.raw() != voter)) {
+            if rest.any(|proposal| is_author || proposal.cast().all(|(key, _)| key.raw() != voter))
+            {
                 self.cautions.push(VoteCaution::Part { target: *id, batch });
             }
         }
     }
 
     /// Notes the marks that an approval would overwrite. Without her mark, a co-author is not told of a failure.
-    pub(crate) fn record_overwritten_marks(&mut self, page: &Governance, voter: RawKey, covered: &[Id]) {
+    pub(crate) fn record_overwritten_marks(
+        &mut self,
+        page: &Governance,
+        voter: RawKey,
+        covered: &[Id],
+    ) {
         let mut operations = BTreeSet::new();
         for target in covered {
             match self.remainders.iter().find(|(id, _)| id == target) {
@@ -154,7 +174,9 @@ impl CoveredOperations {
     fn find_rival_target(&self, page: &Governance, item: &AgendaItem<'_>) -> Option<Id> {
         let is_stranded = item.is_stranded();
         let rest = item.viable_operations().filter(|_| is_stranded);
-        for operation in item.votable_operations().chain(rest).filter(|operation| operation.sets().is_some()) {
+        for operation in
+            item.votable_operations().chain(rest).filter(|operation| operation.sets().is_some())
+        {
             for rival in page.rivals(operation).take(RIVALS_EXAMINED_MAX) {
                 if let Some(&(target, is_batch)) = self.0.get(&rival.statement().id())
                     && target != item.id()
@@ -249,7 +271,9 @@ fn can_remainder_apply_alone(node: &Node, page: &Governance, item: &AgendaItem<'
 
 /// Whether some of these open operations may be the new names of a rename, whose removals are among the `lost` operations.
 fn may_be_rename_targets(node: &Node, page: &Governance, open: &BTreeSet<Id>, lost: &[Id]) -> bool {
-    let Ok(versions) = EntryVersionLog::read_for_operations(node, page.page(), lost) else { return true };
+    let Ok(versions) = EntryVersionLog::read_for_operations(node, page.page(), lost) else {
+        return true;
+    };
 
     let mut removed = Vec::new();
     for id in lost {
@@ -273,7 +297,8 @@ fn approvable_operations(node: &Node, page: &Governance, item: &AgendaItem<'_>) 
 
     let mut current: Vec<Id> = wanted.clone().unwrap_or_else(all);
     let count = current.len();
-    current.retain(|id| page.proposal(id).is_none_or(|proposal| !is_outdated_grant(node, proposal)));
+    current
+        .retain(|id| page.proposal(id).is_none_or(|proposal| !is_outdated_grant(node, proposal)));
     if current.len() < count && !current.is_empty() { Some(current) } else { wanted }
 }
 

@@ -66,7 +66,12 @@ impl World {
         (responses, closest)
     }
 
-    fn look_up(&mut self, node: usize, key: DhtKey, query: KrpcQuery) -> (Vec<KrpcBody>, Vec<RespondingNode>) {
+    fn look_up(
+        &mut self,
+        node: usize,
+        key: DhtKey,
+        query: KrpcQuery,
+    ) -> (Vec<KrpcBody>, Vec<RespondingNode>) {
         self.engines[node].start_lookup(key, query, JobPriority::Urgent, Tick(self.now));
         self.run(node)
     }
@@ -81,7 +86,8 @@ impl World {
 
     fn peers(&mut self, node: usize) -> Vec<SocketAddr> {
         let (responses, _) = self.look_up(node, KEY, KrpcQuery::GetPeers(KEY));
-        let mut peers: Vec<SocketAddr> = responses.iter().flat_map(KrpcBody::peer_addresses).collect();
+        let mut peers: Vec<SocketAddr> =
+            responses.iter().flat_map(KrpcBody::peer_addresses).collect();
         peers.dedup();
         peers
     }
@@ -145,7 +151,10 @@ fn short_transaction_ids_are_answered() {
     engine.on_datagram(&KrpcQuery::Ping.encode(b"aa", KEY, true), address(1), Tick(0));
     let [DhtOutput::Send(to, reply)] = &engine.advance(Tick(0))[..] else { panic!("one reply") };
     let reply = KrpcMessage::decode(reply).unwrap();
-    assert_eq!((*to, &reply.t[..], reply.observed_address()), (address(1), &b"aa"[..], Some(address(1))));
+    assert_eq!(
+        (*to, &reply.t[..], reply.observed_address()),
+        (address(1), &b"aa"[..], Some(address(1)))
+    );
 }
 
 #[test]
@@ -168,7 +177,8 @@ fn a_response_from_another_address_is_ignored() {
     engine.start_query_batch(vec![(address(1), KrpcQuery::Ping)], JobPriority::Urgent);
     let [DhtOutput::Send(_, query)] = &engine.advance(Tick(0))[..] else { panic!("one query") };
     let body = KrpcBody { id: Some(KEY.into()), ..KrpcBody::default() };
-    let reply = KrpcMessage::new_reply(KrpcMessage::decode(query).unwrap().t, address(0), Ok(body)).encode();
+    let reply = KrpcMessage::new_reply(KrpcMessage::decode(query).unwrap().t, address(0), Ok(body))
+        .encode();
     engine.on_datagram(&reply, address(2), Tick(1));
     assert!(engine.advance(Tick(1)).is_empty());
     engine.on_datagram(&reply, address(1), Tick(2));

@@ -10,7 +10,10 @@ fn sample_key(n: u8) -> SecretKey {
 
 fn sample_note() -> SearchNote {
     SearchNote {
-        place: NatEndpoint { address: SocketAddrV4::new(SENDER_ADDRESS, 31415), is_symmetric: false },
+        place: NatEndpoint {
+            address: SocketAddrV4::new(SENDER_ADDRESS, 31415),
+            is_symmetric: false,
+        },
         is_open: true,
         date: Timestamp(1_800_000_000),
         nonce: [3; 16],
@@ -21,7 +24,9 @@ fn sample_note() -> SearchNote {
 
 /// The only note that is read in the name of a key is the note that this key has signed.
 pub(crate) fn run(bytes: &[u8]) {
-    if let Some(signed) = VerifiedNote::parse_and_verify(bytes, SENDER_ADDRESS, &sample_key(2).public()) {
+    if let Some(signed) =
+        VerifiedNote::parse_and_verify(bytes, SENDER_ADDRESS, &sample_key(2).public())
+    {
         assert_eq!(signed, VerifiedNote { sender: sample_key(1).public(), note: sample_note() });
     }
 }

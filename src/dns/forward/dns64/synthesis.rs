@@ -19,7 +19,8 @@ use crate::{
 };
 
 /// The addresses of `ipv4only.arpa` (RFC 7050 section 2.2).
-const WELL_KNOWN_ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::new(192, 0, 0, 170), Ipv4Addr::new(192, 0, 0, 171)];
+const WELL_KNOWN_ADDRESSES: [Ipv4Addr; 2] =
+    [Ipv4Addr::new(192, 0, 0, 170), Ipv4Addr::new(192, 0, 0, 171)];
 /// The lengths that a prefix may have, in octets (RFC 6052 section 2.2).
 const PREFIX_LENGTHS: [usize; 6] = [12, 8, 7, 6, 5, 4];
 /// The octet of an address that stays zero (RFC 6052 section 2.2).
@@ -39,7 +40,8 @@ impl Nat64Prefix {
         let records = kept.answer.iter().filter(|record| record.rtype == RecordType::AAAA);
         let addresses = records.filter_map(|record| parse_ipv6(&record.rdata));
 
-        let mut prefixes: Vec<Nat64Prefix> = addresses.filter_map(Nat64Prefix::from_well_known_address).collect();
+        let mut prefixes: Vec<Nat64Prefix> =
+            addresses.filter_map(Nat64Prefix::from_well_known_address).collect();
         prefixes.sort_unstable();
         prefixes.dedup();
         prefixes.truncate(DNS64_PREFIXES_MAX);
@@ -60,7 +62,9 @@ impl Nat64Prefix {
             octets[len..].fill(0);
             Nat64Prefix { octets, len }
         };
-        let fits = |prefix: &Nat64Prefix| WELL_KNOWN_ADDRESSES.iter().any(|ipv4| prefix.embed_ipv4(*ipv4) == address);
+        let fits = |prefix: &Nat64Prefix| {
+            WELL_KNOWN_ADDRESSES.iter().any(|ipv4| prefix.embed_ipv4(*ipv4) == address)
+        };
         PREFIX_LENGTHS.into_iter().map(cut).find(fits)
     }
 
@@ -107,7 +111,9 @@ fn parse_ipv4(rdata: &[u8]) -> Option<Ipv4Addr> {
 /// blocked name.
 fn is_translatable(address: Ipv4Addr) -> bool {
     let [first, ..] = address.octets();
-    (1..224).contains(&first) && !address.is_loopback() && !special::is_private_address(address.into())
+    (1..224).contains(&first)
+        && !address.is_loopback()
+        && !special::is_private_address(address.into())
 }
 
 /// Whether an answer says that the name exists without an IPv6 address. IPv4-mapped addresses do not count (RFC 6147 section
@@ -144,7 +150,9 @@ pub(super) fn synthesize_aaaa(
     for part in answer.answer.iter().filter(|part| part.rtype == RecordType::A) {
         owner.clone_from(&part.owner);
         for record in part.iter() {
-            let Some(address) = parse_ipv4(record.rdata).filter(|address| is_translatable(*address)) else {
+            let Some(address) =
+                parse_ipv4(record.rdata).filter(|address| is_translatable(*address))
+            else {
                 continue;
             };
             for prefix in prefixes {
@@ -164,7 +172,8 @@ pub(super) fn synthesize_aaaa(
     answer.answer.push(Part { owner, rtype, count, records: records.into(), ttl_max: u32::MAX });
     answer.authority.clear();
     answer.authentic = false;
-    answer.add_extended_error(EDE_SYNTHESIZED, "DNS64 has made these addresses from IPv4 addresses");
+    answer
+        .add_extended_error(EDE_SYNTHESIZED, "DNS64 has made these addresses from IPv4 addresses");
     Some(answer)
 }
 
@@ -184,7 +193,10 @@ pub(super) fn parse_reverse_name(name: &QueryName) -> Option<Ipv6Addr> {
 }
 
 /// The alias from the reverse name of a made address to that of its IPv4 address (RFC 6147 section 5.3.1).
-pub(super) fn synthesize_reverse_cname(address: Ipv6Addr, prefixes: &[Nat64Prefix]) -> Option<Answer<'static>> {
+pub(super) fn synthesize_reverse_cname(
+    address: Ipv6Addr,
+    prefixes: &[Nat64Prefix],
+) -> Option<Answer<'static>> {
     let [a, b, c, d] = prefixes.iter().find_map(|prefix| prefix.extract_ipv4(address))?.octets();
     let target = Name::parse(&format!("{d}.{c}.{b}.{a}.in-addr.arpa")).ok()?;
 
@@ -269,7 +281,10 @@ mod tests {
             [[0, 0, 0, 0], [127, 0, 0, 1], [10, 8, 0, 1], [169, 254, 0, 1], [224, 0, 0, 1]]
         {
             let found = answer_with(vec![Part::made(None, RecordType::A, 300, &address)]);
-            assert!(synthesize_aaaa(&Answer::default(), found, &well_known()).is_none(), "{address:?}");
+            assert!(
+                synthesize_aaaa(&Answer::default(), found, &well_known()).is_none(),
+                "{address:?}"
+            );
         }
     }
 
@@ -298,6 +313,9 @@ mod tests {
         let alias = synthesize_reverse_cname(read(&name).unwrap(), &well_known()).unwrap();
         let target = Name::parse("1.2.0.192.in-addr.arpa").unwrap();
         assert_eq!(alias.answer[0].iter().next().unwrap().rdata, target.wire());
-        assert!(synthesize_reverse_cname("2001:db8::c000:201".parse().unwrap(), &well_known()).is_none());
+        assert!(
+            synthesize_reverse_cname("2001:db8::c000:201".parse().unwrap(), &well_known())
+                .is_none()
+        );
     }
 }

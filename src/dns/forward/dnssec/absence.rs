@@ -69,7 +69,12 @@ impl<'r> DenialProofs<'r> {
     }
 
     /// Why a name has no records of a type. The unsigned `rcode` counts only in an opt-out range.
-    pub(crate) fn prove_denial(&self, name: &Name, qtype: RecordType, rcode: Rcode) -> ProvenExistence {
+    pub(crate) fn prove_denial(
+        &self,
+        name: &Name,
+        qtype: RecordType,
+        rcode: Rcode,
+    ) -> ProvenExistence {
         match self.prove_nsec_denial(name, qtype) {
             ProvenExistence::Unproven => self.prove_nsec3_denial(name, qtype, rcode),
             presence => presence,
@@ -94,7 +99,8 @@ impl<'r> DenialProofs<'r> {
 
     fn prove_nsec_denial(&self, name: &Name, qtype: RecordType) -> ProvenExistence {
         let presence = self.prove_nsec_exact_name(name, qtype);
-        let Some((owner, next)) = self.find_covering_nsec(name).filter(|_| presence == ProvenExistence::Absent)
+        let Some((owner, next)) =
+            self.find_covering_nsec(name).filter(|_| presence == ProvenExistence::Absent)
         else {
             return presence;
         };
@@ -131,8 +137,12 @@ impl<'r> DenialProofs<'r> {
             return prove_type_absent(data.type_set(), qtype);
         }
 
-        let Some(next_closer) = self.find_next_closer(name) else { return ProvenExistence::Unproven };
-        let Some(gap) = self.find_covering_nsec3(&next_closer) else { return ProvenExistence::Unproven };
+        let Some(next_closer) = self.find_next_closer(name) else {
+            return ProvenExistence::Unproven;
+        };
+        let Some(gap) = self.find_covering_nsec3(&next_closer) else {
+            return ProvenExistence::Unproven;
+        };
 
         let wildcard = next_closer.into_wildcard();
         let by_wildcard = match self.find_matching_nsec3(&wildcard) {

@@ -50,14 +50,19 @@ pub(crate) fn built_in_root_anchors() -> Vec<Vec<u8>> {
         let key = keys.get(index)?;
         // The flags 257, and protocol 3.
         let head = [1, 1, 3, u8::from(key.algorithm())];
-        ZoneKey::from_dnskey_data(&[&head[..], key.public_bytes()].concat())?.to_ds_data(Name::root().wire())
+        ZoneKey::from_dnskey_data(&[&head[..], key.public_bytes()].concat())?
+            .to_ds_data(Name::root().wire())
     };
     (0..keys.len()).filter_map(digest).collect()
 }
 
 /// Reads the anchors of a file. Each zone that it names needs one that can be used.
 pub(crate) fn parse_anchors(text: &str) -> Result<DsRecordsByZone, AnchorError> {
-    let entries = if bind::starts_with_anchor_statement(text) { bind::parse_statements(text) } else { read_records(text) };
+    let entries = if bind::starts_with_anchor_statement(text) {
+        bind::parse_statements(text)
+    } else {
+        read_records(text)
+    };
     let entries = entries.map_err(|(at, cause)| {
         let line = 1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count();
         AnchorError::Syntax { line, cause }
@@ -86,7 +91,9 @@ impl AnchorRecord {
         if self.rtype == RecordType::DS {
             return Some(self.rdata.clone());
         }
-        ZoneKey::from_dnskey_data(&self.rdata).filter(|key| !key.is_short_rsa())?.to_ds_data(self.zone.wire())
+        ZoneKey::from_dnskey_data(&self.rdata)
+            .filter(|key| !key.is_short_rsa())?
+            .to_ds_data(self.zone.wire())
     }
 }
 
@@ -121,7 +128,12 @@ fn read_records(text: &str) -> Result<Vec<AnchorRecord>, SyntaxErrorAt> {
         let record = read_record(&line[usize::from(has_owner)..]).map_err(|cause| (at, cause))?;
         let Some((rtype, rdata)) = record else { continue };
         let comment = text.get(last.at..tokens.at()).unwrap_or_default();
-        entries.push(AnchorRecord { zone, rtype, rdata, is_trusted: is_trusted_by_unbound(comment) });
+        entries.push(AnchorRecord {
+            zone,
+            rtype,
+            rdata,
+            is_trusted: is_trusted_by_unbound(comment),
+        });
     }
     Ok(entries)
 }

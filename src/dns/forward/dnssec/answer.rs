@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use super::{
-    BogusError, TrustChain, ValidationFault, DomainTrust, Validator, ValidationVerdict,
+    BogusError, DomainTrust, TrustChain, ValidationFault, ValidationVerdict, Validator,
     absence::ProvenExistence,
     budget::{VerifyContext, WorkBudget},
     chain::WalkGoal,
@@ -22,7 +22,7 @@ use crate::{
         Rcode,
         forward::{
             CLIENT_TIMEOUT,
-            cache::{Key, FailureReason},
+            cache::{FailureReason, Key},
             flights::NoAnswerReason,
             network::ForwardingState,
             reply::{Kept, Record},
@@ -58,14 +58,23 @@ impl Validator {
     }
 
     /// The validated answer of the upstreams.
-    pub(crate) async fn resolve(&self, network: &ForwardingState, key: &Key) -> Result<Kept, NoAnswerReason> {
-        self.resolve_via_route(ValidationRoute::for_upstreams(network, &WorkBudget::default()), key).await
+    pub(crate) async fn resolve(
+        &self,
+        network: &ForwardingState,
+        key: &Key,
+    ) -> Result<Kept, NoAnswerReason> {
+        self.resolve_via_route(ValidationRoute::for_upstreams(network, &WorkBudget::default()), key)
+            .await
     }
 
     /// Asks servers until an answer is secure, or proves to be unsigned.
     ///
     /// On a slow link this takes longer than a client waits, so that the client's next query finds the answer.
-    pub(crate) async fn resolve_via_route(&self, route: ValidationRoute<'_>, key: &Key) -> Result<Kept, NoAnswerReason> {
+    pub(crate) async fn resolve_via_route(
+        &self,
+        route: ValidationRoute<'_>,
+        key: &Key,
+    ) -> Result<Kept, NoAnswerReason> {
         let name = QueryName::read(&key.name).ok_or(NoAnswerReason::Upstreams)?;
         let qtype = RecordType(key.qtype);
 
@@ -74,7 +83,8 @@ impl Validator {
             Ok(result) => result,
             Err(_) => {
                 // Neither limit says anything about the name, so these errors are not cached.
-                let _permit = self.background.try_acquire().map_err(|_| NoAnswerReason::OverBudget)?;
+                let _permit =
+                    self.background.try_acquire().map_err(|_| NoAnswerReason::OverBudget)?;
                 let result = timeout(DNSSEC_BACKGROUND_TIMEOUT, validating).await;
                 result.map_err(|_| NoAnswerReason::OverBudget)?
             }
@@ -87,10 +97,12 @@ impl Validator {
             Err(ValidationFailure::Bogus(bogus)) if bogus.fault == ValidationFault::Unanswered => {
                 Err(NoAnswerReason::Unreachable)
             }
-            Err(ValidationFailure::Bogus(bogus)) => Err(NoAnswerReason::Bogus(Arc::new(FailureReason {
-                error: bogus.extended_error(),
-                by: None,
-            }))),
+            Err(ValidationFailure::Bogus(bogus)) => {
+                Err(NoAnswerReason::Bogus(Arc::new(FailureReason {
+                    error: bogus.extended_error(),
+                    by: None,
+                })))
+            }
             Err(ValidationFailure::NoAnswer(reason)) => Err(reason),
         }
     }
@@ -100,10 +112,15 @@ impl Validator {
         let Some(name) = QueryName::read(name).filter(|name| network.has_rule(name)) else {
             return false;
         };
-        let (label, DomainTrust::Anchor(_)) = self.settings.find_closest_trust_setting(&name) else { return true };
+        let (label, DomainTrust::Anchor(_)) = self.settings.find_closest_trust_setting(&name)
+        else {
+            return true;
+        };
 
         let zone = QueryName::read(name.suffix(label)).unwrap_or(QueryName::ROOT);
-        zone.labels() == 0 || !network.has_rule(&zone) || network.uses_different_resolvers(&zone, &name)
+        zone.labels() == 0
+            || !network.has_rule(&zone)
+            || network.uses_different_resolvers(&zone, &name)
     }
 
     /// Whether a name is validated from a trust anchor below the root.
@@ -112,7 +129,11 @@ impl Validator {
     }
 
     /// Validates the address of a name again, and returns the zones that lead to the name.
-    pub(crate) async fn trace_chain_of_trust(&self, network: &ForwardingState, name: &QueryName) -> TrustChain {
+    pub(crate) async fn trace_chain_of_trust(
+        &self,
+        network: &ForwardingState,
+        name: &QueryName,
+    ) -> TrustChain {
         let work = WorkBudget::default();
         let route = ValidationRoute::for_upstreams(network, &work);
         let mut links = Vec::new();
@@ -121,11 +142,14 @@ impl Validator {
         }
 
         let result =
-            timeout(FORWARD_CHECK_TIMEOUT, self.query_and_validate(route, name, RecordType::A)).await;
+            timeout(FORWARD_CHECK_TIMEOUT, self.query_and_validate(route, name, RecordType::A))
+                .await;
         let verdict = match result {
             Ok(Ok(kept)) if kept.authentic => ValidationVerdict::Secure,
             Ok(Ok(_)) if self.find_trust_anchor(route, name).is_none() => ValidationVerdict::Exempt,
-            Ok(Ok(_)) if self.may_be_unsigned(route, name).await == Ok(true) => ValidationVerdict::Private,
+            Ok(Ok(_)) if self.may_be_unsigned(route, name).await == Ok(true) => {
+                ValidationVerdict::Private
+            }
             Ok(Ok(_)) => ValidationVerdict::Insecure,
             Ok(Err(ValidationFailure::Bogus(bogus))) => ValidationVerdict::Bogus(bogus),
             Ok(Err(ValidationFailure::NoAnswer(_))) | Err(_) => ValidationVerdict::Unanswered,
@@ -146,7 +170,9 @@ impl Validator {
     ) -> Result<Kept, ValidationFailure> {
         let mut rejected = BogusResponses::default();
         let result = self.query_until_valid(route, name, qtype, &mut rejected).await;
-        result.map_err(|reason| rejected.reason.map_or(ValidationFailure::NoAnswer(reason), ValidationFailure::Bogus))
+        result.map_err(|reason| {
+            rejected.reason.map_or(ValidationFailure::NoAnswer(reason), ValidationFailure::Bogus)
+        })
     }
 
     async fn query_until_valid(
@@ -179,17 +205,23 @@ impl Validator {
 
             // No other upstream may resolve a blocked name. The records of the block are not given, since anyone can forge them.
             if let Some(error) = block.filter(|_| result.is_err()) {
-                return Err(NoAnswerReason::Bogus(Arc::new(FailureReason { error, by: Some(server) })));
+                return Err(NoAnswerReason::Bogus(Arc::new(FailureReason {
+                    error,
+                    by: Some(server),
+                })));
             }
             if result.is_err() && route.work.is_exhausted() {
-                rejected.reason = Some(BogusError::new(name.wire(), qtype, ValidationFault::TooLarge));
+                rejected.reason =
+                    Some(BogusError::new(name.wire(), qtype, ValidationFault::TooLarge));
                 return Err(NoAnswerReason::OverBudget);
             }
             if route.goes_to_upstreams() {
                 let mut forgeries = lock(&self.forgeries);
                 match &result {
                     Ok(valid) => forgeries.record_valid_answer(server, name, qtype, valid),
-                    Err(bogus) => forgeries.record_bogus_answer(server, qtype, bogus, self.ticks.now()),
+                    Err(bogus) => {
+                        forgeries.record_bogus_answer(server, qtype, bogus, self.ticks.now())
+                    }
                 }
             }
 
@@ -198,13 +230,16 @@ impl Validator {
                 // A machine needs these names to set its clock. A wrong clock also keeps an encrypted upstream from sending keys.
                 // An unchecked referral would count for all names of its zone.
                 Err(bogus)
-                    if (bogus.may_be_clock_error() || bogus.fault == ValidationFault::Unanswered)
+                    if (bogus.may_be_clock_error()
+                        || bogus.fault == ValidationFault::Unanswered)
                         && route.network.is_time_server(name)
                         && kept.referred_zone().is_none() =>
                 {
                     return Ok(limit_ttl_and_trust(kept));
                 }
-                Err(bogus) => self.record_bogus_response(route, rejected, server, &kept, bogus).await,
+                Err(bogus) => {
+                    self.record_bogus_response(route, rejected, server, &kept, bogus).await
+                }
             }
         }
     }
@@ -257,14 +292,21 @@ impl Validator {
         qtype: RecordType,
         kept: &'r Kept,
     ) -> Result<Vec<AnswerStep<'r>>, BogusError> {
-        let anchor_label =
-            |name: &QueryName| self.find_trust_anchor(route, name).map_or(name.labels(), |(top, _)| top);
+        let anchor_label = |name: &QueryName| {
+            self.find_trust_anchor(route, name).map_or(name.labels(), |(top, _)| top)
+        };
 
-        split_at_aliases(kept, asked, qtype, anchor_label, |alias: &QueryName, target: &QueryName| {
-            route.can_answer_for(&name_in_owning_zone(target, qtype))
-                && !self.is_exempt_by_rule(route.network, target.wire())
-                && !route.network.uses_different_resolvers(alias, target)
-        })
+        split_at_aliases(
+            kept,
+            asked,
+            qtype,
+            anchor_label,
+            |alias: &QueryName, target: &QueryName| {
+                route.can_answer_for(&name_in_owning_zone(target, qtype))
+                    && !self.is_exempt_by_rule(route.network, target.wire())
+                    && !route.network.uses_different_resolvers(alias, target)
+            },
+        )
     }
 
     /// Adds the verified DS records of the zone `cut` to a referral. It gets none if that zone is proved to be unsigned.
@@ -278,13 +320,16 @@ impl Validator {
             return Ok(kept.clone());
         }
         let parent = name_in_owning_zone(cut, RecordType::DS);
-        let Some(above) = self.find_signed_zone(route, &parent, WalkGoal::AnyName, None).await? else {
+        let Some(above) = self.find_signed_zone(route, &parent, WalkGoal::AnyName, None).await?
+        else {
             return Ok(kept.clone());
         };
 
         let (below, ttl) = self.query_delegation_status(route, cut, &above, None).await?;
         let digests = match below {
-            DelegationStatus::Inside => return Err(BogusError::new(cut.wire(), RecordType::NS, ValidationFault::Unsigned)),
+            DelegationStatus::Inside => {
+                return Err(BogusError::new(cut.wire(), RecordType::NS, ValidationFault::Unsigned));
+            }
             DelegationStatus::Unsigned => Vec::new(),
             DelegationStatus::Signed(digests) => digests,
         };
@@ -301,7 +346,11 @@ impl Validator {
     }
 
     /// The zone that has to verify a step. `None` if the step needs no signature.
-    async fn find_signing_zone(&self, route: ValidationRoute<'_>, step: &AnswerStep<'_>) -> Result<Option<Arc<VerifiedZone>>, BogusError> {
+    async fn find_signing_zone(
+        &self,
+        route: ValidationRoute<'_>,
+        step: &AnswerStep<'_>,
+    ) -> Result<Option<Arc<VerifiedZone>>, BogusError> {
         let (name, rtype, signer) = step.name_type_and_signer();
         let holder = name_in_owning_zone(name, rtype);
         let Some((top, _)) = self.find_trust_anchor(route, &holder) else { return Ok(None) };
@@ -324,8 +373,14 @@ impl Validator {
     }
 
     /// Whether a name is private, and has no trust anchor of its own.
-    async fn may_be_unsigned(&self, route: ValidationRoute<'_>, name: &QueryName) -> Result<bool, BogusError> {
-        if !route.goes_to_upstreams() || self.settings.find_closest_trust_setting(name).0 != name.labels() {
+    async fn may_be_unsigned(
+        &self,
+        route: ValidationRoute<'_>,
+        name: &QueryName,
+    ) -> Result<bool, BogusError> {
+        if !route.goes_to_upstreams()
+            || self.settings.find_closest_trust_setting(name).0 != name.labels()
+        {
             return Ok(false);
         }
         if is_private_name(name) || !has_unknown_tld(name) {
@@ -362,14 +417,20 @@ impl<'r> ValidatedResponse<'r> {
     }
 
     /// Verifies a step with its zone, if it needs one, and adds its records.
-    fn verify_and_add_step(&mut self, step: &AnswerStep<'_>, zone: Option<&VerifiedZone>) -> Result<(), BogusError> {
+    fn verify_and_add_step(
+        &mut self,
+        step: &AnswerStep<'_>,
+        zone: Option<&VerifiedZone>,
+    ) -> Result<(), BogusError> {
         self.is_secure &= zone.is_some();
         match step {
             AnswerStep::Records(set) => {
                 self.add_records(set, zone)?;
             }
             // It is undefined where such a DNAME leads (RFC 4592 section 4.4).
-            AnswerStep::Dname(set, _) if zone.is_some() && set.wildcard_encloser_label().is_some() => {
+            AnswerStep::Dname(set, _)
+                if zone.is_some() && set.wildcard_encloser_label().is_some() =>
+            {
                 return Err(set.to_bogus_error(ValidationFault::FromWildcard));
             }
             AnswerStep::Dname(set, alias) => {
@@ -385,7 +446,11 @@ impl<'r> ValidatedResponse<'r> {
     }
 
     /// Returns the TTL of the set.
-    fn add_records(&mut self, set: &SignedRecordSet<'_>, zone: Option<&VerifiedZone>) -> Result<u32, BogusError> {
+    fn add_records(
+        &mut self,
+        set: &SignedRecordSet<'_>,
+        zone: Option<&VerifiedZone>,
+    ) -> Result<u32, BogusError> {
         let mut ttl = set.ttl();
         if let Some(zone) = zone {
             let verified = zone.verify_record_set(set, &self.response.authority, self.context)?;
@@ -411,7 +476,8 @@ impl<'r> ValidatedResponse<'r> {
         };
 
         // The response code has no signature, so the proof decides it.
-        let verified = zone.verify_denial(name, qtype, response.rcode, &response.authority, self.context)?;
+        let verified =
+            zone.verify_denial(name, qtype, response.rcode, &response.authority, self.context)?;
         self.rcode = match verified.presence {
             ProvenExistence::Absent => Rcode::NXDOMAIN,
             ProvenExistence::Open => response.rcode,
@@ -424,7 +490,8 @@ impl<'r> ValidatedResponse<'r> {
     fn add_proofs(&mut self, verified: VerifiedRecords) {
         self.is_secure &= verified.presence != ProvenExistence::Open;
         for proof in verified.proofs {
-            let is_same = |record: &Record| (&record.owner, &record.rdata) == (&proof.owner, &proof.rdata);
+            let is_same =
+                |record: &Record| (&record.owner, &record.rdata) == (&proof.owner, &proof.rdata);
             if !self.authority.iter().any(is_same) {
                 self.authority.push(proof);
             }

@@ -9,17 +9,19 @@ use futures_util::{StreamExt, future::maybe_done, stream::FuturesOrdered};
 use tokio::sync::OwnedMutexGuard;
 
 use super::{
-    BogusError, ValidationFault, TrustChainLink, DomainTrust,
+    BogusError, DomainTrust, TrustChainLink, ValidationFault,
     budget::VerifyContext,
     record_set::SignedRecordSet,
     retry::BogusResponses,
     route::{ServerResponse, ValidationRoute},
-    validator::{ZoneCut, Validator},
+    validator::{Validator, ZoneCut},
     zone::{DelegationStatus, VerifiedZone},
 };
 use crate::{
     dns::{forward::reply::Kept, query_name::QueryName},
-    limits::{DNSSEC_PARALLEL_LABELS_MAX, FORWARD_FAILURE_TTL, FORWARD_PROBE_EVERY, FORWARD_TTL_MAX},
+    limits::{
+        DNSSEC_PARALLEL_LABELS_MAX, FORWARD_FAILURE_TTL, FORWARD_PROBE_EVERY, FORWARD_TTL_MAX,
+    },
     page::record::RecordType,
     util::mutex::lock,
 };
@@ -62,7 +64,10 @@ impl Validator {
         route: ValidationRoute<'a>,
         name: &QueryName,
     ) -> Option<(usize, &'a [Vec<u8>])> {
-        let (label, DomainTrust::Anchor(digests)) = self.settings.find_closest_trust_setting(name) else { return None };
+        let (label, DomainTrust::Anchor(digests)) = self.settings.find_closest_trust_setting(name)
+        else {
+            return None;
+        };
 
         match route.delegated {
             Some(it) => Some((name.cut_at(it.zone.name.wire()).unwrap_or(0), &it.zone.digests[..])),
@@ -85,8 +90,11 @@ impl Validator {
 
         for label in (0..=top).rev() {
             let here = name.suffix(label);
-            let cached =
-                if pending.is_empty() { self.cached_zone_cut(&route.cache_key(here)) } else { None };
+            let cached = if pending.is_empty() {
+                self.cached_zone_cut(&route.cache_key(here))
+            } else {
+                None
+            };
 
             if cached.is_none() && pending.is_empty() {
                 let batch = prefetch_label_range(label, name.labels(), expects_unsigned);
@@ -99,7 +107,11 @@ impl Validator {
                     } else {
                         PrefetchQueries::Both
                     };
-                    pending.push_back(Box::pin(self.prefetch_ds_and_keys(route, name.suffix(next), queries)));
+                    pending.push_back(Box::pin(self.prefetch_ds_and_keys(
+                        route,
+                        name.suffix(next),
+                        queries,
+                    )));
                 }
                 expects_unsigned = false;
             }
@@ -108,7 +120,14 @@ impl Validator {
                 Some(cut) => cut?,
                 None => {
                     let prefetched = pending.next().await.expect("a batch has its first label");
-                    Box::pin(self.verify_and_cache_zone_cut(route, here, zone.as_deref(), anchor, prefetched)).await?
+                    Box::pin(self.verify_and_cache_zone_cut(
+                        route,
+                        here,
+                        zone.as_deref(),
+                        anchor,
+                        prefetched,
+                    ))
+                    .await?
                 }
             };
             zone = match cut {
@@ -129,10 +148,16 @@ impl Validator {
     }
 
     /// Takes the lock of a name, and sends its queries.
-    async fn prefetch_ds_and_keys(&self, route: ValidationRoute<'_>, name: &[u8], queries: PrefetchQueries) -> PrefetchedResponses {
+    async fn prefetch_ds_and_keys(
+        &self,
+        route: ValidationRoute<'_>,
+        name: &[u8],
+        queries: PrefetchQueries,
+    ) -> PrefetchedResponses {
         let guard = self.fetch_lock_for(route.cache_key(name)).lock_owned().await;
         let cached = self.cached_zone_cut(&route.cache_key(name));
-        let mut prefetched = PrefetchedResponses { _lock: guard, cached, digests: None, keys: None };
+        let mut prefetched =
+            PrefetchedResponses { _lock: guard, cached, digests: None, keys: None };
         if prefetched.cached.is_some() {
             return prefetched;
         }
@@ -140,10 +165,12 @@ impl Validator {
         let name = QueryName::read(name).unwrap_or(QueryName::ROOT);
         match queries {
             PrefetchQueries::Keys => {
-                prefetched.keys = Some(route.query_with_signatures(&name, RecordType::DNSKEY, &[]).await);
+                prefetched.keys =
+                    Some(route.query_with_signatures(&name, RecordType::DNSKEY, &[]).await);
             }
             PrefetchQueries::Digests => {
-                prefetched.digests = Some(route.query_with_signatures(&name, RecordType::DS, &[]).await);
+                prefetched.digests =
+                    Some(route.query_with_signatures(&name, RecordType::DS, &[]).await);
             }
             PrefetchQueries::Both => {
                 let (digests, keys) = Box::pin(query_ds_and_dnskey(route, &name)).await;
@@ -188,7 +215,9 @@ impl Validator {
         let cut = verified.map(|(cut, _)| cut);
         if name.labels() == 0 {
             // Other problems name the upstreams that are silent or remove signatures.
-            let is_own = |bogus: &BogusError| !matches!(bogus.fault, ValidationFault::Unanswered | ValidationFault::Unsigned);
+            let is_own = |bogus: &BogusError| {
+                !matches!(bogus.fault, ValidationFault::Unanswered | ValidationFault::Unsigned)
+            };
             *lock(&self.root_failure) = cut.clone().err().filter(is_own);
         }
         self.cache_zone_cut(route.cache_key(name.wire()), cut.clone(), lifetime);
@@ -205,7 +234,9 @@ impl Validator {
         prefetched: &mut PrefetchedResponses,
     ) -> Result<(ZoneCut, u32), BogusError> {
         let (below, ttl) = match above {
-            Some(above) => self.query_delegation_status(route, name, above, prefetched.digests.take()).await?,
+            Some(above) => {
+                self.query_delegation_status(route, name, above, prefetched.digests.take()).await?
+            }
             None => (DelegationStatus::Signed(anchor.to_vec()), u32::MAX),
         };
         let digests = match below {
@@ -214,13 +245,19 @@ impl Validator {
             DelegationStatus::Signed(digests) => digests,
         };
 
-        let verify = |kept: &Kept| VerifiedZone::from_dnskey_response(name, &digests, kept, self.verify_context(route));
+        let verify = |kept: &Kept| {
+            VerifiedZone::from_dnskey_response(name, &digests, kept, self.verify_context(route))
+        };
         let keys = prefetched.keys.take();
-        let (zone, keys_ttl) = self.query_until_verified(route, name, RecordType::DNSKEY, keys, verify).await?;
+        let (zone, keys_ttl) =
+            self.query_until_verified(route, name, RecordType::DNSKEY, keys, verify).await?;
 
         if let Some(zone) = zone.as_ref().filter(|zone| zone.may_sign_with_short_key()) {
-            let verify = |kept: &Kept| zone.signs_only_with_short_key(kept, self.verify_context(route));
-            if Box::pin(self.query_until_verified(route, name, RecordType::SOA, None, verify)).await? {
+            let verify =
+                |kept: &Kept| zone.signs_only_with_short_key(kept, self.verify_context(route));
+            if Box::pin(self.query_until_verified(route, name, RecordType::SOA, None, verify))
+                .await?
+            {
                 return Ok((ZoneCut::Unsigned, ttl.min(keys_ttl)));
             }
         }
@@ -266,20 +303,29 @@ impl Validator {
             };
             self.record_bogus_response(route, &mut rejected, server, &kept, bogus).await;
         }
-        Err(rejected.reason.unwrap_or_else(|| BogusError::new(name.wire(), qtype, ValidationFault::Unanswered)))
+        Err(rejected
+            .reason
+            .unwrap_or_else(|| BogusError::new(name.wire(), qtype, ValidationFault::Unanswered)))
     }
 }
 
 /// The labels of a name whose queries are sent together, from `first` down.
 ///
 /// Most unsigned zones begin right below a top-level domain, so queries for deeper names would be wasted.
-fn prefetch_label_range(first: usize, labels: usize, expects_unsigned: bool) -> RangeInclusive<usize> {
+fn prefetch_label_range(
+    first: usize,
+    labels: usize,
+    expects_unsigned: bool,
+) -> RangeInclusive<usize> {
     let lowest = if expects_unsigned { first.min(labels.saturating_sub(2)) } else { 0 };
     lowest.max((first + 1).saturating_sub(DNSSEC_PARALLEL_LABELS_MAX))..=first
 }
 
 /// Asks for the DS and DNSKEY records of a name at once. It does not wait for the keys of a name that has no DS.
-async fn query_ds_and_dnskey(route: ValidationRoute<'_>, name: &QueryName) -> (ServerResponse, Option<ServerResponse>) {
+async fn query_ds_and_dnskey(
+    route: ValidationRoute<'_>,
+    name: &QueryName,
+) -> (ServerResponse, Option<ServerResponse>) {
     let mut digests = pin!(route.query_with_signatures(name, RecordType::DS, &[]));
     let mut keys = pin!(maybe_done(route.query_with_signatures(name, RecordType::DNSKEY, &[])));
 

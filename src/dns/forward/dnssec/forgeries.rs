@@ -32,7 +32,13 @@ struct SuspectUpstream {
 
 impl ForgeryDetector {
     /// Records that the answer of an upstream was refused.
-    pub(crate) fn record_bogus_answer(&mut self, upstream: usize, qtype: RecordType, bogus: &BogusError, now: Tick) {
+    pub(crate) fn record_bogus_answer(
+        &mut self,
+        upstream: usize,
+        qtype: RecordType,
+        bogus: &BogusError,
+        now: Tick,
+    ) {
         use ValidationFault::*;
         let suspect = self.suspects.entry(upstream).or_default();
         if bogus.fault == Unanswered && bogus.name.is_root() {

@@ -11,7 +11,7 @@ use hickory_proto::{
 use super::{
     ValidationFault,
     budget::VerifyContext,
-    record_set::{SignedRecordSet, Rrsig, to_hickory_rdata, to_hickory_name},
+    record_set::{Rrsig, SignedRecordSet, to_hickory_name, to_hickory_rdata},
     short_rsa,
 };
 use crate::{
@@ -140,7 +140,8 @@ pub(crate) fn verify_record_set(
         return Err(ValidationFault::Unsigned);
     }
     // A zone has no wildcard above its apex.
-    if set.wildcard_encloser_label().is_some_and(|label| set.owner.suffix(label).len() < zone.len()) {
+    if set.wildcard_encloser_label().is_some_and(|label| set.owner.suffix(label).len() < zone.len())
+    {
         return Err(ValidationFault::WrongSignature);
     }
 
@@ -168,6 +169,7 @@ pub(crate) fn verify_record_set(
         }
     }
 
-    let by_priority = [ValidationFault::WrongSignature, ValidationFault::NotYetValid, ValidationFault::Expired];
+    let by_priority =
+        [ValidationFault::WrongSignature, ValidationFault::NotYetValid, ValidationFault::Expired];
     Err(by_priority.into_iter().find(|fault| faults.contains(fault)).unwrap_or(unknown))
 }

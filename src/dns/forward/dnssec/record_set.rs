@@ -81,9 +81,14 @@ impl<'r> Rrsig<'r> {
 
 impl<'r> SignedRecordSet<'r> {
     /// Finds a set in a section of a response.
-    pub(crate) fn find(section: &'r [Record], owner: &[u8], rtype: RecordType) -> Option<SignedRecordSet<'r>> {
-        let of_type =
-            |rtype| section.iter().filter(move |record| record.rtype == rtype && *record.owner == *owner);
+    pub(crate) fn find(
+        section: &'r [Record],
+        owner: &[u8],
+        rtype: RecordType,
+    ) -> Option<SignedRecordSet<'r>> {
+        let of_type = |rtype| {
+            section.iter().filter(move |record| record.rtype == rtype && *record.owner == *owner)
+        };
         let records: Vec<&Record> = of_type(rtype).collect();
         records.first()?;
         let owner = QueryName::read(owner)?;
@@ -110,7 +115,9 @@ impl<'r> SignedRecordSet<'r> {
         is_wanted: impl Fn(&Record) -> bool,
     ) -> Vec<SignedRecordSet<'r>> {
         let mut sets: Vec<SignedRecordSet<'r>> = Vec::new();
-        for record in section.iter().filter(|record| record.rtype != RecordType::RRSIG && is_wanted(record)) {
+        for record in
+            section.iter().filter(|record| record.rtype != RecordType::RRSIG && is_wanted(record))
+        {
             let is_its = |set: &SignedRecordSet<'_>| {
                 set.rtype == record.rtype && *set.owner.wire() == *record.owner
             };
@@ -151,15 +158,20 @@ impl<'r> SignedRecordSet<'r> {
 
     /// The records for hickory, in canonical form and without their signatures.
     pub(crate) fn to_hickory_records(&self) -> Vec<rr::Record> {
-        let mut data: Vec<Vec<u8>> =
-            self.records.iter().map(|record| canonicalize_rdata(record.rtype, &record.rdata)).collect();
+        let mut data: Vec<Vec<u8>> = self
+            .records
+            .iter()
+            .map(|record| canonicalize_rdata(record.rtype, &record.rdata))
+            .collect();
         data.sort();
         data.dedup();
 
         let name = to_hickory_name(self.owner.wire());
         let ttl = self.ttl();
         data.into_iter()
-            .map(|data| rr::Record::from_rdata(name.clone(), ttl, to_hickory_rdata(self.rtype, data)))
+            .map(|data| {
+                rr::Record::from_rdata(name.clone(), ttl, to_hickory_rdata(self.rtype, data))
+            })
             .collect()
     }
 }

@@ -49,7 +49,8 @@ impl Validator {
     ) {
         let strips = || route.goes_to_upstreams() && self.strips_signatures(server);
         let is_bare =
-            matches!(bogus.fault, ValidationFault::Unsigned | ValidationFault::NoTrustedKey) && !has_signatures(kept);
+            matches!(bogus.fault, ValidationFault::Unsigned | ValidationFault::NoTrustedKey)
+                && !has_signatures(kept);
 
         // One address may stand for several servers, of which only one lacks the signatures.
         if bogus.fault == ValidationFault::Unsigned && !rejected.has_retried && !strips() {

@@ -7,8 +7,8 @@ use crate::{
     dns::{
         answer::CLASS_IN,
         forward::{
-            exchange::Question, flights::NoAnswerReason, network::ForwardingState, policy::QueryPurpose, reply::Kept,
-            servers::ServerSet,
+            exchange::Question, flights::NoAnswerReason, network::ForwardingState,
+            policy::QueryPurpose, reply::Kept, servers::ServerSet,
         },
         query_name::QueryName,
         zone_resolver::{AttemptBudget, DelegatedZone},
@@ -37,7 +37,10 @@ pub(crate) struct SignedDelegation<'a> {
 }
 
 impl<'a> ValidationRoute<'a> {
-    pub(crate) fn for_upstreams(network: &'a ForwardingState, work: &'a WorkBudget) -> ValidationRoute<'a> {
+    pub(crate) fn for_upstreams(
+        network: &'a ForwardingState,
+        work: &'a WorkBudget,
+    ) -> ValidationRoute<'a> {
         ValidationRoute { network, delegated: None, work }
     }
 
@@ -51,7 +54,12 @@ impl<'a> ValidationRoute<'a> {
     }
 
     /// Asks for records with their signatures. `skipped` has the indexes of servers that are not asked.
-    pub(crate) async fn query_with_signatures(self, name: &QueryName, qtype: RecordType, skipped: &[usize]) -> ServerResponse {
+    pub(crate) async fn query_with_signatures(
+        self,
+        name: &QueryName,
+        qtype: RecordType,
+        skipped: &[usize],
+    ) -> ServerResponse {
         let question = build_dnssec_question(name, qtype);
         let Some(SignedDelegation { servers, queries, .. }) = self.delegated else {
             return self.network.query_upstreams(name.wire(), &question, skipped).await;
@@ -59,7 +67,8 @@ impl<'a> ValidationRoute<'a> {
 
         let mut order = servers.query_order();
         order.retain(|n| !skipped.contains(n));
-        Box::pin(servers.query_until_answered(&order, &question, QueryPurpose::Delegation(queries))).await
+        Box::pin(servers.query_until_answered(&order, &question, QueryPurpose::Delegation(queries)))
+            .await
     }
 
     /// Whether the servers can answer for a name.

@@ -25,7 +25,9 @@ impl AnswerStep<'_> {
     /// The name and type that the step is about, and the zone that its signatures name.
     pub(crate) fn name_type_and_signer(&self) -> (&QueryName, RecordType, Option<&[u8]>) {
         match self {
-            AnswerStep::Records(set) | AnswerStep::Dname(set, _) => (&set.owner, set.rtype, set.signer_name()),
+            AnswerStep::Records(set) | AnswerStep::Dname(set, _) => {
+                (&set.owner, set.rtype, set.signer_name())
+            }
             AnswerStep::Denial { name, qtype, signer } => {
                 (name, *qtype, signer.map(|label| name.suffix(label)))
             }
@@ -103,7 +105,11 @@ fn push_steps<'r>(
     // Without an SOA the server has not followed the alias, and its target is asked for separately.
     let has_soa = kept.authority.iter().any(|record| record.rtype == RecordType::SOA);
     if steps.is_empty() || has_soa || kept.rcode != Rcode::NOERROR {
-        steps.push(AnswerStep::Denial { name: *name, qtype, signer: find_denying_zone(kept, name, qtype) });
+        steps.push(AnswerStep::Denial {
+            name: *name,
+            qtype,
+            signer: find_denying_zone(kept, name, qtype),
+        });
     }
     None
 }
@@ -111,7 +117,11 @@ fn push_steps<'r>(
 /// The highest DNAME above a name, and the label at which its owner begins.
 ///
 /// A DNAME above the trust anchor at the label `top` does not count, because it may need no signature.
-fn find_highest_dname<'r>(kept: &'r Kept, name: &QueryName, top: usize) -> Option<(usize, SignedRecordSet<'r>)> {
+fn find_highest_dname<'r>(
+    kept: &'r Kept,
+    name: &QueryName,
+    top: usize,
+) -> Option<(usize, SignedRecordSet<'r>)> {
     let at = |label| {
         Some((label, SignedRecordSet::find(&kept.answer, name.suffix(label), RecordType::DNAME)?))
     };

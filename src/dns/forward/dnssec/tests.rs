@@ -101,7 +101,8 @@ impl Signing {
 
     /// An NSEC3 record of the root zone that covers only the hash of `name`, or matches it if it has types.
     fn hashed(&self, name: &str, types: &[RecordType], opt_out: bool) -> Vec<Record> {
-        let hash = Nsec3HashAlgorithm::SHA1.hash(&[], &to_hickory_name(path(name).wire()), 0).unwrap();
+        let hash =
+            Nsec3HashAlgorithm::SHA1.hash(&[], &to_hickory_name(path(name).wire()), 0).unwrap();
         let mut owner = hash.as_ref().to_vec();
         let mut next = owner.clone();
         next[16..].fill(0xff);
@@ -131,7 +132,11 @@ impl Signing {
     }
 
     /// The zone, if these DS records prove its keys.
-    fn open(&self, digests: &[Vec<u8>], keys: &Kept) -> Result<Option<VerifiedZone>, ValidationFault> {
+    fn open(
+        &self,
+        digests: &[Vec<u8>],
+        keys: &Kept,
+    ) -> Result<Option<VerifiedZone>, ValidationFault> {
         let result = VerifiedZone::from_dnskey_response(&path(self.0), digests, keys, context());
         result.map(|(zone, _)| zone).map_err(|bogus| bogus.fault)
     }
@@ -153,10 +158,17 @@ fn short_key(flags: u16) -> Vec<u8> {
 }
 
 /// What the records prove about a name and type in the root zone.
-fn deny(name: &str, qtype: RecordType, rcode: Rcode, gaps: &[Vec<Record>]) -> Option<ProvenExistence> {
+fn deny(
+    name: &str,
+    qtype: RecordType,
+    rcode: Rcode,
+    gaps: &[Vec<Record>],
+) -> Option<ProvenExistence> {
     let (signing, zone) = root();
     let kept = signing.denial(rcode, gaps);
-    zone.verify_denial(&path(name), qtype, rcode, &kept.authority, context()).ok().map(|verified| verified.presence)
+    zone.verify_denial(&path(name), qtype, rcode, &kept.authority, context())
+        .ok()
+        .map(|verified| verified.presence)
 }
 
 fn answer(records: Vec<Record>) -> Kept {
@@ -169,9 +181,15 @@ fn root() -> (Signing, VerifiedZone) {
     (signing, zone)
 }
 
-fn verify(zone: &VerifiedZone, records: &[Record], authority: &[Record]) -> Result<ProvenExistence, ValidationFault> {
+fn verify(
+    zone: &VerifiedZone,
+    records: &[Record],
+    authority: &[Record],
+) -> Result<ProvenExistence, ValidationFault> {
     let set = SignedRecordSet::find(records, &records[0].owner, records[0].rtype).unwrap();
-    zone.verify_record_set(&set, authority, context()).map(|verified| verified.presence).map_err(|bogus| bogus.fault)
+    zone.verify_record_set(&set, authority, context())
+        .map(|verified| verified.presence)
+        .map_err(|bogus| bogus.fault)
 }
 
 #[test]
@@ -210,16 +228,23 @@ fn keys_need_an_anchor_and_a_signature() {
     let (signing, _) = root();
     let fault = |kept: &Kept| signing.open(&[signing.digest(ED25519)], kept).err();
     assert_eq!(fault(&Signing::new(".", 2).keys()), Some(ValidationFault::NoTrustedKey));
-    assert_eq!(fault(&answer(signing.keys().answer[..1].to_vec())), Some(ValidationFault::Unsigned));
+    assert_eq!(
+        fault(&answer(signing.keys().answer[..1].to_vec())),
+        Some(ValidationFault::Unsigned)
+    );
 }
 
 #[test]
 fn child_is_unsigned_only_by_a_proof() {
     let (signing, zone) = root();
     let child = Signing::new("org", 3);
-    let below = |kept: &Kept| zone.verify_ds_response(&path("org"), kept, context()).map(|(status, _)| status);
+    let below = |kept: &Kept| {
+        zone.verify_ds_response(&path("org"), kept, context()).map(|(status, _)| status)
+    };
     let digest = |algorithm| answer(signing.sign("org", RecordType::DS, &child.digest(algorithm)));
-    let Ok(DelegationStatus::Signed(digests)) = below(&digest(ED25519)) else { panic!("it is signed") };
+    let Ok(DelegationStatus::Signed(digests)) = below(&digest(ED25519)) else {
+        panic!("it is signed")
+    };
     let keys = |of: &Signing| child.open(&digests, &of.keys());
     assert_eq!(keys(&child).unwrap().unwrap().key_tags(), [u16::from_be_bytes(child.tag())]);
     assert_eq!(keys(&Signing::new("org", 4)).err(), Some(ValidationFault::NoTrustedKey));
@@ -239,7 +264,9 @@ fn wildcard_needs_a_proof_that_no_name_is_closer() {
     let (signing, zone) = root();
     let expanded = |name: &str| {
         let records = signing.sign("*.w", RecordType::A, &[192, 0, 2, 1]).into_iter();
-        records.map(|record| Record { owner: path(name).wire().into(), ..record }).collect::<Vec<_>>()
+        records
+            .map(|record| Record { owner: path(name).wire().into(), ..record })
+            .collect::<Vec<_>>()
     };
     let gap = signing.gap("*.w", "x.m.w", &[RecordType::A]);
     assert_eq!(verify(&zone, &expanded("*.w"), &[]), Ok(ProvenExistence::Exists));
@@ -257,7 +284,8 @@ fn denial_needs_both_gaps() {
         [signing.gap(".", "a", &[RecordType::SOA]), signing.gap("a", "m", &[RecordType::NS])];
     let deny = |name: &str, gaps: &[Vec<Record>]| {
         let kept = signing.denial(Rcode::NXDOMAIN, gaps);
-        zone.verify_denial(&path(name), RecordType::A, kept.rcode, &kept.authority, context()).is_ok()
+        zone.verify_denial(&path(name), RecordType::A, kept.rcode, &kept.authority, context())
+            .is_ok()
     };
     assert!(deny("b", &gaps));
     assert!(!deny("b", &gaps[1..]), "a wildcard may exist");
@@ -304,11 +332,15 @@ fn clock_skew_is_between_an_hour_and_a_day() {
 #[test]
 fn short_key_counts_only_if_every_ds_proves_one() {
     let zone = Signing::new("org", 3);
-    let short = keys::ZoneKey::from_dnskey_data(&short_key(257)).unwrap().to_ds_data(path("org").wire()).unwrap();
+    let short = keys::ZoneKey::from_dnskey_data(&short_key(257))
+        .unwrap()
+        .to_ds_data(path("org").wire())
+        .unwrap();
     let long = zone.digest(ED25519);
     let only_short = answer(zone.sign("org", RecordType::DNSKEY, &short_key(257)));
-    let is_signed =
-        |digests: Vec<Vec<u8>>, keys: &Kept| zone.open(&digests, keys).map(|opened| opened.is_some());
+    let is_signed = |digests: Vec<Vec<u8>>, keys: &Kept| {
+        zone.open(&digests, keys).map(|opened| opened.is_some())
+    };
 
     assert_eq!(is_signed(vec![short.clone()], &only_short), Ok(false));
     assert_eq!(is_signed(vec![long.clone()], &only_short), Err(ValidationFault::NoTrustedKey));
@@ -322,7 +354,8 @@ fn short_key_counts_only_if_every_ds_proves_one() {
 fn short_data_key_counts_only_in_a_verified_set() {
     let zone = Signing::new("org", 3);
     let is_signed = |keys: &Kept| {
-        zone.open(&[zone.digest(ED25519)], keys).map(|opened| !opened.unwrap().may_sign_with_short_key())
+        zone.open(&[zone.digest(ED25519)], keys)
+            .map(|opened| !opened.unwrap().may_sign_with_short_key())
     };
     let mut long = Signing::new("org", 4).key();
     long[1] = 0;
@@ -401,7 +434,8 @@ fn dname_above_a_trust_anchor_is_ignored() {
     let kept = answer(signing.sign("corp.org", RecordType::DNAME, path("other.org").wire()));
     let is_redirected = |top: usize| {
         let name = path("www.in.corp.org");
-        let found = steps::split_at_aliases(&kept, &name, RecordType::A, |_| top, |_, _| false).unwrap();
+        let found =
+            steps::split_at_aliases(&kept, &name, RecordType::A, |_| top, |_, _| false).unwrap();
         matches!(found.first(), Some(steps::AnswerStep::Dname(..)))
     };
 
@@ -444,9 +478,18 @@ fn deepest_anchor_or_exemption_counts() {
     let mut settings = ValidationSettings::new(Some(&text), now).unwrap();
     settings.exempt_domain(&Name::parse("corp.org").unwrap());
 
-    assert_eq!(settings.find_closest_trust_setting(&path("www.org")), (2, &DomainTrust::Anchor(anchors::built_in_root_anchors())));
-    assert_eq!(settings.find_closest_trust_setting(&path("www.corp.org")), (1, &DomainTrust::Exempt));
-    assert!(matches!(settings.find_closest_trust_setting(&path("www.in.corp.org")), (1, DomainTrust::Anchor(_))));
+    assert_eq!(
+        settings.find_closest_trust_setting(&path("www.org")),
+        (2, &DomainTrust::Anchor(anchors::built_in_root_anchors()))
+    );
+    assert_eq!(
+        settings.find_closest_trust_setting(&path("www.corp.org")),
+        (1, &DomainTrust::Exempt)
+    );
+    assert!(matches!(
+        settings.find_closest_trust_setting(&path("www.in.corp.org")),
+        (1, DomainTrust::Anchor(_))
+    ));
 }
 
 #[test]
@@ -468,7 +511,8 @@ fn an_unused_short_key_leaves_a_zone_signed() {
         .unwrap()
         .unwrap();
     let signs_weakly = |soa: &[Record]| {
-        zone.signs_only_with_short_key(&answer(soa.to_vec()), context()).map_err(|bogus| bogus.fault)
+        zone.signs_only_with_short_key(&answer(soa.to_vec()), context())
+            .map_err(|bogus| bogus.fault)
     };
 
     let mut soa = signing.sign("org", RecordType::SOA, &[0; 22]);
@@ -517,7 +561,10 @@ fn all_sets_of_a_question_share_one_budget() {
     for _ in 0..crate::limits::DNSSEC_SIGNATURE_CHECKS_MAX {
         assert!(zone.verify_record_set(&set, &[], question).is_ok());
     }
-    assert_eq!(zone.verify_record_set(&set, &[], question).err().unwrap().fault, ValidationFault::TooLarge);
+    assert_eq!(
+        zone.verify_record_set(&set, &[], question).err().unwrap().fault,
+        ValidationFault::TooLarge
+    );
     assert!(zone.verify_record_set(&set, &[], context()).is_ok());
 }
 

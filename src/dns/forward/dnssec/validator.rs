@@ -59,7 +59,11 @@ pub(super) enum ZoneCut {
 }
 
 impl Validator {
-    pub(crate) fn new(settings: ValidationSettings, upstreams: usize, ticks: MonotonicClock) -> Validator {
+    pub(crate) fn new(
+        settings: ValidationSettings,
+        upstreams: usize,
+        ticks: MonotonicClock,
+    ) -> Validator {
         let most = NonZeroUsize::new(DNSSEC_ZONES_MAX).unwrap_or(NonZeroUsize::MIN);
         Validator {
             settings,
@@ -80,7 +84,12 @@ impl Validator {
         (now < known.until).then(|| known.cut.clone())
     }
 
-    pub(super) fn cache_zone_cut(&self, key: Box<[u8]>, cut: Result<ZoneCut, BogusError>, lifetime: Duration) {
+    pub(super) fn cache_zone_cut(
+        &self,
+        key: Box<[u8]>,
+        cut: Result<ZoneCut, BogusError>,
+        lifetime: Duration,
+    ) {
         let since = self.ticks.now();
         let known = CachedZoneCut { cut, since, until: since + lifetime };
         lock(&self.slots).get_or_insert_mut(key, ZoneCutSlot::default).known = Some(known);

@@ -4,7 +4,7 @@ use hickory_proto::{dnssec::rdata::DS, rr};
 
 use super::{
     BogusError, ValidationFault,
-    absence::{ProvenExistence, DenialProofs},
+    absence::{DenialProofs, ProvenExistence},
     budget::VerifyContext,
     keys::{self, ZoneKey, parse_supported_ds},
     record_set::{SignedRecordSet, to_hickory_name},
@@ -71,22 +71,33 @@ impl VerifiedZone {
         }
 
         let owner = to_hickory_name(name.wire());
-        let keys: Vec<ZoneKey> =
-            set.records.iter().filter_map(|record| ZoneKey::from_dnskey_data(&record.rdata)).collect();
+        let keys: Vec<ZoneKey> = set
+            .records
+            .iter()
+            .filter_map(|record| ZoneKey::from_dnskey_data(&record.rdata))
+            .collect();
 
         // Every DS has to prove a short key. Otherwise an attacker could hide the long key of a zone that has both.
-        let proves_short_key =
-            |digest: &DS| keys.iter().any(|key| key.is_short_rsa() && key.matches_ds(digest, &owner));
+        let proves_short_key = |digest: &DS| {
+            keys.iter().any(|key| key.is_short_rsa() && key.matches_ds(digest, &owner))
+        };
         if digests.iter().all(proves_short_key) {
             return Ok((None, set.ttl()));
         }
 
         let (mut short_keys, keys): (Vec<ZoneKey>, Vec<ZoneKey>) =
             keys.into_iter().partition(ZoneKey::is_short_rsa);
-        let is_proved = |key: &&ZoneKey| digests.iter().any(|digest| key.matches_ds(digest, &owner));
+        let is_proved =
+            |key: &&ZoneKey| digests.iter().any(|digest| key.matches_ds(digest, &owner));
         let proved: Vec<ZoneKey> = keys.iter().filter(is_proved).cloned().collect();
-        let ttl = keys::verify_record_set(&set, name.wire(), &proved, ValidationFault::NoTrustedKey, context)
-            .map_err(bogus)?;
+        let ttl = keys::verify_record_set(
+            &set,
+            name.wire(),
+            &proved,
+            ValidationFault::NoTrustedKey,
+            context,
+        )
+        .map_err(bogus)?;
 
         // The set is verified now, so an attacker has neither added nor removed a key.
         let has_long_data_key = keys.iter().any(|key| !key.is_entry_point());
@@ -100,13 +111,19 @@ impl VerifiedZone {
     }
 
     /// Reads the response to a SOA query for the zone. Returns whether only a short key has signed the SOA.
-    pub(crate) fn signs_only_with_short_key(&self, kept: &Kept, context: VerifyContext<'_>) -> Result<bool, BogusError> {
+    pub(crate) fn signs_only_with_short_key(
+        &self,
+        kept: &Kept,
+        context: VerifyContext<'_>,
+    ) -> Result<bool, BogusError> {
         let soa = SignedRecordSet::find(&kept.answer, self.name.wire(), RecordType::SOA);
-        let soa =
-            soa.ok_or_else(|| BogusError::new(self.name.wire(), RecordType::SOA, ValidationFault::Unsigned))?;
+        let soa = soa.ok_or_else(|| {
+            BogusError::new(self.name.wire(), RecordType::SOA, ValidationFault::Unsigned)
+        })?;
         let Err(bogus) = self.verify_non_wildcard(&soa, context) else { return Ok(false) };
 
-        let verified = keys::verify_record_set(&soa, self.name.wire(), &self.short_keys, bogus.fault, context);
+        let verified =
+            keys::verify_record_set(&soa, self.name.wire(), &self.short_keys, bogus.fault, context);
         verified.map(|_| true).map_err(|fault| soa.to_bogus_error(fault))
     }
 
@@ -133,11 +150,15 @@ impl VerifiedZone {
         }
 
         if let Some(alias) = SignedRecordSet::find(&kept.answer, name.wire(), RecordType::CNAME) {
-            return Ok((DelegationStatus::Inside, self.verify_record_set(&alias, &kept.authority, context)?.ttl));
+            return Ok((
+                DelegationStatus::Inside,
+                self.verify_record_set(&alias, &kept.authority, context)?.ttl,
+            ));
         }
 
         // Only the lack of a DS matters here, and not whether the name exists.
-        let denial = self.verify_denial(name, RecordType::DS, Rcode::NOERROR, &kept.authority, context)?;
+        let denial =
+            self.verify_denial(name, RecordType::DS, Rcode::NOERROR, &kept.authority, context)?;
         let below = match denial.presence {
             ProvenExistence::Delegation | ProvenExistence::Open => DelegationStatus::Unsigned,
             _ => DelegationStatus::Inside,
@@ -154,13 +175,18 @@ impl VerifiedZone {
     ) -> Result<VerifiedRecords, BogusError> {
         let ttl = self.verify_signature(set, context)?;
         let Some(encloser) = set.wildcard_encloser_label() else {
-            return Ok(VerifiedRecords { ttl, presence: ProvenExistence::Exists, proofs: Vec::new() });
+            return Ok(VerifiedRecords {
+                ttl,
+                presence: ProvenExistence::Exists,
+                proofs: Vec::new(),
+            });
         };
 
         let sets = self.find_nsec_sets(authority);
         let ttl = ttl.min(self.verify_proof_sets(&sets, context)?);
 
-        let records: Vec<rr::Record> = sets.iter().flat_map(SignedRecordSet::to_hickory_records).collect();
+        let records: Vec<rr::Record> =
+            sets.iter().flat_map(SignedRecordSet::to_hickory_records).collect();
         let proofs = DenialProofs::new(&records, to_hickory_name(self.name.wire()));
         match proofs.prove_next_closer(&to_hickory_name(set.owner.suffix(encloser - 1))) {
             ProvenExistence::Unproven => Err(set.to_bogus_error(ValidationFault::NoProof)),
@@ -178,22 +204,30 @@ impl VerifiedZone {
         context: VerifyContext<'_>,
     ) -> Result<VerifiedRecords, BogusError> {
         let soa = SignedRecordSet::find(authority, self.name.wire(), RecordType::SOA);
-        let sets: Vec<SignedRecordSet<'_>> = soa.into_iter().chain(self.find_nsec_sets(authority)).collect();
+        let sets: Vec<SignedRecordSet<'_>> =
+            soa.into_iter().chain(self.find_nsec_sets(authority)).collect();
         let ttl = self.verify_proof_sets(&sets, context)?;
 
-        let records: Vec<rr::Record> = sets.iter().flat_map(SignedRecordSet::to_hickory_records).collect();
+        let records: Vec<rr::Record> =
+            sets.iter().flat_map(SignedRecordSet::to_hickory_records).collect();
         let proofs = DenialProofs::new(&records, to_hickory_name(self.name.wire()));
         let checks = proofs.max_denial_hash_rounds(name.labels()) / DNSSEC_HASHES_PER_CHECK;
         context.work.spend(checks).map_err(|fault| BogusError::new(name.wire(), qtype, fault))?;
 
         match proofs.prove_denial(&to_hickory_name(name.wire()), qtype.0.into(), rcode) {
-            ProvenExistence::Unproven => Err(BogusError::new(name.wire(), qtype, ValidationFault::NoProof)),
+            ProvenExistence::Unproven => {
+                Err(BogusError::new(name.wire(), qtype, ValidationFault::NoProof))
+            }
             presence => Ok(VerifiedRecords { ttl, presence, proofs: copy_records(&sets, ttl) }),
         }
     }
 
     /// Verifies the sets of a proof, and returns their smallest TTL.
-    fn verify_proof_sets(&self, sets: &[SignedRecordSet<'_>], context: VerifyContext<'_>) -> Result<u32, BogusError> {
+    fn verify_proof_sets(
+        &self,
+        sets: &[SignedRecordSet<'_>],
+        context: VerifyContext<'_>,
+    ) -> Result<u32, BogusError> {
         let mut ttl = u32::MAX;
         for set in sets {
             ttl = ttl.min(self.verify_non_wildcard(set, context)?);
@@ -202,14 +236,22 @@ impl VerifiedZone {
     }
 
     /// Verifies a set that must not come from a wildcard. The NSEC of a wildcard would deny any name that it is moved to.
-    fn verify_non_wildcard(&self, set: &SignedRecordSet<'_>, context: VerifyContext<'_>) -> Result<u32, BogusError> {
+    fn verify_non_wildcard(
+        &self,
+        set: &SignedRecordSet<'_>,
+        context: VerifyContext<'_>,
+    ) -> Result<u32, BogusError> {
         if set.wildcard_encloser_label().is_some() {
             return Err(set.to_bogus_error(ValidationFault::FromWildcard));
         }
         self.verify_signature(set, context)
     }
 
-    fn verify_signature(&self, set: &SignedRecordSet<'_>, context: VerifyContext<'_>) -> Result<u32, BogusError> {
+    fn verify_signature(
+        &self,
+        set: &SignedRecordSet<'_>,
+        context: VerifyContext<'_>,
+    ) -> Result<u32, BogusError> {
         let unknown = ValidationFault::UnknownKey(self.name.clone());
         let result = keys::verify_record_set(set, self.name.wire(), &self.keys, unknown, context);
         result.map_err(|fault| set.to_bogus_error(fault))

@@ -23,8 +23,8 @@ use tokio::{
 };
 
 use super::{
-    ExchangeError, FLAGS_OFFSET, HEADER_BYTES, Question, FLAG_RD, rcode_without_question, parse_response, parse_stream_response,
-    shrink_udp_payload_size, strip_edns,
+    ExchangeError, FLAG_RD, FLAGS_OFFSET, HEADER_BYTES, Question, parse_response,
+    parse_stream_response, rcode_without_question, shrink_udp_payload_size, strip_edns,
 };
 use crate::{
     dns::{
@@ -192,7 +192,11 @@ impl Plain {
     ///
     /// # Errors
     /// [`ExchangeError`].
-    pub async fn ask(&self, question: &Question, draw: RandomBitsFn<'_>) -> Result<Kept, ExchangeError> {
+    pub async fn ask(
+        &self,
+        question: &Question,
+        draw: RandomBitsFn<'_>,
+    ) -> Result<Kept, ExchangeError> {
         self.exchange(question, draw, &ResendSignals::without_driver()).await
     }
 
@@ -205,7 +209,8 @@ impl Plain {
         signals: &ResendSignals,
     ) -> Result<Kept, ExchangeError> {
         let is_lower = self.case == LetterCase::Lower || self.changes_case.load(Ordering::Relaxed);
-        let request = OutgoingQuery { question, draw, signals, is_lower, has_edns: !self.lacks_edns() };
+        let request =
+            OutgoingQuery { question, draw, signals, is_lower, has_edns: !self.lacks_edns() };
         let kept = self.query_with_fallbacks(request).await?;
         if is_lower || !self.case.may_have_caused(&kept) {
             return Ok(kept);
@@ -227,7 +232,10 @@ impl Plain {
     }
 
     /// Asks again in another form if the server changes the letter case, or rejects EDNS.
-    async fn query_with_fallbacks(&self, mut request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
+    async fn query_with_fallbacks(
+        &self,
+        mut request: OutgoingQuery<'_>,
+    ) -> Result<Kept, ExchangeError> {
         let had_edns = request.has_edns;
         loop {
             let mut result = self.query_over_udp(request).await;
@@ -253,7 +261,10 @@ impl Plain {
     }
 
     /// A response in another letter case may be forged. TCP does not rely on the case, and lower case is the last resort.
-    async fn retry_after_case_mismatch(&self, request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
+    async fn retry_after_case_mismatch(
+        &self,
+        request: OutgoingQuery<'_>,
+    ) -> Result<Kept, ExchangeError> {
         if request.is_lower {
             return self.query_over_tcp(request).await;
         }
@@ -317,7 +328,9 @@ impl Plain {
                 }
                 DatagramOutcome::Invalid(fault) => {
                     sends.needs_tcp = true;
-                    tcp.get_or_insert_with(|| Box::pin(self.retry_over_tcp_after_fault(request, fault)));
+                    tcp.get_or_insert_with(|| {
+                        Box::pin(self.retry_over_tcp_after_fault(request, fault))
+                    });
                 }
                 DatagramOutcome::Forged => {
                     sends.needs_tcp = true;
@@ -398,7 +411,9 @@ impl Plain {
                 Err(fault @ Fault::BesideTheQuestion) if self.bailiwick.is_some() => {
                     return Err(fault.into());
                 }
-                Err(fault @ (Fault::BesideTheQuestion | Fault::Malformed)) if len >= HEADER_BYTES => {
+                Err(fault @ (Fault::BesideTheQuestion | Fault::Malformed))
+                    if len >= HEADER_BYTES =>
+                {
                     return Ok(DatagramOutcome::Invalid(fault));
                 }
                 // The genuine response may still arrive.

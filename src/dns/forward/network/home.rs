@@ -19,7 +19,7 @@ use crate::{
             home::{HomeResolvers, HomeZones},
             policy::QueryPurpose,
             reply::Kept,
-            servers::{UpstreamProtocol, ServerSet},
+            servers::{ServerSet, UpstreamProtocol},
         },
         query_name::QueryName,
     },
@@ -90,8 +90,11 @@ impl HomeResolverState {
 impl ResolverGroup {
     async fn query_resolvers(&self, question: &Question) -> Option<Kept> {
         let order = self.servers.query_order();
-        let response =
-            timeout(HOME_RESOLVER_TIMEOUT, self.servers.query_until_answered(&order, question, QueryPurpose::Lookup)).await;
+        let response = timeout(
+            HOME_RESOLVER_TIMEOUT,
+            self.servers.query_until_answered(&order, question, QueryPurpose::Lookup),
+        )
+        .await;
         let response = response.unwrap_or(Err(NoAnswerReason::Timeout));
 
         if matches!(response, Ok(_) | Err(NoAnswerReason::BareRefusal(_))) || self.has_refused() {
@@ -124,7 +127,8 @@ impl ForwardingState {
 
     /// Whether the answer to a question may be private to this network.
     pub(super) fn is_private_to_network(&self, key: &Key) -> bool {
-        QueryName::read(key.name_without_scope()).is_some_and(|name| self.home.zones.contains(&name))
+        QueryName::read(key.name_without_scope())
+            .is_some_and(|name| self.home.zones.contains(&name))
     }
 
     /// Whether the resolvers of the home network get a question.
@@ -174,7 +178,11 @@ impl ForwardingState {
         if !self.is_home_name(name) {
             return Vec::new();
         }
-        self.home.groups_for_name(name).into_iter().flat_map(|group| group.resolvers.clone()).collect()
+        self.home
+            .groups_for_name(name)
+            .into_iter()
+            .flat_map(|group| group.resolvers.clone())
+            .collect()
     }
 
     /// The network's resolvers that are not asked until the user agrees.

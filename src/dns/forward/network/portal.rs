@@ -95,7 +95,10 @@ impl Forward {
 impl ForwardingState {
     fn with_upstreams(&self, upstreams: Upstreams) -> ForwardingState {
         let overrides = Overrides::clone(&self.overrides.load());
-        ForwardingState::new(Rules { upstreams, overrides, roots: self.roots.clone() }, self.ambient)
+        ForwardingState::new(
+            Rules { upstreams, overrides, roots: self.roots.clone() },
+            self.ambient,
+        )
     }
 }
 
@@ -146,7 +149,8 @@ mod tests {
     }
 
     fn upstream_of(forward: &Forward, name: &str) -> String {
-        forward.current_network().upstreams.for_name(Name::parse(name).unwrap().wire())[0].to_string()
+        forward.current_network().upstreams.for_name(Name::parse(name).unwrap().wire())[0]
+            .to_string()
     }
 
     #[test]
@@ -179,7 +183,8 @@ mod tests {
 
     #[test]
     fn portal_mode_needs_another_resolver() {
-        let start = |announced: &[&str]| forwarder("192.168.1.1", announced).start_portal_mode(Tick(5));
+        let start =
+            |announced: &[&str]| forwarder("192.168.1.1", announced).start_portal_mode(Tick(5));
         assert_eq!(start(&[]), Err(PortalUnavailable::NoResolver));
         assert_eq!(start(&["192.168.1.1"]), Err(PortalUnavailable::NotNeeded));
     }

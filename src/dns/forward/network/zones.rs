@@ -9,9 +9,9 @@ use crate::{
         Answer, Source, Wanted,
         answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
         forward::{
-            cache::{Freshness, Hit, Key, FailureReason},
+            cache::{FailureReason, Freshness, Hit, Key},
             dnssec::{SignedDelegation, ValidationRoute, WorkBudget},
-            flights::{SharedQueryResult, LeaderOrFollower, NoAnswerReason},
+            flights::{LeaderOrFollower, NoAnswerReason, SharedQueryResult},
             policy::QueryPurpose,
             servers::ServerSet,
         },
@@ -27,7 +27,11 @@ use crate::{
 
 impl ForwardingState {
     /// The cached answer of a zone, or its referral to a zone that has the name. The newest wins, unless it is stale.
-    pub(crate) fn find_cached_zone_answer(&self, wanted: &Wanted, zone: &DelegatedZone) -> Option<Hit> {
+    pub(crate) fn find_cached_zone_answer(
+        &self,
+        wanted: &Wanted,
+        zone: &DelegatedZone,
+    ) -> Option<Hit> {
         let name = &wanted.name;
         let lowest = usize::from(wanted.qtype == RecordType::DS);
         let cuts = lowest..name.cut_at(zone.name.wire())?;
@@ -75,9 +79,9 @@ impl ForwardingState {
                 let running = Box::pin(async move { flight.run_and_notify_waiters(query).await });
                 match self.find_cached_zone_answer(wanted, zone) {
                     // The refresh continues after the client has received the stale answer.
-                    Some(_) => {
-                        tokio::spawn(running).await.unwrap_or(Some(Err(NoAnswerReason::Upstreams)))?
-                    }
+                    Some(_) => tokio::spawn(running)
+                        .await
+                        .unwrap_or(Some(Err(NoAnswerReason::Upstreams)))?,
                     None => running.await?,
                 }
             }
@@ -88,7 +92,9 @@ impl ForwardingState {
                 Some(Ok(Answer { source: Source::Forwarded, ..kept.answer(&wanted.name, 0) }))
             }
             Err(NoAnswerReason::OverBudget) => None,
-            Err(NoAnswerReason::Bogus(rejection)) => Some(Err(ZoneError::Bogus(rejection.error.clone()))),
+            Err(NoAnswerReason::Bogus(rejection)) => {
+                Some(Err(ZoneError::Bogus(rejection.error.clone())))
+            }
             Err(_) => Some(Err(ZoneError::Servers(servers.describe_errors()))),
         }
     }
@@ -117,14 +123,18 @@ impl ForwardingState {
     ) -> SharedQueryResult {
         let response = match &self.validator {
             Some(validator) if !zone.digests.is_empty() && !key.checking_disabled => {
-                let delegated = SignedDelegation { zone: &zone, servers: &servers, queries: &queries };
+                let delegated =
+                    SignedDelegation { zone: &zone, servers: &servers, queries: &queries };
                 let work = WorkBudget::default();
-                let route = ValidationRoute { network: &self, delegated: Some(delegated), work: &work };
+                let route =
+                    ValidationRoute { network: &self, delegated: Some(delegated), work: &work };
                 Box::pin(validator.resolve_via_route(route, &key)).await
             }
             _ => {
                 let purpose = QueryPurpose::Delegation(&queries);
-                let response = servers.query_until_answered(&servers.query_order(), &question_for_key(&key), purpose).await;
+                let response = servers
+                    .query_until_answered(&servers.query_order(), &question_for_key(&key), purpose)
+                    .await;
                 response.map(|(_, kept)| kept)
             }
         };
@@ -149,15 +159,25 @@ impl ForwardingState {
                     code: EDE_NO_REACHABLE_AUTHORITY,
                     text: servers.describe_errors().into(),
                 };
-                cache.record_rejection(key.with_scope(&set), Arc::new(FailureReason { error, by: None }), Tick(now));
+                cache.record_rejection(
+                    key.with_scope(&set),
+                    Arc::new(FailureReason { error, by: None }),
+                    Tick(now),
+                );
             }
         }
         result
     }
 
     /// The servers with their statistics. Zones share none, so that a broken zone cannot slow down another.
-    fn zone_servers(&self, set: Id, zone: &DelegatedZone, addresses: &[SocketAddr]) -> Arc<ServerSet> {
-        let create = || Arc::new(ServerSet::for_zone(&zone.name.to_name(), addresses, self.ambient));
+    fn zone_servers(
+        &self,
+        set: Id,
+        zone: &DelegatedZone,
+        addresses: &[SocketAddr],
+    ) -> Arc<ServerSet> {
+        let create =
+            || Arc::new(ServerSet::for_zone(&zone.name.to_name(), addresses, self.ambient));
         let mut sets = lock(&self.zone_servers);
         let servers = sets.get_or_insert(set, create).clone();
 

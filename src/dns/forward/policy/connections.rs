@@ -65,9 +65,15 @@ pub(crate) enum ConnectionChoice {
 }
 
 /// Chooses among the connections, which are ordered by age. `may_open` is false if the query has just failed to open one.
-pub(crate) fn choose_connection(candidates: &[CandidateConnection], pause: Duration, may_open: bool, now: Tick) -> ConnectionChoice {
-    let is_usable =
-        |(_, candidate): &(usize, &CandidateConnection)| !candidate.silence.is_too_long_for_new_queries(pause, now);
+pub(crate) fn choose_connection(
+    candidates: &[CandidateConnection],
+    pause: Duration,
+    may_open: bool,
+    now: Tick,
+) -> ConnectionChoice {
+    let is_usable = |(_, candidate): &(usize, &CandidateConnection)| {
+        !candidate.silence.is_too_long_for_new_queries(pause, now)
+    };
     let usable = || candidates.iter().enumerate().filter(is_usable);
 
     // A proxy may pass the query on in a datagram, and lose it.
@@ -107,7 +113,11 @@ mod tests {
 
     const PAUSE: Duration = Duration::from_millis(600);
 
-    fn candidate(silent_since: Option<u64>, has_responded: bool, queries: usize) -> CandidateConnection {
+    fn candidate(
+        silent_since: Option<u64>,
+        has_responded: bool,
+        queries: usize,
+    ) -> CandidateConnection {
         let silence = SilenceTimer { since: silent_since.map(Tick), has_responded };
         CandidateConnection { silence, queries, sent_at: None }
     }
@@ -133,7 +143,10 @@ mod tests {
     #[test]
     fn a_query_waits_if_no_connection_can_be_added() {
         let full = candidate(None, true, SECURE_WAITING_MAX + 1);
-        assert_eq!(choose_connection(&[full], PAUSE, true, Tick(0)), ConnectionChoice::Open { replaced: None });
+        assert_eq!(
+            choose_connection(&[full], PAUSE, true, Tick(0)),
+            ConnectionChoice::Open { replaced: None }
+        );
         assert_eq!(choose_connection(&[full], PAUSE, false, Tick(0)), ConnectionChoice::Send(0));
         assert_eq!(choose_connection(&[], PAUSE, false, Tick(0)), ConnectionChoice::Skip);
 
@@ -146,6 +159,9 @@ mod tests {
     fn the_longest_silent_connection_is_replaced() {
         let mut all = [candidate(Some(900), true, 1); SECURE_CONNECTIONS_MAX];
         all[2] = candidate(Some(100), true, 1);
-        assert_eq!(choose_connection(&all, PAUSE, true, Tick(5000)), ConnectionChoice::Open { replaced: Some(2) });
+        assert_eq!(
+            choose_connection(&all, PAUSE, true, Tick(5000)),
+            ConnectionChoice::Open { replaced: Some(2) }
+        );
     }
 }

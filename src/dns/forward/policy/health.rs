@@ -45,7 +45,9 @@ impl ServerHealth {
 
     /// Whether it may be a router that drops all queries of this type: it has answered, but never for the type.
     pub(crate) fn may_drop_query_type(&self, qtype: RecordType) -> bool {
-        qtype != RecordType::A && self.answered_types != 0 && self.answered_types & record_type_bit(qtype) == 0
+        qtype != RecordType::A
+            && self.answered_types != 0
+            && self.answered_types & record_type_bit(qtype) == 0
     }
 
     /// Whether a query may be sent again. While the server is silent, one resend in each pause finds out when that ends.

@@ -117,7 +117,8 @@ impl Run {
     }
 
     fn sends(&self, lookup: usize, server: usize) -> Vec<u64> {
-        let own = self.packets.iter().filter(|packet| packet.lookup == lookup && packet.server == server);
+        let own =
+            self.packets.iter().filter(|packet| packet.lookup == lookup && packet.server == server);
         own.map(|packet| packet.at - self.outcomes[lookup].at).collect()
     }
 }
@@ -193,8 +194,11 @@ fn simulate(scenario: &Scenario, lookups: &[(u64, RecordType)], seed: u64) -> Ru
         run: Run { outcomes, packets: Vec::new(), connections: 0, pool, upstreams },
     };
 
-    let purpose =
-        if scenario.is_delegated { QueryPurpose::Delegation(&budget) } else { QueryPurpose::Lookup };
+    let purpose = if scenario.is_delegated {
+        QueryPurpose::Delegation(&budget)
+    } else {
+        QueryPurpose::Lookup
+    };
     while let Some(Reverse((now, event))) = simulation.events.pop() {
         simulation.now = now;
         match event {
@@ -294,7 +298,8 @@ impl<'a> Simulation<'a> {
         let now = Tick(self.now);
         let carriers = &mut self.queries[id].as_mut().unwrap().carriers;
         let all = &mut self.connections;
-        let is_open = |index: &usize| !all[*index].is_closed && !all[*index].silence.is_connection_dead(now);
+        let is_open =
+            |index: &usize| !all[*index].is_closed && !all[*index].silence.is_connection_dead(now);
         let open: Vec<usize> = (0..all.len()).filter(is_open).collect();
         assert!(open.len() <= SECURE_CONNECTIONS_MAX);
 
@@ -502,7 +507,9 @@ fn an_error_response_does_not_wait_for_a_dead_spare() {
     let run = simulate(&scenario(TWO, Box::new(link)), &lookups_at(&[0, 10_000]), 1);
 
     assert_eq!(run.outcomes[0].took, LIFETIME, "the spare may only be in a gap");
-    assert!(run.outcomes[1].took < 1600 && run.outcomes[1].result == Err(NoAnswerReason::Upstreams));
+    assert!(
+        run.outcomes[1].took < 1600 && run.outcomes[1].result == Err(NoAnswerReason::Upstreams)
+    );
 }
 
 #[test]

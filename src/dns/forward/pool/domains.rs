@@ -101,14 +101,21 @@ impl Pool {
     pub(in crate::dns::forward) fn record_response(&mut self, n: usize, now: Tick) {
         self.states[n].health.on_response(now);
         self.states[n].timed_out = FailedDomains::default();
-        if let Some(UpstreamFailureKind::Silence | UpstreamFailureKind::Unreachable) = self.states[n].last_failure {
+        if let Some(UpstreamFailureKind::Silence | UpstreamFailureKind::Unreachable) =
+            self.states[n].last_failure
+        {
             self.clear_failures(n);
         }
     }
 
     /// Records a bare refusal. Returns true if the upstream does nothing else: it has never answered, or not for three domains.
-    pub(in crate::dns::forward) fn record_bare_refusal(&mut self, n: usize, question: &Question) -> bool {
-        if let Some(domain) = self.domain_to_blame(n, question, UpstreamFailureKind::Response(None)) {
+    pub(in crate::dns::forward) fn record_bare_refusal(
+        &mut self,
+        n: usize,
+        question: &Question,
+    ) -> bool {
+        if let Some(domain) = self.domain_to_blame(n, question, UpstreamFailureKind::Response(None))
+        {
             self.states[n].refused.add(&domain);
         }
         self.servers[n].round_trip.is_none() || self.states[n].refused.indicates_outage()
@@ -126,9 +133,16 @@ impl Pool {
     }
 
     /// The domain that a failure counts for. `None` if the upstream may merely drop queries of this type.
-    fn domain_to_blame(&self, n: usize, question: &Question, failure: UpstreamFailureKind) -> Option<Box<[u8]>> {
+    fn domain_to_blame(
+        &self,
+        n: usize,
+        question: &Question,
+        failure: UpstreamFailureKind,
+    ) -> Option<Box<[u8]>> {
         let state = &self.states[n];
-        if failure == UpstreamFailureKind::Silence && state.health.may_drop_query_type(question.qtype()) {
+        if failure == UpstreamFailureKind::Silence
+            && state.health.may_drop_query_type(question.qtype())
+        {
             return None;
         }
 

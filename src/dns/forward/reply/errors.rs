@@ -84,21 +84,27 @@ impl Kept {
     /// The extended error of a validating upstream that has rejected the answer (RFC 8914 sections 4.7 to 4.13, and code 25).
     pub(in crate::dns::forward) fn validation_error(&self) -> Option<ExtendedError> {
         let opt = self.opt_record().filter(|_| self.rcode == Rcode::SERVFAIL)?;
-        let (code, text) = parse_extended_errors(opt).find(|(code, _)| matches!(code, 6..=12 | 25))?;
+        let (code, text) =
+            parse_extended_errors(opt).find(|(code, _)| matches!(code, 6..=12 | 25))?;
         Some(ExtendedError { code, text: to_printable_ascii(text).into() })
     }
 
     /// The extended error of an upstream that blocks the name.
     pub(in crate::dns::forward) fn blocking_error(&self) -> Option<ExtendedError> {
-        let (code, text) = parse_extended_errors(self.opt_record()?).find(|(code, _)| describe_blocking_policy(*code).is_some())?;
+        let (code, text) = parse_extended_errors(self.opt_record()?)
+            .find(|(code, _)| describe_blocking_policy(*code).is_some())?;
         Some(self.attribute_error_to_upstream(code, text))
     }
 
     /// The extended errors that clients get.
     pub(super) fn errors_for_clients(&self) -> Vec<ExtendedError> {
         let Some(opt) = self.opt_record() else { return Vec::new() };
-        let errors = parse_extended_errors(opt).filter(|(code, _)| !UNFORWARDED_EDE_CODES.contains(code));
-        errors.take(UPSTREAM_ERRORS_MAX).map(|(code, text)| self.attribute_error_to_upstream(code, text)).collect()
+        let errors =
+            parse_extended_errors(opt).filter(|(code, _)| !UNFORWARDED_EDE_CODES.contains(code));
+        errors
+            .take(UPSTREAM_ERRORS_MAX)
+            .map(|(code, text)| self.attribute_error_to_upstream(code, text))
+            .collect()
     }
 
     /// An error whose text names the upstream, as RFC 8914 section 3 asks of a forwarder.

@@ -18,7 +18,7 @@ use tokio::{
 };
 use tokio_rustls::client::TlsStream;
 
-use super::{UpstreamTlsClient, Trouble, CONNECT_TIMEOUT_MESSAGE};
+use super::{CONNECT_TIMEOUT_MESSAGE, Trouble, UpstreamTlsClient};
 use crate::{
     dns::{
         Upstream, Upstreams,
@@ -68,7 +68,11 @@ struct BootstrapErrors {
 
 impl HostnameConnector {
     /// Returns `None` for an upstream with an address.
-    pub(crate) fn new(upstream: &Upstream, upstreams: &Upstreams, ambient: Ambient) -> Option<HostnameConnector> {
+    pub(crate) fn new(
+        upstream: &Upstream,
+        upstreams: &Upstreams,
+        ambient: Ambient,
+    ) -> Option<HostnameConnector> {
         let host = upstream.host_to_look_up()?;
         let fixed = upstreams.host_addresses.iter().filter(|(name, _)| *name == host);
         let fixed = fixed.map(|(_, ip)| *ip).collect();
@@ -86,7 +90,14 @@ impl HostnameConnector {
         resolvers.truncate(BOOTSTRAP_RESOLVERS_MAX);
 
         let port = upstream.address.port();
-        Some(HostnameConnector { host, port, fixed, resolvers, last_good: Mutex::default(), ambient })
+        Some(HostnameConnector {
+            host,
+            port,
+            fixed,
+            resolvers,
+            last_good: Mutex::default(),
+            ambient,
+        })
     }
 
     /// Takes over the address that worked in the previous network, since the new network's resolver may not tell it.
@@ -97,13 +108,21 @@ impl HostnameConnector {
     }
 
     /// Opens a TLS connection to the first address that passes the handshake.
-    pub(crate) async fn connect(&self, meeting: &UpstreamTlsClient) -> Result<TlsStream<TcpStream>, Trouble> {
+    pub(crate) async fn connect(
+        &self,
+        meeting: &UpstreamTlsClient,
+    ) -> Result<TlsStream<TcpStream>, Trouble> {
         let mut errors = BootstrapErrors::default();
-        let stream = timeout(BOOTSTRAP_TIMEOUT, self.race_lookups_and_connects(meeting, &mut errors)).await;
+        let stream =
+            timeout(BOOTSTRAP_TIMEOUT, self.race_lookups_and_connects(meeting, &mut errors)).await;
         stream.ok().flatten().ok_or_else(|| self.summarize_errors(errors))
     }
 
-    async fn race_lookups_and_connects(&self, meeting: &UpstreamTlsClient, errors: &mut BootstrapErrors) -> Option<TlsStream<TcpStream>> {
+    async fn race_lookups_and_connects(
+        &self,
+        meeting: &UpstreamTlsClient,
+        errors: &mut BootstrapErrors,
+    ) -> Option<TlsStream<TcpStream>> {
         let mut events: FuturesUnordered<BoxFuture<'_, ConnectEvent>> = FuturesUnordered::new();
         let mut tried: Vec<IpAddr> = Vec::new();
         let mut has_looked_up = false;
@@ -157,7 +176,9 @@ impl HostnameConnector {
         let started = self.ambient.current_tick();
         match meeting.connect(SocketAddr::new(ip, self.port)).await {
             Ok(stream) => ConnectEvent::Connected(ip, Box::new(stream)),
-            Err(trouble) => ConnectEvent::Failed(trouble, self.ambient.current_tick().since(started)),
+            Err(trouble) => {
+                ConnectEvent::Failed(trouble, self.ambient.current_tick().since(started))
+            }
         }
     }
 
@@ -175,7 +196,12 @@ impl HostnameConnector {
                     [self.host.wire(), &qtype.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat();
                 let question =
                     Question { raw: raw.into(), dnssec_ok: false, checking_disabled: false };
-                lookups.push(Box::pin(look_up_address(*address, resolver.clone(), question, self.ambient)));
+                lookups.push(Box::pin(look_up_address(
+                    *address,
+                    resolver.clone(),
+                    question,
+                    self.ambient,
+                )));
             }
         }
         lookups
@@ -224,6 +250,7 @@ fn extract_usable_addresses(kept: &Kept) -> Vec<IpAddr> {
         RecordType::AAAA => <[u8; 16]>::try_from(&record.rdata[..]).ok().map(IpAddr::from),
         _ => None,
     };
-    let usable = kept.answer.iter().filter_map(address).filter(|ip| !is_invalid_server_address(*ip));
+    let usable =
+        kept.answer.iter().filter_map(address).filter(|ip| !is_invalid_server_address(*ip));
     usable.take(BOOTSTRAP_ADDRESSES_PER_RESPONSE).collect()
 }

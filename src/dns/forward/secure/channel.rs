@@ -12,8 +12,8 @@ use futures_util::{StreamExt, stream::FuturesUnordered};
 use tokio::time::sleep;
 
 use super::{
-    Connector, Trouble, CONNECT_TIMEOUT_MESSAGE,
-    connection::{UpstreamConnection, ConnectionQueryOutcome},
+    CONNECT_TIMEOUT_MESSAGE, Connector, Trouble,
+    connection::{ConnectionQueryOutcome, UpstreamConnection},
 };
 use crate::{
     dns::forward::{
@@ -60,7 +60,11 @@ impl UpstreamConnectionPool {
     ///
     /// Servers end connections after some time or some queries, whatever else is waiting. So the end counts only
     /// against the first query of a connection, which fails the second time.
-    pub(crate) async fn query_until_answered(&self, question: &Question, signals: &ResendSignals) -> Result<Kept, Trouble> {
+    pub(crate) async fn query_until_answered(
+        &self,
+        question: &Question,
+        signals: &ResendSignals,
+    ) -> Result<Kept, Trouble> {
         let mut responses = FuturesUnordered::new();
         let mut sends = QuerySendLog::new();
         let mut failed_open: Option<(u64, Trouble)> = None;
@@ -69,8 +73,12 @@ impl UpstreamConnectionPool {
 
         loop {
             let failed = failed_open.as_ref().map(|(number, _)| *number);
-            if let Some(connection) = self.choose_connection(&mut sends, signals.retry_delay(), failed) {
-                responses.push(async move { (connection.number, connection.send_query(question).await) });
+            if let Some(connection) =
+                self.choose_connection(&mut sends, signals.retry_delay(), failed)
+            {
+                responses.push(async move {
+                    (connection.number, connection.send_query(question).await)
+                });
             }
 
             let (number, ConnectionQueryOutcome { is_first, result }) = tokio::select! {
@@ -92,7 +100,9 @@ impl UpstreamConnectionPool {
                     *lock(&self.connect_error) = Some(trouble.clone());
                     failed_open = Some((number, trouble));
                 }
-                Err(trouble) if trouble.is_connection_lost() && !(is_first && has_lost_as_first) => {
+                Err(trouble)
+                    if trouble.is_connection_lost() && !(is_first && has_lost_as_first) =>
+                {
                     has_lost_as_first |= is_first;
                     losses += 1;
                     if losses >= RECONNECTS_WITHOUT_DELAY {
@@ -127,11 +137,14 @@ impl UpstreamConnectionPool {
             let queries = Arc::strong_count(connection) - 1;
             CandidateConnection { silence: connection.activity.silence_timer(), queries, sent_at }
         };
-        let is_older =
-            |connection: &&Arc<UpstreamConnection>| failed.is_none_or(|failed| connection.number < failed);
-        let candidates: Vec<CandidateConnection> = all.iter().take_while(is_older).map(candidate).collect();
+        let is_older = |connection: &&Arc<UpstreamConnection>| {
+            failed.is_none_or(|failed| connection.number < failed)
+        };
+        let candidates: Vec<CandidateConnection> =
+            all.iter().take_while(is_older).map(candidate).collect();
 
-        let index = match connections::choose_connection(&candidates, pause, failed.is_none(), now) {
+        let index = match connections::choose_connection(&candidates, pause, failed.is_none(), now)
+        {
             ConnectionChoice::Skip => return None,
             ConnectionChoice::Keep(index) => {
                 all[index].activity.expect_response(now);

@@ -13,7 +13,7 @@ use tokio::{
 };
 use tokio_rustls::client::TlsStream;
 
-use super::{Activity, Connector, ALPN_HTTP2, Trouble, CONNECT_TIMEOUT_MESSAGE, doh, dot, http1};
+use super::{ALPN_HTTP2, Activity, CONNECT_TIMEOUT_MESSAGE, Connector, Trouble, doh, dot, http1};
 use crate::{
     dns::{
         forward::{exchange::Question, reply::Kept},
@@ -60,7 +60,8 @@ impl UpstreamConnection {
                 result = timeout(SECURE_CONNECT, connect(&connector, task_activity)) => result,
                 () = sender.closed() => return,
             };
-            let result = result.unwrap_or_else(|_| Err(Trouble::Connect(CONNECT_TIMEOUT_MESSAGE.to_owned())));
+            let result = result
+                .unwrap_or_else(|_| Err(Trouble::Connect(CONNECT_TIMEOUT_MESSAGE.to_owned())));
             // The connection may have been dropped meanwhile.
             let _ = sender.send(Some(result.map(Arc::new)));
         });
@@ -94,7 +95,9 @@ impl UpstreamConnection {
     pub(crate) async fn send_query(&self, question: &Question) -> ConnectionQueryOutcome {
         let (session, _stream) = match self.wait_for_stream().await {
             Ok(ready) => ready,
-            Err(trouble) => return ConnectionQueryOutcome { is_first: false, result: Err(trouble) },
+            Err(trouble) => {
+                return ConnectionQueryOutcome { is_first: false, result: Err(trouble) };
+            }
         };
 
         // The end of the handshake wakes the waiting queries in any order, so the first place is taken only now.
@@ -106,7 +109,9 @@ impl UpstreamConnection {
         ConnectionQueryOutcome { is_first, result }
     }
 
-    async fn wait_for_stream(&self) -> Result<(Arc<EstablishedSession>, SemaphorePermit<'_>), Trouble> {
+    async fn wait_for_stream(
+        &self,
+    ) -> Result<(Arc<EstablishedSession>, SemaphorePermit<'_>), Trouble> {
         let mut receiver = self.session.clone();
         let session =
             receiver.wait_for(Option::is_some).await.map_err(|_| Trouble::Closed)?.clone();
@@ -116,9 +121,15 @@ impl UpstreamConnection {
         Ok((session, stream))
     }
 
-    async fn query_on_session(&self, session: &EstablishedSession, question: &Question) -> Result<Kept, Trouble> {
+    async fn query_on_session(
+        &self,
+        session: &EstablishedSession,
+        question: &Question,
+    ) -> Result<Kept, Trouble> {
         match &session.speech {
-            SessionProtocol::Doh(send, url) => doh::send_query(send.clone(), url, question, &self.activity).await,
+            SessionProtocol::Doh(send, url) => {
+                doh::send_query(send.clone(), url, question, &self.activity).await
+            }
             SessionProtocol::Http1(connections, connector) => {
                 let connect = async {
                     let stream = connector.connect().await?;
@@ -146,7 +157,10 @@ enum SessionProtocol {
 }
 
 /// Opens the connection, and starts the task that runs it.
-async fn connect(connector: &Arc<Connector>, activity: Arc<Activity>) -> Result<EstablishedSession, Trouble> {
+async fn connect(
+    connector: &Arc<Connector>,
+    activity: Arc<Activity>,
+) -> Result<EstablishedSession, Trouble> {
     let address = connector.upstream.address;
     let stream = connector.connect().await?;
     let (speech, task) = match &connector.upstream.transport {

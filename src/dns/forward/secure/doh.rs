@@ -58,7 +58,8 @@ pub(crate) async fn send_query(
     let (message, asked) = question.padded(0);
     let request = build_request(url, message.len())?;
     let mut send = send.ready().await.map_err(|error| from_h2_error(&error))?;
-    let (response, mut body) = send.send_request(request, false).map_err(|error| from_h2_error(&error))?;
+    let (response, mut body) =
+        send.send_request(request, false).map_err(|error| from_h2_error(&error))?;
     body.send_data(message.into(), true).map_err(|error| from_h2_error(&error))?;
     let response = response.await.map_err(|error| from_h2_error(&error))?;
     activity.record_response();

@@ -185,7 +185,11 @@ pub async fn run<S: AsyncRead + AsyncWrite>(
 /// Bytes that are read at once (choice: the largest TLS record).
 const CHUNK_BYTES: usize = 16 * 1024;
 
-fn frame_queries(waiting: &mut PendingDotQueries, jobs: impl Iterator<Item = Job>, activity: &Activity) -> Vec<u8> {
+fn frame_queries(
+    waiting: &mut PendingDotQueries,
+    jobs: impl Iterator<Item = Job>,
+    activity: &Activity,
+) -> Vec<u8> {
     waiting.forget(oneshot::Sender::is_closed);
     let mut framed = Vec::new();
     for job in jobs.filter(|job| !job.answered.is_closed()) {

@@ -78,7 +78,8 @@ impl Http1Pool {
         let (message, asked) = question.padded(0);
         let request = self.build_request(message)?;
         sender.ready().await.map_err(|_| Trouble::Closed)?;
-        let response = sender.send_request(request).await.map_err(|error| from_hyper_error(&error))?;
+        let response =
+            sender.send_request(request).await.map_err(|error| from_hyper_error(&error))?;
         activity.record_response();
         doh::check_response(&response)?;
         let age = doh::http_cache_age(response.headers());

@@ -91,7 +91,12 @@ pub(crate) struct UpstreamTlsClient {
 
 impl UpstreamTlsClient {
     /// Expects a certificate for `name`. `alpn` has the protocols, best first (RFC 7301).
-    pub(crate) fn new(name: &str, alpn: &[&[u8]], roots: &Roots, dates: CertificateDateCheck) -> UpstreamTlsClient {
+    pub(crate) fn new(
+        name: &str,
+        alpn: &[&[u8]],
+        roots: &Roots,
+        dates: CertificateDateCheck,
+    ) -> UpstreamTlsClient {
         UpstreamTlsClient {
             name: ServerName::try_from(name.to_owned())
                 .map_err(|_| format!("{name} is not a valid server name for a TLS certificate")),
@@ -104,7 +109,10 @@ impl UpstreamTlsClient {
     ///
     /// # Errors
     /// [`Trouble::Connect`] and [`Trouble::Machine`].
-    pub(crate) async fn connect(&self, address: SocketAddr) -> Result<TlsStream<TcpStream>, Trouble> {
+    pub(crate) async fn connect(
+        &self,
+        address: SocketAddr,
+    ) -> Result<TlsStream<TcpStream>, Trouble> {
         let name = self.name.clone().map_err(Trouble::Connect)?;
         let config = self.config.clone().map_err(Trouble::Connect)?;
         let no_stream = |error: io::Error| match exchange::is_own(&error) {
@@ -127,7 +135,11 @@ impl UpstreamTlsClient {
     }
 }
 
-fn build_client_config(alpn: &[&[u8]], roots: &Roots, dates: CertificateDateCheck) -> Result<Arc<ClientConfig>, String> {
+fn build_client_config(
+    alpn: &[&[u8]],
+    roots: &Roots,
+    dates: CertificateDateCheck,
+) -> Result<Arc<ClientConfig>, String> {
     if roots.store.is_empty() {
         return Err(
             "this machine has no root certificates. Install the package ca-certificates, or set \
@@ -268,7 +280,12 @@ mod tests {
 
     #[test]
     fn missing_root_certificates_are_an_error() {
-        let meeting = UpstreamTlsClient::new("dns.example", &[b"dot"], &Roots::default(), CertificateDateCheck::Checked);
+        let meeting = UpstreamTlsClient::new(
+            "dns.example",
+            &[b"dot"],
+            &Roots::default(),
+            CertificateDateCheck::Checked,
+        );
         assert!(meeting.config.unwrap_err().contains("ca-certificates"));
     }
 }

@@ -22,11 +22,13 @@ use crate::{
         transfer::{Algorithm, Key, Rules, tsig::Signer},
     },
     features::updates::{
-        UpdateFuture, UpdateOutcome, DnsUpdate, UpdateRefusal, UpdateBackend, dns::UpdateService,
+        DnsUpdate, UpdateBackend, UpdateFuture, UpdateOutcome, UpdateRefusal, dns::UpdateService,
         store::SignatureTimeFile,
     },
     id::Id,
-    page::{Page, change::RecordUpdate, credential::Credential, name::Name, rdata, record::RecordType},
+    page::{
+        Page, change::RecordUpdate, credential::Credential, name::Name, rdata, record::RecordType,
+    },
     store::{
         disk::Disk,
         fake::{Bytes, FakeDisk, Names, Operation, Survival},
@@ -77,7 +79,11 @@ impl UpdateBackend for Recorder {
         *lock(&self.1) = error;
     }
 
-    fn page_with_unsealed_changes(&self, _: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
+    fn page_with_unsealed_changes(
+        &self,
+        _: &Credential,
+        zone: &Name,
+    ) -> Result<Page, UpdateRefusal> {
         Err(UpdateRefusal::ChangesByVote(zone.clone()))
     }
 }
@@ -163,7 +169,8 @@ impl Server {
         if let Some(signed) = tsig::take(&bytes).unwrap() {
             let asked = tsig::take(request).unwrap().unwrap();
             words.extend((signed.record.error != 0).then(|| signed.record.error.to_string()));
-            let is_valid = signed.check(&key(&signed.key()), asked.mac(), signed.time_signed()).is_ok();
+            let is_valid =
+                signed.check(&key(&signed.key()), asked.mac(), signed.time_signed()).is_ok();
             words.extend(is_valid.then(|| "signed".to_owned()));
         }
         let error = response.edns.as_ref().and_then(|edns| edns.option(EdnsCode::from(15)));
@@ -352,7 +359,9 @@ async fn every_signed_query_gets_a_signed_response() {
         let _all = server.permits.acquire_many(PERMITS as u32).await.unwrap();
         server.expect(&signed("forwarded.org", 301), UDP, "SERVFAIL signed").await;
     }
-    server.expect(&sign(query("home.ct", 252), NOW), TransportKind::Request, "REFUSED signed").await;
+    server
+        .expect(&sign(query("home.ct", 252), NOW), TransportKind::Request, "REFUSED signed")
+        .await;
     server.expect(&sign(query("ct", 252), NOW), TransportKind::Stream, "REFUSED signed").await;
     server.expect(&sign_with(query("localhost", 1), key("who"), NOW), UDP, "NOTAUTH 17").await;
 }

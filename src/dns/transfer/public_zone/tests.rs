@@ -134,5 +134,7 @@ fn large_subpage_displaces_no_small_subpage() {
     let mut zone = new_zone();
     update(&mut zone, &[&top, &large, &small]);
     assert_eq!(names(&zone), "a=PAGE b=2");
-    assert!(zone.missing_subpages().map(|(_, absence)| absence).eq([SubpageAbsenceReason::TooLarge]));
+    assert!(
+        zone.missing_subpages().map(|(_, absence)| absence).eq([SubpageAbsenceReason::TooLarge])
+    );
 }

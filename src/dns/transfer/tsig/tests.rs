@@ -152,7 +152,10 @@ fn each_mac_covers_the_previous_one() {
     for answer in &answers[1..] {
         let Signed { message, record } = signed(answer);
         let len = (before.len() as u16).to_be_bytes();
-        assert_eq!(record.mac, key.compute_mac(&[&len[..], &before, &message, &record.encode_timers()].concat()));
+        assert_eq!(
+            record.mac,
+            key.compute_mac(&[&len[..], &before, &message, &record.encode_timers()].concat())
+        );
         before = record.mac;
     }
 }

@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::{ArgGroup, Args};
 
-use super::{NewAgentJson, DisplayNames, json};
+use super::{DisplayNames, NewAgentJson, json};
 use crate::{
     cli::{
         args,
@@ -48,7 +48,8 @@ pub(super) struct AgentEditCommand {
 
 impl AgentEditCommand {
     pub(super) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let AgentEditCommand { name, capabilities, words, run, time, memory, max_size, casting } = self;
+        let AgentEditCommand { name, capabilities, words, run, time, memory, max_size, casting } =
+            self;
         let edit =
             AgentEdit { capabilities, description: words, program: run, time, memory, max_size };
         let (agent, proposal) = context.edit_agent(&name, edit, &casting.options())?;

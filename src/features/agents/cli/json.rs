@@ -43,7 +43,9 @@ pub(super) fn offer_to_json(offer: AgentOffer) -> Offer {
     Offer { name, agent: key.to_string(), page, capabilities, words, is_own }
 }
 
-pub(super) fn delivery_to_json(Delivery { id, to, state, stored_by, refusal }: Delivery) -> api::Delivery {
+pub(super) fn delivery_to_json(
+    Delivery { id, to, state, stored_by, refusal }: Delivery,
+) -> api::Delivery {
     let state = match state {
         DeliveryState::Delivered => api::DELIVERY_STATE_DELIVERED,
         DeliveryState::Stored => api::DELIVERY_STATE_STORED,
@@ -95,6 +97,9 @@ pub(super) fn task_to_json(task: &Task) -> TaskReport {
 }
 
 pub(super) fn tasks_to_json(tasks: &[Task]) -> impl Serialize {
-    let named = |listed_task: &Task| ReportWithSender { report: task_to_json(listed_task), sender_name: listed_task.sender_name.clone() };
+    let named = |listed_task: &Task| ReportWithSender {
+        report: task_to_json(listed_task),
+        sender_name: listed_task.sender_name.clone(),
+    };
     tasks.iter().map(named).collect::<Vec<_>>()
 }

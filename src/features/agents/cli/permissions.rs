@@ -37,7 +37,10 @@ impl From<PermissionArgs> for AgentPermissions {
     }
 }
 
-pub(crate) fn print_permissions(context: &mut CommandContext, permissions: &AgentPermissions) -> Result<()> {
+pub(crate) fn print_permissions(
+    context: &mut CommandContext,
+    permissions: &AgentPermissions,
+) -> Result<()> {
     let AgentPermissions { allow_read, allow_write, no_network, only_from } = permissions;
     if context.json {
         return output::print_json(&serde_json::json!({

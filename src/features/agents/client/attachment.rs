@@ -5,7 +5,7 @@ use zeroize::Zeroizing;
 use crate::{
     client::{
         Client, ClientError, Result,
-        input::{InputSource, InputLimit},
+        input::{InputLimit, InputSource},
     },
     features::{
         agents::{

@@ -64,7 +64,8 @@ impl Client {
             .into_iter()
             .find(|agent| agent.name == name)
             .ok_or(ClientError::UnexpectedResponse)?;
-        let proposal = plan.map(|plan| self.propose_agent_record(&plan, &name, &agent)).transpose()?;
+        let proposal =
+            plan.map(|plan| self.propose_agent_record(&plan, &name, &agent)).transpose()?;
         Ok((agent, proposal.flatten()))
     }
 }

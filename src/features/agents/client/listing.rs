@@ -50,7 +50,9 @@ impl Client {
         }
 
         let owner = entry::parse_owner_with_hint(self, &plan.page.name, name)?;
-        plan.change_name(self, &owner, &|sets| entry::set_record(sets, RecordType::AGENT, None, data.clone()))
-            .map(Some)
+        plan.change_name(self, &owner, &|sets| {
+            entry::set_record(sets, RecordType::AGENT, None, data.clone())
+        })
+        .map(Some)
     }
 }

@@ -127,11 +127,13 @@ impl Client {
     }
 
     fn mailbox_from_report(&mut self, report: AgentInbox) -> Result<Mailbox> {
-        let mut messages = report.messages.into_iter().map(message_from_report).collect::<Result<Vec<_>>>()?;
+        let mut messages =
+            report.messages.into_iter().map(message_from_report).collect::<Result<Vec<_>>>()?;
         let unnamed: Vec<&mut AgentMessage> =
             messages.iter_mut().filter(|message| message.from_name.is_none()).collect();
-        let names =
-            self.look_up_sender_names(&unnamed.iter().map(|message| message.from).collect::<Vec<_>>())?;
+        let names = self.look_up_sender_names(
+            &unnamed.iter().map(|message| message.from).collect::<Vec<_>>(),
+        )?;
         unnamed.into_iter().zip(names).for_each(|(message, name)| message.sender_name = name);
         let undelivered =
             report.undelivered.into_iter().map(Delivery::from_report).collect::<Result<_>>()?;

@@ -90,10 +90,13 @@ impl Client {
     }
 
     /// The permissions with absolute paths, and with keys for names.
-    pub(super) fn permissions_to_policy(&mut self, permissions: &AgentPermissions) -> Result<Policy> {
+    pub(super) fn permissions_to_policy(
+        &mut self,
+        permissions: &AgentPermissions,
+    ) -> Result<Policy> {
         let real = |path: &PathBuf| {
-            let real =
-                fs::canonicalize(path).map_err(|error| ClientError::from_file_error("read", path, &error))?;
+            let real = fs::canonicalize(path)
+                .map_err(|error| ClientError::from_file_error("read", path, &error))?;
             match real.to_str() {
                 Some(_) => Ok(real),
                 None => Err(ClientError::invalid(format!("{} is not UTF-8", path.display()))),
@@ -137,7 +140,10 @@ impl Client {
     }
 
     /// The names of senders that no page lists: their people, or else their names on this node.
-    pub(super) fn look_up_sender_names(&mut self, senders: &[PublicKey]) -> Result<Vec<Option<String>>> {
+    pub(super) fn look_up_sender_names(
+        &mut self,
+        senders: &[PublicKey],
+    ) -> Result<Vec<Option<String>>> {
         if senders.is_empty() {
             return Ok(Vec::new());
         }

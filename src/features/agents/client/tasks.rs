@@ -8,7 +8,7 @@ use crate::{
     clock,
     features::agents::{
         Attachment,
-        api::{TASK_STATE_FETCHING, NewTask, TaskReport},
+        api::{NewTask, TASK_STATE_FETCHING, TaskReport},
         calls,
         limits::{MAIL_DELIVERY_TIMEOUT, TASK_TIME},
         task::TaskState,
@@ -55,7 +55,8 @@ pub struct Task {
 impl Task {
     /// Whether other nodes store it, and the agent's node has had the time to respond.
     pub(crate) fn is_agent_offline(&self) -> bool {
-        self.stored_by > 0 && clock::wall_clock_now() >= Timestamp(self.created) + MAIL_DELIVERY_TIMEOUT
+        self.stored_by > 0
+            && clock::wall_clock_now() >= Timestamp(self.created) + MAIL_DELIVERY_TIMEOUT
     }
 
     /// The state as tables and JSON name it.
@@ -116,7 +117,9 @@ impl Client {
     ) -> Result<Task> {
         let source = match input {
             TaskInput::Bytes(bytes) => attachment::TaskInputSource::Bytes(bytes),
-            TaskInput::File(path) => attachment::TaskInputSource::Stream(InputSource::open_file(path)?),
+            TaskInput::File(path) => {
+                attachment::TaskInputSource::Stream(InputSource::open_file(path)?)
+            }
         };
         self.submit_task(capability, source, options)
     }

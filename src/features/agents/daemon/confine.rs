@@ -19,7 +19,9 @@ use crate::{
         JOB_FILES_MAX, JOB_MEASURED_EVERY, JOB_PROCESSES_MAX, JOB_THREADS_MAX,
     },
     os::{
-        confinement::{self, ExitReason, FileAccess, TaskPaths, ConfinedProcesses, ConfinementRules},
+        confinement::{
+            self, ConfinedProcesses, ConfinementRules, ExitReason, FileAccess, TaskPaths,
+        },
         privileges, stdio,
     },
 };
@@ -156,7 +158,10 @@ struct ResourceMonitor<'a> {
 }
 
 impl ResourceMonitor<'_> {
-    fn watch_until_exit(&self, processes: &mut ConfinedProcesses) -> Result<i32, TerminationReason> {
+    fn watch_until_exit(
+        &self,
+        processes: &mut ConfinedProcesses,
+    ) -> Result<i32, TerminationReason> {
         const SIGKILL: i32 = 9;
         let begun = clock::monotonic_now();
         loop {
@@ -168,7 +173,9 @@ impl ResourceMonitor<'_> {
             check_process_counts(processes)?;
             match processes.ending() {
                 Some(ExitReason::Status(status)) => return Ok(status),
-                Some(ExitReason::FileTooLong) => return Err(TerminationReason::Output(self.limits.files)),
+                Some(ExitReason::FileTooLong) => {
+                    return Err(TerminationReason::Output(self.limits.files));
+                }
                 Some(ExitReason::Signal(SIGKILL)) => return Err(TerminationReason::Killed),
                 Some(ExitReason::Signal(signal)) => return Err(TerminationReason::Signal(signal)),
                 None => {}

@@ -94,7 +94,12 @@ impl TaskLauncher {
     }
 
     /// The keys and data that could lie below the permitted paths.
-    fn find_paths_to_hide(&self, node: &Node, key_dirs: Vec<PathBuf>, permitted: &[PathBuf]) -> Vec<PathBuf> {
+    fn find_paths_to_hide(
+        &self,
+        node: &Node,
+        key_dirs: Vec<PathBuf>,
+        permitted: &[PathBuf],
+    ) -> Vec<PathBuf> {
         let mut known = secrets::known_secret_paths(node.data_dir());
         known.extend(key_dirs);
         known.extend(self.config.secret_files().iter().flat_map(path::absolute));
@@ -107,7 +112,9 @@ impl TaskLauncher {
                 Some(_) if SYSTEM_FOLDERS.iter().any(|system| folder == Path::new(system)) => None,
                 Some(_) => Some(folder.clone()),
             };
-            hidden.extend(searched.iter().flat_map(|folder| secrets::find_stray_secrets(folder, &known)));
+            hidden.extend(
+                searched.iter().flat_map(|folder| secrets::find_stray_secrets(folder, &known)),
+            );
         }
         hidden.extend(known);
         hidden

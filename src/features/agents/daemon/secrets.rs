@@ -75,7 +75,9 @@ pub(super) fn find_stray_secrets(folder: &Path, known: &[PathBuf]) -> Vec<PathBu
             budget -= 1;
             match entry.file_type() {
                 Ok(kind) if kind.is_dir() => folders.push_back(entry.path()),
-                Ok(kind) if kind.is_file() && is_secret_by_name_and_content(&entry.path()) => found.push(entry.path()),
+                Ok(kind) if kind.is_file() && is_secret_by_name_and_content(&entry.path()) => {
+                    found.push(entry.path())
+                }
                 _ => {}
             }
         }
@@ -92,7 +94,8 @@ pub(crate) fn is_data_dir(folder: &Path) -> bool {
 /// Opens only the files whose names suggest a key or a backup.
 fn is_secret_by_name_and_content(file: &Path) -> bool {
     let name = file.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
-    ["key", "backup", "djdns", ".tar"].iter().any(|part| name.contains(part)) && has_secret_content(file)
+    ["key", "backup", "djdns", ".tar"].iter().any(|part| name.contains(part))
+        && has_secret_content(file)
 }
 
 /// Whether a regular file is a key, a backup, or a file of secrets from a data directory. It may be compressed with gzip.

@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        grants::{GrantProblem, GrantHolder, GrantedRight},
+        grants::{GrantHolder, GrantProblem, GrantedRight},
         problem::{InternalProblem, Problem},
     },
     beacon::Code,
@@ -65,7 +65,8 @@ pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
 
     let found = api.node.with_agents(|agents| {
         let mut found = Vec::new();
-        for agent in agents.own().filter(|agent| agent.program.is_some() && agent.removed.is_none()) {
+        for agent in agents.own().filter(|agent| agent.program.is_some() && agent.removed.is_none())
+        {
             let policy = agents.policy(&agent.public());
             let senders = policy.map(|policy| policy.only_from.clone()).unwrap_or_default();
             found.push((agent.name.clone(), agent.public(), agent.page, senders));

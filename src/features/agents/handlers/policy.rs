@@ -83,7 +83,10 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
 }
 
 pub(crate) fn collect_problems(node: &Node) -> Vec<Problem> {
-    find_confinement_gaps(node).into_iter().map(|gap| Problem::new(ProblemKind::AgentsUnconfined(gap))).collect()
+    find_confinement_gaps(node)
+        .into_iter()
+        .map(|gap| Problem::new(ProblemKind::AgentsUnconfined(gap)))
+        .collect()
 }
 
 /// The means of confinement that this machine lacks, if it has an agent with a program.
@@ -96,7 +99,10 @@ pub(crate) fn find_confinement_gaps(node: &Node) -> Vec<ConfinementGap> {
 }
 
 /// The known facts about the senders of messages and tasks.
-pub(crate) fn report_senders(node: &Node, senders: &[RawKey]) -> Result<Vec<SenderReport>, Failure> {
+pub(crate) fn report_senders(
+    node: &Node,
+    senders: &[RawKey],
+) -> Result<Vec<SenderReport>, Failure> {
     let pages = node.current_pages();
     node.with_agents(|agents| {
         let report = |sender: &RawKey| {

@@ -1,6 +1,8 @@
 //! Reports and replaces the settings of an agent, which keeps its key.
 
-use super::{Capability, RequestingUser, authorize_program, update_agents, read_inbox, find_owned_agent};
+use super::{
+    Capability, RequestingUser, authorize_program, find_owned_agent, read_inbox, update_agents,
+};
 use crate::{
     api::request::Failure,
     features::agents::{
@@ -53,7 +55,12 @@ fn report_settings(agent: &OwnAgent) -> NewAgent {
     }
 }
 
-fn replace_settings(node: &Node, user: RequestingUser, name: &str, new: NewAgent) -> Result<(), Failure> {
+fn replace_settings(
+    node: &Node,
+    user: RequestingUser,
+    name: &str,
+    new: NewAgent,
+) -> Result<(), Failure> {
     let program = new.program.map(|program| authorize_program(user, program)).transpose()?;
     let capabilities = new
         .capabilities

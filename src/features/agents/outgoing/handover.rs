@@ -15,7 +15,7 @@ use crate::{
         card::{Card, NodeContact},
         exchange::Verdict,
         limits::{MAIL_FULL_PAUSE, MAIL_HOSTS_PER_PAGE},
-        rows::{HostHandoverState, RemoteAgentCard, Recipient},
+        rows::{HostHandoverState, Recipient, RemoteAgentCard},
     },
     id::Id,
     key::{PublicKey, RawKey},
@@ -27,7 +27,8 @@ use crate::{
 impl Agents {
     /// The agents of other nodes for which this node has a card or a message.
     pub(crate) fn tracked_remote_agents(&self) -> BTreeSet<PublicKey> {
-        let recipients = self.outgoing.values().map(|outgoing| PublicKey::from_prevalidated(outgoing.to.agent));
+        let recipients =
+            self.outgoing.values().map(|outgoing| PublicKey::from_prevalidated(outgoing.to.agent));
         self.cards.keys().copied().chain(recipients).collect_tree()
     }
 
@@ -45,7 +46,11 @@ impl Agents {
             let is_kept = known.is_kept || is_host(node, &agent);
             let is_listed = is_host(node, &agent) || known.is_listed && hosts.contains_key(&agent);
             if (is_kept, is_listed) != (known.is_kept, known.is_listed) {
-                self.store_card(RemoteAgentCard { is_kept, is_listed, ..RemoteAgentCard::clone(&known) });
+                self.store_card(RemoteAgentCard {
+                    is_kept,
+                    is_listed,
+                    ..RemoteAgentCard::clone(&known)
+                });
             }
         }
         let HostHandoverState { cards, messages, .. } = std::mem::take(&mut self.handover);
@@ -63,12 +68,19 @@ impl Agents {
     }
 
     /// Whether a host stores messages for the agent of a card. If it does not yet, it is sent the card.
-    pub(super) fn ensure_host_has_card(&mut self, host: &NodeContact, card: &Card, round: &mut RequestRound) -> bool {
+    pub(super) fn ensure_host_has_card(
+        &mut self,
+        host: &NodeContact,
+        card: &Card,
+        round: &mut RequestRound,
+    ) -> bool {
         let agent = card.agent();
         if card.lists_node(&host.key) || self.handover.cards.contains(&(host.key, agent)) {
             return true;
         }
-        if self.can_send_to_node(&host.key, round) && !self.is_backing_off(&host.key, &agent, round.now) {
+        if self.can_send_to_node(&host.key, round)
+            && !self.is_backing_off(&host.key, &agent, round.now)
+        {
             round.add_card(host, card);
         }
         false
@@ -108,7 +120,10 @@ impl Agents {
             for host in select_mail_hosts(hosts, &card) {
                 // Senders deliver to all nodes of the card themselves.
                 let are_named = card.lists_node(&host.key) && card.lists_node(round.node);
-                if !are_named && host.key != *round.node && self.ensure_host_has_card(host, &card, round) {
+                if !are_named
+                    && host.key != *round.node
+                    && self.ensure_host_has_card(host, &card, round)
+                {
                     let ids = waiting.get(&agent.raw()).map_or(&[][..], Vec::as_slice);
                     self.forward_held_messages(host, agent, ids, round);
                 }
@@ -116,8 +131,16 @@ impl Agents {
         }
     }
 
-    fn forward_held_messages(&self, host: &NodeContact, agent: &PublicKey, ids: &[Id], round: &mut RequestRound) {
-        if !self.can_send_to_node(&host.key, round) || self.is_backing_off(&host.key, agent, round.now) {
+    fn forward_held_messages(
+        &self,
+        host: &NodeContact,
+        agent: &PublicKey,
+        ids: &[Id],
+        round: &mut RequestRound,
+    ) {
+        if !self.can_send_to_node(&host.key, round)
+            || self.is_backing_off(&host.key, agent, round.now)
+        {
             return;
         }
         for id in ids.iter().filter(|id| !self.handover.messages.contains(&(**id, host.key))) {

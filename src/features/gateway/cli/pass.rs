@@ -10,7 +10,7 @@ use crate::{
     client::Result,
     features::gateway::{
         client::passes::parse_domain,
-        text::passes::{new_pass_advice, header_advice},
+        text::passes::{header_advice, new_pass_advice},
     },
     time::Timestamp,
 };

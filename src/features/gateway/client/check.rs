@@ -16,7 +16,7 @@ use crate::{
     clock,
     features::{
         gateway::{
-            api::public::{SetupCheckResult, PublicGatewayReport, SetupError, SetupCheckSeverity},
+            api::public::{PublicGatewayReport, SetupCheckResult, SetupCheckSeverity, SetupError},
             calls,
             limits::public::{CHECK_CONNECT_TIMEOUT, CHECK_RESPONSE_TIMEOUT},
             public::{NODE_KEY_PATH, PublicSettings},
@@ -69,19 +69,28 @@ impl Client {
             found(proxy.clone());
             let address = match proxy {
                 SetupCheckResult::ProxyAnswers(address) => Some(address),
-                SetupCheckResult::ProxyOnlyHere(_) => Some((Ipv4Addr::LOCALHOST, HTTPS_PORT).into()),
+                SetupCheckResult::ProxyOnlyHere(_) => {
+                    Some((Ipv4Addr::LOCALHOST, HTTPS_PORT).into())
+                }
                 _ => None,
             };
             if let Some(address) = address.filter(|_| listens) {
                 let visit = run_check_with_timeout(Box::pin(check_https_request(report, address)));
                 found(runtime.spawner().block_on(visit).unwrap_or_else(|| {
                     let cause = "the request timed out".to_owned();
-                    SetupCheckResult::NoCertificate { host: report.settings.domain.to_host(), cause }
+                    SetupCheckResult::NoCertificate {
+                        host: report.settings.domain.to_host(),
+                        cause,
+                    }
                 }));
             }
         }
         report.pages.iter().cloned().map(SetupCheckResult::Page).for_each(&mut *found);
-        report.uncertifiable_hosts().into_iter().map(SetupCheckResult::Uncertifiable).for_each(found);
+        report
+            .uncertifiable_hosts()
+            .into_iter()
+            .map(SetupCheckResult::Uncertifiable)
+            .for_each(found);
         Ok(())
     }
 
@@ -97,7 +106,9 @@ impl Client {
     }
 }
 
-async fn run_check_with_timeout(visit: impl Future<Output = SetupCheckResult>) -> Option<SetupCheckResult> {
+async fn run_check_with_timeout(
+    visit: impl Future<Output = SetupCheckResult>,
+) -> Option<SetupCheckResult> {
     timeout(CHECK_RESPONSE_TIMEOUT, visit).await.ok()
 }
 
@@ -146,7 +157,10 @@ async fn check_reverse_proxy(addresses: &[IpAddr]) -> SetupCheckResult {
 }
 
 /// Asks the domain for its node key. This makes the proxy get the certificate.
-async fn check_https_request(report: &PublicGatewayReport, address: SocketAddr) -> SetupCheckResult {
+async fn check_https_request(
+    report: &PublicGatewayReport,
+    address: SocketAddr,
+) -> SetupCheckResult {
     let domain: &Name = &report.settings.domain;
     let host = domain.to_host();
     let name = UrlHost::Name(domain.clone());
@@ -157,14 +171,18 @@ async fn check_https_request(report: &PublicGatewayReport, address: SocketAddr) 
     let now = UnixTime::since_unix_epoch(Duration::from_secs(clock::now()));
     let stream = match tls::handshake(socket, &name, None, now).await {
         Ok(stream) => stream,
-        Err(ServiceFault::Handshake(cause)) => return SetupCheckResult::NoCertificate { host, cause },
+        Err(ServiceFault::Handshake(cause)) => {
+            return SetupCheckResult::NoCertificate { host, cause };
+        }
         Err(_) => return SetupCheckResult::Untrusted(host),
     };
     let request = Request::get(NODE_KEY_PATH).header(header::HOST, &host).body(from_bytes(""));
     let (Ok(request), Ok(mut upstream)) = (request, BackendConnection::new(stream).await) else {
         return SetupCheckResult::OtherServer(None);
     };
-    let Ok(response) = upstream.send(request).await else { return SetupCheckResult::OtherServer(None) };
+    let Ok(response) = upstream.send(request).await else {
+        return SetupCheckResult::OtherServer(None);
+    };
     let status = response.status().as_u16();
     let key = report.node.to_string();
     let body = Limited::new(response.into_body(), key.len()).collect().await;

@@ -6,7 +6,7 @@ use crate::{
     features::{
         gateway::{
             calls,
-            pass::{self, Pass, GatewayScope},
+            pass::{self, GatewayScope, Pass},
         },
         web::host::is_valid_gateway_domain,
     },

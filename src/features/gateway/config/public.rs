@@ -45,7 +45,9 @@ struct ValidatedSection(Option<PublicSettings>);
 impl TryFrom<RawPublicSettings> for ValidatedSection {
     type Error = String;
 
-    fn try_from(RawPublicSettings { domain, pages, listen }: RawPublicSettings) -> Result<ValidatedSection, String> {
+    fn try_from(
+        RawPublicSettings { domain, pages, listen }: RawPublicSettings,
+    ) -> Result<ValidatedSection, String> {
         let domain = match (domain, &pages[..]) {
             (None, []) => return Ok(ValidatedSection(None)),
             (None, _) => {

@@ -5,15 +5,18 @@ use maud::{Markup, html};
 use crate::{
     client::Result,
     console::{
-        Console, FeatureView, FormFields, NavigationPlacement, ConsoleRoute, ConsoleView,
+        Console, ConsoleRoute, ConsoleView, FeatureView, FormFields, NavigationPlacement,
         form::TextInput,
         invite::render_qr_code,
         ui::{self, card, equivalent_command},
     },
 };
 
-pub(crate) const VIEW: FeatureView =
-    FeatureView { path: "phone", navigation: NavigationPlacement::Below(ConsoleRoute::Home), show: render_view };
+pub(crate) const VIEW: FeatureView = FeatureView {
+    path: "phone",
+    navigation: NavigationPlacement::Below(ConsoleRoute::Home),
+    show: render_view,
+};
 
 /// The link to the view, in a console that can sign.
 pub(super) fn render_view_link(console: &Console<'_>) -> Markup {

@@ -2,7 +2,9 @@
 
 use super::passes::VIEW;
 use crate::{
-    console::server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
+    console::server::submission::{
+        FieldErrorExt, FormParseResult, FormSubmission, accept_with_action,
+    },
     features::gateway::{client::passes::parse_domain, text::passes::new_pass_advice},
 };
 

@@ -47,9 +47,16 @@ impl Default for PasswordRateLimiter {
 }
 
 impl PasswordRateLimiter {
-    pub(crate) fn try_sign_in(&mut self, client: IpAddr, search: PasswordLookupFn<'_>, now: Tick) -> SignInResult {
-        let new =
-            || AddressAttempts { failures: RateLimiter::new(WRONG_PASSWORD_RATE, now), members: Vec::new() };
+    pub(crate) fn try_sign_in(
+        &mut self,
+        client: IpAddr,
+        search: PasswordLookupFn<'_>,
+        now: Tick,
+    ) -> SignInResult {
+        let new = || AddressAttempts {
+            failures: RateLimiter::new(WRONG_PASSWORD_RATE, now),
+            members: Vec::new(),
+        };
         let AddressAttempts { failures, members } = self.0.get_or_insert_mut(client, new);
         let may_guess = failures.has(1, now);
         match search(&|key| may_guess || members.contains(key)) {

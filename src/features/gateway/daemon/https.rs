@@ -34,7 +34,7 @@ use crate::{
     features::{
         gateway::{
             api::https::{HttpsProblem, HttpsReport, HttpsRequest},
-            http::{Gateway, Scheme, AsyncStream, RequestRoute, Visitor},
+            http::{AsyncStream, Gateway, RequestRoute, Scheme, Visitor},
             limits::https::{
                 HTTPS_ACCEPT_RETRY_DELAY, HTTPS_ADDRESS_POLL_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
                 HTTPS_HANDSHAKES_MAX,
@@ -57,7 +57,7 @@ pub(crate) mod settings;
 
 use authority::{LabelAuthority, LeafSigner};
 use endpoint::GatewayEndpoint;
-use settings::{HELPER_SOCKET, SETTINGS_NAME, HttpsSettings};
+use settings::{HELPER_SOCKET, HttpsSettings, SETTINGS_NAME};
 
 /// The gateway's listeners and certificates.
 pub(crate) struct HttpsServer {
@@ -80,7 +80,8 @@ struct ListenerState {
 impl HttpsServer {
     /// Starts to serve, if https is set up for this node's data directory.
     pub(crate) fn start(node: &Node, gateway: Gateway) -> HttpsServer {
-        let certificates = CertificateResolver { view: node.view().clone(), signers: ArcSwap::default() };
+        let certificates =
+            CertificateResolver { view: node.view().clone(), signers: ArcSwap::default() };
         let https = HttpsServer {
             gateway,
             certificates: Arc::new(certificates),
@@ -105,11 +106,16 @@ impl HttpsServer {
         let mut problems = Vec::new();
         let dir = settings::settings_dir().ok();
         let settings = dir.as_ref().and_then(|dir| {
-            load_settings_for_daemon(dir, node.data_dir()).map_err(|why| problems.push(why)).ok().flatten()
+            load_settings_for_daemon(dir, node.data_dir())
+                .map_err(|why| problems.push(why))
+                .ok()
+                .flatten()
         });
         let authorities = settings.iter().flat_map(|settings| &settings.authorities);
         let mut signers: Vec<LeafSigner> = authorities
-            .filter_map(|authority| load_signer(dir.as_ref()?, authority).map_err(|why| problems.push(why)).ok())
+            .filter_map(|authority| {
+                load_signer(dir.as_ref()?, authority).map_err(|why| problems.push(why)).ok()
+            })
             .collect();
         let keeps_addresses = settings.as_ref().is_some_and(|settings| settings.keeps_addresses);
         let endpoint = settings.map(|settings| settings.endpoint()).filter(|_| !signers.is_empty());
@@ -168,7 +174,8 @@ impl HttpsServer {
         let mut problems = lock(&self.state).problems.clone();
         let signers = self.certificates.signers.load();
         let authorities = signers.iter().map(|signer| &signer.authority);
-        let expiring = authorities.filter(|authority| authority.needs_renewal(clock::wall_clock_now()));
+        let expiring =
+            authorities.filter(|authority| authority.needs_renewal(clock::wall_clock_now()));
         problems.extend(expiring.map(|authority| HttpsProblem::RootExpiring {
             label: authority.label.clone(),
             expires: authority.expires.0,
@@ -177,7 +184,8 @@ impl HttpsServer {
         // On Linux a firewall or a container engine can lead the ports elsewhere at any time.
         if Platform::CURRENT == Platform::Linux
             && let Some(signer) = signers.first()
-            && let Some(destination) = self.endpoint().and_then(GatewayEndpoint::find_unreachable_address)
+            && let Some(destination) =
+                self.endpoint().and_then(GatewayEndpoint::find_unreachable_address)
         {
             problems.push(HttpsProblem::PortsUnavailable {
                 label: signer.authority.label.clone(),
@@ -187,7 +195,11 @@ impl HttpsServer {
         problems
     }
 
-    fn open_ports(&self, endpoint: GatewayEndpoint, label: &str) -> Result<JoinSet<()>, HttpsProblem> {
+    fn open_ports(
+        &self,
+        endpoint: GatewayEndpoint,
+        label: &str,
+    ) -> Result<JoinSet<()>, HttpsProblem> {
         let ports =
             port_helper::receive(Path::new(HELPER_SOCKET), endpoint.address).map_err(|error| {
                 HttpsProblem::HelperSilent { label: label.to_owned(), cause: error.to_string() }
@@ -232,7 +244,10 @@ pub(crate) async fn wait_for_address(node: Arc<Node>, daemon: Arc<DaemonHandle>)
 }
 
 /// The settings, unless they are for another daemon of this machine.
-fn load_settings_for_daemon(dir: &Path, data_dir: &Path) -> Result<Option<HttpsSettings>, HttpsProblem> {
+fn load_settings_for_daemon(
+    dir: &Path,
+    data_dir: &Path,
+) -> Result<Option<HttpsSettings>, HttpsProblem> {
     let file = dir.join(SETTINGS_NAME);
     match HttpsSettings::load(&file) {
         Ok(settings) => Ok(settings.filter(|settings| is_same_dir(data_dir, &settings.data_dir))),
@@ -291,9 +306,14 @@ impl ResolvesServerCert for CertificateResolver {
         let host = hello.server_name()?.trim_end_matches('.');
         let signers = self.signers.load();
         let signer = signers.iter().find(|signer| signer.covers_host(host))?;
-        match crate::features::web::dns::look_up_web_name(&self.view.load(), &Name::parse(host).ok()?) {
+        match crate::features::web::dns::look_up_web_name(
+            &self.view.load(),
+            &Name::parse(host).ok()?,
+        ) {
             // A name that has just lost its site is still in caches, and gets the gateway's error page.
-            WebLookupResult::Found(_) | WebLookupResult::NotAWebName => signer.get_or_sign_leaf(host, clock::wall_clock_now()),
+            WebLookupResult::Found(_) | WebLookupResult::NotAWebName => {
+                signer.get_or_sign_leaf(host, clock::wall_clock_now())
+            }
             WebLookupResult::NoSuchName | WebLookupResult::PageMissing { .. } => None,
         }
     }
@@ -315,8 +335,10 @@ impl PortServer {
                 sleep(HTTPS_ACCEPT_RETRY_DELAY).await;
                 continue;
             };
-            let Some(local) =
-                self.endpoint.original_destination(&stream).filter(|local| is_local_client(peer, *local))
+            let Some(local) = self
+                .endpoint
+                .original_destination(&stream)
+                .filter(|local| is_local_client(peer, *local))
             else {
                 continue;
             };
@@ -386,7 +408,8 @@ mod tests {
     /// W3 refuses: a connection from another machine.
     #[test]
     fn only_this_machine_may_connect() {
-        let check = |peer: &str| is_local_client(peer.parse().unwrap(), "198.18.0.53:443".parse().unwrap());
+        let check =
+            |peer: &str| is_local_client(peer.parse().unwrap(), "198.18.0.53:443".parse().unwrap());
         assert!(check("198.18.0.53:40000") && check("127.0.0.1:40000"));
         assert!(!check("192.168.1.7:40000") && !check("198.18.0.54:40000"));
     }

@@ -13,7 +13,7 @@ use crate::{
         gateway::{
             http::PassHolder,
             limits::passes::{PASS_RECHECK_INTERVAL, PASS_WORKERS, PASSES_TRIED_MAX},
-            pass::{PassBearer, Pass, PassRefusal, GatewayScope},
+            pass::{GatewayScope, Pass, PassBearer, PassRefusal},
             public::{PASS_COOKIE, PublicSettings},
         },
         music::{self, http::subsonic::read_only::ReadOnlySubsonicApi},
@@ -75,7 +75,9 @@ impl PassService {
             scope.pages.retain(|id| page.is_none_or(|page| page == *id));
             node.admit_passes(&scope, &passes)
         };
-        run_credential_check(self.node.clone(), admit).await.unwrap_or(Err(PassRefusal::Unavailable))
+        run_credential_check(self.node.clone(), admit)
+            .await
+            .unwrap_or(Err(PassRefusal::Unavailable))
     }
 }
 
@@ -90,19 +92,27 @@ pub(super) async fn run_credential_check<T: Send + 'static>(
 }
 
 /// Returns soon after a pass has ended, or its member has left one of the bearer's pages.
-pub(super) fn wait_until_pass_ends(node: Arc<Node>, domain: Name, bearer: PassBearer) -> BoxFuture<'static, ()> {
+pub(super) fn wait_until_pass_ends(
+    node: Arc<Node>,
+    domain: Name,
+    bearer: PassBearer,
+) -> BoxFuture<'static, ()> {
     // A queue of its own, so that a flood of forged passes cannot keep a connection open.
     static RECHECK_PERMITS: Semaphore = Semaphore::const_new(1);
     let is_valid = Arc::new(move || {
         let scope = node.gateway_scope().filter(|scope| scope.domain == domain);
-        let now = scope.and_then(|scope| node.recheck_pass_bearer(&scope, bearer.key, bearer.issued).ok());
+        let now = scope
+            .and_then(|scope| node.recheck_pass_bearer(&scope, bearer.key, bearer.issued).ok());
         now.is_some_and(|now| bearer.pages.iter().all(|page| now.pages.contains(page)))
     });
     Box::pin(async move {
         loop {
             sleep(PASS_RECHECK_INTERVAL).await;
             let is_valid = is_valid.clone();
-            if !spawn_blocking_with_permit(&RECHECK_PERMITS, move || is_valid()).await.unwrap_or(false) {
+            if !spawn_blocking_with_permit(&RECHECK_PERMITS, move || is_valid())
+                .await
+                .unwrap_or(false)
+            {
                 return;
             }
         }

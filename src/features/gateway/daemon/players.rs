@@ -49,17 +49,26 @@ pub(super) async fn serve_subsonic_request(
     let asked = request.clone();
     let sign_in = move |node: &Node, scope: &GatewayScope| {
         let search = |is_allowed: &dyn Fn(&RawKey) -> bool| {
-            node.find_bearer_by_password(scope, is_allowed, &|password| asked.has_password(password))
+            node.find_bearer_by_password(scope, is_allowed, &|password| {
+                asked.has_password(password)
+            })
         };
         // Held during the search, so that simultaneous guesses are counted too.
         lock(&shared.guesses).try_sign_in(client, &search, node.tick())
     };
     match passes::run_credential_check(passes.node.clone(), sign_in).await {
         Some(SignInResult::Accepted(bearer)) => {
-            let end = Some(passes::wait_until_pass_ends(passes.node.clone(), domain.clone(), bearer));
-            passes.music.serve_request(request).await.map(|content| ExpiringSongBody { content, end }.boxed_unsync())
+            let end =
+                Some(passes::wait_until_pass_ends(passes.node.clone(), domain.clone(), bearer));
+            passes
+                .music
+                .serve_request(request)
+                .await
+                .map(|content| ExpiringSongBody { content, end }.boxed_unsync())
         }
-        Some(SignInResult::Wait(time)) => to_gateway_response(request.rate_limited_response(time.as_secs() + 1)),
+        Some(SignInResult::Wait(time)) => {
+            to_gateway_response(request.rate_limited_response(time.as_secs() + 1))
+        }
         Some(SignInResult::Wrong) | None => to_gateway_response(request.wrong_password_response()),
     }
 }

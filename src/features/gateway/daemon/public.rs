@@ -20,7 +20,8 @@ use crate::{
         gateway::{
             dns::public,
             http::{
-                self, Body, Gateway, PassHolder, PublicBackend, RequestRoute, Visitor, error_page, format_as_sentence,
+                self, Body, Gateway, PassHolder, PublicBackend, RequestRoute, Visitor, error_page,
+                format_as_sentence,
             },
             notice::GatewayNotice,
             pass::PassRefusal,
@@ -42,7 +43,10 @@ pub(crate) type PublicBindResult = Result<TcpListener, BindFailure>;
 
 /// # Errors
 /// The address is reachable from other machines and no access list covers it.
-pub(crate) fn bind_listener(settings: &PublicSettings, access: &Access) -> anyhow::Result<PublicBindResult> {
+pub(crate) fn bind_listener(
+    settings: &PublicSettings,
+    access: &Access,
+) -> anyhow::Result<PublicBindResult> {
     let address = settings.listen;
     if !access.covers(address) {
         bail!(
@@ -70,7 +74,8 @@ pub(crate) fn start_listener(
     };
     let _ = daemon.public_listener().set(address);
     let Ok(listener) = socket else { return Ok(None) };
-    let backend = NodePublicBackend { node: node.clone(), passes: Arc::new(PassService::new(node, daemon)) };
+    let backend =
+        NodePublicBackend { node: node.clone(), passes: Arc::new(PassService::new(node, daemon)) };
     let admits = Arc::new(move |proxy: IpAddr| access.load().allows(proxy));
     gateway.listen_public(listener, admits, Arc::new(backend)).map(Some)
 }

@@ -29,7 +29,7 @@ use crate::{
                 WEB_REQUEST_HEAD_TIMEOUT,
                 passes::{PASS_COOKIE_GRACE, PASS_FORM_BYTES_MAX},
             },
-            pass::{self, PassBearer, Pass, PassRefusal},
+            pass::{self, Pass, PassBearer, PassRefusal},
             public::{PASS_COOKIE, PublicSettings},
         },
         web::{WebDestination, WebName, http::body::from_bytes},
@@ -60,7 +60,9 @@ pub(super) async fn serve_domain_request(
             serve_start_page(passes.clone(), settings.clone(), bearer).await
         }
         (&Method::POST, view::PASS_PATH) => exchange_pass_for_cookie(passes, domain, request).await,
-        (&Method::POST, view::SIGN_OUT_PATH) => redirect_with_pass_cookie("", domain, Duration::ZERO),
+        (&Method::POST, view::SIGN_OUT_PATH) => {
+            redirect_with_pass_cookie("", domain, Duration::ZERO)
+        }
         (&Method::GET, view::PASS_PATH | view::SIGN_OUT_PATH) => redirect_to_start_page(),
         _ => {
             let text = "This domain has only the club's start page.";
@@ -85,7 +87,11 @@ async fn serve_start_page(
     };
     let Ok(mut overview) = spawn_blocking_with_permit(queue, collect).await else {
         let text = "The log of the gateway has the cause.";
-        return view::render_error_page(StatusCode::INTERNAL_SERVER_ERROR, "This page cannot be shown", text);
+        return view::render_error_page(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "This page cannot be shown",
+            text,
+        );
     };
 
     if let Ok(member) = &mut overview.member {
@@ -107,9 +113,18 @@ fn collect_page_data(
         dns::public::list_served_names(&view, settings).into_iter().partition(is_site);
     let member = bearer.map(|bearer| {
         services.retain(|service| bearer.pages.contains(&service.page));
-        let has_music = !node.shelf_for_pages(&dns::public::served_page_ids(&view, settings)).releases().is_empty();
-        let password =
-            || pass::derive_player_password(&node.key, &settings.domain, &bearer.key.raw(), bearer.issued);
+        let has_music = !node
+            .shelf_for_pages(&dns::public::served_page_ids(&view, settings))
+            .releases()
+            .is_empty();
+        let password = || {
+            pass::derive_player_password(
+                &node.key,
+                &settings.domain,
+                &bearer.key.raw(),
+                bearer.issued,
+            )
+        };
         let waiting = votes::collect_pending_votes(Api::new(node, &passes.daemon), &bearer);
         if let Err(failure) = &waiting {
             tracing::warn!(failure = %failure.message, "the start page lacks the waiting votes");
@@ -127,9 +142,14 @@ fn collect_page_data(
 }
 
 /// Turns the pass of a link into a cookie. The start page's script has sent it from the link's fragment.
-async fn exchange_pass_for_cookie(passes: &PassService, domain: &Name, request: Request<Incoming>) -> Response<Body> {
+async fn exchange_pass_for_cookie(
+    passes: &PassService,
+    domain: &Name,
+    request: Request<Incoming>,
+) -> Response<Body> {
     let (head, body) = request.into_parts();
-    let form = timeout(WEB_REQUEST_HEAD_TIMEOUT, Limited::new(body, PASS_FORM_BYTES_MAX).collect()).await;
+    let form =
+        timeout(WEB_REQUEST_HEAD_TIMEOUT, Limited::new(body, PASS_FORM_BYTES_MAX).collect()).await;
     let form = form.ok().and_then(Result::ok).map(Collected::to_bytes).unwrap_or_default();
     let field = |name: &str| {
         form_urlencoded::parse(&form).find(|(known, _)| known == name).map(|(_, value)| value)

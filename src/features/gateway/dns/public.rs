@@ -17,23 +17,35 @@ pub(crate) fn find_trusted_page<'v>(view: &'v View, name: &Name) -> Option<&'v P
 
 /// The ids of the served pages.
 pub(crate) fn served_page_ids(view: &View, settings: &PublicSettings) -> Vec<Id> {
-    settings.pages.iter().filter_map(|name| Some(find_trusted_page(view, name)?.meta().id)).collect()
+    settings
+        .pages
+        .iter()
+        .filter_map(|name| Some(find_trusted_page(view, name)?.meta().id))
+        .collect()
 }
 
 /// The site or service of a name. The name, and the target of an alias, have to be written in a served page: a wildcard would
 /// let a stranger have certificates ordered without end. An origin is not served, since it may lie in this machine's network.
-pub(crate) fn look_up_served_name(view: &View, settings: &PublicSettings, name: &Name) -> Option<WebName> {
+pub(crate) fn look_up_served_name(
+    view: &View,
+    settings: &PublicSettings,
+    name: &Name,
+) -> Option<WebName> {
     let pages = served_page_ids(view, settings);
     let own = view.walk(name).pop().filter(|page| pages.contains(&page.meta().id))?;
     own.node(name.relative_to(&own.meta().name).ok()?.wire())?;
-    let WebLookupResult::Found(found) = crate::features::web::dns::look_up_web_name(view, name) else { return None };
+    let WebLookupResult::Found(found) = crate::features::web::dns::look_up_web_name(view, name)
+    else {
+        return None;
+    };
     is_served(&pages, &found).then_some(found)
 }
 
 /// The sites and services of the served pages, without aliases. A long list is cut.
 pub(crate) fn list_served_names(view: &View, settings: &PublicSettings) -> Vec<WebName> {
     let ids = served_page_ids(view, settings);
-    let mut names = super::list_web_names_in_pages(view, ids.iter().filter_map(|id| view.page(id)).collect());
+    let mut names =
+        super::list_web_names_in_pages(view, ids.iter().filter_map(|id| view.page(id)).collect());
     names
         .retain(|found| is_served(&ids, found) && Name::from_host(&found.name.to_host()).is_some());
     names

@@ -10,7 +10,7 @@ use crate::{
     features::web::{
         WebDestination,
         dns::look_up_web_name,
-        origin::{TlsaOrigin, Tlsa},
+        origin::{Tlsa, TlsaOrigin},
     },
     id::Id,
     page::{
@@ -128,7 +128,9 @@ fn other_names_say_why_they_lead_nowhere() {
 
 #[test]
 fn the_list_is_sorted_and_bounded() {
-    let names = |view: &View| list_web_names(view).iter().map(|web_name| web_name.name.to_string()).collect::<Vec<_>>();
+    let names = |view: &View| {
+        list_web_names(view).iter().map(|web_name| web_name.name.to_string()).collect::<Vec<_>>()
+    };
     let all = ["own.club.", "pinned.club.", "shop.club.", "sub.club.", "www.club.", "www.other."];
     assert_eq!(names(&view()), all);
     let lines: Vec<String> =
@@ -177,7 +179,8 @@ fn own_programs_get_the_gateway() {
 #[test]
 fn behind_a_forwarder_names_keep_their_addresses() {
     let own = [127, 0, 0, 1];
-    let keeping = view().with_gateway(GATEWAY.into(), &[name("club")]).with_web_addresses_kept(true);
+    let keeping =
+        view().with_gateway(GATEWAY.into(), &[name("club")]).with_web_addresses_kept(true);
     let ask = |asked, qtype| responses_of(keeping.clone(), own, asked, qtype);
 
     for qtype in [RecordType::A, RecordType::AAAA, RecordType::HTTPS] {

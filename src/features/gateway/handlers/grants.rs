@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        grants::{GrantProblem, GrantHolder, GrantedRight},
+        grants::{GrantHolder, GrantProblem, GrantedRight},
         problem::{InternalProblem, Problem},
     },
     daemon::handlers::{Api, grants::GrantSearch},

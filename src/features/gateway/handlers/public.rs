@@ -7,7 +7,9 @@ use crate::{
     daemon::{handle::DaemonHandle, handlers::Api},
     features::{
         gateway::{
-            api::public::{GatewayProblem, PublicPageStatus, PublicGatewayReport, UncertifiableHost},
+            api::public::{
+                GatewayProblem, PublicGatewayReport, PublicPageStatus, UncertifiableHost,
+            },
             dns::public,
         },
         web::WebDestination,
@@ -25,7 +27,8 @@ pub(crate) fn report_public_gateway(api: Api<'_>) -> Option<Box<PublicGatewayRep
         let id = public::find_trusted_page(&view, name).map(|page| page.meta().id);
         let names = |is_site: bool| -> Vec<Name> {
             let own = all.iter().filter(|found| Some(found.page) == id);
-            let kind = own.filter(|found| matches!(found.destination, WebDestination::Site(_)) == is_site);
+            let kind =
+                own.filter(|found| matches!(found.destination, WebDestination::Site(_)) == is_site);
             kind.map(|found| found.name.clone()).collect()
         };
         PublicPageStatus {
@@ -44,7 +47,8 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
     let Some(settings) = api.node.public_settings() else { return Vec::new() };
     let unbound = api.daemon.and_then(|daemon| daemon.public_listener().get()?.clone().err());
     let view = api.node.view().load();
-    let is_missing = |name: &&Name| public::find_trusted_page(&view, name).is_none() && !api.node.is_loading();
+    let is_missing =
+        |name: &&Name| public::find_trusted_page(&view, name).is_none() && !api.node.is_loading();
     let missing =
         settings.pages.iter().filter(is_missing).cloned().map(GatewayProblem::PageMissing);
     let problems = unbound.map(GatewayProblem::NotBound).into_iter().chain(missing);

@@ -25,10 +25,14 @@ pub(crate) struct PendingVotes {
 }
 
 /// The proposals and requests that wait in the served pages of a bearer.
-pub(crate) fn collect_pending_votes(api: Api<'_>, bearer: &PassBearer) -> Result<PendingVotes, Failure> {
+pub(crate) fn collect_pending_votes(
+    api: Api<'_>,
+    bearer: &PassBearer,
+) -> Result<PendingVotes, Failure> {
     let pages = bearer.pages.iter().filter_map(|id| api.node.page(id));
     let names = pages.flat_map(|page| keys::list_key_names_on_page(api.node, &page));
-    let mut waiting = PendingVotes { people: DisplayNames::from_chosen_names(names), votes: Vec::new(), more: 0 };
+    let mut waiting =
+        PendingVotes { people: DisplayNames::from_chosen_names(names), votes: Vec::new(), more: 0 };
     let mut clubs = news::collect_news(api, &[bearer.key])?;
     clubs.retain(|club| bearer.pages.contains(&club.page_id));
     for club in clubs {

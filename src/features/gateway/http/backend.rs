@@ -63,7 +63,11 @@ pub(crate) trait GatewayBackend: Send + Sync + 'static {
     ) -> Vec<Name>;
 
     /// The same list, as the public gateway gets it for a member with a pass.
-    async fn allowed_origins_for_members(&self, record: &ServiceRecord, name: &WebName) -> Vec<Name>;
+    async fn allowed_origins_for_members(
+        &self,
+        record: &ServiceRecord,
+        name: &WebName,
+    ) -> Vec<Name>;
 
     /// The address by which services know a visitor.
     fn visitor_address(&self, visitor: &Visitor) -> Ipv6Addr;

@@ -23,7 +23,10 @@ pub(super) struct BatchingStream {
 
 impl BatchingStream {
     pub(crate) fn new(stream: Box<dyn AsyncStream>) -> BatchingStream {
-        BatchingStream { stream: BufWriter::with_capacity(HTTP2_BATCH_BYTES, stream), is_written: false }
+        BatchingStream {
+            stream: BufWriter::with_capacity(HTTP2_BATCH_BYTES, stream),
+            is_written: false,
+        }
     }
 }
 
@@ -90,7 +93,8 @@ mod tests {
         let lengths = [1, 20_000, 3 * HTTP2_BATCH_BYTES + 1];
         let (near, far) = duplex(1000);
         runtime::spawn(async move {
-            let mut server = h2::server::handshake(BatchingStream::new(Box::new(near))).await.unwrap();
+            let mut server =
+                h2::server::handshake(BatchingStream::new(Box::new(near))).await.unwrap();
             for length in lengths {
                 let (_, mut respond) = server.accept().await.unwrap().unwrap();
                 let mut body = respond.send_response(Response::new(()), false).unwrap();

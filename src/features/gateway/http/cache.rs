@@ -55,11 +55,17 @@ impl SiteFileCache {
         file: &SiteFile,
         (from, end): (u64, u64),
     ) -> Result<Bytes, SiteFailure> {
-        let Some((part, rest)) = site.index().locate_offset(file, from) else { return Ok(Bytes::new()) };
+        let Some((part, rest)) = site.index().locate_offset(file, from) else {
+            return Ok(Bytes::new());
+        };
         // A large file has whole parts. A small file lies within one part.
         let skipped = if file.is_large() { rest.start } else { from as usize };
-        let key =
-            FileBlockKey { part: part.root, file: file.hash, length: skipped + rest.len(), end: rest.end };
+        let key = FileBlockKey {
+            part: part.root,
+            file: file.hash,
+            length: skipped + rest.len(),
+            end: rest.end,
+        };
         let cached = lock(&self.0).recent.get(&key).cloned();
         let block = match cached {
             Some(block) => block,

@@ -71,12 +71,25 @@ const BAD_REQUEST_RESPONSE_TAIL: &str = "\r\nconnection: close\r\ncontent-type: 
 
 impl GatewayConnection {
     pub(crate) fn new(io: ConnectionStream, slot: HttpConnectionSlot) -> GatewayConnection {
-        GatewayConnection { io, slot, stall: None, stalled: Duration::ZERO, linger: None, ticket: None }
+        GatewayConnection {
+            io,
+            slot,
+            stall: None,
+            stalled: Duration::ZERO,
+            linger: None,
+            ticket: None,
+        }
     }
 
     /// A connection of the public gateway's reverse proxy.
-    pub(crate) fn for_public_gateway(io: ConnectionStream, slot: HttpConnectionSlot) -> GatewayConnection {
-        GatewayConnection { ticket: Some(CurrentRequestTicket::default()), ..GatewayConnection::new(io, slot) }
+    pub(crate) fn for_public_gateway(
+        io: ConnectionStream,
+        slot: HttpConnectionSlot,
+    ) -> GatewayConnection {
+        GatewayConnection {
+            ticket: Some(CurrentRequestTicket::default()),
+            ..GatewayConnection::new(io, slot)
+        }
     }
 
     /// The queue by which this connection sends files directly, if it can.
@@ -135,7 +148,11 @@ impl GatewayConnection {
     /// Replaces the response that hyper itself sends to a request that it cannot parse.
     ///
     /// That response has no content security policy. A site could provoke it with a long URL, and run scripts in it (W2).
-    fn write_bad_request_response(&mut self, cx: &mut Context<'_>, response: &[u8]) -> Poll<io::Result<usize>> {
+    fn write_bad_request_response(
+        &mut self,
+        cx: &mut Context<'_>,
+        response: &[u8],
+    ) -> Poll<io::Result<usize>> {
         let status_line = response.split(|byte| *byte == b'\r').next().unwrap_or_default();
         let refusal = [status_line, BAD_REQUEST_RESPONSE_TAIL.as_bytes()].concat();
         // The connection ends here, so a partial write is not continued.
@@ -168,7 +185,8 @@ impl AsyncWrite for GatewayConnection {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let is_unasked = self.slot.activity.is_idle() && !matches!(self.io, ConnectionStream::Http2(_));
+        let is_unasked =
+            self.slot.activity.is_idle() && !matches!(self.io, ConnectionStream::Http2(_));
         if let (true, Some(first)) = (is_unasked, slices.first()) {
             return self.write_bad_request_response(cx, first);
         }
@@ -183,7 +201,9 @@ impl AsyncWrite for GatewayConnection {
         match &self.io {
             // A `SendfileQueue` depends on it.
             ConnectionStream::Tcp(..) => true,
-            ConnectionStream::Other(stream) | ConnectionStream::Http2(stream) => stream.is_write_vectored(),
+            ConnectionStream::Other(stream) | ConnectionStream::Http2(stream) => {
+                stream.is_write_vectored()
+            }
         }
     }
 
@@ -220,7 +240,10 @@ pub(super) struct TrackedBody {
 }
 
 impl TrackedBody {
-    pub(crate) fn wrap(response: Response<Body>, activity: Arc<ConnectionActivity>) -> Response<TrackedBody> {
+    pub(crate) fn wrap(
+        response: Response<Body>,
+        activity: Arc<ConnectionActivity>,
+    ) -> Response<TrackedBody> {
         let activity = (response.status() != StatusCode::SWITCHING_PROTOCOLS).then_some(activity);
         response.map(|body| TrackedBody { body, activity })
     }
@@ -269,7 +292,8 @@ mod tests {
     async fn an_upload_is_read_for_a_while_after_the_end() {
         let (server, mut client) = duplex(1);
         let slot = ConnectionTracker::new(1).acquire_slot().await;
-        let mut connection = GatewayConnection::new(ConnectionStream::Other(Box::new(server)), slot);
+        let mut connection =
+            GatewayConnection::new(ConnectionStream::Other(Box::new(server)), slot);
 
         let began = Instant::now();
         let (closed, sent) = tokio::join!(connection.shutdown(), client.write_all(b"the rest"));
@@ -282,7 +306,8 @@ mod tests {
         let (server, mut client) = duplex(1);
         let slot = ConnectionTracker::new(1).acquire_slot().await;
         slot.activity.begin_request();
-        let mut connection = GatewayConnection::new(ConnectionStream::Other(Box::new(server)), slot);
+        let mut connection =
+            GatewayConnection::new(ConnectionStream::Other(Box::new(server)), slot);
 
         client.write_u8(7).await.unwrap();
         connection.shutdown().await.unwrap();
@@ -295,7 +320,8 @@ mod tests {
         let (server, mut client) = duplex(1);
         let slot = ConnectionTracker::new(1).acquire_slot().await;
         slot.activity.begin_request();
-        let mut connection = GatewayConnection::new(ConnectionStream::Other(Box::new(server)), slot);
+        let mut connection =
+            GatewayConnection::new(ConnectionStream::Other(Box::new(server)), slot);
         let began = Instant::now();
         let read_once = async {
             sleep(WEB_STALL_TIMEOUT / 2).await;

@@ -46,15 +46,20 @@ pub(super) async fn serve_file(
     };
     let rules = match site.cached_rules() {
         Some(rules) => rules,
-        None => timeout(WEB_FETCH_TIMEOUT, site.load_rules()).await.map_err(|_| cache::timeout_failure())??,
+        None => timeout(WEB_FETCH_TIMEOUT, site.load_rules())
+            .await
+            .map_err(|_| cache::timeout_failure())??,
     };
     let code = |status: u16| StatusCode::from_u16(status).unwrap_or(StatusCode::NOT_FOUND);
     let index = site.index();
     let query = request.uri().query();
-    let route = rules.route_path(&path, query, &|path| select_file_and_encoding(index, path, request.headers()));
+    let route = rules
+        .route_path(&path, query, &|path| select_file_and_encoding(index, path, request.headers()));
     let (file_path, (file, coding), status) = match route {
         RoutingDecision::File { path, file, status } => (path, file, code(status)),
-        RoutingDecision::Redirect { status, location } => return Ok(redirect_response(code(status), &location)),
+        RoutingDecision::Redirect { status, location } => {
+            return Ok(redirect_response(code(status), &location));
+        }
         RoutingDecision::Nothing => return Ok(not_found_response(request.uri().path())),
     };
     let mut rewritten = None;
@@ -74,9 +79,12 @@ pub(super) async fn serve_file(
     let mut selection = RangeOutcome::Whole;
     if status == StatusCode::OK {
         let hash = rules.entity_tag_hash(file.hash);
-        let tag = EntityTag::from_hash(&rewritten.as_ref().map_or(hash, |page| page.entity_tag_hash(hash)));
+        let tag = EntityTag::from_hash(
+            &rewritten.as_ref().map_or(hash, |page| page.entity_tag_hash(hash)),
+        );
         let ignores_range = request.method() == Method::HEAD || rewritten.is_some();
-        selection = range::evaluate_conditions_and_range(request.headers(), ignores_range, &tag, file.size);
+        selection =
+            range::evaluate_conditions_and_range(request.headers(), ignores_range, &tag, file.size);
         headers.extend(tag.to_header());
         if rewritten.is_none() {
             headers.insert(header::ACCEPT_RANGES, const { HeaderValue::from_static("bytes") });
@@ -105,7 +113,8 @@ pub(super) async fn serve_file(
             return Ok(response);
         }
     };
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_types::for_path(&file_path)));
+    headers
+        .insert(header::CONTENT_TYPE, HeaderValue::from_static(media_types::for_path(&file_path)));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
     rules.set_headers(&path, &file_path, &mut headers);
     if let Some(coding) = coding {
@@ -184,7 +193,8 @@ impl FileBodyReader {
 
         let bytes =
             self.site.index().locate_offset(&self.file, self.from).map_or(0, |(part, _)| part.size);
-        let (chunk, is_quick) = read_ahead::read_and_check_speed(Box::pin(self.read_part()), bytes).await;
+        let (chunk, is_quick) =
+            read_ahead::read_and_check_speed(Box::pin(self.read_part()), bytes).await;
         if is_quick && chunk.is_ok() {
             self.ahead.prefetch_next_parts(&self.site, self.file, self.from..self.end);
         }
@@ -202,7 +212,11 @@ impl FileBodyReader {
             }
             let length = (self.end - self.from).min(rest.len() as u64) as usize;
             self.from += length as u64;
-            return Ok(FileBodyChunk::Stored(queue.clone(), stored, rest.start..rest.start + length));
+            return Ok(FileBodyChunk::Stored(
+                queue.clone(),
+                stored,
+                rest.start..rest.start + length,
+            ));
         }
 
         let bytes = self.cache.read(&*self.site, &self.file, (self.from, self.end)).await?;
@@ -212,7 +226,11 @@ impl FileBodyReader {
 }
 
 /// The file at a path, or its precompressed form with the content coding. A range is a range of the plain file.
-fn select_file_and_encoding(index: &SiteIndex, path: &str, request: &HeaderMap) -> Option<(SiteFile, Option<&'static str>)> {
+fn select_file_and_encoding(
+    index: &SiteIndex,
+    path: &str,
+    request: &HeaderMap,
+) -> Option<(SiteFile, Option<&'static str>)> {
     let plain = index.find_in_any_unicode_form(path).map(|file| (file, None));
     if !index.has_precompressed()
         || !paths::may_be_precompressed(path)
@@ -220,7 +238,8 @@ fn select_file_and_encoding(index: &SiteIndex, path: &str, request: &HeaderMap) 
     {
         return plain;
     }
-    let mut accepted = paths::CONTENT_CODINGS.into_iter().filter(|(_, coding)| accepts_encoding(request, coding));
+    let mut accepted =
+        paths::CONTENT_CODINGS.into_iter().filter(|(_, coding)| accepts_encoding(request, coding));
     let compressed = accepted.find_map(|(extension, coding)| {
         Some((index.find_in_any_unicode_form(&format!("{path}.{extension}"))?, Some(coding)))
     });
@@ -262,7 +281,8 @@ mod tests {
     fn a_coding_needs_a_weight_above_zero() {
         let list = HeaderValue::from_static("GZip;q=0.5, br; q=0.0,zstd");
         let request = HeaderMap::from_iter([(header::ACCEPT_ENCODING, list)]);
-        let accepted = ["gzip", "br", "zstd", "deflate"].map(|coding| accepts_encoding(&request, coding));
+        let accepted =
+            ["gzip", "br", "zstd", "deflate"].map(|coding| accepts_encoding(&request, coding));
         assert_eq!(accepted, [true, false, true, false]);
     }
 }

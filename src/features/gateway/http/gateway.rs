@@ -16,14 +16,14 @@ use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
 use super::{
     backend::GatewayBackend,
     batches::BatchingStream,
-    connection::{GatewayConnection, ConnectionStream, TrackedBody},
+    connection::{ConnectionStream, GatewayConnection, TrackedBody},
     http2,
     owners::HostOwners,
     proxy::UpstreamPool,
     public::{self, PublicBackend, PublicRouter},
-    router::{HostNamingScheme, GatewayRouter},
+    router::{GatewayRouter, HostNamingScheme},
     send_file::SendfileQueue,
-    visitor::{Scheme, RequestRoute, Visitor},
+    visitor::{RequestRoute, Scheme, Visitor},
 };
 use crate::{
     features::{
@@ -64,7 +64,11 @@ pub(crate) struct Gateway {
 
 impl Gateway {
     /// Creates a gateway without listeners.
-    pub(crate) fn new(runtime: &Spawner, backend: Arc<dyn GatewayBackend>, owners: HostOwners) -> Gateway {
+    pub(crate) fn new(
+        runtime: &Spawner,
+        backend: Arc<dyn GatewayBackend>,
+        owners: HostOwners,
+    ) -> Gateway {
         Gateway {
             runtime: runtime.clone(),
             router: Arc::new(GatewayRouter::new(backend, owners)),
@@ -88,7 +92,10 @@ impl Gateway {
             converse: Box::new(move |AcceptedConnection { stream, peer, local, slot }| {
                 let visitor = prepare_connection(&stream, Scheme::Http, peer, local);
                 limit_unsent(&stream, WEB_UNSENT_BYTES_MAX);
-                let connection = GatewayConnection::new(ConnectionStream::Tcp(stream, SendfileQueue::default()), slot);
+                let connection = GatewayConnection::new(
+                    ConnectionStream::Tcp(stream, SendfileQueue::default()),
+                    slot,
+                );
                 let answering = ConnectionRouter::Own(router.clone(), HostNamingScheme::Localhost);
                 Box::pin(serve_http1(answering, connection, visitor))
             }),
@@ -114,7 +121,10 @@ impl Gateway {
                 // Otherwise the kernel would take whole photos, which the queue no longer counts.
                 limit_unsent(&stream, WEB_UNSENT_BYTES_MAX);
                 // Files are not sent directly, because their links may be rewritten.
-                let connection = GatewayConnection::for_public_gateway(ConnectionStream::Other(Box::new(stream)), slot);
+                let connection = GatewayConnection::for_public_gateway(
+                    ConnectionStream::Other(Box::new(stream)),
+                    slot,
+                );
                 Box::pin(serve_http1(ConnectionRouter::Public(router.clone()), connection, visitor))
             }),
         };
@@ -122,30 +132,50 @@ impl Gateway {
     }
 
     /// Serves names below the enabled labels on a connection to port 80 or 443, until it is closed or upgraded.
-    pub(crate) async fn serve_connection(&self, io: Box<dyn AsyncStream>, visitor: Visitor, is_http2: bool) {
-        let Ok(slot) = timeout(WEB_REQUEST_HEAD_TIMEOUT, self.connections.acquire_slot()).await else { return };
+    pub(crate) async fn serve_connection(
+        &self,
+        io: Box<dyn AsyncStream>,
+        visitor: Visitor,
+        is_http2: bool,
+    ) {
+        let Ok(slot) = timeout(WEB_REQUEST_HEAD_TIMEOUT, self.connections.acquire_slot()).await
+        else {
+            return;
+        };
         let activity = slot.activity.clone();
         let router = self.router.clone();
         let conversation: BoxFuture<'static, ()> = if is_http2 {
-            let connection = GatewayConnection::new(ConnectionStream::Http2(Box::new(BatchingStream::new(io))), slot);
+            let connection = GatewayConnection::new(
+                ConnectionStream::Http2(Box::new(BatchingStream::new(io))),
+                slot,
+            );
             Box::pin(http2::serve_http2(router, connection, visitor, self.http2_streams.clone()))
         } else {
             let connection = GatewayConnection::new(ConnectionStream::Other(io), slot);
-            Box::pin(serve_http1(ConnectionRouter::Own(router, HostNamingScheme::Plain), connection, visitor))
+            Box::pin(serve_http1(
+                ConnectionRouter::Own(router, HostNamingScheme::Plain),
+                connection,
+                visitor,
+            ))
         };
         activity.run_until_evicted(conversation).await;
     }
 }
 
 /// Prepares an accepted connection, and describes its client.
-fn prepare_connection(stream: &TcpStream, scheme: Scheme, peer: SocketAddr, local: SocketAddr) -> Visitor {
+fn prepare_connection(
+    stream: &TcpStream,
+    scheme: Scheme,
+    peer: SocketAddr,
+    local: SocketAddr,
+) -> Visitor {
     // The end of a response must not wait for an acknowledgement.
     let _ = stream.set_nodelay(true);
     if !peer.ip().to_canonical().is_loopback() {
         // Another machine may vanish without closing the connection.
         let probes = TcpKeepalive::new().with_time(WEB_VISITOR_CHECK_INTERVAL);
-        let _ =
-            SockRef::from(stream).set_tcp_keepalive(&probes.with_interval(WEB_VISITOR_CHECK_INTERVAL / 4));
+        let _ = SockRef::from(stream)
+            .set_tcp_keepalive(&probes.with_interval(WEB_VISITOR_CHECK_INTERVAL / 4));
     }
     Visitor { scheme, peer, local, tls_name: None, via: RequestRoute::Direct }
 }
@@ -176,8 +206,12 @@ async fn serve_http1(router: ConnectionRouter, connection: GatewayConnection, vi
         request.extensions_mut().insert(upstreams.clone());
         async move {
             let response = match router {
-                ConnectionRouter::Own(router, naming) => router.serve_request(request, visitor, *naming).await,
-                ConnectionRouter::Public(router) => Box::pin(router.serve_request(request, visitor)).await,
+                ConnectionRouter::Own(router, naming) => {
+                    router.serve_request(request, visitor, *naming).await
+                }
+                ConnectionRouter::Public(router) => {
+                    Box::pin(router.serve_request(request, visitor)).await
+                }
             };
             Ok::<_, Infallible>(TrackedBody::wrap(response, activity.clone()))
         }

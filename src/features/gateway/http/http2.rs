@@ -36,7 +36,7 @@ use super::{
     connection::GatewayConnection,
     pages::error_page,
     proxy::UpstreamPool,
-    router::{HostNamingScheme, GatewayRouter},
+    router::{GatewayRouter, HostNamingScheme},
     visitor::Visitor,
 };
 use crate::{
@@ -78,9 +78,13 @@ pub(super) async fn serve_http2(
             Box::pin(async move {
                 // hyper would send the body of an error page.
                 let has_body = request.method() != Method::HEAD;
-                let response =
-                    if is_full { busy_response() } else { serve_request(&router, request, &visitor).await };
-                Ok(response.map(|body| StallTrackingBody(if has_body { body } else { Body::default() })))
+                let response = if is_full {
+                    busy_response()
+                } else {
+                    serve_request(&router, request, &visitor).await
+                };
+                Ok(response
+                    .map(|body| StallTrackingBody(if has_body { body } else { Body::default() })))
             });
         answering
     });
@@ -131,7 +135,9 @@ async fn serve_request(
         return error_page(status, "The request to this site is too large", text);
     }
     let proof = rewrite_head_to_http1(&mut head);
-    let mut response = router.serve_request(Request::from_parts(head, body), visitor, HostNamingScheme::Plain).await;
+    let mut response = router
+        .serve_request(Request::from_parts(head, body), visitor, HostNamingScheme::Plain)
+        .await;
     let Some(proof) = proof else { return response };
     let is_proven = response.headers_mut().remove(header::SEC_WEBSOCKET_ACCEPT) == Some(proof);
     let switches = response.status() == StatusCode::SWITCHING_PROTOCOLS;
@@ -157,9 +163,12 @@ fn busy_response() -> Response<Body> {
 /// which a server has to answer.
 fn rewrite_head_to_http1(head: &mut request::Parts) -> Option<HeaderValue> {
     let headers = &mut head.headers;
-    let authority = head.uri.authority().and_then(|authority| HeaderValue::from_str(authority.as_str()).ok());
+    let authority =
+        head.uri.authority().and_then(|authority| HeaderValue::from_str(authority.as_str()).ok());
     // A `Host` that differs stays, and the router refuses a request with two.
-    if let Some(authority) = authority.filter(|authority| headers.get(header::HOST) != Some(authority)) {
+    if let Some(authority) =
+        authority.filter(|authority| headers.get(header::HOST) != Some(authority))
+    {
         headers.append(header::HOST, authority);
     }
     head.uri = head.uri.path_and_query().cloned().map(Uri::from).unwrap_or_default();
@@ -233,8 +242,9 @@ impl hyper::body::Body for StallTrackingBody {
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
         let frame = Pin::new(&mut self.0).poll_frame(cx);
-        STALL
-            .with(|stall| stall.replace(frame.is_ready().then(|| Box::pin(sleep(WEB_STALL_TIMEOUT)))));
+        STALL.with(|stall| {
+            stall.replace(frame.is_ready().then(|| Box::pin(sleep(WEB_STALL_TIMEOUT))))
+        });
         frame
     }
 
@@ -268,7 +278,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_stream_that_is_not_read_is_ended() {
-        let streams = StreamExecutor { open: watch::Sender::new(0), all: Arc::new(Semaphore::new(2)) };
+        let streams =
+            StreamExecutor { open: watch::Sender::new(0), all: Arc::new(Semaphore::new(2)) };
         streams.execute(pending());
         streams.execute(async {
             StallTrackingBody(from_bytes("a")).frame().await;

@@ -38,13 +38,21 @@ impl AllowedDestinations {
     /// The reach of a site that may load from other hosts.
     ///
     /// An upgrade must spare the site's own address, which has no TLS below `.localhost`. Chromium and Firefox do that.
-    pub(super) fn for_site_with_other_hosts(request: &HeaderMap, host: &str, scheme: Scheme) -> AllowedDestinations {
+    pub(super) fn for_site_with_other_hosts(
+        request: &HeaderMap,
+        host: &str,
+        scheme: Scheme,
+    ) -> AllowedDestinations {
         let agent = request.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok());
         let spares_localhost =
             |agent: &str| agent.contains("Chrome/") || agent.contains("Firefox/");
         let can_upgrade = matches!(scheme, Scheme::Https)
             || host.ends_with(".localhost") && agent.is_some_and(spares_localhost);
-        if can_upgrade { AllowedDestinations::UpgradedHosts } else { AllowedDestinations::OtherHosts }
+        if can_upgrade {
+            AllowedDestinations::UpgradedHosts
+        } else {
+            AllowedDestinations::OtherHosts
+        }
     }
 }
 
@@ -85,7 +93,9 @@ pub(super) fn add_isolation_headers(headers: &mut HeaderMap, reach: AllowedDesti
     let policy = match reach {
         AllowedDestinations::OwnOrigin => const { HeaderValue::from_static(CSP_OWN_ORIGIN) },
         AllowedDestinations::OtherHosts => const { HeaderValue::from_static(CSP_OTHER_HOSTS) },
-        AllowedDestinations::UpgradedHosts => const { HeaderValue::from_static(CSP_UPGRADED_HOSTS) },
+        AllowedDestinations::UpgradedHosts => {
+            const { HeaderValue::from_static(CSP_UPGRADED_HOSTS) }
+        }
     };
     add_isolation_headers_with_csp(headers, policy);
 }
@@ -100,7 +110,10 @@ pub(super) fn add_service_isolation_headers(headers: &mut HeaderMap, origins: &[
     let wider =
         format!("connect-src 'self' data: blob: {list} {sockets}; form-action 'self' {list}");
     let policy = HeaderValue::try_from(CSP_OWN_ORIGIN.replace("form-action 'self'", &wider));
-    add_isolation_headers_with_csp(headers, policy.unwrap_or(HeaderValue::from_static(CSP_OWN_ORIGIN)));
+    add_isolation_headers_with_csp(
+        headers,
+        policy.unwrap_or(HeaderValue::from_static(CSP_OWN_ORIGIN)),
+    );
 }
 
 fn add_isolation_headers_with_csp(headers: &mut HeaderMap, policy: HeaderValue) {

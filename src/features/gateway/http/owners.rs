@@ -54,7 +54,12 @@ impl HostOwners {
     }
 
     /// Gives a host to the successor of its page without clearing anything. Returns whether the state has to be saved.
-    pub(super) fn transfer_to_successor(&mut self, host: &str, page: Id, succeeds: &dyn Fn(&Id) -> bool) -> bool {
+    pub(super) fn transfer_to_successor(
+        &mut self,
+        host: &str,
+        page: Id,
+        succeeds: &dyn Fn(&Id) -> bool,
+    ) -> bool {
         let owner = self.hosts.get_mut(host);
         let Some(owner) = owner.filter(|owner| owner.page != page && succeeds(&owner.page)) else {
             return false;
@@ -98,7 +103,8 @@ impl HostOwners {
         if self.hosts.len() >= WEB_HOSTS_REMEMBERED_MAX {
             let mut counts = HashMap::<Id, usize>::new();
             self.hosts.values().for_each(|owner| *counts.entry(owner.page).or_default() += 1);
-            let rank = |owner: &HostOwner| (counts.get(&owner.page).copied(), u64::MAX - owner.order);
+            let rank =
+                |owner: &HostOwner| (counts.get(&owner.page).copied(), u64::MAX - owner.order);
             let oldest = self.hosts.iter().max_by_key(|(_, owner)| rank(owner));
             if let Some(oldest) = oldest.map(|(host, _)| host.clone()) {
                 self.hosts.remove(&oldest);
@@ -119,7 +125,9 @@ mod tests {
         let mut owners = HostOwners::default();
         let mut must_clear = |page: Id, is_visit: bool, agent: &str| {
             owners = HostOwners::decode(&owners.encode());
-            owners.record_visit("www", page, is_visit, &|| identify_browser("http", agent.as_bytes())).must_clear
+            owners
+                .record_visit("www", page, is_visit, &|| identify_browser("http", agent.as_bytes()))
+                .must_clear
         };
         assert!(!must_clear(old, true, "Firefox/1"));
         assert!(must_clear(new, false, "Firefox/1"));

@@ -69,7 +69,8 @@ pub(super) fn render_page_with_script(
     content: &Markup,
     script: &'static str,
 ) -> Response<Body> {
-    let mut page = render_gateway_page(status, title, &html! { (content) script { (PreEscaped(script)) } });
+    let mut page =
+        render_gateway_page(status, title, &html! { (content) script { (PreEscaped(script)) } });
     let hash = BASE64.encode(Id::hash(&[script.as_bytes()]).as_bytes());
     let policy = format!("{CSP}; script-src 'sha256-{hash}'");
     set_header(page.headers_mut(), "content-security-policy", &policy);
@@ -77,7 +78,11 @@ pub(super) fn render_page_with_script(
 }
 
 /// A page of the gateway with this content.
-pub(super) fn render_gateway_page(status: StatusCode, title: &str, content: &Markup) -> Response<Body> {
+pub(super) fn render_gateway_page(
+    status: StatusCode,
+    title: &str,
+    content: &Markup,
+) -> Response<Body> {
     let page = html! {
         (DOCTYPE)
         html lang="en" {

@@ -33,7 +33,9 @@ use tokio::{
 
 use headers::RequestAddresses;
 
-use super::{backend::GatewayBackend, origin, pages::error_page, public::PassBoundStream, visitor::Visitor};
+use super::{
+    backend::GatewayBackend, origin, pages::error_page, public::PassBoundStream, visitor::Visitor,
+};
 use crate::{
     features::{
         gateway::limits::origins::{
@@ -85,7 +87,11 @@ struct IdleUpstream {
 
 impl Default for UpstreamPoolState {
     fn default() -> UpstreamPoolState {
-        UpstreamPoolState { idle: Mutex::default(), burst: Semaphore::new(PROXY_BURST_MAX), used: Notify::new() }
+        UpstreamPoolState {
+            idle: Mutex::default(),
+            burst: Semaphore::new(PROXY_BURST_MAX),
+            used: Notify::new(),
+        }
     }
 }
 
@@ -162,10 +168,11 @@ async fn rewrite_and_send(
         head.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
     }
     let sending = Box::pin(route.send(Request::from_parts(head, body), &upstreams));
-    let StartedExchange { upstream, mut response, upload } = match upstreams.run_with_burst_limit(sending).await {
-        Ok(exchanged) => exchanged,
-        Err(page) => return *page,
-    };
+    let StartedExchange { upstream, mut response, upload } =
+        match upstreams.run_with_burst_limit(sending).await {
+            Ok(exchanged) => exchanged,
+            Err(page) => return *page,
+        };
 
     let holder = route.visitor.pass_holder().map(|holder| holder.key);
     let switches = response.status() == StatusCode::SWITCHING_PROTOCOLS;
@@ -179,7 +186,12 @@ async fn rewrite_and_send(
             None
         }
         _ if switches => return ProxyError::Unsupported.to_error_page(route.host),
-        _ => Some(IdleUpstream { host: route.host.clone(), name: route.name.clone(), holder, upstream }),
+        _ => Some(IdleUpstream {
+            host: route.host.clone(),
+            name: route.name.clone(),
+            holder,
+            upstream,
+        }),
     };
     // A guest's connection ends with its response, since only open requests count towards the limits of guests.
     let is_guest = route.visitor.lacks_pass();
@@ -201,12 +213,20 @@ impl ProxyRoute<'_> {
         let is_service = matches!(self.name.destination, WebDestination::Service(_));
         let scheme = self.visitor.scheme.as_str();
         let client = self.backend.visitor_address(self.visitor);
-        RequestAddresses { scheme, host, suffix, is_service, client, member: self.visitor.member_key() }
+        RequestAddresses {
+            scheme,
+            host,
+            suffix,
+            is_service,
+            client,
+            member: self.visitor.member_key(),
+        }
     }
 
     fn is_web_name(&self, host: &str) -> bool {
-        Name::from_host(host)
-            .is_some_and(|name| matches!(self.backend.look_up_name(&name), WebLookupResult::Found(_)))
+        Name::from_host(host).is_some_and(|name| {
+            matches!(self.backend.look_up_name(&name), WebLookupResult::Found(_))
+        })
     }
 
     /// Sends a request on a kept connection or on a new one. The error is a page for the visitor.
@@ -222,7 +242,10 @@ impl ProxyRoute<'_> {
         let kept = lock(&upstreams.0.idle).pop();
         let holder = self.visitor.pass_holder().map(|holder| holder.key);
         let usable = kept.filter(|connection| {
-            is_repeatable && connection.host == *self.host && connection.name == *self.name && connection.holder == holder
+            is_repeatable
+                && connection.host == *self.host
+                && connection.name == *self.name
+                && connection.holder == holder
         });
         if let Some(IdleUpstream { upstream, .. }) = usable {
             match send_request(upstream, Request::from_parts(head.clone(), from_bytes(""))).await {
@@ -242,7 +265,9 @@ impl ProxyRoute<'_> {
                 let Some(holder) = self.visitor.pass_holder() else { return Ok(stream) };
                 Ok(Box::new(PassBoundStream::new(stream, (holder.ended)())))
             }
-            WebDestination::Origin(found) => origin::connect(self.host, &self.name.name, found).await,
+            WebDestination::Origin(found) => {
+                origin::connect(self.host, &self.name.name, found).await
+            }
             WebDestination::Site(_) => {
                 let text = "A site has no server.";
                 Err(Box::new(error_page(StatusCode::BAD_GATEWAY, "Nothing to connect to", text)))
@@ -343,7 +368,10 @@ impl hyper::body::Body for TrackedUploadBody {
 
 /// Sends a request, and waits for the head of its response. The timeout begins after the upload, or when the server
 /// stops reading it.
-async fn send_request(mut upstream: BackendConnection, request: Request<Body>) -> Result<StartedExchange, ProxyError> {
+async fn send_request(
+    mut upstream: BackendConnection,
+    request: Request<Body>,
+) -> Result<StartedExchange, ProxyError> {
     let (awaits_visitor, mut progress) = watch::channel(false);
     let request = request.map(|body| TrackedUploadBody { body, awaits_visitor }.boxed_unsync());
     let deadline = async {

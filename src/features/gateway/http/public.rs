@@ -23,7 +23,7 @@ use hyper::{
 
 use self::{
     links::PublicHostLookup,
-    queue::{IncomingRequestInfo, RequestQueue, QueueTicket},
+    queue::{IncomingRequestInfo, QueueTicket, RequestQueue},
     schedule::{RequestSender, RequestTarget},
 };
 use super::{
@@ -38,7 +38,9 @@ use crate::{
     features::{
         gateway::{
             pass::PassRefusal,
-            public::{CERTIFICATE_APPROVAL_PATH, NODE_KEY_PATH, PASS_COOKIE, PublicHost, PublicSettings},
+            public::{
+                CERTIFICATE_APPROVAL_PATH, NODE_KEY_PATH, PASS_COOKIE, PublicHost, PublicSettings,
+            },
         },
         web::{
             WebDestination, WebName,
@@ -97,8 +99,14 @@ impl PublicRouter {
         PublicRouter { router, backend, queue: RequestQueue::new(connections) }
     }
 
-    pub(crate) async fn serve_request(&self, request: Request<Incoming>, proxy: &Visitor) -> Response<Body> {
-        let (Some(settings), Some(host)) = (self.backend.settings(), router::normalize_request_host(&request)) else {
+    pub(crate) async fn serve_request(
+        &self,
+        request: Request<Incoming>,
+        proxy: &Visitor,
+    ) -> Response<Body> {
+        let (Some(settings), Some(host)) =
+            (self.backend.settings(), router::normalize_request_host(&request))
+        else {
             return misdirected_response();
         };
         let client = client_address(request.headers(), proxy.peer.ip());
@@ -114,8 +122,11 @@ impl PublicRouter {
             }
             Some(PublicHost::Domain) => {
                 let arrival = IncomingRequestInfo::new(&request, proxy);
-                let entering =
-                    self.queue.wait_for_admission(&arrival, self.queue.client_for_address(client), RequestTarget::Domain);
+                let entering = self.queue.wait_for_admission(
+                    &arrival,
+                    self.queue.client_for_address(client),
+                    RequestTarget::Domain,
+                );
                 let Some(_ticket) = entering.await else { return busy_response() };
                 self.backend.serve_domain_request(settings, request, client).await
             }
@@ -138,7 +149,9 @@ impl PublicRouter {
         let host = fields.find_map(|field| field.strip_prefix("domain=")).unwrap_or_default();
         match settings.parse_host(&host.to_ascii_lowercase()) {
             Some(PublicHost::Domain) => plain_text_response(StatusCode::OK, "yes\n"),
-            Some(PublicHost::Name(name)) if self.backend.look_up_served_name(settings, &name).is_some() => {
+            Some(PublicHost::Name(name))
+                if self.backend.look_up_served_name(settings, &name).is_some() =>
+            {
                 plain_text_response(StatusCode::OK, "yes\n")
             }
             _ => plain_text_response(StatusCode::NOT_FOUND, "no\n"),
@@ -158,7 +171,8 @@ impl PublicRouter {
             return error_page(StatusCode::NOT_FOUND, "The club has no such site", &text);
         };
         let arrival = IncomingRequestInfo::new(&request, proxy);
-        let admitting = self.check_pass_and_enqueue(&settings, &found, request.headers(), &arrival, address);
+        let admitting =
+            self.check_pass_and_enqueue(&settings, &found, request.headers(), &arrival, address);
         let Some((ticket, holder)) = admitting.await else { return busy_response() };
         if let Some(others) = cookies_without_pass(request.headers()) {
             request.headers_mut().remove(header::COOKIE);
@@ -181,8 +195,10 @@ impl PublicRouter {
         let members_host = (is_service && holder.is_ok()).then(|| host.clone());
         let via = RequestRoute::Internet { holder, address };
         let visitor = Visitor { via, ..proxy.clone() };
-        let serving = Box::pin(self.router.serve_web_name(request, &host, name, &found, &visitor, false));
-        let mut response = if is_service { ticket.await_service_response(serving).await } else { serving.await };
+        let serving =
+            Box::pin(self.router.serve_web_name(request, &host, name, &found, &visitor, false));
+        let mut response =
+            if is_service { ticket.await_service_response(serving).await } else { serving.await };
         if is_service {
             // All hosts below the domain share the browser's cache. A site could read a cached response past the check of origins.
             let initiator = HeaderValue::from_static("sec-fetch-site, origin");
@@ -212,14 +228,17 @@ impl PublicRouter {
         let mut holder = Err(PassRefusal::Absent);
         if cookies_without_pass(headers).is_some() {
             let sender = self.queue.client_for_address(address);
-            let _checking = self.queue.wait_for_admission(arrival, sender, RequestTarget::Check).await?;
+            let _checking =
+                self.queue.wait_for_admission(arrival, sender, RequestTarget::Check).await?;
             holder = self.backend.find_pass_holder(settings, headers, found.page).await;
         }
         if holder.is_ok() {
             self.queue.record_member_address(address);
         }
 
-        let client = holder.as_ref().map_or(RequestSender::Guest(address), |holder| RequestSender::Member(holder.key));
+        let client = holder
+            .as_ref()
+            .map_or(RequestSender::Guest(address), |holder| RequestSender::Member(holder.key));
         let ticket = self.queue.wait_for_admission(arrival, client, arrival.target(found)).await?;
         if ticket.is_late && holder.is_ok() {
             holder = self.backend.find_pass_holder(settings, headers, found.page).await;
@@ -229,7 +248,9 @@ impl PublicRouter {
 
     fn public_host_lookup(&self, settings: Arc<PublicSettings>) -> PublicHostLookup {
         let backend = self.backend.clone();
-        Arc::new(move |name: &Name| backend.look_up_served_name(&settings, name).map(|_| settings.host_for_name(name)))
+        Arc::new(move |name: &Name| {
+            backend.look_up_served_name(&settings, name).map(|_| settings.host_for_name(name))
+        })
     }
 }
 

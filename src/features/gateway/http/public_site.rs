@@ -16,7 +16,7 @@ use crate::features::{
     gateway::public::COMPRESS_HEADER,
     web::http::{
         body::Body,
-        headers::{list_items, set_header, get_str},
+        headers::{get_str, list_items, set_header},
     },
 };
 
@@ -36,7 +36,11 @@ pub(super) fn is_request_from_sibling_site<B>(request: &Request<B>) -> bool {
 }
 
 /// [`isolation::add_isolation_headers`] for the response of a public site, which also gets its headers for compression.
-pub(super) fn set_headers(request: &Request<()>, response: &mut Response<Body>, reach: AllowedDestinations) {
+pub(super) fn set_headers(
+    request: &Request<()>,
+    response: &mut Response<Body>,
+    reach: AllowedDestinations,
+) {
     let status = response.status();
     let headers = response.headers_mut();
 
@@ -117,7 +121,10 @@ mod tests {
         let sibling = ("sec-fetch-site", "same-site");
         assert!(is_request_from_sibling_site(&request("GET", &[sibling])));
         assert!(!is_request_from_sibling_site(&request("POST", &[sibling])));
-        assert!(!is_request_from_sibling_site(&request("GET", &[("sec-fetch-site", "cross-site")])));
+        assert!(!is_request_from_sibling_site(&request(
+            "GET",
+            &[("sec-fetch-site", "cross-site")]
+        )));
 
         let mut local = request("GET", &[sibling]);
         local.extensions_mut().clear();

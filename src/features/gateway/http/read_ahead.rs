@@ -38,7 +38,12 @@ impl ReadAhead {
     }
 
     /// Fetches the first parts of `rest`, which is the range that the visitor still wants.
-    pub(crate) fn prefetch_next_parts(&mut self, site: &Arc<dyn SiteFiles>, file: SiteFile, rest: Range<u64>) {
+    pub(crate) fn prefetch_next_parts(
+        &mut self,
+        site: &Arc<dyn SiteFiles>,
+        file: SiteFile,
+        rest: Range<u64>,
+    ) {
         let is_local = site.fetched_part_count() == self.fetched_before;
         if is_local {
             return;

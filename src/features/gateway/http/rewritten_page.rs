@@ -90,13 +90,17 @@ impl RewrittenPage {
     /// Rewrites the file's bytes as they were measured, also if a vote has changed the names since.
     pub(crate) fn rewrite_body(self, body: Body) -> Body {
         let linked = self.linked;
-        let hosts: PublicHostLookup = Arc::new(move |name: &Name| linked.get(&name.to_host()).cloned());
+        let hosts: PublicHostLookup =
+            Arc::new(move |name: &Name| linked.get(&name.to_host()).cloned());
         HtmlLinkRewriter::new(hosts, None).rewrite_body(body)
     }
 }
 
 /// Looks up names by `hosts`, and adds the served names to `linked`.
-fn record_host_lookups(hosts: PublicHostLookup, linked: Arc<Mutex<LinkedHostMap>>) -> PublicHostLookup {
+fn record_host_lookups(
+    hosts: PublicHostLookup,
+    linked: Arc<Mutex<LinkedHostMap>>,
+) -> PublicHostLookup {
     Arc::new(move |name: &Name| {
         let host = hosts(name)?;
         lock(&linked).insert(name.to_host(), host.clone());

@@ -37,7 +37,7 @@ use crate::{
     id::Id,
     limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE},
     page::{name::Name, rdata::SiteRecord},
-    runtime::{spawn_blocking_with_permit, spawn_blocking},
+    runtime::{spawn_blocking, spawn_blocking_with_permit},
     util::mutex::lock,
 };
 
@@ -80,8 +80,8 @@ impl GatewayRouter {
         naming: HostNamingScheme,
     ) -> Response<Body> {
         // Browsers treat the address for the ports 80 and 443 as a server on the internet, unless it is a loopback address.
-        let is_local =
-            naming == HostNamingScheme::Localhost || visitor.local.ip().to_canonical().is_loopback();
+        let is_local = naming == HostNamingScheme::Localhost
+            || visitor.local.ip().to_canonical().is_loopback();
         let port = request_port(&request);
         let mut response = self.route_request(request, visitor, naming, is_local).await;
         // Error pages get the limit too, because a site can script an error page of its origin.
@@ -144,8 +144,8 @@ impl GatewayRouter {
         // An origin can be reached without the gateway, so it decides itself who may use it.
         let is_guarded = is_confined || is_service;
         let route = ProxyRoute { backend: &*self.backend, host: name, name: found, visitor };
-        let is_allowed =
-            is_service && Box::pin(route.is_allowed_cross_origin(request.uri(), request.headers())).await;
+        let is_allowed = is_service
+            && Box::pin(route.is_allowed_cross_origin(request.uri(), request.headers())).await;
         if is_service && !is_allowed {
             let answer = route.answer_preflight(request.method(), request.uri(), request.headers());
             if let Some(response) = Box::pin(answer).await {
@@ -165,7 +165,11 @@ impl GatewayRouter {
         let mut response = match &found.destination {
             WebDestination::Site(record) => {
                 let reach = if self.backend.allows_other_hosts() {
-                    AllowedDestinations::for_site_with_other_hosts(request.headers(), host, visitor.scheme)
+                    AllowedDestinations::for_site_with_other_hosts(
+                        request.headers(),
+                        host,
+                        visitor.scheme,
+                    )
                 } else {
                     AllowedDestinations::OwnOrigin
                 };
@@ -177,7 +181,8 @@ impl GatewayRouter {
                 if must_clear {
                     request.headers_mut().remove(header::COOKIE);
                 }
-                let mut response = Box::pin(proxy::forward_request(request, &route, is_allowed)).await;
+                let mut response =
+                    Box::pin(proxy::forward_request(request, &route, is_allowed)).await;
                 if is_confined {
                     isolation::remove_reporting_headers(response.headers_mut());
                     let allowed = response.extensions_mut().remove::<AllowedOrigins>();
@@ -218,7 +223,9 @@ impl GatewayRouter {
         match target {
             LocalhostTarget::Preview(label) => match self.backend.find_proposed_site(&label) {
                 // This version is not accepted yet, so it must not tell other hosts who looks at it.
-                Some(record) => self.serve_site(&record, host, request, AllowedDestinations::OwnOrigin).await,
+                Some(record) => {
+                    self.serve_site(&record, host, request, AllowedDestinations::OwnOrigin).await
+                }
                 None => error_page(
                     StatusCode::NOT_FOUND,
                     "No such preview",
@@ -228,7 +235,9 @@ impl GatewayRouter {
             LocalhostTarget::Introduction if request.uri().path() == "/" => {
                 static LISTING: Semaphore = Semaphore::const_new(1);
                 let backend = self.backend.clone();
-                let names = spawn_blocking_with_permit(&LISTING, move || backend.list_web_names()).await.unwrap_or_default();
+                let names = spawn_blocking_with_permit(&LISTING, move || backend.list_web_names())
+                    .await
+                    .unwrap_or_default();
                 introduction::render_page(&names, port, &|name| self.backend.is_https_enabled(name))
             }
             LocalhostTarget::Introduction => {
@@ -245,7 +254,10 @@ impl GatewayRouter {
         if matches!(lookup, WebLookupResult::PageMissing { .. }) {
             let fetch = async {
                 for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
-                    let WebLookupResult::PageMissing { page, name: missing } = lookup.clone() else { break };
+                    let WebLookupResult::PageMissing { page, name: missing } = lookup.clone()
+                    else {
+                        break;
+                    };
                     if !self.backend.fetch_page(page, missing).await {
                         break;
                     }
@@ -297,7 +309,8 @@ impl GatewayRouter {
         let succeeds = |old: &Id| self.backend.is_successor(old, &page);
         let mut visited = lock(&self.owners);
         let has_moved = visited.transfer_to_successor(host, page, &succeeds);
-        let check = visited.record_visit(host, page, isolation::is_top_level_navigation(headers), &browser);
+        let check =
+            visited.record_visit(host, page, isolation::is_top_level_navigation(headers), &browser);
         drop(visited);
 
         if has_moved || check.is_changed {
@@ -373,7 +386,9 @@ fn unserved_name_page(name: &Name, lookup: &WebLookupResult) -> Response<Body> {
         WebLookupResult::PageMissing { name: page, .. } => {
             (StatusCode::GATEWAY_TIMEOUT, "is not here yet", GatewayNotice::PageMissing(page))
         }
-        WebLookupResult::NotAWebName => (StatusCode::NOT_FOUND, "has no site", GatewayNotice::NotAWebName(name)),
+        WebLookupResult::NotAWebName => {
+            (StatusCode::NOT_FOUND, "has no site", GatewayNotice::NotAWebName(name))
+        }
         _ => (StatusCode::NOT_FOUND, "does not exist", GatewayNotice::NoSuchName),
     };
     error_page(status, &format!("{} {state}", name.to_host()), &notice.to_string())

@@ -7,7 +7,7 @@ use hyper::{
 
 use super::{isolation::is_top_level_navigation, proxy::is_proxied};
 use crate::features::gateway::limits::{
-    WEB_COOKIE_PATH_BYTES_MAX, WEB_COOKIE_EXPIRY_BYTES_MAX, WEB_PROXIED_EXPIRY_BYTES_MAX,
+    WEB_COOKIE_EXPIRY_BYTES_MAX, WEB_COOKIE_PATH_BYTES_MAX, WEB_PROXIED_EXPIRY_BYTES_MAX,
 };
 
 /// The bytes of a header line besides its value.
@@ -30,8 +30,11 @@ pub(super) fn expire_domain_cookies<B>(request: &Request<B>, host: &str, respons
     let (repeated, single): (Vec<&[&str]>, Vec<&[&str]>) =
         names.chunk_by(|a, b| a == b).partition(|copies| copies.len() > 1);
     let domains = cookie_domains(host);
-    let mut bytes_left =
-        if is_proxied(headers) { WEB_PROXIED_EXPIRY_BYTES_MAX } else { WEB_COOKIE_EXPIRY_BYTES_MAX };
+    let mut bytes_left = if is_proxied(headers) {
+        WEB_PROXIED_EXPIRY_BYTES_MAX
+    } else {
+        WEB_COOKIE_EXPIRY_BYTES_MAX
+    };
 
     for group in [repeated, single] {
         for path in cookie_paths(request.uri().path()) {
@@ -39,7 +42,10 @@ pub(super) fn expire_domain_cookies<B>(request: &Request<B>, host: &str, respons
                 group.iter().map(move |copies| format_expired_cookie(copies[0], domain, path))
             });
             for cookie in cookies {
-                let Some(rest) = bytes_left.checked_sub(HEADER_OVERHEAD_BYTES + cookie.len()) else { return };
+                let Some(rest) = bytes_left.checked_sub(HEADER_OVERHEAD_BYTES + cookie.len())
+                else {
+                    return;
+                };
                 bytes_left = rest;
                 if let Ok(cookie) = HeaderValue::try_from(cookie) {
                     response.append(header::SET_COOKIE, cookie);
@@ -92,8 +98,9 @@ mod tests {
     const POST: &str = "/blog/2026/05/summer-party/";
 
     fn lines(host: &str, path: &str, headers: &[(&str, &str)]) -> Vec<String> {
-        let request =
-            headers.iter().fold(Request::get(path), |builder, (name, value)| builder.header(*name, *value));
+        let request = headers
+            .iter()
+            .fold(Request::get(path), |builder, (name, value)| builder.header(*name, *value));
         let mut response = HeaderMap::new();
         expire_domain_cookies(&request.body(()).unwrap(), host, &mut response);
         response.values().map(|line| line.to_str().unwrap().to_owned()).collect()

@@ -37,7 +37,8 @@ pub(crate) const PUBLIC_MACHINE_REQUESTS_MAX: RequestCapacity = RequestCapacity 
 /// One service has at most this many times the requests that are still free at its machine (choice: about twenty stay free).
 pub(crate) const PUBLIC_SERVICE_FACTOR: usize = 12;
 /// Uploads to one machine (choice: fewer than the stalled uploads for which a sharing node enlarges its windows).
-pub(crate) const PUBLIC_MACHINE_UPLOADS_MAX: RequestCapacity = RequestCapacity { all: 96, guests: 48 };
+pub(crate) const PUBLIC_MACHINE_UPLOADS_MAX: RequestCapacity =
+    RequestCapacity { all: 96, guests: 48 };
 /// A body up to this length is no such upload (choice: the bodies of all requests fit into a connection's window).
 pub(crate) const PUBLIC_SMALL_UPLOAD_BYTES: u64 = 64 * 1024;
 /// Requests whose passes are being checked (choice: they keep the workers busy, and the others wait in a fair order).

@@ -3,7 +3,7 @@
 use crate::{
     features::gateway::{
         dns,
-        pass::{self, PassBearer, Pass, PassRefusal, UsedPassRegister, GatewayScope},
+        pass::{self, GatewayScope, Pass, PassBearer, PassRefusal, UsedPassRegister},
         store::PASSES,
     },
     governance::Governance,
@@ -30,7 +30,8 @@ impl Node {
     ) -> Result<PassBearer, PassRefusal> {
         let now = self.timestamp();
         let pages_of = |key: &PublicKey| self.pages_of_member(scope, key);
-        let bearer = self.load_pass_register()?.admit_passes(passes, &scope.domain, &pages_of, now)?;
+        let bearer =
+            self.load_pass_register()?.admit_passes(passes, &scope.domain, &pages_of, now)?;
         let _writing = lock(&self.gateway_state().writing_passes);
         let mut register = self.load_pass_register()?;
         if register.record_use(&bearer, now)?
@@ -58,7 +59,14 @@ impl Node {
         let pages_of = |key: &PublicKey| self.pages_of_member(scope, key);
 
         let bearer = |(key, issued)| {
-            register.check_verified_pass(PublicKey::admit(key).ok()?, issued, &pages_of, self.timestamp()).ok()
+            register
+                .check_verified_pass(
+                    PublicKey::admit(key).ok()?,
+                    issued,
+                    &pages_of,
+                    self.timestamp(),
+                )
+                .ok()
         };
         register.rows().filter_map(bearer).collect()
     }
@@ -72,7 +80,8 @@ impl Node {
     ) -> Option<PassBearer> {
         let register = self.load_pass_register().ok()?;
         let (key, issued) = register.rows().find(|(key, issued)| {
-            is_tried(key) && is_given(&pass::derive_player_password(&self.key, &scope.domain, key, *issued))
+            is_tried(key)
+                && is_given(&pass::derive_player_password(&self.key, &scope.domain, key, *issued))
         })?;
         self.recheck_pass_bearer(scope, PublicKey::admit(key).ok()?, issued).ok()
     }

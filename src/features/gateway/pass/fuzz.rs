@@ -6,7 +6,12 @@ use super::*;
 pub(crate) fn run(bytes: &[u8]) {
     let Some(pass) = Pass::parse(bytes) else { return };
     assert!(pass.to_string().as_bytes().eq_ignore_ascii_case(bytes));
-    let _ = UsedPassRegister::default().admit_passes(&[pass], &Name::root(), &|_| vec![Id::ZERO], pass.issued);
+    let _ = UsedPassRegister::default().admit_passes(
+        &[pass],
+        &Name::root(),
+        &|_| vec![Id::ZERO],
+        pass.issued,
+    );
 }
 
 #[cfg(test)]

@@ -48,7 +48,8 @@ fn a_pass_is_read_back_and_admitted() {
 /// W7 refuses: a pass that is forged, for another domain, expired, dated ahead, or of a stranger.
 #[test]
 fn forged_old_and_foreign_passes_are_refused() {
-    let check = |pass: Pass, expect| assert_eq!(admit(&UsedPassRegister::default(), &[pass]), Err(expect));
+    let check =
+        |pass: Pass, expect| assert_eq!(admit(&UsedPassRegister::default(), &[pass]), Err(expect));
     let good = pass(ANN, NOW);
     check(Pass { key: key(BEN).public().raw(), ..good }, Invalid);
     check(Pass { issued: NOW + SECOND, ..good }, Invalid);

@@ -7,7 +7,9 @@ use std::{
 
 use crate::{
     features::gateway::{
-        api::public::{SetupCheckResult, GatewayProblem, PublicPageStatus, SetupError, UncertifiableHost},
+        api::public::{
+            GatewayProblem, PublicPageStatus, SetupCheckResult, SetupError, UncertifiableHost,
+        },
         public::{CERTIFICATE_APPROVAL_PATH, COMPRESS_HEADER, PublicSettings},
     },
     text::{
@@ -90,7 +92,11 @@ impl Display for SetupCheckResult {
             }
             NotBound(failure) => write!(f, "{}", GatewayProblem::NotBound(failure.clone())),
             Resolves(addresses) => {
-                write!(f, "the domain and the names below it lead to {}", format_addresses(addresses))
+                write!(
+                    f,
+                    "the domain and the names below it lead to {}",
+                    format_addresses(addresses)
+                )
             }
             NoAddress(host) => write!(
                 f,
@@ -166,8 +172,12 @@ pub(crate) fn format_caddyfile(settings: &PublicSettings) -> String {
 }
 
 /// The records for the domain's DNS, as in a zone file. Without an address they have a placeholder.
-pub(crate) fn format_dns_records(settings: &PublicSettings, address: Option<IpAddr>) -> [String; 2] {
+pub(crate) fn format_dns_records(
+    settings: &PublicSettings,
+    address: Option<IpAddr>,
+) -> [String; 2] {
     let kind = if address.is_some_and(|address| address.is_ipv6()) { "AAAA" } else { "A" };
-    let address = address.map_or_else(|| "PUBLIC-ADDRESS".to_owned(), |address| address.to_string());
+    let address =
+        address.map_or_else(|| "PUBLIC-ADDRESS".to_owned(), |address| address.to_string());
     ["", "*."].map(|wildcard| format!("{wildcard}{} {kind} {address}", settings.domain))
 }

@@ -34,7 +34,12 @@ enum Destination {
 }
 
 /// Fetches a track or album, and writes it to `output` if that is given. `yes` replaces a named file without a question.
-pub(crate) fn run(context: &mut CommandContext, name: &str, output: Option<PathBuf>, yes: bool) -> Result<()> {
+pub(crate) fn run(
+    context: &mut CommandContext,
+    name: &str,
+    output: Option<PathBuf>,
+    yes: bool,
+) -> Result<()> {
     let Selection { tracks, is_album, .. } = context.find_music(name)?;
     let is_stdout = output.as_deref().is_some_and(is_stdout_path);
     if is_album && is_stdout {
@@ -54,7 +59,8 @@ pub(crate) fn run(context: &mut CommandContext, name: &str, output: Option<PathB
         });
     }
     if is_album && let Some(folder) = &output {
-        fs::create_dir_all(folder).map_err(|error| ClientError::from_file_error("made", folder, &error))?;
+        fs::create_dir_all(folder)
+            .map_err(|error| ClientError::from_file_error("made", folder, &error))?;
     }
 
     let mut all = Vec::new();
@@ -64,10 +70,15 @@ pub(crate) fn run(context: &mut CommandContext, name: &str, output: Option<PathB
     if context.json && !is_stdout { output::print_json(&all) } else { Ok(()) }
 }
 
-fn fetch_track(context: &mut CommandContext, track: &Track, destination: &Destination) -> Result<Fetched> {
+fn fetch_track(
+    context: &mut CommandContext,
+    track: &Track,
+    destination: &Destination,
+) -> Result<Fetched> {
     let fetched = context.fetch_track(track)?;
     for (peer, count) in &fetched.faulty_peers {
-        context.show_note(format!("{peer} sent {count} corrupt pieces, which were downloaded again"));
+        context
+            .show_note(format!("{peer} sent {count} corrupt pieces, which were downloaded again"));
     }
 
     let out = match destination {
@@ -115,7 +126,12 @@ fn destination_in_folder(folder: &Path, track: &Track) -> Result<Destination> {
 }
 
 /// The file that the user has named. On a terminal, this asks before it loses other contents.
-fn destination_for_named_file(context: &mut CommandContext, path: &Path, track: &Track, yes: bool) -> Result<Destination> {
+fn destination_for_named_file(
+    context: &mut CommandContext,
+    path: &Path,
+    track: &Track,
+    yes: bool,
+) -> Result<Destination> {
     let has_bytes = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
     if has_bytes && !yes && !file_matches_track(path, track) {
         let fact = format!("{} exists, and has other contents", path.display());

@@ -34,7 +34,7 @@ use crate::{
     text::advice::advice,
     util::{
         collect::CollectTree as _,
-        plural::{singular_or_plural, format_count, size},
+        plural::{format_count, singular_or_plural, size},
     },
 };
 
@@ -83,7 +83,8 @@ impl Client {
 
         let listing = ProjectedPage::read(self, page, &user)?;
         let listed = entries::read_rewritable_albums(&listing.entries);
-        let titles = listed.iter().flat_map(ListedAlbum::titles).map(normalize_title).collect_tree();
+        let titles =
+            listed.iter().flat_map(ListedAlbum::titles).map(normalize_title).collect_tree();
         let mut found = folders::group_into_albums(self, paths, files, &titles, now);
         storing::guess_hashes_from_listed(self, &mut found, &listed);
         report_albums_that_fit(self, &plan, &listing, &listed, &found)?;
@@ -121,7 +122,9 @@ impl Client {
         let mut lines = Vec::new();
         for (merged, owners) in albums.iter().zip(names) {
             let Some(first) = owners.first() else { continue };
-            for (owner, records) in owners.iter().zip(layout::encode_album_records(&merged.album, first)) {
+            for (owner, records) in
+                owners.iter().zip(layout::encode_album_records(&merged.album, first))
+            {
                 for (rtype, data) in records {
                     let mut line = format!("{owner} {TTL_DEFAULT} {rtype}");
                     rdata::write_text(rtype, &data, Style::Mnemonic, &mut line);
@@ -157,15 +160,20 @@ fn report_albums_that_fit(
         let state = match changed.len() {
             0 => String::new(),
             count if count == albums.len() => String::new(),
-            count => format!(". {count} {} new or changed", singular_or_plural(count, "album is", "albums are")),
+            count => format!(
+                ". {count} {} new or changed",
+                singular_or_plural(count, "album is", "albums are")
+            ),
         };
         let all_fit = match fitting == changed.len() && fitting > 1 {
             true => format!(". All {fitting} fit in your free slots"),
             false => String::new(),
         };
         let albums = albums.len();
-        client
-            .show_note(format!("found {albums} albums with {tracks} ({}){state}{all_fit}", size(bytes)));
+        client.show_note(format!(
+            "found {albums} albums with {tracks} ({}){state}{all_fit}",
+            size(bytes)
+        ));
     }
     if let Some(raise) = slots.raise {
         client.show_note(format!(
@@ -202,12 +210,18 @@ fn album_heading(album: &ListedAlbum) -> String {
 }
 
 /// Names the albums that stay apart from a namesake or are joined, and the open proposals that matter.
-fn report_related_albums(client: &Client, page: &str, albums: &[MergedAlbum], changes: &AlbumChangeSet) {
+fn report_related_albums(
+    client: &Client,
+    page: &str,
+    albums: &[MergedAlbum],
+    changes: &AlbumChangeSet,
+) {
     let apart = albums.iter().filter(|merged| merged.has_namesake);
     let apart: Vec<String> = apart.map(|merged| format!("`{}`", merged.album.title)).collect();
     if !apart.is_empty() {
-        client
-            .show_hint(MusicNote::ListedApart { titles: format_first_names(apart.iter().map(String::as_str)) });
+        client.show_hint(MusicNote::ListedApart {
+            titles: format_first_names(apart.iter().map(String::as_str)),
+        });
     }
     let joined = albums.iter().filter(|merged| merged.joined > 0);
     let joined: Vec<String> = joined.map(|merged| format!("`{}`", merged.album.title)).collect();
@@ -251,8 +265,8 @@ fn confirm_replacements(
         let has_discs = album.items.iter().flat_map(|item| &item.details).any(|d| d.place.disc > 1);
         for (old, new) in replaced {
             let place = new.details.as_ref().filter(|details| details.place.number > 0);
-            let place =
-                place.map(|details| format!(", track {}", details.place.format_label(has_discs, 0)));
+            let place = place
+                .map(|details| format!(", track {}", details.place.format_label(has_discs, 0)));
             let album = album_heading(album);
             let place = place.unwrap_or_default();
             lines.push(format!("  {album}{place}: {} -> {}", track(old), track(new)));

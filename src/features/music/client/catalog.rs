@@ -118,7 +118,12 @@ impl Track {
             .collect()
     }
 
-    fn from_row(album: &AlbumRow, n: usize, row: &TrackRow, song: Option<&SongDetails>) -> Result<Track> {
+    fn from_row(
+        album: &AlbumRow,
+        n: usize,
+        row: &TrackRow,
+        song: Option<&SongDetails>,
+    ) -> Result<Track> {
         let SongDetails { artists, genres, disc, number, .. } = song.cloned().unwrap_or_default();
         Ok(Track {
             hash: field::parse_id(&row.content)?,
@@ -171,7 +176,12 @@ impl Client {
             .iter()
             .map(|file| Track::from_row(&AlbumRow::default(), 0, &file.clone().into(), None));
         Ok(Catalog {
-            albums: report.albums.iter().zip(&details).map(Album::from_row).collect::<Result<_>>()?,
+            albums: report
+                .albums
+                .iter()
+                .zip(&details)
+                .map(Album::from_row)
+                .collect::<Result<_>>()?,
             unlisted: unlisted.collect::<Result<_>>()?,
             stored_bytes: report.held_bytes,
             capacity_bytes: report.max_bytes,

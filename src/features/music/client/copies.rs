@@ -50,7 +50,8 @@ impl Client {
         let mut forgotten = self.call(calls::forget_all(contents.clone(), policy))?;
 
         let last = tracks.iter().filter(|track| forgotten.last.contains(&track.hash));
-        let titles: Vec<String> = last.map(|track| format!("`{}`", sanitize(&track.title))).collect();
+        let titles: Vec<String> =
+            last.map(|track| format!("`{}`", sanitize(&track.title))).collect();
         let titles = format_first_names(titles.iter().map(String::as_str));
         if !forgotten.last.is_empty() && asks {
             self.confirm_last_copies(&titles)?;
@@ -73,7 +74,9 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn keep_music(&mut self, page: &str, copies: usize, max_size: Option<u64>) -> Result<u64> {
-        Ok(self.keep_music_with_prompt(page, Some(copies), max_size, LastCopyPolicy::Leave)?.bytes_max)
+        Ok(self
+            .keep_music_with_prompt(page, Some(copies), max_size, LastCopyPolicy::Leave)?
+            .bytes_max)
     }
 
     /// [`Client::keep_music`], which asks about last copies with [`LastCopyPolicy::Stop`].
@@ -98,7 +101,12 @@ impl Client {
                 "{} beyond the limit",
                 format_count(result.last, "file")
             ))?;
-            return self.call(calls::choose_copies(page, copies, bytes_max, LastCopyPolicy::Delete));
+            return self.call(calls::choose_copies(
+                page,
+                copies,
+                bytes_max,
+                LastCopyPolicy::Delete,
+            ));
         }
         if result.last > 0 && policy == LastCopyPolicy::Leave {
             self.warn(MusicNote::LastCopiesStay { count: result.last });

@@ -30,7 +30,8 @@ pub(crate) fn find_music_files(client: &Client, paths: &[PathBuf]) -> Result<Vec
             Ok(tags) => found.push(TaggedFile { path, tags }),
             Err(AudioFileError::Unsupported(why)) if !is_named => left_out.push((path, why)),
             Err(why) => {
-                let known = walk::unsupported_extension_error(&path).filter(|_| matches!(why, AudioFileError::NotMusic));
+                let known = walk::unsupported_extension_error(&path)
+                    .filter(|_| matches!(why, AudioFileError::NotMusic));
                 errors.push(format!("{}: {}", path.display(), known.unwrap_or(why)));
             }
         }

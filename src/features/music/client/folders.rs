@@ -54,7 +54,9 @@ impl FolderLocation {
         // Twice, for `LP 2/Side A`.
         for _ in 0..2 {
             let name = base_name(&location.album);
-            let Some(disc) = discs::parse_folder_name(&name).filter(|_| location.disc == 0) else { break };
+            let Some(disc) = discs::parse_folder_name(&name).filter(|_| location.disc == 0) else {
+                break;
+            };
             location.album.pop();
             if !disc.album.is_empty() {
                 location.album.push(disc.album);
@@ -120,8 +122,9 @@ pub(crate) fn group_into_albums(
         progress.update("finding albums", n as u64, count as u64);
         folder.read_other_files(&path);
         let name = tags::sanitize_text(&base_name(&path));
-        let is_album =
-            folder.is_searched || folder.has_numbered_files() || listed.contains(&normalize_title(&name));
+        let is_album = folder.is_searched
+            || folder.has_numbered_files()
+            || listed.contains(&normalize_title(&name));
         let mut files = Vec::new();
         for (TaggedFile { path, mut tags }, location, is_added) in folder.files {
             if tags.album.is_empty() && is_album {
@@ -156,7 +159,8 @@ impl AlbumFolder {
             for entry in folder.read_dir().into_iter().flatten().flatten() {
                 let path = entry.path();
                 if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                    waiting.extend((FolderLocation::from_path(&path).album == album).then_some(path));
+                    waiting
+                        .extend((FolderLocation::from_path(&path).album == album).then_some(path));
                 } else if location.album == album && !self.added.contains(&path) {
                     others.push((path, location.clone()));
                 }
@@ -181,7 +185,12 @@ impl AlbumFolder {
 }
 
 /// The records of a file. Its content hash is made of its path until the file has been read.
-fn build_track_records(path: &Path, tags: FileTags, location: &FolderLocation, now: u64) -> (Track, TrackDetails) {
+fn build_track_records(
+    path: &Path,
+    tags: FileTags,
+    location: &FolderLocation,
+    now: u64,
+) -> (Track, TrackDetails) {
     let in_title = discs::parse_album_title(&tags.album);
     let (named_disc, named_title) = match &in_title {
         Some(name) => (name.disc, name.title),
@@ -234,7 +243,8 @@ mod tests {
             ("/m/A/LP 2/Side C", "/m/A", 2, 3, ""),
             ("/m/CD 1/CD 2", "/m/CD 1", 2, 0, ""),
         ] {
-            let expect = FolderLocation { album: album.into(), disc, side, disc_title: title.into() };
+            let expect =
+                FolderLocation { album: album.into(), disc, side, disc_title: title.into() };
             assert_eq!(FolderLocation::from_path(Path::new(folder)), expect, "{folder}");
         }
     }

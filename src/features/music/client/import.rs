@@ -73,7 +73,9 @@ impl FileImporter {
             let mut part = Vec::with_capacity(length as usize + 1);
             // One more byte shows whether the file has grown.
             let read = Read::take(&mut *from, length + u64::from(is_last)).read_to_end(&mut part);
-            if read.map_err(|error| ClientError::from_file_error("read", name, &error))? as u64 != length {
+            if read.map_err(|error| ClientError::from_file_error("read", name, &error))? as u64
+                != length
+            {
                 return Err(ClientError::refused(format!(
                     "a file changed while it was read, so nothing was proposed: {}",
                     name.display()

@@ -99,7 +99,12 @@ impl ProjectedPage {
 
     /// Compares the page with the albums that `groups` of files were merged into. `own` has the contents of the user's
     /// files and pictures.
-    pub(crate) fn compute_changes(&self, albums: &[MergedAlbum], groups: &[Vec<AlbumFile>], own: &BTreeSet<Id>) -> AlbumChangeSet {
+    pub(crate) fn compute_changes(
+        &self,
+        albums: &[MergedAlbum],
+        groups: &[Vec<AlbumFile>],
+        own: &BTreeSet<Id>,
+    ) -> AlbumChangeSet {
         let mut changes = AlbumChangeSet::default();
         for entries in entries::build_album_records(&self.entries, albums, groups) {
             let mut changed = Vec::new();
@@ -111,7 +116,9 @@ impl ProjectedPage {
                     changed.push(EntryDiff { owner, before, after });
                 } else if let Some((open, ratified)) = open {
                     let is_single = open.by_user.len() + open.by_others.len() == 1;
-                    if is_single && (open.by_others.is_empty() || adds_only_own_contents(own, ratified, &after))
+                    if is_single
+                        && (open.by_others.is_empty()
+                            || adds_only_own_contents(own, ratified, &after))
                     {
                         changes.equal.push(EntryDiff { owner, before: ratified.clone(), after });
                     } else {
@@ -176,7 +183,8 @@ fn adds_only_own_contents(own: &BTreeSet<Id>, before: &[RecordSet], after: &[Rec
     };
     let old = tracks(before);
     let new = tracks(after);
-    layout::replace_music_records(before, Vec::new()) == layout::replace_music_records(after, Vec::new())
+    layout::replace_music_records(before, Vec::new())
+        == layout::replace_music_records(after, Vec::new())
         && new.iter().all(|track| own.contains(&track.content) || old.contains(track))
         && old.iter().all(|track| new.iter().any(|kept| kept.content == track.content))
 }

@@ -71,7 +71,8 @@ pub(crate) fn find_album_or_track(all: &Albums, name: &str) -> Result<NameMatch>
     let exact = lower(name);
     let folded = fold(name);
     let query = SearchQuery::new(name);
-    let is_similar = |item: AlbumOrTrack| !query.is_empty() && query.matches(&item.searchable_texts());
+    let is_similar =
+        |item: AlbumOrTrack| !query.is_empty() && query.matches(&item.searchable_texts());
     let has_title = |item: AlbumOrTrack| {
         let title = fold(item.title());
         !title.is_empty()
@@ -85,7 +86,8 @@ pub(crate) fn find_album_or_track(all: &Albums, name: &str) -> Result<NameMatch>
     ];
     let albums =
         || all.albums.iter().chain(Some(&unlisted).filter(|album| !album.tracks.is_empty()));
-    let found = rules.iter().map(|rule| find_matches(albums(), *rule)).find(|found| !found.is_empty());
+    let found =
+        rules.iter().map(|rule| find_matches(albums(), *rule)).find(|found| !found.is_empty());
     let Some(found) = found else {
         let similar = find_matches(albums(), &is_similar);
         if similar.is_empty() {
@@ -120,7 +122,8 @@ fn find_matches<'a>(
         if rule(whole) {
             found.push(whole);
         } else {
-            let tracks = album.tracks.iter().map(|track| AlbumOrTrack { album, track: Some(track) });
+            let tracks =
+                album.tracks.iter().map(|track| AlbumOrTrack { album, track: Some(track) });
             found.extend(tracks.filter(|track| rule(*track)));
         }
     }

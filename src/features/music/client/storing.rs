@@ -40,7 +40,11 @@ fn set_hashes(track: &mut Track, stored: Stored) {
 
 /// Gives each file the hashes of the listed track that has its album, title and size. That is a guess for added files,
 /// which are hashed when they are stored. The other files of their folders are hashed here, if they may be listed.
-pub(crate) fn guess_hashes_from_listed(client: &mut Client, found: &mut GroupedFiles, listed: &[ListedAlbum]) {
+pub(crate) fn guess_hashes_from_listed(
+    client: &mut Client,
+    found: &mut GroupedFiles,
+    listed: &[ListedAlbum],
+) {
     let mut known: HashMap<(String, u64), Vec<&Track>> = HashMap::new();
     for album in listed {
         for key in album.titles().map(normalize_title) {
@@ -69,7 +73,11 @@ pub(crate) fn guess_hashes_from_listed(client: &mut Client, found: &mut GroupedF
 }
 
 /// Stores the added files, or only hashes them.
-pub(crate) fn store_files(client: &mut Client, found: &mut GroupedFiles, dry_run: bool) -> Result<()> {
+pub(crate) fn store_files(
+    client: &mut Client,
+    found: &mut GroupedFiles,
+    dry_run: bool,
+) -> Result<()> {
     let mut albums: Vec<&mut Vec<AlbumFile>> =
         found.groups.iter_mut().filter(|files| files.iter().any(|file| file.is_added)).collect();
     let added = || albums.iter().flat_map(|files| files.iter()).filter(|file| file.is_added);
@@ -163,6 +171,9 @@ fn find_album_cover(client: &Client, sources: &[&LocalMusicFile]) -> Option<Vec<
         let folders =
             [first.path.parent()?.canonicalize().ok(), Some(first.location.album.clone())];
         let folders: BTreeSet<_> = folders.into_iter().flatten().collect_tree();
-        folders.iter().rev().find_map(|folder| tags::read_folder_cover(folder, &|why| client.show_hint(why)))
+        folders
+            .iter()
+            .rev()
+            .find_map(|folder| tags::read_folder_cover(folder, &|why| client.show_hint(why)))
     })
 }

@@ -35,11 +35,13 @@ use unicode_normalization::UnicodeNormalization;
 pub(crate) use self::audio::AudioFileError;
 use self::{audio::AudioInfo, chapters::ChapterHidingReader, source::AudioFileReader};
 use crate::{
-    limits::CONTENT_PICTURE_BYTES_MAX, text::plain_text::is_bidi_control, util::sort::CompactSort as _,
+    limits::CONTENT_PICTURE_BYTES_MAX, text::plain_text::is_bidi_control,
+    util::sort::CompactSort as _,
 };
 
 /// The formats that are read, for messages.
-pub(crate) const SUPPORTED_FORMATS_TEXT: &str = "MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE, WavPack and Musepack";
+pub(crate) const SUPPORTED_FORMATS_TEXT: &str =
+    "MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE, WavPack and Musepack";
 
 /// The tags of a file. Texts may be empty.
 #[derive(Debug, Default)]
@@ -87,7 +89,8 @@ pub(crate) fn read_tags(path: &Path) -> Result<FileTags, AudioFileError> {
         (Some(seconds), _) => seconds,
         (None, Ok(file)) => file.properties().duration().as_secs_f64(),
         (None, Err(_)) => {
-            let file = parse_tags_with_options(&source, &audio, ParseOptions::new().read_tags(false))?;
+            let file =
+                parse_tags_with_options(&source, &audio, ParseOptions::new().read_tags(false))?;
             file.properties().duration().as_secs_f64()
         }
     };
@@ -122,8 +125,9 @@ pub(crate) fn read_embedded_cover(path: &Path) -> Option<Vec<u8>> {
 
 fn parse_tags(source: &AudioFileReader, audio: &AudioInfo) -> Result<TaggedFile, AudioFileError> {
     // A picture that is too large for the parser is not needed.
-    parse_tags_with_options(source, audio, ParseOptions::new())
-        .or_else(|_| parse_tags_with_options(source, audio, ParseOptions::new().read_cover_art(false)))
+    parse_tags_with_options(source, audio, ParseOptions::new()).or_else(|_| {
+        parse_tags_with_options(source, audio, ParseOptions::new().read_cover_art(false))
+    })
 }
 
 fn parse_tags_with_options(
@@ -147,9 +151,13 @@ fn parse_tags_with_options(
     // Odd dates, and other fields that djdns does not need, are left out.
     let options =
         options.parsing_mode(ParsingMode::Relaxed).read_properties(audio.seconds.is_none());
-    match quiet::catch_panic_silently(|| Probe::with_file_type(input, audio.parser).options(options).read()) {
+    match quiet::catch_panic_silently(|| {
+        Probe::with_file_type(input, audio.parser).options(options).read()
+    }) {
         Some(Ok(file)) => Ok(file),
-        Some(Err(error)) => Err(AudioFileError::Damaged(format!("{:#}", anyhow::Error::from(error)))),
+        Some(Err(error)) => {
+            Err(AudioFileError::Damaged(format!("{:#}", anyhow::Error::from(error))))
+        }
         None => Err(AudioFileError::Damaged("its header is damaged".to_owned())),
     }
 }
@@ -167,7 +175,8 @@ fn tags_by_priority(file: &TaggedFile) -> Vec<&Tag> {
 fn select_cover<'t>(tags: &[&'t Tag]) -> Option<&'t [u8]> {
     let pictures = tags.iter().copied().flat_map(Tag::pictures);
     let usable = pictures.filter(|picture| {
-        detect_picture_type(picture.data()).is_some() && picture.data().len() <= CONTENT_PICTURE_BYTES_MAX
+        detect_picture_type(picture.data()).is_some()
+            && picture.data().len() <= CONTENT_PICTURE_BYTES_MAX
     });
     Some(usable.min_by_key(|picture| picture.pic_type() != PictureType::CoverFront)?.data())
 }
@@ -201,7 +210,9 @@ pub(crate) fn read_folder_cover(folder: &Path, warn: &dyn Fn(String)) -> Option<
     let rank = |path: &Path| {
         let ending = lower(path.extension())?;
         let name = lower(path.file_stem())?;
-        COVER_EXTENSIONS.contains(&ending.as_str()).then(|| COVER_FILE_STEMS.iter().position(|known| *known == name))?
+        COVER_EXTENSIONS
+            .contains(&ending.as_str())
+            .then(|| COVER_FILE_STEMS.iter().position(|known| *known == name))?
     };
     let files = folder.read_dir().ok()?.flatten().map(|entry| entry.path());
     let mut pictures: Vec<_> = files.filter_map(|path| Some((rank(&path)?, path))).collect();

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use crate::{
     client::{
         Client, ClientError, ProposeOptions, ProposedBatch, Result,
-        propose::plan::{NameEdit, EditPlan},
+        propose::plan::{EditPlan, NameEdit},
     },
     features::music::{
-        album::ListedAlbum, client::listing::ProjectedPage, correction::AlbumCorrection, entries, layout,
-        merge::MergedAlbum,
+        album::ListedAlbum, client::listing::ProjectedPage, correction::AlbumCorrection, entries,
+        layout, merge::MergedAlbum,
     },
     page::name::{Name, Owner},
 };
@@ -53,14 +53,17 @@ impl Client {
         let is_meant = |album: &ListedAlbum| {
             album.owners.first().is_some_and(|owner| row.names.contains(&owner.to_string()))
         };
-        let Some(old) = entries::read_rewritable_albums(&listing.entries).into_iter().find(is_meant) else {
+        let Some(old) =
+            entries::read_rewritable_albums(&listing.entries).into_iter().find(is_meant)
+        else {
             return Err(ClientError::refused(format!(
                 "`{}` cannot be corrected, because its records were written by hand, or its removal is proposed",
                 row.title
             )));
         };
 
-        let served = entries::read_rewritable_albums(&listing.served_entries()).into_iter().find(is_meant);
+        let served =
+            entries::read_rewritable_albums(&listing.served_entries()).into_iter().find(is_meant);
         let served = served.map(|album| album.items).unwrap_or_default();
 
         let album = correction.apply(&old, &served).map_err(ClientError::refused)?;
@@ -73,8 +76,11 @@ impl Client {
             return self.unlist_album(&row.id, options);
         }
 
-        let changes =
-            listing.compute_changes(&[MergedAlbum { album, ..MergedAlbum::default() }], &[], &BTreeSet::new());
+        let changes = listing.compute_changes(
+            &[MergedAlbum { album, ..MergedAlbum::default() }],
+            &[],
+            &BTreeSet::new(),
+        );
         plan.change_names(self, &listing.build_name_edits(changes))
     }
 

@@ -42,7 +42,9 @@ impl MusicFileScan {
         let mut walk = MusicFileScan::default();
         let mut folders = Vec::new();
         for path in paths {
-            let meta = path.metadata().map_err(|error| ClientError::from_file_error("read", path, &error))?;
+            let meta = path
+                .metadata()
+                .map_err(|error| ClientError::from_file_error("read", path, &error))?;
             if !walk.mark_seen_if_new(path) {
                 continue;
             }
@@ -52,7 +54,8 @@ impl MusicFileScan {
             }
         }
         for folder in folders {
-            walk.scan_folder(folder, 0).map_err(|error| ClientError::from_file_error("read", folder, &error))?;
+            walk.scan_folder(folder, 0)
+                .map_err(|error| ClientError::from_file_error("read", folder, &error))?;
         }
         Ok(walk)
     }
@@ -77,7 +80,10 @@ impl MusicFileScan {
     fn scan_entry(&mut self, path: &Path, depth: usize) -> Option<String> {
         let name = path.file_name()?.to_string_lossy();
         // macOS keeps the attributes of `Song.mp3` in `._Song.mp3`.
-        if name.starts_with("._") && has_extension_in(path, SUPPORTED_EXTENSIONS) && tags::check_is_music(path).is_ok() {
+        if name.starts_with("._")
+            && has_extension_in(path, SUPPORTED_EXTENSIONS)
+            && tags::check_is_music(path).is_ok()
+        {
             self.add_candidate(path);
             return None;
         } else if name.starts_with("._") && !path.is_dir() || name == ".AppleDouble" {
@@ -94,7 +100,8 @@ impl MusicFileScan {
                     "it is more than {depth} folders deep. To add it, give its path"
                 ));
             }
-            let searched = self.mark_seen_if_new(path).then(|| self.scan_folder(path, depth + 1))?;
+            let searched =
+                self.mark_seen_if_new(path).then(|| self.scan_folder(path, depth + 1))?;
             return searched.err().map(|error| format!("the folder cannot be read: {error}"));
         }
         // A link to nowhere is named when it is read.
@@ -130,7 +137,8 @@ pub(crate) fn unsupported_extension_error(path: &Path) -> Option<AudioFileError>
 
 /// Whether a file is read when its folder is searched.
 pub(crate) fn has_music_file_name(path: &Path) -> bool {
-    has_extension_in(path, SUPPORTED_EXTENSIONS) && !is_hidden(&path.file_name().unwrap_or_default().to_string_lossy())
+    has_extension_in(path, SUPPORTED_EXTENSIONS)
+        && !is_hidden(&path.file_name().unwrap_or_default().to_string_lossy())
 }
 
 /// Whether a program made this file or folder: `.git`, `.Trash-1000`, `.stversions`. People named `...And Justice for All`
@@ -147,7 +155,9 @@ fn is_hidden(name: &str) -> bool {
 /// Whether a file is called like music, or a folder has such a file. Links to folders are not followed.
 fn has_music(path: &Path, depth: usize) -> bool {
     if !fs::symlink_metadata(path).is_ok_and(|meta| meta.is_dir()) {
-        return has_extension_in(path, SUPPORTED_EXTENSIONS) || has_extension_in(path, UNSUPPORTED_EXTENSIONS) || path.is_dir();
+        return has_extension_in(path, SUPPORTED_EXTENSIONS)
+            || has_extension_in(path, UNSUPPORTED_EXTENSIONS)
+            || path.is_dir();
     }
     let mut entries = path.read_dir().into_iter().flatten().flatten();
     depth >= MUSIC_FOLDER_DEPTH_MAX || entries.any(|entry| has_music(&entry.path(), depth + 1))
@@ -187,7 +197,8 @@ mod tests {
         }
         crate::os::file_system::create_link(dir.path(), &dir.path().join("A/circle")).unwrap();
 
-        let walk = MusicFileScan::from_paths(&[dir.path().to_owned(), dir.path().join(".given")]).unwrap();
+        let walk =
+            MusicFileScan::from_paths(&[dir.path().to_owned(), dir.path().join(".given")]).unwrap();
         let short =
             |path: &Path| path.strip_prefix(dir.path()).unwrap().to_str().unwrap().to_owned();
         let files: Vec<String> = walk.files.iter().map(|file| short(&file.path)).collect();

@@ -83,7 +83,11 @@ pub(crate) fn render_play_label(text: &str) -> Markup {
 }
 
 /// A button that plays songs in the player. Empty without a content server or without songs.
-pub(crate) fn render_play_button(base: Option<&str>, songs: &[PlayerSong<'_>], label: &str) -> Markup {
+pub(crate) fn render_play_button(
+    base: Option<&str>,
+    songs: &[PlayerSong<'_>],
+    label: &str,
+) -> Markup {
     html! {
         @if let Some(base) = base.filter(|_| !songs.is_empty()) {
             button .secondary .needs-script type="button" data-play=(encode_playlist(base, songs)) { (render_play_label(label)) }

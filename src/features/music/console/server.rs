@@ -31,7 +31,10 @@ pub(crate) fn parse_add_music_form(form: &mut FormSubmission<'_>) -> FormParseRe
         let mut result = match batch.vote_on[..] {
             [id] => outcome::describe_new_proposal(client, &page, id),
             _ => {
-                format!("You proposed {}.", format_count(batch.groups - batch.groups_left_out, "album"))
+                format!(
+                    "You proposed {}.",
+                    format_count(batch.groups - batch.groups_left_out, "album")
+                )
             }
         };
         if batch.groups_left_out > 0 {

@@ -56,7 +56,8 @@ pub(crate) fn list_proposed_entries(
     }
     let mut entries = Vec::new();
     let mut bytes = 0;
-    let mut chains = open.into_iter().filter_map(|(owner, open)| follow_proposal_chain(page, owner, open, user));
+    let mut chains =
+        open.into_iter().filter_map(|(owner, open)| follow_proposal_chain(page, owner, open, user));
     while bytes < CONTROL_PART_BYTES
         && let Some(entry) = chains.next()
     {
@@ -70,7 +71,12 @@ pub(crate) fn list_proposed_entries(
 
 /// Whether the user's next change of music builds on this proposal: it is open, the user has not rejected it, and it lists
 /// an album or is the user's own removal of an album.
-fn is_base_for_next_change(page: &Governance, proposal: &Proposal, owner: &Owner, user: &RawKey) -> bool {
+fn is_base_for_next_change(
+    page: &Governance,
+    proposal: &Proposal,
+    owner: &Owner,
+    user: &RawKey,
+) -> bool {
     let has_album = proposal.sets().is_some_and(|sets| sets.get(RecordType::ALBUM).is_some());
     let is_own = proposal.statement().author().raw() == *user;
     let mut own_ballots = proposal.cast().filter(|(voter, _)| voter.raw() == *user);

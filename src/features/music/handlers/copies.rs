@@ -136,8 +136,11 @@ pub(super) fn configure_copies(
         }
     }
     let roots: Vec<Id> = me.claims.keys().copied().collect();
-    let peers =
-        if me.replica_bytes(&files) > limit { query_peer_copies(api, &roots, &[page]) } else { Vec::new() };
+    let peers = if me.replica_bytes(&files) > limit {
+        query_peer_copies(api, &roots, &[page])
+    } else {
+        Vec::new()
+    };
     let excess = share::select_excess_copies(&me, limit, &files, &peers);
 
     let mut result = KeepResult { copies, bytes_max, freed: 0, last: excess.last.len() };

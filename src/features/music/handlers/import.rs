@@ -4,7 +4,7 @@ use crate::{
     api::request::Failure,
     features::music::api::{ContentAnswer, ImportRequest, Stored},
     node::Node,
-    store::content::{StagedFileBatch, Incoming},
+    store::content::{Incoming, StagedFileBatch},
 };
 
 /// The files that one connection is adding.
@@ -37,7 +37,11 @@ impl ImportSession {
         self.apply_request(node, request).inspect_err(|_| *self = ImportSession::default())
     }
 
-    fn apply_request(&mut self, node: &Node, request: ImportRequest) -> Result<ContentAnswer, Failure> {
+    fn apply_request(
+        &mut self,
+        node: &Node,
+        request: ImportRequest,
+    ) -> Result<ContentAnswer, Failure> {
         let store = node.content()?;
         match request {
             ImportRequest::Part { file, is_first, is_last, bytes } => {
@@ -45,7 +49,8 @@ impl ImportSession {
                     *self = ImportSession::default();
                 }
                 if is_first {
-                    self.incoming = Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
+                    self.incoming =
+                        Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
                 }
                 let incoming = self.incoming.take().filter(|_| file == self.count);
                 let mut incoming = incoming.ok_or_else(interrupted_error)?;

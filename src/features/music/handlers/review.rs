@@ -27,14 +27,18 @@ pub(crate) fn summarize_album_changes(page: &Governance, entries: &[&EntryChange
         .filter(|entry| entry.changed_types().into_iter().any(RecordType::is_music))
         .collect();
     let name = page.page().name();
-    let before = entries.iter().filter_map(|entry| Some((name, &entry.owner, entry.before.as_ref()?)));
+    let before =
+        entries.iter().filter_map(|entry| Some((name, &entry.owner, entry.before.as_ref()?)));
     let before = Shelf::new(before);
     let after = Shelf::new(entries.iter().map(|entry| (name, &entry.owner, &entry.after)));
 
     let gone = before.releases().iter().filter(|old| after.find_release(&old.id).is_none());
     let differs = |new: &&AlbumRelease| before.find_release(&new.id) != Some(*new);
-    let (changed, added): (Vec<&AlbumRelease>, Vec<&AlbumRelease>) =
-        after.releases().iter().filter(differs).partition(|new| before.find_release(&new.id).is_some());
+    let (changed, added): (Vec<&AlbumRelease>, Vec<&AlbumRelease>) = after
+        .releases()
+        .iter()
+        .filter(differs)
+        .partition(|new| before.find_release(&new.id).is_some());
     let gone: Vec<&AlbumRelease> = gone.collect();
     let albums = || gone.iter().chain(&changed).chain(&added);
     let album_change = |album: &&AlbumRelease| {
@@ -93,8 +97,10 @@ fn count_records_outside_albums(entries: &[&EntryChange], after: &Shelf) -> (usi
     let shown: HashSet<Id> = shown.collect();
     let new = |rtype: RecordType| {
         let of_entry = |entry: &&EntryChange| {
-            let known: HashSet<&[u8]> = rdata_for_type(entry.known_before().as_slice(), rtype).collect();
-            let new = rdata_for_type(entry.after.as_slice(), rtype).filter(|record| !known.contains(record));
+            let known: HashSet<&[u8]> =
+                rdata_for_type(entry.known_before().as_slice(), rtype).collect();
+            let new = rdata_for_type(entry.after.as_slice(), rtype)
+                .filter(|record| !known.contains(record));
             new.map(<[u8]>::to_vec).collect::<Vec<_>>()
         };
         entries.iter().flat_map(of_entry).collect::<Vec<_>>()

@@ -21,8 +21,8 @@ use crate::{
     },
     http::{
         accept::HttpConnectionSlot,
-        range::{self, EntityTag, RangeOutcome},
         build_uncached_response,
+        range::{self, EntityTag, RangeOutcome},
     },
     id::Id,
     page::rdata::Track,
@@ -149,7 +149,9 @@ pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head
     let (status, from, end) = match selection {
         RangeOutcome::Whole => (StatusCode::OK, 0, track.size),
         RangeOutcome::Part(from, end) => (StatusCode::PARTIAL_CONTENT, from, end),
-        RangeOutcome::NotModified => return add_cache_headers(not_modified_response(), &tag, CACHE_CONTROL_IMMUTABLE),
+        RangeOutcome::NotModified => {
+            return add_cache_headers(not_modified_response(), &tag, CACHE_CONTROL_IMMUTABLE);
+        }
         RangeOutcome::Changed => return precondition_failed_response(),
         RangeOutcome::Outside => {
             let words = "The requested range is beyond the end of the content.\n";
@@ -175,7 +177,11 @@ pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head
     if media_type.is_none() {
         answer = with_header(answer, header::CONTENT_DISPOSITION, "attachment");
     }
-    add_cache_headers(with_header(answer, header::ACCEPT_RANGES, "bytes"), &tag, CACHE_CONTROL_IMMUTABLE)
+    add_cache_headers(
+        with_header(answer, header::ACCEPT_RANGES, "bytes"),
+        &tag,
+        CACHE_CONTROL_IMMUTABLE,
+    )
 }
 
 /// Waits for the first bytes of a content, so that an absent file gets an error instead of a response that never ends.
@@ -190,7 +196,8 @@ pub(super) async fn wait_for_first_bytes(mut answer: Answer) -> Answer {
         }
         Err(why) => {
             let text = format!("The file is not available now: {why}\n");
-            let mut refusal = build_response(StatusCode::SERVICE_UNAVAILABLE, PLAIN_TEXT_TYPE, text.into());
+            let mut refusal =
+                build_response(StatusCode::SERVICE_UNAVAILABLE, PLAIN_TEXT_TYPE, text.into());
             if let Some(origin) = answer.headers_mut().remove(header::ACCESS_CONTROL_ALLOW_ORIGIN) {
                 refusal.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
             }
@@ -214,7 +221,10 @@ pub(super) fn not_modified_response() -> Answer {
 }
 
 pub(super) fn precondition_failed_response() -> Answer {
-    plain_text_response(StatusCode::PRECONDITION_FAILED, "`If-Match` does not list the current entity tag.\n")
+    plain_text_response(
+        StatusCode::PRECONDITION_FAILED,
+        "`If-Match` does not list the current entity tag.\n",
+    )
 }
 
 const PLAIN_TEXT_TYPE: &str = "text/plain; charset=utf-8";

@@ -27,7 +27,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     gateway::{
-        Answer, Content, Library, PeerRow, add_cache_headers, precondition_failed_response, not_modified_response, plain_text_response, build_response, send,
+        Answer, Content, Library, PeerRow, add_cache_headers, build_response,
+        not_modified_response, plain_text_response, precondition_failed_response, send,
         with_header,
     },
     playlist, subsonic,
@@ -38,7 +39,7 @@ use crate::{
         Admits, Http, Serving, WRONG_HOST_MESSAGE,
         accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
         is_host_allowed, is_prefetch,
-        proxy::{ReverseProxyMarker, ProxyNames},
+        proxy::{ProxyNames, ReverseProxyMarker},
         range::{self, EntityTag, RangeOutcome},
     },
     id::Id,
@@ -127,7 +128,11 @@ impl Http {
 
 /// Answers the requests of one connection. It counts as idle even during a response, so that a paused player does not keep
 /// new clients waiting: the player opens another connection.
-async fn serve_connection(client: AcceptedConnection, server: Arc<subsonic::SubsonicServer>, names: ProxyNames) {
+async fn serve_connection(
+    client: AcceptedConnection,
+    server: Arc<subsonic::SubsonicServer>,
+    names: ProxyNames,
+) {
     let AcceptedConnection { stream, peer: from, local: here, slot } = client;
     let slot = Arc::new(slot);
     let service = service_fn(|mut request: Request<Incoming>| {
@@ -157,7 +162,11 @@ async fn serve_connection(client: AcceptedConnection, server: Arc<subsonic::Subs
     }
 }
 
-async fn serve_request(request: Request<Incoming>, here: SocketAddr, server: &subsonic::SubsonicServer) -> Answer {
+async fn serve_request(
+    request: Request<Incoming>,
+    here: SocketAddr,
+    server: &subsonic::SubsonicServer,
+) -> Answer {
     let path = request.uri().path().to_owned();
     if let Some(refused) = reject_cross_site_request(&request, here.ip().to_canonical()) {
         return refused;
@@ -168,7 +177,9 @@ async fn serve_request(request: Request<Incoming>, here: SocketAddr, server: &su
     match &*path {
         "/discover" if parts.method == Method::POST => {
             let body = read_body(body).await;
-            server.respond_on_worker_thread(move || serve_discover(body.as_deref(), &*library)).await
+            server
+                .respond_on_worker_thread(move || serve_discover(body.as_deref(), &*library))
+                .await
         }
         "/discover" => method_not_allowed_response("POST"),
         _ if !is_read => method_not_allowed_response("GET, HEAD"),
@@ -182,7 +193,11 @@ async fn serve_request(request: Request<Incoming>, here: SocketAddr, server: &su
             server.respond_on_worker_thread(rebuild).await;
             apply_etag_conditions(json_response(&server.library.peers().await), &parts.headers)
         }
-        _ => server.respond_on_worker_thread(move || serve_library_request(&parts, here, &*library)).await,
+        _ => {
+            server
+                .respond_on_worker_thread(move || serve_library_request(&parts, here, &*library))
+                .await
+        }
     }
 }
 
@@ -190,7 +205,9 @@ async fn serve_request(request: Request<Incoming>, here: SocketAddr, server: &su
 fn serve_library_request(parts: &Parts, here: SocketAddr, library: &dyn Library) -> Answer {
     let path = parts.uri.path();
     match path {
-        "/tracks" => apply_etag_conditions(json_response(&track_rows(&library.shelf())), &parts.headers),
+        "/tracks" => {
+            apply_etag_conditions(json_response(&track_rows(&library.shelf())), &parts.headers)
+        }
         _ => match path.strip_prefix("/content/") {
             Some(content) => {
                 let find =
@@ -199,14 +216,18 @@ fn serve_library_request(parts: &Parts, here: SocketAddr, library: &dyn Library)
                     Some(Some(listed)) => {
                         send(&listed, &parts.headers, library, parts.method == Method::HEAD)
                     }
-                    _ => plain_text_response(StatusCode::NOT_FOUND, "No page here lists this content.\n"),
+                    _ => plain_text_response(
+                        StatusCode::NOT_FOUND,
+                        "No page here lists this content.\n",
+                    ),
                 }
             }
             None => {
                 match path.strip_prefix("/playlist/").and_then(|name| name.strip_suffix(".m3u8")) {
-                    Some(name) => {
-                        apply_etag_conditions(serve_playlist(name, parts, here, &library.shelf()), &parts.headers)
-                    }
+                    Some(name) => apply_etag_conditions(
+                        serve_playlist(name, parts, here, &library.shelf()),
+                        &parts.headers,
+                    ),
                     None => plain_text_response(
                         StatusCode::NOT_FOUND,
                         "Not found. Use /tracks, /peers, /content/HASH or /playlist/PAGE.m3u8.\n",
@@ -232,7 +253,10 @@ fn reject_cross_site_request<B>(request: &Request<B>, here: IpAddr) -> Option<An
     let dest = request.headers().get("sec-fetch-dest").map_or(&b""[..], HeaderValue::as_bytes);
     let is_shown = site == b"same-site" && [&b"audio"[..], b"image"].contains(&dest);
     (!is_own && !is_shown).then(|| {
-        plain_text_response(StatusCode::FORBIDDEN, "Other web sites may not read from this music server.\n")
+        plain_text_response(
+            StatusCode::FORBIDDEN,
+            "Other web sites may not read from this music server.\n",
+        )
     })
 }
 
@@ -262,12 +286,15 @@ fn track_rows(shelf: &Shelf) -> Vec<TrackListJson<'_>> {
 
 fn serve_playlist(name: &str, request: &Parts, here: SocketAddr, shelf: &Shelf) -> Answer {
     let host = request.headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    let is_https = request.extensions.get::<ReverseProxyMarker>().is_some_and(|proxy| proxy.is_https);
+    let is_https =
+        request.extensions.get::<ReverseProxyMarker>().is_some_and(|proxy| proxy.is_https);
     let scheme = if is_https { "https" } else { "http" };
     let base = format!("{scheme}://{}", host.map_or_else(|| here.to_string(), str::to_owned));
     match playlist::format_playlist(name, &base, shelf) {
         Some(text) => build_response(StatusCode::OK, "audio/x-mpegurl; charset=utf-8", text.into()),
-        None => plain_text_response(StatusCode::NOT_FOUND, "No page or album here has this name.\n"),
+        None => {
+            plain_text_response(StatusCode::NOT_FOUND, "No page or album here has this name.\n")
+        }
     }
 }
 
@@ -281,20 +308,27 @@ fn apply_etag_conditions(answer: Answer, headers: &HeaderMap) -> Answer {
     };
     match range::evaluate_conditions_and_range(headers, false, &tag, 0) {
         RangeOutcome::Changed => precondition_failed_response(),
-        RangeOutcome::NotModified => add_cache_headers(not_modified_response(), &tag, CACHE_CONTROL_REVALIDATE),
+        RangeOutcome::NotModified => {
+            add_cache_headers(not_modified_response(), &tag, CACHE_CONTROL_REVALIDATE)
+        }
         _ => add_cache_headers(answer, &tag, CACHE_CONTROL_REVALIDATE),
     }
 }
 
 fn method_not_allowed_response(methods: &'static str) -> Answer {
-    let answer =
-        plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "This method is not allowed for this path.\n");
+    let answer = plain_text_response(
+        StatusCode::METHOD_NOT_ALLOWED,
+        "This method is not allowed for this path.\n",
+    );
     with_header(answer, header::ALLOW, methods)
 }
 
 fn json_response(value: &impl Serialize) -> Answer {
     match serde_json::to_vec(value) {
         Ok(text) => build_response(StatusCode::OK, "application/json", text.into()),
-        Err(_) => plain_text_response(StatusCode::INTERNAL_SERVER_ERROR, "The response could not be encoded.\n"),
+        Err(_) => plain_text_response(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "The response could not be encoded.\n",
+        ),
     }
 }

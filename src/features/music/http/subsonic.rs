@@ -42,7 +42,7 @@ pub use self::{auth::USER, query::Query};
 use self::{
     call::SubsonicCall,
     items::BrowseMode::{Folders, Tags},
-    query::{SubsonicResult, SubsonicError},
+    query::{SubsonicError, SubsonicResult},
     state::SubsonicState,
     writer::SubsonicWriter,
 };
@@ -64,7 +64,10 @@ pub(super) struct SubsonicServer {
 
 impl SubsonicServer {
     /// Without a host, players can save nothing.
-    pub(super) fn new(library: Arc<dyn Library>, host: Option<Arc<dyn SubsonicEnvironment>>) -> SubsonicServer {
+    pub(super) fn new(
+        library: Arc<dyn Library>,
+        host: Option<Arc<dyn SubsonicEnvironment>>,
+    ) -> SubsonicServer {
         SubsonicServer::with_state(library, SubsonicState::new(host))
     }
 
@@ -74,7 +77,10 @@ impl SubsonicServer {
 
     /// Makes a response on another thread. Rebuilding the library, long lists and disk writes would hold up the songs that are
     /// being sent.
-    pub(super) async fn respond_on_worker_thread(&self, job: impl FnOnce() -> Answer + Send + 'static) -> Answer {
+    pub(super) async fn respond_on_worker_thread(
+        &self,
+        job: impl FnOnce() -> Answer + Send + 'static,
+    ) -> Answer {
         let permit = self.workers.clone().acquire_owned().await;
         let work = spawn_blocking(move || {
             let _permit = permit;
@@ -104,7 +110,10 @@ impl SubsonicServer {
                 let words = format!(
                     "The request is incomplete, or larger than {PLAYER_FORM_BYTES_MAX} bytes"
                 );
-                return document_response(SubsonicWriter::for_error(&query, &SubsonicError::other(words)));
+                return document_response(SubsonicWriter::for_error(
+                    &query,
+                    &SubsonicError::other(words),
+                ));
             }
             let method = method_from_path(parts.uri.path());
             let is_head = parts.method == Method::HEAD;
@@ -166,7 +175,11 @@ fn handle_authenticated_call(
             "stream" | "download" => media::find_song_file(query, &index)?,
             "getCoverArt" => media::find_cover_file(query, &index, state)?,
             _ => {
-                dispatch_method(method, &SubsonicCall::new(query, &index, state, is_head), &mut out)?;
+                dispatch_method(
+                    method,
+                    &SubsonicCall::new(query, &index, state, is_head),
+                    &mut out,
+                )?;
                 return Ok(document_response(out));
             }
         };
@@ -177,10 +190,15 @@ fn handle_authenticated_call(
         }
         Ok(add_cors_headers(answer))
     };
-    attempt().unwrap_or_else(|refusal| document_response(SubsonicWriter::for_error(query, &refusal)))
+    attempt()
+        .unwrap_or_else(|refusal| document_response(SubsonicWriter::for_error(query, &refusal)))
 }
 
-fn dispatch_method(method: &str, call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+fn dispatch_method(
+    method: &str,
+    call: &SubsonicCall<'_>,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     match method {
         "ping" => Ok(()),
         "getLicense" => system::get_license(out),

@@ -146,7 +146,9 @@ fn build_songs(album: Id, items: Vec<AlbumTrack>) -> Vec<Song> {
         let (last_disc, last_number) = songs.last().map_or((1, 0), |last| (last.disc, last.number));
         let place = details
             .as_ref()
-            .map_or(TrackPosition { disc: last_disc, ..TrackPosition::default() }, |tags| tags.place.normalize());
+            .map_or(TrackPosition { disc: last_disc, ..TrackPosition::default() }, |tags| {
+                tags.place.normalize()
+            });
         let next = if place.disc == last_disc { last_number.saturating_add(1) } else { 1 };
         let details = details.unwrap_or_default();
         songs.push(Song {

@@ -90,9 +90,13 @@ impl<'a> TrackMatcher<'a> {
             for (at, file) in self.unpaired_files() {
                 let is_it = |track: &&usize| match &items[**track].details {
                     _ if self.is_paired[**track] => false,
-                    Some(listed) if !may_move => track_slot_key(listed) == track_slot_key(&file.details),
+                    Some(listed) if !may_move => {
+                        track_slot_key(listed) == track_slot_key(&file.details)
+                    }
                     Some(listed) => {
-                        self.shared > 1 || items.len() == 1 || taken.contains(&track_slot_key(listed))
+                        self.shared > 1
+                            || items.len() == 1
+                            || taken.contains(&track_slot_key(listed))
                     }
                     None => true,
                 };
@@ -127,8 +131,9 @@ impl<'a> TrackMatcher<'a> {
                 may_be_there && has_same_duration(&item.track, &file.track)
             };
             let Some(files) = by_title.get_mut(&fold(&item.track.title)) else { return };
-            let is_here =
-                |(_, file): &(usize, &AlbumFile)| self.slots[track] == Some(track_slot_key(&file.details));
+            let is_here = |(_, file): &(usize, &AlbumFile)| {
+                self.slots[track] == Some(track_slot_key(&file.details))
+            };
             let found = files.iter().position(is_here).or_else(|| files.iter().position(is_it));
             match found.map(|at| files.remove(at)) {
                 Some(file) if is_it(&file) && !on_disk.contains(&item.track.content) => {
@@ -260,16 +265,22 @@ impl<'a> TrackMatcher<'a> {
 
     pub(super) fn has_same_artist(&self) -> bool {
         let name = |name: &str| fold(details::normalize_album_artist(name));
-        let mut listed = non_empty_values(self.listed_details().map(|tags| name(&tags.album_artist)));
-        let mut new = non_empty_values(self.files.iter().map(|file| name(&file.details.album_artist)));
+        let mut listed =
+            non_empty_values(self.listed_details().map(|tags| name(&tags.album_artist)));
+        let mut new =
+            non_empty_values(self.files.iter().map(|file| name(&file.details.album_artist)));
         if !listed.is_empty() && !new.is_empty() {
             return !listed.is_disjoint(&new);
         }
         listed.insert(name(&self.album.artist));
         for AlbumTrack { track, details } in &self.album.items {
-            listed.insert(name(details.as_ref().map_or(&track.artist, |tags| lead_artist(track, tags))));
+            listed.insert(name(
+                details.as_ref().map_or(&track.artist, |tags| lead_artist(track, tags)),
+            ));
         }
-        let leads = non_empty_values(self.files.iter().map(|file| name(lead_artist(&file.track, &file.details))));
+        let leads = non_empty_values(
+            self.files.iter().map(|file| name(lead_artist(&file.track, &file.details))),
+        );
         let various = fold(VARIOUS_ARTISTS);
         let is_sampler = new.contains(&various)
             || new.is_empty() && leads.len() > 1
@@ -295,7 +306,8 @@ impl<'a> TrackMatcher<'a> {
     /// Whether both have a disc that is numbered from 1 without gaps, but to different ends: an album and its single.
     fn differs_in_track_count(&self) -> bool {
         let listed = count_tracks_per_disc(self.slots.iter().flatten().map(|(place, _)| *place));
-        let new = count_tracks_per_disc(self.files.iter().map(|file| file.details.place.normalize()));
+        let new =
+            count_tracks_per_disc(self.files.iter().map(|file| file.details.place.normalize()));
         self.files.len() != self.album.items.len()
             && new.iter().any(|(disc, length)| listed.get(disc).is_some_and(|old| old != length))
     }
@@ -306,7 +318,9 @@ fn non_empty_values(texts: impl Iterator<Item = String>) -> BTreeSet<String> {
 }
 
 /// The number of tracks on each disc and side that is numbered from 1 without gaps.
-fn count_tracks_per_disc(places: impl Iterator<Item = TrackPosition>) -> BTreeMap<(u32, u32), usize> {
+fn count_tracks_per_disc(
+    places: impl Iterator<Item = TrackPosition>,
+) -> BTreeMap<(u32, u32), usize> {
     let mut discs: BTreeMap<(u32, u32), Vec<u32>> = BTreeMap::new();
     places.for_each(|place| discs.entry((place.disc, place.side)).or_default().push(place.number));
     let length = |(disc, mut numbers): ((u32, u32), Vec<u32>)| {

@@ -31,7 +31,8 @@ fn file(disc: u32, number: u32, title: &str, bytes: &str) -> AlbumFile {
         created: 0,
         root: Id::ZERO,
     };
-    let details = TrackDetails { place: TrackPosition { disc, side: 0, number }, ..TrackDetails::default() };
+    let details =
+        TrackDetails { place: TrackPosition { disc, side: 0, number }, ..TrackDetails::default() };
     AlbumFile { source: 0, track, details, is_added: true }
 }
 
@@ -52,9 +53,11 @@ struct Records(RecordsByName);
 impl Records {
     /// Adds folders in one command. Returns the titles of the replaced tracks.
     fn add_all(&mut self, folders: &[Vec<AlbumFile>]) -> Vec<String> {
-        let groups: Vec<_> = folders.iter().cloned().flat_map(grouping::group_into_albums).collect();
+        let groups: Vec<_> =
+            folders.iter().cloned().flat_map(grouping::group_into_albums).collect();
         let albums = merge_into_albums(entries::read_rewritable_albums(&self.0), &groups);
-        self.0.extend(entries::build_album_records(&self.0, &albums, &groups).into_iter().flatten());
+        self.0
+            .extend(entries::build_album_records(&self.0, &albums, &groups).into_iter().flatten());
         self.0.retain(|_, sets| !sets.is_empty());
         let replaced = albums.iter().flat_map(|merged| &merged.replaced);
         replaced.map(|(old, _)| old.track.title.clone()).collect()
@@ -73,7 +76,10 @@ impl Records {
         let album = Album { title, artist, date, cover: None, tracks };
         let tracks = files.iter().map(|file| (RecordType::TRACK, file.track.to_rdata()));
         let records = tracks.chain([(RecordType::ALBUM, album.to_rdata())]).collect();
-        self.0.insert(Owner::parse(name, &Name::root()).unwrap(), layout::replace_music_records(&[], records));
+        self.0.insert(
+            Owner::parse(name, &Name::root()).unwrap(),
+            layout::replace_music_records(&[], records),
+        );
     }
 
     fn shelf(&self) -> Shelf {
@@ -109,7 +115,10 @@ fn any_album() -> impl Strategy<Value = Vec<AlbumFile>> {
                 let details = &mut file.details;
                 match numbering {
                     0 => details.place = TrackPosition { disc: 0, side: disc, number },
-                    1 => (details.place, details.file) = (TrackPosition { disc, side: 0, number: 0 }, name),
+                    1 => {
+                        (details.place, details.file) =
+                            (TrackPosition { disc, side: 0, number: 0 }, name)
+                    }
                     _ => {}
                 }
                 details.album_artist = if has[0] { "X" } else { "" }.to_owned();
@@ -128,7 +137,8 @@ fn any_steps() -> impl Strategy<Value = Vec<u8>> {
 }
 
 fn chosen(album: &[AlbumFile], bits: u8) -> Vec<AlbumFile> {
-    let choose = |(file, at): (&AlbumFile, u32)| AlbumFile { is_added: bits >> at & 1 == 1, ..file.clone() };
+    let choose =
+        |(file, at): (&AlbumFile, u32)| AlbumFile { is_added: bits >> at & 1 == 1, ..file.clone() };
     album.iter().zip(0..).map(choose).collect()
 }
 

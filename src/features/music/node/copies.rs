@@ -155,8 +155,8 @@ impl Node {
 
     /// The user's choice, or else a host's default. A machine from before 0.6 has no default.
     fn effective_keep_policy(&self, choices: &ReplicationSettings, page: &Id) -> Option<Keep> {
-        let has_default =
-            choices.keeps_hosted || self.store.is_created_since_0_6() && !self.store.is_file_lost(KEEPS);
+        let has_default = choices.keeps_hosted
+            || self.store.is_created_since_0_6() && !self.store.is_file_lost(KEEPS);
         choices
             .pages
             .get(page)
@@ -167,7 +167,8 @@ impl Node {
     /// What peers may leave to this node of a page's music.
     pub(crate) fn replication_offer(&self, page: &Id) -> StorageOffer {
         let choices = self.replication_settings();
-        let Some(keep) = self.effective_keep_policy(&choices, page).filter(|keep| keep.copies > 0) else {
+        let Some(keep) = self.effective_keep_policy(&choices, page).filter(|keep| keep.copies > 0)
+        else {
             return StorageOffer::default();
         };
 
@@ -250,8 +251,9 @@ impl Node {
         for (page, files) in self.files_by_page() {
             let Some(stored) = self.page(&page) else { continue };
             let name = stored.page().name().clone();
-            let keep =
-                self.effective_keep_policy(&choices, &page).unwrap_or(Keep { copies: 0, bytes_max: 0 });
+            let keep = self
+                .effective_keep_policy(&choices, &page)
+                .unwrap_or(Keep { copies: 0, bytes_max: 0 });
             for file in files.iter().filter(|_| keep.copies > 0) {
                 *keeping_pages.entry(file.content).or_default() += 1;
             }
@@ -283,9 +285,14 @@ impl Node {
     fn save_host_default(&self) {
         let _guard = lock(&self.replication_state().choosing);
         let choices = self.replication_settings();
-        if !choices.keeps_hosted && self.store.is_created_since_0_6() && !self.store.is_file_lost(KEEPS) {
+        if !choices.keeps_hosted
+            && self.store.is_created_since_0_6()
+            && !self.store.is_file_lost(KEEPS)
+        {
             // The next plan tries again.
-            let _ = self.store.save(KEEPS, &ReplicationSettings { keeps_hosted: true, ..choices }.encode());
+            let _ = self
+                .store
+                .save(KEEPS, &ReplicationSettings { keeps_hosted: true, ..choices }.encode());
         }
     }
 
@@ -339,7 +346,10 @@ impl Node {
         for (id, coverage) in &*lock(&self.replication_state().coverage) {
             let page = || coverage.name.clone();
             if coverage.single_copies > 0 {
-                notes.push(ReplicationWarning::SingleCopies { page: page(), tracks: coverage.single_copies });
+                notes.push(ReplicationWarning::SingleCopies {
+                    page: page(),
+                    tracks: coverage.single_copies,
+                });
             }
             if self.effective_keep_policy(&choices, id).is_none() && self.hosts_page(id) {
                 notes.push(ReplicationWarning::NotAgreed { page: page() });
@@ -389,8 +399,11 @@ mod tests {
     fn choices_are_read_as_written() {
         let pages = BTreeMap::from([(Id::hash(&[b"a"]), Keep { copies: 3, bytes_max: 50 << 30 })]);
         let declined = vec![Id::hash(&[b"b"])];
-        let choices =
-            ReplicationSettings { pages: pages.clone(), keeps_hosted: true, declined: declined.clone() };
+        let choices = ReplicationSettings {
+            pages: pages.clone(),
+            keeps_hosted: true,
+            declined: declined.clone(),
+        };
         let text = choices.encode();
         let read = ReplicationSettings::parse(str::from_utf8(&text).unwrap());
         assert_eq!((read.pages, read.keeps_hosted, read.declined), (pages, true, declined));

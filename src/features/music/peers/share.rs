@@ -10,7 +10,7 @@ use crate::{
     },
     features::music::{
         library::is_audio,
-        node::copies::{ReplicaCoverage, PageMusicReplicas},
+        node::copies::{PageMusicReplicas, ReplicaCoverage},
     },
     id::Id,
     node::Node,
@@ -28,7 +28,11 @@ pub(super) struct PlannedDownloads {
 }
 
 /// Drops the copies that give way, keeps the played songs that belong to the share, and notes the page's coverage. Waits for the disk.
-pub(super) fn apply_replication_rule(node: &Node, music: &PageMusicReplicas, mut peers: Vec<ReplicaHolder>) -> Option<PlannedDownloads> {
+pub(super) fn apply_replication_rule(
+    node: &Node,
+    music: &PageMusicReplicas,
+    mut peers: Vec<ReplicaHolder>,
+) -> Option<PlannedDownloads> {
     let store = node.content().ok()?;
     let page = node.page(&music.page)?;
     for peer in &mut peers {
@@ -41,7 +45,8 @@ pub(super) fn apply_replication_rule(node: &Node, music: &PageMusicReplicas, mut
     let mut mended_bytes: u64 = 0;
     for file in &music.files {
         let Some(pin) = store.pin_before_damage(&file.content) else { continue };
-        let has_source = peers.iter().any(|peer| peer.is_online && peer.claim_for(&file.root).has_file());
+        let has_source =
+            peers.iter().any(|peer| peer.is_online && peer.claim_for(&file.root).has_file());
         if has_source && (pin == Pin::Person || music.keep.copies > 0) {
             me.claims.insert(file.root, FileClaim::Declined);
             mended_bytes += if pin == Pin::Copy { file.size } else { 0 };

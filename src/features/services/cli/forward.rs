@@ -34,7 +34,8 @@ impl ForwardCommand {
         } else {
             output::print(&format!("{address}\n"))?;
         }
-        context.show_note(format!("your programs reach {name} at this address. Press Ctrl-C to stop"));
+        context
+            .show_note(format!("your programs reach {name} at this address. Press Ctrl-C to stop"));
         let mut last = String::new();
         // A web page can cause the same refusal again and again.
         for failure in forwarding.failures().map(|failure| failure.to_string()) {

@@ -48,8 +48,11 @@ impl PipeCommand {
         let output_ended = input_ended.clone();
         thread::spawn(move || {
             // If the pipe fails, the other thread learns the reason.
-            match stdio::input_file().and_then(|mut input| copy_unbuffered(&mut input, &mut writer)) {
-                Ok(true) if writer.finish().is_ok() => drop(input_ended.send(Ok(ClosedDirection::Input))),
+            match stdio::input_file().and_then(|mut input| copy_unbuffered(&mut input, &mut writer))
+            {
+                Ok(true) if writer.finish().is_ok() => {
+                    drop(input_ended.send(Ok(ClosedDirection::Input)))
+                }
                 Ok(_) => {}
                 Err(error) => drop(input_ended.send(Err(error))),
             }
@@ -73,7 +76,10 @@ impl PipeCommand {
 }
 
 /// Copies the service's bytes to standard output, closes it, and waits until the service stops reading as well.
-fn copy_to_stdout(mut reader: PipeReader, ended: &mpsc::Sender<io::Result<ClosedDirection>>) -> io::Result<ClosedDirection> {
+fn copy_to_stdout(
+    mut reader: PipeReader,
+    ended: &mpsc::Sender<io::Result<ClosedDirection>>,
+) -> io::Result<ClosedDirection> {
     if copy_unbuffered(&mut reader, &mut stdio::output_file()?)? {
         stdio::close_output()?;
         let _ = ended.send(Ok(ClosedDirection::Output));

@@ -20,10 +20,10 @@ use crate::{
     client::{Client, ClientError, Options, Result},
     features::services::{
         control::PipeEnd,
-        forward::{ForwardError, ClientKind, detect_client_kind},
+        forward::{ClientKind, ForwardError, detect_client_kind},
         limits::{
-            FORWARD_FAILURES_MAX, FORWARD_FIRST_BYTES_TIMEOUT, SERVICE_BUFFER_BYTES, SERVICE_LINGER,
-            SERVICE_PIPES_MAX,
+            FORWARD_FAILURES_MAX, FORWARD_FIRST_BYTES_TIMEOUT, SERVICE_BUFFER_BYTES,
+            SERVICE_LINGER, SERVICE_PIPES_MAX,
         },
     },
     hooks::Features,
@@ -82,7 +82,8 @@ impl Client {
         let failed = |error| ClientError::refused(ForwardError::Bind(address, error));
         let runtime = SharedRuntime::start().map_err(failed)?;
         let (report, failures) = mpsc::sync_channel(FORWARD_FAILURES_MAX);
-        let port = Arc::new(ForwardedPort { options: self.options().clone(), name: name.clone(), report });
+        let port =
+            Arc::new(ForwardedPort { options: self.options().clone(), name: name.clone(), report });
         // Connections beyond the daemon's limit get its refusal, instead of waiting.
         let connections = ConnectionTracker::new(2 * SERVICE_PIPES_MAX);
         let start = |listener| {
@@ -179,7 +180,11 @@ impl ForwardedPort {
     }
 
     /// Copies in both directions, until both have ended. No byte reaches the service before its sender is known.
-    async fn copy_both_directions(&self, mut from: ReadHalf<'_>, to: WriteHalf<'_>) -> Result<(), EarlyClose> {
+    async fn copy_both_directions(
+        &self,
+        mut from: ReadHalf<'_>,
+        to: WriteHalf<'_>,
+    ) -> Result<(), EarlyClose> {
         let mut first = pin!(maybe_done(async move {
             let bytes = self.read_and_reject_browsers(&mut from).await?;
             Ok::<_, EarlyClose>((bytes, from))
@@ -218,7 +223,10 @@ impl ForwardedPort {
     }
 
     /// Reads until it is known that no browser sends. The result is empty if the program has sent nothing at all.
-    async fn read_and_reject_browsers(&self, from: &mut ReadHalf<'_>) -> Result<Vec<u8>, EarlyClose> {
+    async fn read_and_reject_browsers(
+        &self,
+        from: &mut ReadHalf<'_>,
+    ) -> Result<Vec<u8>, EarlyClose> {
         let mut bytes = Vec::with_capacity(SERVICE_BUFFER_BYTES);
         let mut count = from.read_buf(&mut bytes).await.map_err(|_| EarlyClose::Left)?;
         loop {
@@ -249,7 +257,8 @@ async fn copy_to_service(
     mut writer: PipeWriter,
 ) -> Result<(), EarlyClose> {
     while !bytes.is_empty() {
-        let written = run_blocking_pipe_io(move || writer.write_all(&bytes).map(|()| (writer, bytes))).await;
+        let written =
+            run_blocking_pipe_io(move || writer.write_all(&bytes).map(|()| (writer, bytes))).await;
         let Ok(both) = written else { return Ok(()) };
         (writer, bytes) = both;
         bytes.clear();
@@ -259,7 +268,10 @@ async fn copy_to_service(
     Ok(())
 }
 
-async fn copy_from_service(mut reader: PipeReader, mut to: WriteHalf<'_>) -> Result<PipeReader, EarlyClose> {
+async fn copy_from_service(
+    mut reader: PipeReader,
+    mut to: WriteHalf<'_>,
+) -> Result<PipeReader, EarlyClose> {
     let mut buffer = vec![0; SERVICE_BUFFER_BYTES];
     loop {
         let read = move || reader.read(&mut buffer).map(|count| (reader, buffer, count));

@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        grants::{GrantProblem, GrantHolder, GrantedRight},
+        grants::{GrantHolder, GrantProblem, GrantedRight},
         problem::{InternalProblem, Problem, Remedy},
     },
     daemon::handlers::{
@@ -37,10 +37,14 @@ pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
             search.add_local(Some(share.page), right, GrantHolder::Anyone, None);
         }
 
-        for gateway in share.gateways.iter().filter(|gateway| services.admits_gateway(&share, &gateway.node)) {
+        for gateway in
+            share.gateways.iter().filter(|gateway| services.admits_gateway(&share, &gateway.node))
+        {
             let owner = services.gateway_owner(&share, &gateway.node);
-            let right =
-                GrantedRight::Gateway { service: share.name.clone(), domain: gateway.domain.clone() };
+            let right = GrantedRight::Gateway {
+                service: share.name.clone(),
+                domain: gateway.domain.clone(),
+            };
             search.add_local(Some(share.page), right, GrantHolder::Node(gateway.node), owner);
         }
     }

@@ -6,7 +6,9 @@ use super::shares;
 use crate::{
     api::trace::{MachineState, ServiceMachine},
     daemon::handlers::{Api, quorum::NodeAttendance},
-    features::services::{ServiceTarget, limits::SERVICE_RECENT_DISCONNECT_WINDOW, node::sole_owner_presence},
+    features::services::{
+        ServiceTarget, limits::SERVICE_RECENT_DISCONNECT_WINDOW, node::sole_owner_presence,
+    },
     governance::{Governance, operation::Register},
     key::PublicKey,
     node::Node,
@@ -18,11 +20,13 @@ pub(crate) fn find_service_machine(api: Api<'_>, target: &ServiceTarget) -> Opti
     let page = node.page(&target.page)?;
     let key = PublicKey::admit(target.node).ok()?;
     let member = find_machine_owner(node, &page, target);
-    let owner = member.and_then(|member| Some(page.presence(&member)?.as_presence()?.name()?.to_owned()));
+    let owner =
+        member.and_then(|member| Some(page.presence(&member)?.as_presence()?.name()?.to_owned()));
     if key == node.key() {
         let share = node.shared_services().get(&target.name);
         let is_shared = share.is_some();
-        let is_listening = share.is_some_and(|share| shares::report_share(node, share).is_listening);
+        let is_listening =
+            share.is_some_and(|share| shares::report_share(node, share).is_listening);
         return Some(ServiceMachine {
             owner,
             state: MachineState::Here { is_shared, is_listening },
@@ -117,14 +121,27 @@ mod tests {
 
     #[test]
     fn a_closed_spare_connection_is_no_absence() {
-        let closed =
-            MachineLiveness { parted: ago(30), seen: ago(30), has_listened: true, ..MachineLiveness::default() };
+        let closed = MachineLiveness {
+            parted: ago(30),
+            seen: ago(30),
+            has_listened: true,
+            ..MachineLiveness::default()
+        };
         for (sighting, state) in [
             (closed, MachineState::Unknown),
-            (MachineLiveness { parted: ago(9000), seen: ago(9000), ..closed }, MachineState::Unknown),
-            (MachineLiveness { call_failed: ago(5), ..closed }, MachineState::Away { seconds: Some(30) }),
+            (
+                MachineLiveness { parted: ago(9000), seen: ago(9000), ..closed },
+                MachineState::Unknown,
+            ),
+            (
+                MachineLiveness { call_failed: ago(5), ..closed },
+                MachineState::Away { seconds: Some(30) },
+            ),
             (MachineLiveness { call_failed: ago(40), ..closed }, MachineState::Unknown),
-            (MachineLiveness { call_failed: ago(90), parted: None, ..closed }, MachineState::Unknown),
+            (
+                MachineLiveness { call_failed: ago(90), parted: None, ..closed },
+                MachineState::Unknown,
+            ),
         ] {
             assert_eq!(sighting.state(), state);
         }

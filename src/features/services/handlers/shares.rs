@@ -17,9 +17,11 @@ use crate::{
 pub(crate) fn report_share(node: &Node, share: Share) -> ShareReport {
     let key = node.key().raw();
     let is_named = match look_up_name(node, &share.name) {
-        WebLookupResult::Found(WebName { name, page, destination: WebDestination::Service(record) }) => {
-            name == share.name && page == share.page && record.node == key
-        }
+        WebLookupResult::Found(WebName {
+            name,
+            page,
+            destination: WebDestination::Service(record),
+        }) => name == share.name && page == share.page && record.node == key,
         _ => false,
     };
     let is_listening = if share.proxy.is_some() {

@@ -11,7 +11,7 @@ use crate::{
     daemon::{handle::DaemonHandle, handlers::Api},
     features::services::{
         api::ShareError,
-        limits::{TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_RETRY_PAUSE_MAX, CONCURRENT_TRIALS_MAX},
+        limits::{CONCURRENT_TRIALS_MAX, TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_RETRY_PAUSE_MAX},
         peers::{connector::ShareConnector, trial::ShareTrial},
         share::Share,
         visit::ServiceFault,
@@ -24,7 +24,8 @@ use crate::{
 /// Tries shares, and notes the visits in the node.
 pub(super) async fn try_shares(node: &Node, connector: &ShareConnector, shares: Vec<Share>) {
     let trial = |share: Share| async move {
-        let trial = ShareTrial { connector: connector.clone(), share: share.clone(), node: node.key() };
+        let trial =
+            ShareTrial { connector: connector.clone(), share: share.clone(), node: node.key() };
         let visit = trial.run().await;
         node.shared_services().record_visit(&share, visit, clock::monotonic_now());
     };
@@ -38,11 +39,12 @@ pub(super) async fn try_shares(node: &Node, connector: &ShareConnector, shares: 
 /// that a problem goes away once it is mended.
 pub(crate) fn start_trial_task(runtime: &Spawner, node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
     let daemon = Arc::downgrade(daemon);
-    let _ =
-        node.shared_services().resolver.set(Box::new(move |view, begun, wanted| match daemon.upgrade() {
-            Some(daemon) => daemon.follow(view, begun, wanted),
-            None => begun,
-        }));
+    let _ = node.shared_services().resolver.set(Box::new(move |view, begun, wanted| match daemon
+        .upgrade()
+    {
+        Some(daemon) => daemon.follow(view, begun, wanted),
+        None => begun,
+    }));
     runtime.spawn(run_trial_loop(node.clone(), ShareConnector::new(node)));
 }
 
@@ -54,8 +56,9 @@ async fn run_trial_loop(node: Arc<Node>, connector: ShareConnector) {
         let now = clock::monotonic_now();
         due.retain(|share| services.visits.is_trial_due(share, now));
         try_shares(&node, &connector, due).await;
-        let fails =
-            |share: &Share| services.visits.for_share(share).is_some_and(|visit| visit.fault().is_some());
+        let fails = |share: &Share| {
+            services.visits.for_share(share).is_some_and(|visit| visit.fault().is_some())
+        };
         let has_fault = services.list().iter().any(fails);
         pause = tokio::select! {
             () = services.visits.wanted.notified() => TRIAL_INTERVAL_AFTER_FAILURE,

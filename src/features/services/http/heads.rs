@@ -14,11 +14,13 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use crate::{
     features::{
         services::{
-            share::{VisitorIdentity, Proxy},
+            share::{Proxy, VisitorIdentity},
             url::UrlHost,
             visitor_address::{address_behind_gateway, visitor_address},
         },
-        web::http::headers::{FORWARDED_MEMBER, remove_proxy_claims, remove_hop_by_hop, set_header, get_str},
+        web::http::headers::{
+            FORWARDED_MEMBER, get_str, remove_hop_by_hop, remove_proxy_claims, set_header,
+        },
     },
     key::PublicKey,
     page::name::Name,
@@ -44,7 +46,8 @@ impl<'a> HeaderRewriter<'a> {
     ) -> HeaderRewriter<'a> {
         let is_https = get_str(headers, "x-forwarded-proto") == Some("https");
         let scheme = if is_https { "https" } else { "http" };
-        let claimed = get_str(headers, "host").filter(|host| UrlHost::parse_with_port(host).is_ok());
+        let claimed =
+            get_str(headers, "host").filter(|host| UrlHost::parse_with_port(host).is_ok());
         let claimed = claimed.map_or_else(|| name.to_host(), str::to_ascii_lowercase);
         let visitor_origin = format!("{scheme}://{claimed}");
         let (scheme, host) = match &proxy.host {
@@ -81,7 +84,8 @@ impl<'a> HeaderRewriter<'a> {
         set_header(headers, "host", host);
         // Applications compare these headers with `UrlHost`. Another site's origin stays as it is.
         for name in ["origin", "referer", "destination"] {
-            let rest = get_str(headers, name).and_then(|url| url.strip_prefix(&self.visitor_origin));
+            let rest =
+                get_str(headers, name).and_then(|url| url.strip_prefix(&self.visitor_origin));
             if let Some(rest) = rest.filter(|rest| rest.is_empty() || rest.starts_with('/')) {
                 let url = format!("{scheme}://{host}{rest}");
                 set_header(headers, name, &url);
@@ -146,7 +150,9 @@ impl<'a> HeaderRewriter<'a> {
         };
         let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
         let short = authority.strip_suffix(default_port).unwrap_or(authority);
-        let is_named = |own: &str| [authority, short].iter().any(|candidate| candidate.eq_ignore_ascii_case(own));
+        let is_named = |own: &str| {
+            [authority, short].iter().any(|candidate| candidate.eq_ignore_ascii_case(own))
+        };
         (is_named(&self.host) || is_named(&self.proxy.url.authority())).then_some(path)
     }
 }
@@ -206,8 +212,9 @@ mod tests {
     }
 
     fn passed(proxy: &Proxy, visitor: &VisitorIdentity, sent: &[(&str, &str)]) -> HeaderMap {
-        let request =
-            sent.iter().fold(Request::get("/"), |builder, (name, value)| builder.header(*name, *value));
+        let request = sent
+            .iter()
+            .fold(Request::get("/"), |builder, (name, value)| builder.header(*name, *value));
         let (mut head, ()) = request.body(()).unwrap().into_parts();
         let name = Name::parse("films.club").unwrap();
         HeaderRewriter::new(&head.headers, &name, &[], proxy)

@@ -42,17 +42,24 @@ pub(crate) async fn handshake<S: AsyncRead + AsyncWrite + Unpin>(
     let stream = Box::pin(connecting).await.map_err(to_tls_fault)?;
     let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
     let key = chain.first().and_then(|leaf| dane::extract_public_key_info(leaf));
-    let key = key.ok_or_else(|| to_tls_fault(rustls::Error::from(CertificateError::BadEncoding)))?;
+    let key =
+        key.ok_or_else(|| to_tls_fault(rustls::Error::from(CertificateError::BadEncoding)))?;
     let hash = HEXLOWER.encode(&Sha256::digest(key));
     let is_expected = match pin {
         Some(pin) => pin == hash,
-        None => spawn_blocking(move || is_certificate_trusted(&chain, &name, now)).await.unwrap_or(false),
+        None => spawn_blocking(move || is_certificate_trusted(&chain, &name, now))
+            .await
+            .unwrap_or(false),
     };
     if is_expected { Ok(stream) } else { Err(ServiceFault::OtherKey(hash)) }
 }
 
 /// Whether an authority that this machine trusts has certified the name. The first call reads the authorities' files.
-fn is_certificate_trusted(chain: &[CertificateDer<'_>], name: &ServerName<'_>, now: UnixTime) -> bool {
+fn is_certificate_trusted(
+    chain: &[CertificateDer<'_>],
+    name: &ServerName<'_>,
+    now: UnixTime,
+) -> bool {
     static ROOTS: LazyLock<RootCertStore> = LazyLock::new(|| {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(root_certificates::load().0);

@@ -10,20 +10,21 @@ use futures_util::future::BoxFuture;
 use quinn::Connection;
 use tokio::{sync::watch, time::timeout};
 
-use super::{StreamGuard, ServiceStream, StreamCounter};
+use super::{ServiceStream, StreamCounter, StreamGuard};
 use crate::{
     features::services::{
-        CallerKind, StreamRefusal, ServiceError, StreamRequest, ServiceTarget,
+        CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
         limits::{
-            SERVICE_DIALED_NODES_MAX, SERVICE_GATEWAY_CONNECTIONS, SERVICE_OPEN_TIMEOUT, SERVICE_REDIAL_TIMEOUT,
-            SERVICE_STREAMS_MAX, STREAMS_PER_SERVICE_MAX, SERVICE_IDLE_TIMEOUT,
+            SERVICE_DIALED_NODES_MAX, SERVICE_GATEWAY_CONNECTIONS, SERVICE_IDLE_TIMEOUT,
+            SERVICE_OPEN_TIMEOUT, SERVICE_REDIAL_TIMEOUT, SERVICE_STREAMS_MAX,
+            STREAMS_PER_SERVICE_MAX,
         },
         origins::StreamPurpose,
     },
     key::PublicKey,
     network::{
         ConnectError, Network, Peer,
-        fault::{CloseCode, close_with_code, to_connect_error, is_closed_with_code},
+        fault::{CloseCode, close_with_code, is_closed_with_code, to_connect_error},
         tls,
     },
     page::name::Name,
@@ -59,7 +60,9 @@ type DialResultReceiver = watch::Receiver<Option<Result<ServiceConnection, Servi
 
 /// The newest call to each sharing node, in each lane.
 #[derive(Default)]
-pub(super) struct OutboundServiceDials(Mutex<HashMap<(PublicKey, ConnectionLane), DialResultReceiver>>);
+pub(super) struct OutboundServiceDials(
+    Mutex<HashMap<(PublicKey, ConnectionLane), DialResultReceiver>>,
+);
 
 /// Makes an N1 connection with the sharing node, by any means.
 type ConnectPeerFn<'a> = &'a (dyn Fn(PublicKey) -> BoxFuture<'static, Option<Peer>> + Send + Sync);
@@ -74,7 +77,9 @@ impl Network {
         reach: ConnectPeerFn<'_>,
     ) -> Result<ServiceStream, ServiceError> {
         if !matches!(caller, CallerKind::Gateway { .. }) {
-            return self.open_service_in_lane(ConnectionLane::Own, target, caller, purpose, reach).await;
+            return self
+                .open_service_in_lane(ConnectionLane::Own, target, caller, purpose, reach)
+                .await;
         }
 
         for lane in (0..SERVICE_GATEWAY_CONNECTIONS).map(ConnectionLane::Gateway) {
@@ -110,13 +115,19 @@ impl Network {
                 return Err(ServiceError::Busy);
             }
             // Its open streams stay, since the node may come back.
-            lock(&self.0.service_connections().calls.0).retain(|_, other| !other.same_channel(&call));
+            lock(&self.0.service_connections().calls.0)
+                .retain(|_, other| !other.same_channel(&call));
         }
         Err(ServiceError::Unreachable)
     }
 
     /// The running or successful call to a node, or else a new call.
-    fn get_or_start_service_dial(&self, key: PublicKey, lane: ConnectionLane, reach: ConnectPeerFn<'_>) -> Result<DialResultReceiver, ServiceError> {
+    fn get_or_start_service_dial(
+        &self,
+        key: PublicKey,
+        lane: ConnectionLane,
+        reach: ConnectPeerFn<'_>,
+    ) -> Result<DialResultReceiver, ServiceError> {
         let has_direct = self.0.table.get(&key).is_some_and(|live| !live.peer.is_relayed());
         let mut calls = lock(&self.0.service_connections().calls.0);
         calls.retain(|(node, _), call| match &*call.borrow() {
@@ -148,7 +159,11 @@ impl Network {
     }
 
     /// Opens a service connection on the way that the N1 connection takes. `None`: the node does not respond.
-    async fn dial_service_node(&self, peer: Peer, lane: ConnectionLane) -> Option<Result<ServiceConnection, ServiceError>> {
+    async fn dial_service_node(
+        &self,
+        peer: Peer,
+        lane: ConnectionLane,
+    ) -> Option<Result<ServiceConnection, ServiceError>> {
         let shared = &self.0;
         let key = peer.key;
         let (endpoint, address, is_relayed) = match shared.table.get(&key) {
@@ -156,11 +171,15 @@ impl Network {
                 let (endpoint, address) = self.relayed_endpoint_for(&key)?;
                 (endpoint.clone(), address, true)
             }
-            Some(live) if ConnectionPath::from_address(live.peer.address) == ConnectionPath::Stream => {
+            Some(live)
+                if ConnectionPath::from_address(live.peer.address) == ConnectionPath::Stream =>
+            {
                 let (endpoint, address) = self.websocket_endpoint_for(&key)?;
                 (endpoint.clone(), address, false)
             }
-            None if ConnectionPath::from_address(peer.address) != ConnectionPath::Udp => return None,
+            None if ConnectionPath::from_address(peer.address) != ConnectionPath::Udp => {
+                return None;
+            }
             // A node that has enough peers may have closed the N1 connection already.
             live => {
                 let address = live.map_or(peer.address, |live| shared.peer_address(&live));
@@ -177,8 +196,10 @@ impl Network {
         let connection = match timeout(time, connecting).await.ok()? {
             Ok(connection) => connection,
             Err(error) => {
-                let is_old =
-                    matches!(to_connect_error(address, &error, time), ConnectError::OtherProtocol(_));
+                let is_old = matches!(
+                    to_connect_error(address, &error, time),
+                    ConnectError::OtherProtocol(_)
+                );
                 return is_old.then_some(Err(ServiceError::OldNode));
             }
         };
@@ -243,12 +264,17 @@ impl ServiceConnection {
         services.retain(|_, usage| usage.count() > 0);
         let service = services.entry(name.clone()).or_default();
         let is_free = self.usage.count() < SERVICE_STREAMS_MAX as usize
-            && (self.lane != ConnectionLane::Own || service.count() < STREAMS_PER_SERVICE_MAX as usize);
+            && (self.lane != ConnectionLane::Own
+                || service.count() < STREAMS_PER_SERVICE_MAX as usize);
         is_free.then(|| [self.usage.track_stream(), service.track_stream()])
     }
 
     /// Sends a request on a new stream. `None`: the connection has ended.
-    async fn open_stream(&self, name: &Name, request: &[u8]) -> Option<Result<ServiceStream, StreamRefusal>> {
+    async fn open_stream(
+        &self,
+        name: &Name,
+        request: &[u8],
+    ) -> Option<Result<ServiceStream, StreamRefusal>> {
         let Some(in_use) = self.reserve_stream(name) else { return Some(Err(StreamRefusal::Busy)) };
         let _opening = self.opening.track_stream();
         let (mut send, mut recv) = self.connection.open_bi().await.ok()?;

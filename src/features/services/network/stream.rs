@@ -10,7 +10,9 @@ use futures_util::future::BoxFuture;
 use quinn::{ReadError, RecvStream, SendStream, WriteError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::{AdmittedConnection, ERROR_CODE_BROKEN, StreamGuard, ERROR_CODE_REVOKED, ServiceSocket};
+use super::{
+    AdmittedConnection, ERROR_CODE_BROKEN, ERROR_CODE_REVOKED, ServiceSocket, StreamGuard,
+};
 use crate::network::fault::describe_close_reason;
 
 /// A byte stream to a service. Like a TCP connection, it can be shut down for writing, and dropping it closes it.
@@ -34,12 +36,24 @@ enum ServiceStreamKind {
 }
 
 impl ServiceStream {
-    pub(super) fn from_quic_streams(send: SendStream, recv: RecvStream, in_use: [StreamGuard; 2]) -> ServiceStream {
-        ServiceStream { kind: ServiceStreamKind::Remote { send, recv, _in_use: in_use }, is_incomplete: false }
+    pub(super) fn from_quic_streams(
+        send: SendStream,
+        recv: RecvStream,
+        in_use: [StreamGuard; 2],
+    ) -> ServiceStream {
+        ServiceStream {
+            kind: ServiceStreamKind::Remote { send, recv, _in_use: in_use },
+            is_incomplete: false,
+        }
     }
 
-    pub(crate) fn from_local_connection(AdmittedConnection { socket, revoked }: AdmittedConnection) -> ServiceStream {
-        ServiceStream { kind: ServiceStreamKind::Local { socket, revoked: Some(revoked) }, is_incomplete: false }
+    pub(crate) fn from_local_connection(
+        AdmittedConnection { socket, revoked }: AdmittedConnection,
+    ) -> ServiceStream {
+        ServiceStream {
+            kind: ServiceStreamKind::Local { socket, revoked: Some(revoked) },
+            is_incomplete: false,
+        }
     }
 
     /// Resets the stream, so that the service does not take what it has received for complete.
@@ -50,7 +64,9 @@ impl ServiceStream {
     fn writer(&mut self, cx: &mut Context<'_>) -> io::Result<Pin<&mut (dyn AsyncWrite + Unpin)>> {
         let writer: &mut (dyn AsyncWrite + Unpin) = match &mut self.kind {
             ServiceStreamKind::Remote { send, .. } => send,
-            ServiceStreamKind::Local { socket, revoked } => check_not_revoked(revoked, cx).map(|()| socket)?,
+            ServiceStreamKind::Local { socket, revoked } => {
+                check_not_revoked(revoked, cx).map(|()| socket)?
+            }
         };
         Ok(Pin::new(writer))
     }
@@ -61,14 +77,19 @@ impl Drop for ServiceStream {
         match &mut self.kind {
             _ if !self.is_incomplete => {}
             // While its write to the service is blocked, the sharing node notices only the stop.
-            ServiceStreamKind::Remote { send, recv, .. } => _ = (send.reset(ERROR_CODE_BROKEN), recv.stop(ERROR_CODE_BROKEN)),
+            ServiceStreamKind::Remote { send, recv, .. } => {
+                _ = (send.reset(ERROR_CODE_BROKEN), recv.stop(ERROR_CODE_BROKEN))
+            }
             ServiceStreamKind::Local { socket, .. } => socket.reset_on_close(),
         }
     }
 }
 
 /// Fails once a local stream is revoked.
-fn check_not_revoked(revoked: &mut Option<BoxFuture<'static, ()>>, cx: &mut Context<'_>) -> io::Result<()> {
+fn check_not_revoked(
+    revoked: &mut Option<BoxFuture<'static, ()>>,
+    cx: &mut Context<'_>,
+) -> io::Result<()> {
     if revoked.as_mut().is_some_and(|revoked| revoked.as_mut().poll(cx).is_pending()) {
         return Ok(());
     }
@@ -99,7 +120,10 @@ fn translate_quic_error(error: io::Error) -> io::Error {
         }
         (Some(ReadError::ConnectionLost(lost)), _)
         | (_, Some(WriteError::ConnectionLost(lost))) => {
-            let text = format!("the connection to the sharing machine ended: {}", describe_close_reason(lost));
+            let text = format!(
+                "the connection to the sharing machine ended: {}",
+                describe_close_reason(lost)
+            );
             io::Error::new(io::ErrorKind::ConnectionAborted, text)
         }
         _ => error,

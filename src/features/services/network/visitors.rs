@@ -18,16 +18,19 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{AdmittedConnection, ERROR_CODE_BROKEN, StreamGuard, ERROR_CODE_REVOKED, ServiceHost, ServiceSocket, StreamCounter, window::ReceiveWindow};
+use super::{
+    AdmittedConnection, ERROR_CODE_BROKEN, ERROR_CODE_REVOKED, ServiceHost, ServiceSocket,
+    StreamCounter, StreamGuard, window::ReceiveWindow,
+};
 use crate::{
     beacon::scope::{RateLimitSubnet, rate_limit_subnet},
     features::services::{
         STATUS_OPEN, StreamRefusal, StreamRequest,
         limits::{
-            SERVICE_BUFFER_BYTES, SERVICE_CONNECTIONS_PER_PEER_MAX, SERVICE_LINGER,
-            SERVICE_PARTICIPANT_CONNECTIONS_MAX, SERVICE_PARTICIPANT_STALLS_MAX,
+            SERVICE_BUFFER_BYTES, SERVICE_CONNECTIONS_PER_PEER_MAX, SERVICE_IDLE_TIMEOUT,
+            SERVICE_LINGER, SERVICE_PARTICIPANT_CONNECTIONS_MAX, SERVICE_PARTICIPANT_STALLS_MAX,
             SERVICE_REQUEST_TIMEOUT, SERVICE_RESET_DELAY, SERVICE_STRANGER_CONNECTIONS_MAX,
-            SERVICE_STRANGER_STALLS_MAX, SERVICE_STRANGER_WINDOW_BYTES, SERVICE_IDLE_TIMEOUT,
+            SERVICE_STRANGER_STALLS_MAX, SERVICE_STRANGER_WINDOW_BYTES,
             SERVICE_UPLOAD_STALL_THRESHOLD, SERVICE_WINDOW_BYTES,
         },
         origins::{self, StreamPurpose},
@@ -63,7 +66,10 @@ pub(super) struct VisitorConnections {
 impl Default for VisitorConnections {
     fn default() -> VisitorConnections {
         let stalls = [SERVICE_PARTICIPANT_STALLS_MAX, SERVICE_STRANGER_STALLS_MAX];
-        VisitorConnections { all: Mutex::default(), stalls: stalls.map(|max| Arc::new(Semaphore::new(max))) }
+        VisitorConnections {
+            all: Mutex::default(),
+            stalls: stalls.map(|max| Arc::new(Semaphore::new(max))),
+        }
     }
 }
 
@@ -77,10 +83,11 @@ impl VisitorConnections {
             false => SERVICE_STRANGER_CONNECTIONS_MAX,
         };
         let is_same_kind = |old: &VisitorConnection| old.is_participant == new.is_participant;
-        let is_same_source = |old: &VisitorConnection| match new.is_participant || new.from.is_none() {
-            true => old.key == new.key,
-            false => !old.is_participant && old.from == new.from,
-        };
+        let is_same_source =
+            |old: &VisitorConnection| match new.is_participant || new.from.is_none() {
+                true => old.key == new.key,
+                false => !old.is_participant && old.from == new.from,
+            };
         type ConnectionLimitGroup<'g> = &'g dyn Fn(&VisitorConnection) -> bool;
         let groups: [(ConnectionLimitGroup<'_>, usize); 2] =
             [(&is_same_source, SERVICE_CONNECTIONS_PER_PEER_MAX), (&is_same_kind, total)];
@@ -92,7 +99,11 @@ impl VisitorConnections {
             // A node that was killed has left its streams open.
             let own = || all.iter().position(|old| is_member(old) && old.key == new.key);
             let Some(replaced) = unused.or_else(own) else { return false };
-            close_with_code(&all.remove(replaced).connection, CloseCode::Enough, "a newer connection replaced it");
+            close_with_code(
+                &all.remove(replaced).connection,
+                CloseCode::Enough,
+                "a newer connection replaced it",
+            );
         }
         all.push(new.clone());
         true
@@ -107,7 +118,11 @@ pub(crate) async fn serve_connection(
     from: SocketAddr,
 ) {
     let Some(host) = shared.service_connections().host.get() else {
-        return close_with_code(&connection, CloseCode::NotAdmitted, "this node shares no services");
+        return close_with_code(
+            &connection,
+            CloseCode::NotAdmitted,
+            "this node shares no services",
+        );
     };
     let is_participant = host.is_participant(&key);
     let bytes = if is_participant { SERVICE_WINDOW_BYTES } else { SERVICE_STRANGER_WINDOW_BYTES };
@@ -121,7 +136,11 @@ pub(crate) async fn serve_connection(
         window: Arc::new(ReceiveWindow::new(connection.clone(), bytes, stalls)),
     };
     if !shared.service_connections().visitors.add_or_evict(&visitor) {
-        return close_with_code(&connection, CloseCode::NotAdmitted, "it accepts no more connections for now");
+        return close_with_code(
+            &connection,
+            CloseCode::NotAdmitted,
+            "it accepts no more connections for now",
+        );
     }
     connection.set_send_window(bytes.into());
     if is_relayed(from) {
@@ -131,7 +150,8 @@ pub(crate) async fn serve_connection(
     while let Ok((send, recv)) = connection.accept_bi().await {
         runtime::spawn(serve_stream(host.clone(), visitor.clone(), send, recv));
     }
-    lock(&shared.service_connections().visitors.all).retain(|old| old.connection.close_reason().is_none());
+    lock(&shared.service_connections().visitors.all)
+        .retain(|old| old.connection.close_reason().is_none());
 }
 
 async fn serve_stream(

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use quinn::Connection;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::{StreamGuard, StreamCounter};
+use super::{StreamCounter, StreamGuard};
 use crate::{features::services::limits::SERVICE_UPLOAD_WINDOW_BYTES, util::mutex::lock};
 
 /// The receive window of one connection.
@@ -24,9 +24,19 @@ pub(super) struct ReceiveWindow {
 }
 
 impl ReceiveWindow {
-    pub(crate) fn new(connection: Connection, bytes: u32, reserve: Arc<Semaphore>) -> ReceiveWindow {
+    pub(crate) fn new(
+        connection: Connection,
+        bytes: u32,
+        reserve: Arc<Semaphore>,
+    ) -> ReceiveWindow {
         connection.set_receive_window(bytes.into());
-        ReceiveWindow { connection, bytes, stalled: StreamCounter::default(), reserve, taken: Mutex::default() }
+        ReceiveWindow {
+            connection,
+            bytes,
+            stalled: StreamCounter::default(),
+            reserve,
+            taken: Mutex::default(),
+        }
     }
 
     /// Counts an upload as stalled until the result is dropped.

@@ -74,7 +74,10 @@ impl LastVisits {
             Visit::OtherProtocol | Visit::Silent => false,
         };
         !share.is_unchecked
-            && last.get(&share.name).filter(|last_visit| last_visit.share == *share).is_none_or(is_old)
+            && last
+                .get(&share.name)
+                .filter(|last_visit| last_visit.share == *share)
+                .is_none_or(is_old)
     }
 }
 
@@ -88,7 +91,11 @@ mod tests {
         let share = Share::of_port(Name::parse("a.club").unwrap(), 80);
         assert!(visits.is_trial_due(&share, Tick::START));
         assert!(!visits.is_trial_due(&Share { is_unchecked: true, ..share.clone() }, Tick::START));
-        let times = [Tick::START, Tick::START + TRIAL_INTERVAL_AFTER_FAILURE, Tick::START + TRIAL_INTERVAL_AFTER_SUCCESS];
+        let times = [
+            Tick::START,
+            Tick::START + TRIAL_INTERVAL_AFTER_FAILURE,
+            Tick::START + TRIAL_INTERVAL_AFTER_SUCCESS,
+        ];
         for (visit, expect) in [
             (Visit::Works, [false, false, true]),
             (Visit::Fails(ServiceFault::RedirectLoop), [false, true, true]),

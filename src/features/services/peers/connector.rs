@@ -26,7 +26,7 @@ use crate::{
             },
             node::UpstreamResolveFn,
             share::Proxy,
-            url::{UrlHost, ServiceUrl, is_permitted_address},
+            url::{ServiceUrl, UrlHost, is_permitted_address},
             visit::ServiceFault,
         },
         web::{http::AsyncStream, limits::ORIGIN_KEEPALIVE},
@@ -38,7 +38,7 @@ use crate::{
         tcp_owner::{self, ListenerId},
     },
     page::{name::Name, record::RecordType},
-    runtime::{spawn_blocking_with_permit, spawn_blocking},
+    runtime::{spawn_blocking, spawn_blocking_with_permit},
     util::{mutex::lock, octets},
 };
 
@@ -72,7 +72,10 @@ impl ShareConnector {
     }
 
     /// Connects to the server of a URL, with TLS if the URL has `https`.
-    pub(crate) async fn open_url(&self, proxy: &Proxy) -> Result<Box<dyn AsyncStream>, ServiceFault> {
+    pub(crate) async fn open_url(
+        &self,
+        proxy: &Proxy,
+    ) -> Result<Box<dyn AsyncStream>, ServiceFault> {
         let opening = async {
             let socket = self.connect_to_any_address(&proxy.url).await?;
             // Another machine can vanish without closing its connections.
@@ -115,11 +118,15 @@ impl ShareConnector {
     async fn permitted_addresses(&self, url: &ServiceUrl) -> Result<Vec<SocketAddr>, ServiceFault> {
         let all = match &url.host {
             UrlHost::Address(address) => vec![*address],
-            host if host.is_localhost() => tcp_owner::loopback(0).map(|address| address.ip()).to_vec(),
+            host if host.is_localhost() => {
+                tcp_owner::loopback(0).map(|address| address.ip()).to_vec()
+            }
             UrlHost::Name(name) => self.resolve_host(name).await?,
         };
-        let (mut permitted, forbidden): (Vec<IpAddr>, Vec<IpAddr>) =
-            all.iter().map(IpAddr::to_canonical).partition(|address| is_permitted_address(*address));
+        let (mut permitted, forbidden): (Vec<IpAddr>, Vec<IpAddr>) = all
+            .iter()
+            .map(IpAddr::to_canonical)
+            .partition(|address| is_permitted_address(*address));
         if permitted.is_empty() {
             let first = forbidden.first().copied();
             return Err(first.map_or(ServiceFault::NoAddress, ServiceFault::ForbiddenAddress));
@@ -139,12 +146,19 @@ impl ShareConnector {
         let view = self.view.load_full();
         let resolver = self.resolver.clone();
         let name = name.clone();
-        let found = spawn_blocking_with_permit(&LOOKUP_PERMITS, move || resolve_outside_pages(&name, &view, resolver.get())).await;
+        let found = spawn_blocking_with_permit(&LOOKUP_PERMITS, move || {
+            resolve_outside_pages(&name, &view, resolver.get())
+        })
+        .await;
         found.unwrap_or(Err(ServiceFault::NoAddress))
     }
 
     /// Checks a new connection, before anything is sent.
-    async fn check_new_connection(&self, socket: TcpStream, to: SocketAddr) -> Result<TcpStream, ServiceFault> {
+    async fn check_new_connection(
+        &self,
+        socket: TcpStream,
+        to: SocketAddr,
+    ) -> Result<TcpStream, ServiceFault> {
         // djdns may have taken the port after it was shared. Its ports trust connections from this machine.
         if is_local_address(to.ip()) || socket.local_addr().is_ok_and(|from| from.ip() == to.ip()) {
             self.reject_djdns_port(to).await?;

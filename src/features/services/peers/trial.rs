@@ -13,12 +13,12 @@ use crate::{
         services::{
             http::heads::HeaderRewriter,
             limits::{
-                TRIAL_BODY_BYTES_MAX, TRIAL_GREETING_TIMEOUT, TRIAL_REDIRECTS_MAX, TRIAL_RESPONSE_TIMEOUT,
-                TRIAL_TIMEOUT,
+                TRIAL_BODY_BYTES_MAX, TRIAL_GREETING_TIMEOUT, TRIAL_REDIRECTS_MAX,
+                TRIAL_RESPONSE_TIMEOUT, TRIAL_TIMEOUT,
             },
-            share::{VisitorIdentity, Proxy, Share},
+            share::{Proxy, Share, VisitorIdentity},
             url::UrlHost,
-            visit::{KnownApplication, StatusClass, Rejection, ServiceFault, Visit},
+            visit::{KnownApplication, Rejection, ServiceFault, StatusClass, Visit},
         },
         web::http::{AsyncStream, body::from_bytes, headers::get_str},
     },
@@ -27,7 +27,8 @@ use crate::{
 };
 
 /// The gateway's two addresses: a scheme, and what follows the name. The port is the default of the visitor's gateway.
-const GATEWAY_URL_FORMS: [GatewayUrlForm<'static>; 2] = [("http", ".localhost:8055"), ("https", "")];
+const GATEWAY_URL_FORMS: [GatewayUrlForm<'static>; 2] =
+    [("http", ".localhost:8055"), ("https", "")];
 
 type GatewayUrlForm<'a> = (&'static str, &'a str);
 
@@ -68,7 +69,9 @@ impl ShareTrial {
         let visit = match self.visit_both_addresses(&proxy).await {
             Ok(visit) if visit.fault().is_none() => return visit,
             Ok(rejected) => rejected,
-            Err(TrialFailure::Greeting) => return self.classify_missing_response(Visit::OtherProtocol),
+            Err(TrialFailure::Greeting) => {
+                return self.classify_missing_response(Visit::OtherProtocol);
+            }
             Err(TrialFailure::Timeout) => return self.classify_missing_response(Visit::Silent),
             Err(TrialFailure::NotHttp) => self.classify_missing_response(Visit::OtherProtocol),
             Err(TrialFailure::Closed) => self.classify_missing_response(Visit::Silent),
@@ -104,8 +107,10 @@ impl ShareTrial {
         if self.share.proxy.is_none() {
             self.check_no_greeting().await?;
         }
-        let pages =
-            [self.fetch_front_page(proxy, GATEWAY_URL_FORMS[0]).await?, self.fetch_front_page(proxy, GATEWAY_URL_FORMS[1]).await?];
+        let pages = [
+            self.fetch_front_page(proxy, GATEWAY_URL_FORMS[0]).await?,
+            self.fetch_front_page(proxy, GATEWAY_URL_FORMS[1]).await?,
+        ];
         let receptions = pages.each_ref().map(|page| StatusClass::from_status(page.status));
         let worse = usize::from(receptions[1] < receptions[0]);
         let reception = receptions[worse];
@@ -148,15 +153,21 @@ impl ShareTrial {
 
     /// Fails if the server speaks first, as ssh and mail servers do. They would log a request as an attack.
     async fn check_no_greeting(&self) -> Result<(), TrialFailure> {
-        let mut socket = self.connector.open_port(self.share.port).await.map_err(TrialFailure::Fault)?;
-        match timeout(TRIAL_GREETING_TIMEOUT, socket.read(&mut vec![0; TRIAL_BODY_BYTES_MAX])).await {
+        let mut socket =
+            self.connector.open_port(self.share.port).await.map_err(TrialFailure::Fault)?;
+        match timeout(TRIAL_GREETING_TIMEOUT, socket.read(&mut vec![0; TRIAL_BODY_BYTES_MAX])).await
+        {
             Ok(Ok(1..)) => Err(TrialFailure::Greeting),
             _ => Ok(()),
         }
     }
 
     /// Opens the front page under one address.
-    async fn fetch_front_page(&self, proxy: &Proxy, (scheme, suffix): GatewayUrlForm<'_>) -> Result<FrontPageResponse, TrialFailure> {
+    async fn fetch_front_page(
+        &self,
+        proxy: &Proxy,
+        (scheme, suffix): GatewayUrlForm<'_>,
+    ) -> Result<FrontPageResponse, TrialFailure> {
         let visitor = VisitorIdentity {
             node: self.node,
             is_guest: false,
@@ -164,8 +175,12 @@ impl ShareTrial {
             member: None,
             name: None,
         };
-        let hosts: Vec<String> =
-            self.share.gateways.iter().map(|gateway| gateway.host_for_name(&self.share.name)).collect();
+        let hosts: Vec<String> = self
+            .share
+            .gateways
+            .iter()
+            .map(|gateway| gateway.host_for_name(&self.share.name))
+            .collect();
         let mut path = "/".to_owned();
         let mut visited = Vec::new();
         let mut has_cookie = false;
@@ -182,8 +197,9 @@ impl ShareTrial {
             if self.share.proxy.is_none() {
                 head.headers.remove("djdns-node");
             }
-            let mut upstream =
-                BackendConnection::new(self.open_connection(proxy).await?).await.map_err(|_| TrialFailure::Closed)?;
+            let mut upstream = BackendConnection::new(self.open_connection(proxy).await?)
+                .await
+                .map_err(|_| TrialFailure::Closed)?;
             let sending = upstream.send(Request::from_parts(head, body));
             let response = match timeout(TRIAL_RESPONSE_TIMEOUT, sending).await {
                 Ok(Ok(response)) => response,
@@ -192,9 +208,14 @@ impl ShareTrial {
                 Err(_) => return Err(TrialFailure::Timeout),
             };
             let (head, mut body) = response.into_parts();
-            let location = get_str(&head.headers, "location").filter(|_| head.status.is_redirection());
+            let location =
+                get_str(&head.headers, "location").filter(|_| head.status.is_redirection());
             let next = location.and_then(|url| {
-                resolve_redirect_path(&path, url, translation.strip_own_origin(url).or_else(|| strip_loopback_origin(url)))
+                resolve_redirect_path(
+                    &path,
+                    url,
+                    translation.strip_own_origin(url).or_else(|| strip_loopback_origin(url)),
+                )
             });
             has_cookie |= head.headers.contains_key(header::SET_COOKIE);
             visited.push(path.clone());

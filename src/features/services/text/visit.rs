@@ -124,7 +124,9 @@ impl ServiceFault {
 
     /// [`ServiceFault::advice`] with its command, for the list of problems.
     pub(crate) fn advice_with_command(&self, share: &Share) -> Advice {
-        let command = self.suggest_fixed_share(share).map(|mended| format!(" `{}`", mended.to_command_line()));
+        let command = self
+            .suggest_fixed_share(share)
+            .map(|mended| format!(" `{}`", mended.to_command_line()));
         self.advice(share)
             .and(&command.unwrap_or_default())
             .then("`djdns share list` tries the service again")

@@ -7,7 +7,7 @@ use crate::{
     api::request::Failure,
     features::sites::{
         findings::{BadLink, BasePath, MisnamedFile},
-        hosts::{ListExcerpt, ExternalHosts},
+        hosts::{ExternalHosts, ListExcerpt},
         rules::IgnoredRule,
     },
     page::{

@@ -16,7 +16,7 @@ use crate::{
     clock,
     features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED_MAX},
     page::name::Name,
-    util::plural::{singular_or_plural, format_count},
+    util::plural::{format_count, singular_or_plural},
 };
 
 /// Copy the files of a site into a new folder.
@@ -91,12 +91,14 @@ impl SiteVersionsCommand {
         }
         let people = KeyNames::load(context);
         for version in &versions {
-            let facts = version.format_summary(&|key| people.name_or_abbreviation(key), clock::wall_clock_now());
+            let facts = version
+                .format_summary(&|key| people.name_or_abbreviation(key), clock::wall_clock_now());
             let id = version.record.root.short();
             output::print(&sanitize(&format!("{id}  {}: {facts}\n", version.state_label())))?;
         }
         let name = self.name.to_host();
-        context.show_note(format!("to copy a version: `djdns site get {name} FOLDER --version ID`"));
+        context
+            .show_note(format!("to copy a version: `djdns site get {name} FOLDER --version ID`"));
         Ok(())
     }
 }

@@ -62,7 +62,8 @@ pub(super) struct SiteFolder {
 impl SiteFolder {
     /// Lists a folder and its subfolders. Follows no link inside it.
     pub(super) fn scan(dir: &Path) -> Result<SiteFolder> {
-        let found = fs::metadata(dir).map_err(|error| ClientError::from_file_error("read", dir, &error))?;
+        let found =
+            fs::metadata(dir).map_err(|error| ClientError::from_file_error("read", dir, &error))?;
         if !found.is_dir() {
             return Err(ClientError::invalid(format!(
                 "{} is not a folder\nName the folder that contains index.html",
@@ -116,7 +117,9 @@ impl SiteFolder {
             let checked = check_path(&path);
             let reason = match checked {
                 Err(PathRefusal::Hidden) => Some(LeftOutReason::Hidden),
-                _ if is_os_metadata_name(&name.to_string_lossy()) => Some(LeftOutReason::FileManager),
+                _ if is_os_metadata_name(&name.to_string_lossy()) => {
+                    Some(LeftOutReason::FileManager)
+                }
                 _ if kind.is_symlink() => Some(LeftOutReason::Link),
                 _ if !kind.is_dir() && !kind.is_file() => Some(LeftOutReason::Special),
                 _ => None,
@@ -245,7 +248,8 @@ mod tests {
     fn the_files_of_file_managers_are_left_out() {
         let own = ["Icon\u{f00d}", "__MACOSX/a", "a/Desktop.ini", "a/Thumbs.db"];
         let folder = scan(&[&own[..], &["Icon", "index.html"]].concat()).1.unwrap();
-        let left_out = folder.left_out.iter().filter(|file| file.reason == LeftOutReason::FileManager);
+        let left_out =
+            folder.left_out.iter().filter(|file| file.reason == LeftOutReason::FileManager);
         assert_eq!((folder.files.len(), left_out.count()), (2, own.len()));
         assert!(is_os_metadata_name("Icon\r") && is_os_metadata_name("a.png:Zone.Identifier"));
     }
@@ -287,6 +291,9 @@ mod tests {
         let (dir, folder) = scan(&["index.html"]);
         let folder = folder.unwrap();
         fs::write(dir.path().join("index.html"), "longer").unwrap();
-        assert_eq!(folder.read_file_range(&folder.files[0], 0..4, &mut Vec::new()), Err(file_changed_message()));
+        assert_eq!(
+            folder.read_file_range(&folder.files[0], 0..4, &mut Vec::new()),
+            Err(file_changed_message())
+        );
     }
 }

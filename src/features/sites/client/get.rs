@@ -10,7 +10,7 @@ use crate::{
     client::{Client, ClientError, Result, parse},
     clock,
     features::sites::{
-        SiteFile, SiteIndex, Manifest, SitePart, SiteRefusal,
+        Manifest, SiteFile, SiteIndex, SitePart, SiteRefusal,
         api::{SiteVersion, VersionState, error::SiteActionError},
         calls,
         file_names::SafePathMapper,
@@ -70,7 +70,11 @@ impl Client {
     }
 
     /// The version whose id begins with these digits. By default the served version, or else the newest previous version.
-    pub(crate) fn find_site_version(&mut self, name: &Name, id: Option<&str>) -> Result<SiteVersion> {
+    pub(crate) fn find_site_version(
+        &mut self,
+        name: &Name,
+        id: Option<&str>,
+    ) -> Result<SiteVersion> {
         let prefix = id.map(parse::parse_id_prefix).transpose().map_err(ClientError::invalid)?;
         let is_meant = |version: &SiteVersion| match &prefix {
             Some(prefix) => version.record.root.has_hex_prefix(prefix),
@@ -82,7 +86,11 @@ impl Client {
     }
 
     /// Writes the files of a version into a folder that is new or empty.
-    pub(crate) fn copy_site(&mut self, record: SiteRecord, folder: &Path) -> Result<SiteCopyReport> {
+    pub(crate) fn copy_site(
+        &mut self,
+        record: SiteRecord,
+        folder: &Path,
+    ) -> Result<SiteCopyReport> {
         check_folder_empty(folder)?;
         let (mut parts, index) = SitePartReader::open(self, record)?;
         let allowed = |name: &str| sanitize_file_name(Platform::CURRENT, name);
@@ -94,7 +102,8 @@ impl Client {
             let local = names.map_path(path);
             let target: PathBuf =
                 folder.iter().chain(local.split('/').map(AsRef::as_ref)).collect();
-            let failed = |error: io::Error| ClientError::from_file_error("written", &target, &error);
+            let failed =
+                |error: io::Error| ClientError::from_file_error("written", &target, &error);
             fs::create_dir_all(target.parent().unwrap_or(folder)).map_err(failed)?;
             let mut out = fs::File::create_new(&target).map_err(failed)?;
             let copied =
@@ -120,8 +129,9 @@ impl Client {
         let allowed = |name: &str| sanitize_file_name(Platform::Windows, name);
         let top = allowed(top);
         let mut names = SafePathMapper::new(&allowed, true);
-        let sizes =
-            index.files().map(|(path, file)| (top.len() + 1 + names.map_path(path).len(), file.size));
+        let sizes = index
+            .files()
+            .map(|(path, file)| (top.len() + 1 + names.map_path(path).len(), file.size));
         let mut zip =
             ZipWriter::new(sizes, clock::now()).map_err(|_| SiteActionError::ArchiveTooLarge)?;
         let mut copy = SiteCopyReport::default();
@@ -175,7 +185,9 @@ fn sanitize_file_name(platform: Platform, name: &str) -> String {
 }
 
 fn invalid_site_error(refusal: SiteRefusal) -> ClientError {
-    ClientError::refused(sanitize(&format!("this version of the site is invalid\nCause: {refusal}")))
+    ClientError::refused(sanitize(&format!(
+        "this version of the site is invalid\nCause: {refusal}"
+    )))
 }
 
 /// Reads the parts of one version from the node.
@@ -191,12 +203,17 @@ struct SitePartReader<'c> {
 impl<'c> SitePartReader<'c> {
     fn open(client: &'c mut Client, record: SiteRecord) -> Result<(SitePartReader<'c>, SiteIndex)> {
         let mut parts = SitePartReader { client, site: record.root, last: None, failures: 0 };
-        let manifest = parts.require_part(SitePart::for_manifest(&record).map_err(invalid_site_error)?)?;
-        let manifest = Manifest::decode_and_check(&record, &manifest).map_err(invalid_site_error)?;
+        let manifest =
+            parts.require_part(SitePart::for_manifest(&record).map_err(invalid_site_error)?)?;
+        let manifest =
+            Manifest::decode_and_check(&record, &manifest).map_err(invalid_site_error)?;
         let listed = manifest.index.iter().map(|part| parts.require_part(*part));
         let listed: Vec<Vec<u8>> = listed.collect::<Result<_>>()?;
         let listed: Vec<&[u8]> = listed.iter().map(Vec::as_slice).collect();
-        Ok((parts, SiteIndex::decode_and_check(&record, &manifest, &listed).map_err(invalid_site_error)?))
+        Ok((
+            parts,
+            SiteIndex::decode_and_check(&record, &manifest, &listed).map_err(invalid_site_error)?,
+        ))
     }
 
     fn fetch_part(&mut self, part: SitePart) -> Result<Option<&[u8]>> {
@@ -204,7 +221,8 @@ impl<'c> SitePartReader<'c> {
             let fetch = self.failures < SITE_COPY_FAILURES_MAX;
             let bytes =
                 self.client.call(calls::read_part(self.site, part.root, part.size, fetch))?;
-            let bytes = bytes.map(|bytes| bytes.0.to_vec()).filter(|bytes| part.matches_bytes(bytes));
+            let bytes =
+                bytes.map(|bytes| bytes.0.to_vec()).filter(|bytes| part.matches_bytes(bytes));
             self.failures += usize::from(bytes.is_none());
             self.last = Some((part, bytes));
         }
@@ -228,7 +246,9 @@ impl<'c> SitePartReader<'c> {
     ) -> Result<bool> {
         let mut offset = 0;
         while let Some((part, range)) = index.locate_offset(file, offset) {
-            let Some(bytes) = self.fetch_part(part)?.map(|bytes| &bytes[range]) else { return Ok(false) };
+            let Some(bytes) = self.fetch_part(part)?.map(|bytes| &bytes[range]) else {
+                return Ok(false);
+            };
             if !file.is_large() && Id::hash(&[bytes]) != file.hash {
                 return Err(invalid_site_error(SiteRefusal::File));
             }

@@ -10,12 +10,15 @@ use hyper::{
 use crate::{
     client::{Client, ClientError, Result, parse},
     console::{
-        FormFields, strip_root_dot,
+        FormFields,
         server::{
             actions::{record_fields, uploads},
             outcome,
-            submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+            submission::{
+                FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+            },
         },
+        strip_root_dot,
     },
     features::sites::client::PublishOptions,
     id::Id,
@@ -23,7 +26,10 @@ use crate::{
 };
 
 /// The archive of the version that the query names.
-pub(crate) fn serve_zip_download(client: &mut Client, query: &FormFields) -> Result<Response<Full<Bytes>>> {
+pub(crate) fn serve_zip_download(
+    client: &mut Client,
+    query: &FormFields,
+) -> Result<Response<Full<Bytes>>> {
     let name = parse::parse_name(query.get("name")).map_err(ClientError::invalid)?;
     let version = client.find_site_version(&name, Some(query.get("version")))?;
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-.".contains(letter);

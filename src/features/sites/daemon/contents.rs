@@ -9,10 +9,10 @@ use crate::{
     features::sites::{
         SiteFile, SiteIndex,
         api::SiteError,
-        hosts::{HostSearch, ExternalHosts},
+        hosts::{ExternalHosts, HostSearch},
         limits::{
-            SITE_FINDINGS_LISTED_MAX, SITE_RULES_BYTES_MAX, SITE_HOST_SCAN_TIMEOUT, SITE_SEARCHED_BYTES_MAX,
-            SITE_SEARCHED_FILE_BYTES_MAX,
+            SITE_FINDINGS_LISTED_MAX, SITE_HOST_SCAN_TIMEOUT, SITE_RULES_BYTES_MAX,
+            SITE_SEARCHED_BYTES_MAX, SITE_SEARCHED_FILE_BYTES_MAX,
         },
         references,
         rules::{HEADERS_FILE, REDIRECTS_FILE, SiteRules},

@@ -128,11 +128,12 @@ mod tests {
     async fn an_absent_site_holds_few_permits_briefly() {
         let fetches = PartFetchCoordinator::new();
         let part = |byte| SitePart { root: id(byte), size: 1 };
-        let absent =
-            (0..40).map(|byte| fetches.clone().join_or_start(id(1), part(byte), Box::pin(pending())));
+        let absent = (0..40)
+            .map(|byte| fetches.clone().join_or_start(id(1), part(byte), Box::pin(pending())));
         let mut absent = Box::pin(join_all(absent));
         assert!(timeout(MOMENT, &mut absent).await.is_err());
-        let other = fetches.clone().join_or_start(id(2), part(99), Box::pin(async { Ok(Bytes::new()) }));
+        let other =
+            fetches.clone().join_or_start(id(2), part(99), Box::pin(async { Ok(Bytes::new()) }));
         assert_eq!(timeout(MOMENT, other).await, Ok(Ok(Bytes::new())));
         sleep(2 * SITE_FETCH_LINGER).await;
         assert_eq!(lock(&fetches.running).len(), SITE_FETCHES_PER_VERSION_MAX);

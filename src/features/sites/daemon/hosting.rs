@@ -23,8 +23,8 @@ use crate::{
         SitePart,
         api::{MissingPart, SiteError},
         limits::{
-            SITE_FETCHES_PER_SITE, SITE_CLEANUP_INTERVAL_MIN, SITE_RETRY_DELAY_MAX, SITE_CONCURRENT_VERSIONS_MAX,
-            SITE_VERSIONS_MAX,
+            SITE_CLEANUP_INTERVAL_MIN, SITE_CONCURRENT_VERSIONS_MAX, SITE_FETCHES_PER_SITE,
+            SITE_RETRY_DELAY_MAX, SITE_VERSIONS_MAX,
         },
         retention::ListedVersion,
     },
@@ -51,7 +51,9 @@ pub(crate) fn collect_problems(sites: &SiteManager) -> Vec<Problem> {
     }
     let store = node.site_store();
     let is_complete = |record: &SiteRecord| {
-        store.read_manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
+        store
+            .read_manifest(record)
+            .is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
     };
     let problem = |listed: &ListedVersion| {
         let error = failures.get(&listed.record)?.clone();
@@ -60,7 +62,8 @@ pub(crate) fn collect_problems(sites: &SiteManager) -> Vec<Problem> {
             // Publishing the same folder again completes a site before the next attempt.
             SiteError::Unavailable(_) if is_complete(&listed.record) => return None,
             SiteError::Unavailable(reason) => {
-                Problem::new(ProblemKind::SiteIncomplete { site, reason }).with_remedy(Remedy::ShowPeers)
+                Problem::new(ProblemKind::SiteIncomplete { site, reason })
+                    .with_remedy(Remedy::ShowPeers)
             }
             SiteError::Invalid(reason) => Problem::new(ProblemKind::SiteInvalid { site, reason }),
         })
@@ -82,7 +85,8 @@ async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<S
         let planned = spawn_blocking(move || {
             let plan = tidying.update_site_retention();
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
-            let proposed: HashMap<_, _> = proposed.map(|record| (record.preview_label(), *record)).collect();
+            let proposed: HashMap<_, _> =
+                proposed.map(|record| (record.preview_label(), *record)).collect();
             (plan, proposed)
         });
         let Ok((plan, open)) = planned.await else { return };
@@ -100,7 +104,8 @@ async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<S
             is_new
         });
         // A page with very many open proposals must not keep a processor busy.
-        let rest = (clock::monotonic_now().since(begun) * 4).clamp(SITE_CLEANUP_INTERVAL_MIN, CONTENT_COPIES_REST);
+        let rest = (clock::monotonic_now().since(begun) * 4)
+            .clamp(SITE_CLEANUP_INTERVAL_MIN, CONTENT_COPIES_REST);
         let rested = sleep(rest);
         let changed = node.wait_for_site_change();
         match plan.next_expiry.map(|at| at.since(node.timestamp())) {
@@ -111,7 +116,10 @@ async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<S
     }
 }
 
-async fn prefetch_hosted_sites(sites: Arc<SiteManager>, mut hosted: watch::Receiver<Vec<SiteRecord>>) {
+async fn prefetch_hosted_sites(
+    sites: Arc<SiteManager>,
+    mut hosted: watch::Receiver<Vec<SiteRecord>>,
+) {
     let mut done = BTreeSet::new();
     let mut pause = Duration::ZERO;
     loop {
@@ -142,7 +150,8 @@ async fn fetch_missing_versions(
     done: &mut BTreeSet<SiteRecord>,
     is_retry: bool,
 ) -> bool {
-    let open: Vec<SiteRecord> = wanted.iter().filter(|record| !done.contains(record)).copied().collect();
+    let open: Vec<SiteRecord> =
+        wanted.iter().filter(|record| !done.contains(record)).copied().collect();
     let fetch = |record: SiteRecord| async move { (record, fetch_version(sites, record).await) };
     // A version that no peer has must not delay the next one for long.
     let mut results = stream::iter(open).map(fetch).buffer_unordered(SITE_CONCURRENT_VERSIONS_MAX);

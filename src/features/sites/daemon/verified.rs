@@ -17,7 +17,7 @@ use crate::{
     clock,
     features::sites::{
         SitePart,
-        limits::{SITE_VERIFIED_PARTS_MAX, SITE_VERIFICATION_TTL},
+        limits::{SITE_VERIFICATION_TTL, SITE_VERIFIED_PARTS_MAX},
     },
     os::file_system::{self, FileVersion},
     runtime::spawn_blocking,
@@ -94,14 +94,17 @@ impl VerifiedFiles {
     /// The file of a part and the CRC of its bytes, if it was verified recently and has not been written since.
     fn open_unchanged(&self, part: &SitePart, path: &Path) -> Option<(File, u32)> {
         let known = lock(&self.0).get(part).copied();
-        let known = known.filter(|known| clock::monotonic_now().since(known.at) < SITE_VERIFICATION_TTL)?;
-        let file = File::open(path).ok().filter(|file| read_change_stamp(file) == Some(known.stamp))?;
+        let known =
+            known.filter(|known| clock::monotonic_now().since(known.at) < SITE_VERIFICATION_TTL)?;
+        let file =
+            File::open(path).ok().filter(|file| read_change_stamp(file) == Some(known.stamp))?;
         Some((file, known.crc))
     }
 
     /// `stamp` is from before the bytes were read.
     fn record_verified(&self, part: SitePart, stamp: FileChangeStamp, bytes: &[u8]) {
-        let verification = VerifiedFileState { stamp, crc: crc32fast::hash(bytes), at: clock::monotonic_now() };
+        let verification =
+            VerifiedFileState { stamp, crc: crc32fast::hash(bytes), at: clock::monotonic_now() };
         lock(&self.0).put(part, verification);
     }
 }
@@ -137,7 +140,11 @@ mod tests {
 
         // A failing disk changes bytes, and leaves the stamp as it is.
         std::fs::write(&path, "wrong").unwrap();
-        verified.record_verified(part, read_change_stamp(&File::open(&path).unwrap()).unwrap(), b"right");
+        verified.record_verified(
+            part,
+            read_change_stamp(&File::open(&path).unwrap()).unwrap(),
+            b"right",
+        );
         assert_eq!(verified.read(part, &path, verify), None);
         assert!(verified.open_unchanged(&part, &path).is_none());
     }

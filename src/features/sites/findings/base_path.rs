@@ -35,12 +35,19 @@ impl BasePathSearch {
     }
 
     /// Counts a link to a path that has no file.
-    pub(super) fn add_missing_link(&mut self, target: &str, rules: &SiteRules, find: FindFileFn<'_, &str>) {
+    pub(super) fn add_missing_link(
+        &mut self,
+        target: &str,
+        rules: &SiteRules,
+        find: FindFileFn<'_, &str>,
+    ) {
         let route = rules.route_path(target, None, find);
         let is_meant = |rest: &str| match &route {
             RoutingDecision::Redirect { .. } => false,
             // The fallback of a single-page application answers every path, also the path of its own script.
-            RoutingDecision::File { file, status: 200, .. } => find(rest).is_some_and(|meant| meant != *file),
+            RoutingDecision::File { file, status: 200, .. } => {
+                find(rest).is_some_and(|meant| meant != *file)
+            }
             _ => paths::look_up_file(rest, find).is_some(),
         };
 

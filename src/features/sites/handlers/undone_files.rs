@@ -11,7 +11,7 @@ use crate::{
     features::sites::{
         SiteIndex, SitePart, changes,
         daemon::OpenSite,
-        limits::{SITE_PREVIOUS_VERSIONS_MAX, SITE_REVIEW_TIMEOUT, SITE_REVIEW_REPEAT_TIMEOUT},
+        limits::{SITE_PREVIOUS_VERSIONS_MAX, SITE_REVIEW_REPEAT_TIMEOUT, SITE_REVIEW_TIMEOUT},
     },
     id::Id,
     node::Node,
@@ -41,7 +41,8 @@ pub(crate) fn find_reverted_files(
         None => (Duration::ZERO, SITE_REVIEW_REPEAT_TIMEOUT),
     };
     let open = |record, patience| {
-        SiteVersionIndex::from_disk(api.node, record).or_else(|| SiteVersionIndex::fetch(api, record, patience))
+        SiteVersionIndex::from_disk(api.node, record)
+            .or_else(|| SiteVersionIndex::fetch(api, record, patience))
     };
     let Some(served) = open(present, patience) else { return undone };
     let listed = if entry.files.is_some() { None } else { open(proposed, patience) };

@@ -32,22 +32,37 @@ pub(super) fn list_versions(node: &Node, name: &Name) -> Result<Vec<SiteVersion>
     let page = node.select(&place.page.to_string())?;
     let published = published_versions(node, &page, &place.owner);
     let mut found: Vec<(SiteRecord, VersionState, Option<Timestamp>)> = Vec::new();
-    found.extend(page.ratified(&place.owner).0.site_record().map(|record| (record, VersionState::Served, None)));
+    found.extend(
+        page.ratified(&place.owner)
+            .0
+            .site_record()
+            .map(|record| (record, VersionState::Served, None)),
+    );
     let kept = node.retained_site_versions(place.page, &place.owner);
-    let since = |record: SiteRecord| kept.iter().find(|version| version.record == record)?.unused_since();
+    let since =
+        |record: SiteRecord| kept.iter().find(|version| version.record == record)?.unused_since();
     // Other machines keep these versions, even if this machine never had them.
     let recent = published.iter().map(|(record, _)| *record).take(1 + SITE_PREVIOUS_VERSIONS_MAX);
     let served = kept.iter().filter(|version| version.was_served).map(|version| version.record);
-    found.extend(recent.chain(served).map(|record| (record, VersionState::Previous, since(record))));
+    found
+        .extend(recent.chain(served).map(|record| (record, VersionState::Previous, since(record))));
     let listed = node.listed_sites();
-    let open = listed.iter().filter(|version| version.page == place.page && version.owner == place.owner);
+    let open =
+        listed.iter().filter(|version| version.page == place.page && version.owner == place.owner);
     found.extend(open.clone().map(|version| (version.record, VersionState::Proposed, None)));
     found.extend(kept.iter().map(|version| (version.record, VersionState::NeverServed, None)));
 
     let author = |record: SiteRecord| {
-        let proposal = open.clone().find(|version| version.record == record).and_then(|version| version.proposal);
+        let proposal = open
+            .clone()
+            .find(|version| version.record == record)
+            .and_then(|version| version.proposal);
         let proposer = proposal.and_then(|id| Some(page.proposal(&id)?.statement().author()));
-        published.iter().find(|(published_record, _)| *published_record == record).map(|(_, key)| *key).or(proposer)
+        published
+            .iter()
+            .find(|(published_record, _)| *published_record == record)
+            .map(|(_, key)| *key)
+            .or(proposer)
     };
     let mut versions: Vec<SiteVersion> = Vec::new();
     for (record, state, replaced) in found {
@@ -71,12 +86,18 @@ pub(crate) fn has_all_parts(node: &Node, record: &SiteRecord) -> bool {
 }
 
 /// The versions in the history of a name, newest first, each with the member who published it first.
-fn published_versions(node: &Node, page: &Governance, owner: &Owner) -> Vec<(SiteRecord, PublicKey)> {
+fn published_versions(
+    node: &Node,
+    page: &Governance,
+    owner: &Owner,
+) -> Vec<(SiteRecord, PublicKey)> {
     let mut versions: Vec<(SiteRecord, PublicKey)> = Vec::new();
     let mut id = page.version(&Register::Entry(owner.clone()));
     for _ in 0..SITE_HISTORY_STEPS_MAX {
         let Some(statement) = node.stored_statement(&page.page().id(), &id) else { break };
-        let Some(Change::SetEntry(set)) = statement.as_operation().map(|operation| &operation.change) else {
+        let Some(Change::SetEntry(set)) =
+            statement.as_operation().map(|operation| &operation.change)
+        else {
             break;
         };
         let site = set.sets.iter().find(|set| set.rtype == RecordType::SITE);
@@ -94,10 +115,13 @@ fn published_versions(node: &Node, page: &Governance, owner: &Owner) -> Vec<(Sit
 /// The verified bytes of a part of the version `site`. With `fetch`, a running daemon requests a missing part from peers.
 pub(super) fn read_part(api: Api<'_>, site: Id, part: SitePart, fetch: bool) -> Option<Rdata> {
     let bytes = match api.daemon.zip(api.daemon.and_then(DaemonHandle::sites)).filter(|_| fetch) {
-        Some((daemon, sites)) => daemon.runtime().block_on(sites.fetch_part(site, part)).ok()?.to_vec(),
-        None => {
-            api.node.read_site_part(&part).or_else(|| built_in::find_part(&part).map(<[u8]>::to_vec))?
+        Some((daemon, sites)) => {
+            daemon.runtime().block_on(sites.fetch_part(site, part)).ok()?.to_vec()
         }
+        None => api
+            .node
+            .read_site_part(&part)
+            .or_else(|| built_in::find_part(&part).map(<[u8]>::to_vec))?,
     };
     Some(Rdata(bytes.into()))
 }

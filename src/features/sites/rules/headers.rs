@@ -60,7 +60,11 @@ pub(super) struct HeadersFileParser {
 }
 
 impl HeadersFileParser {
-    pub(super) fn parse_line(&mut self, number: usize, line: &str) -> Result<(), IgnoredRuleReason> {
+    pub(super) fn parse_line(
+        &mut self,
+        number: usize,
+        line: &str,
+    ) -> Result<(), IgnoredRuleReason> {
         let is_path = ["/", "*", "http://", "https://"].iter().any(|start| line.starts_with(start));
         self.has_path &= !is_path;
         if line.len() > SITE_RULE_BYTES_MAX {
@@ -120,9 +124,10 @@ fn check_header_allowed(name: &str, value: &str) -> Result<(), IgnoredRuleReason
         "cache-control" => {
             let directives = || value.split(',').map(str::trim);
             let asks = |directive: &str| matches!(directive, "no-cache" | "no-store" | "max-age=0");
-            let is_neutral = |directive: &str| matches!(directive, "public" | "private" | "must-revalidate");
-            let is_fresh =
-                directives().any(asks) && directives().all(|directive| asks(directive) || is_neutral(directive));
+            let is_neutral =
+                |directive: &str| matches!(directive, "public" | "private" | "must-revalidate");
+            let is_fresh = directives().any(asks)
+                && directives().all(|directive| asks(directive) || is_neutral(directive));
             return is_fresh.then_some(()).ok_or(IgnoredRuleReason::Caching);
         }
         _ => return Err(IgnoredRuleReason::Header),

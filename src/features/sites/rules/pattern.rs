@@ -23,12 +23,17 @@ impl PathPattern {
         let path = path.filter(|path| !path.contains('?')).ok_or(IgnoredRuleReason::Path)?;
         let path = paths::merge_slashes(path.to_owned());
         let decoded = |part: &str| -> Result<Box<str>, IgnoredRuleReason> {
-            Ok(paths::normalize_nfc(&paths::percent_decode(part).ok_or(IgnoredRuleReason::Path)?).into())
+            Ok(paths::normalize_nfc(&paths::percent_decode(part).ok_or(IgnoredRuleReason::Path)?)
+                .into())
         };
         match path.split_once('*') {
             None => Ok(PathPattern { start: decoded(path.trim_end_matches('/'))?, end: None }),
-            Some((_, end)) if end.contains('*') || end.contains("/:") => Err(IgnoredRuleReason::Path),
-            Some((start, end)) => Ok(PathPattern { start: decoded(start)?, end: Some(decoded(end)?) }),
+            Some((_, end)) if end.contains('*') || end.contains("/:") => {
+                Err(IgnoredRuleReason::Path)
+            }
+            Some((start, end)) => {
+                Ok(PathPattern { start: decoded(start)?, end: Some(decoded(end)?) })
+            }
         }
     }
 

@@ -30,7 +30,9 @@ impl RedirectRule {
         };
         let is_forced = status.ends_with('!');
         let status = status.trim_end_matches('!').parse::<u16>().ok();
-        let status = status.filter(|status| ALLOWED_STATUSES.contains(status)).ok_or(IgnoredRuleReason::Status)?;
+        let status = status
+            .filter(|status| ALLOWED_STATUSES.contains(status))
+            .ok_or(IgnoredRuleReason::Status)?;
         let from = PathPattern::parse(from)?;
         let to = parse_target(to)?;
         if !to.starts_with('/') && !(300..400).contains(&status) {
@@ -77,7 +79,9 @@ fn parse_target(text: &str) -> Result<String, IgnoredRuleReason> {
         if host.is_empty() || !host.chars().all(is_plain) {
             return Err(IgnoredRuleReason::Target);
         }
-    } else if text.starts_with("//") || text.split('/').next().is_some_and(|segment| segment.contains(':')) {
+    } else if text.starts_with("//")
+        || text.split('/').next().is_some_and(|segment| segment.contains(':'))
+    {
         return Err(IgnoredRuleReason::Target);
     } else if !text.starts_with('/') {
         url.push('/');

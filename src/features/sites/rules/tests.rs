@@ -6,16 +6,21 @@ const FILES: [&str; 5] = ["404.html", "app.js", "docs/index.html", "gone.html", 
 
 fn parse(redirects: &str, headers: &str) -> (SiteRules, Vec<IgnoredRuleReason>) {
     let mut ignored = Vec::new();
-    let rules =
-        SiteRules::parse(redirects.as_bytes(), headers.as_bytes(), &mut |rule| ignored.push(rule.reason));
+    let rules = SiteRules::parse(redirects.as_bytes(), headers.as_bytes(), &mut |rule| {
+        ignored.push(rule.reason)
+    });
     (rules, ignored)
 }
 
 /// The status with the file or the location.
 fn answer(redirects: &str, url: &str) -> String {
-    let (path, query) = url.split_once('?').map_or((url, None), |(path, query)| (path, Some(query)));
+    let (path, query) =
+        url.split_once('?').map_or((url, None), |(path, query)| (path, Some(query)));
     let path = paths::decode_request_path(path).unwrap();
-    match parse(redirects, "").0.route_path(&path, query, &|path| FILES.contains(&path).then_some(())) {
+    match parse(redirects, "")
+        .0
+        .route_path(&path, query, &|path| FILES.contains(&path).then_some(()))
+    {
         RoutingDecision::File { path, status, .. } => format!("{status} {path}"),
         RoutingDecision::Redirect { status, location } => format!("{status} {location}"),
         RoutingDecision::Nothing => "nothing".to_owned(),
@@ -78,7 +83,8 @@ fn a_forced_rule_on_the_final_slash_does_not_loop() {
 fn line_ends_and_encodings_of_editors_are_read() {
     let read = |bytes: &[u8]| {
         let mut ignored = Vec::new();
-        let rules = SiteRules::parse(bytes, b"", &mut |rule| ignored.push((rule.line, rule.reason)));
+        let rules =
+            SiteRules::parse(bytes, b"", &mut |rule| ignored.push((rule.line, rule.reason)));
         (rules.fixed_targets().collect::<Vec<_>>().join(" "), ignored)
     };
     let text = "\u{feff}# old\r/a /b\r\n/c\r/d /e\n";
@@ -153,7 +159,10 @@ fn headers_of_a_file_do_not_apply_to_a_fallback() {
     );
     assert_eq!(headers(text, "a/b.br", "404.html"), ["x-frame-options: SAMEORIGIN"]);
     assert_eq!(headers(text, "", "index.html"), ["x-frame-options: DENY"]);
-    assert_ne!(parse("", text).0.entity_tag_hash(Id::ZERO), parse("", "").0.entity_tag_hash(Id::ZERO));
+    assert_ne!(
+        parse("", text).0.entity_tag_hash(Id::ZERO),
+        parse("", "").0.entity_tag_hash(Id::ZERO)
+    );
 }
 
 /// W2 refuses: headers that loosen the policy, set cookies, send reports or outlast a vote.

@@ -32,7 +32,8 @@ pub(crate) fn run_as_root(context: &mut CommandContext) -> Result<()> {
         return Err(refusal(format!("{tool} {line}")));
     }
 
-    context.show_note(format!("{}, so {tool} may ask for your password", ClientError::RootRequired));
+    context
+        .show_note(format!("{}, so {tool} may ask for your password", ClientError::RootRequired));
     context.disconnect();
     let error = process::replace_with(Command::new(tool).args(words));
     Err(ClientError::refused(format!("cannot run {tool}: {error}")))

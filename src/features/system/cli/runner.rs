@@ -30,7 +30,10 @@ use crate::{
 const PORT_53_ADDRESSES: [Ipv4Addr; 2] = [Ipv4Addr::LOCALHOST, SECOND_LOOPBACK];
 
 /// Runs the daemon. `dir` gets its log, or on Linux the cause of its failure.
-pub(crate) fn run_daemon(dir: &Path, serve: impl FnOnce() -> Result<()> + Send + 'static) -> Result<()> {
+pub(crate) fn run_daemon(
+    dir: &Path,
+    serve: impl FnOnce() -> Result<()> + Send + 'static,
+) -> Result<()> {
     if Platform::CURRENT != Platform::Linux {
         return run_as_service(ServiceKind::Daemon, dir.join(DAEMON_LOG), serve);
     }

@@ -4,11 +4,11 @@
 //! record as done. Undoing follows the same order, and removes the record last.
 
 use super::{
-    detect::{RESOLV_CONF, OriginalFiles, detect_resolver_setup},
+    detect::{OriginalFiles, RESOLV_CONF, detect_resolver_setup},
     files::FilesystemRoot,
     managers::plan_for_manager,
     plan::{DesiredSetup, SetupPlan},
-    record::{RecordedFileChange, ChangePhase, RECORD_FILE, RECORD_DIR, ChangeRecord},
+    record::{ChangePhase, ChangeRecord, RECORD_DIR, RECORD_FILE, RecordedFileChange},
     writer::{self, ResolvConfWriter},
 };
 use crate::{
@@ -51,7 +51,10 @@ fn load_record(root: &FilesystemRoot) -> Result<Option<ChangeRecord>> {
 }
 
 /// Plans the changes for [`enable`], from the machine's state without djdns.
-pub(crate) fn plan_enable(root: &FilesystemRoot, desired: &DesiredSetup) -> Result<(ChangeRecord, SetupPlan)> {
+pub(crate) fn plan_enable(
+    root: &FilesystemRoot,
+    desired: &DesiredSetup,
+) -> Result<(ChangeRecord, SetupPlan)> {
     let held = load_record(root)?;
     let sight = OriginalFiles::new(root, held.as_ref());
     let found = detect_resolver_setup(root, &sight)?;
@@ -73,7 +76,11 @@ pub(crate) fn plan_enable(root: &FilesystemRoot, desired: &DesiredSetup) -> Resu
             }
         }
         let before = sight.read(path)?;
-        record.changes.push(RecordedFileChange { path: path.clone(), before, after: after.clone() });
+        record.changes.push(RecordedFileChange {
+            path: path.clone(),
+            before,
+            after: after.clone(),
+        });
     }
     // The innermost directories first, since they are removed in this order.
     record.directories.sort_by_key(|directory| std::cmp::Reverse(directory.len()));
@@ -84,7 +91,12 @@ pub(crate) fn plan_enable(root: &FilesystemRoot, desired: &DesiredSetup) -> Resu
 ///
 /// # Errors
 /// When a file was edited since, with the difference; or when a file cannot be read or written.
-pub(crate) fn enable(root: &FilesystemRoot, desired: &DesiredSetup, force: bool, run: RunCommandsFn) -> Result<ApplyOutcome> {
+pub(crate) fn enable(
+    root: &FilesystemRoot,
+    desired: &DesiredSetup,
+    force: bool,
+    run: RunCommandsFn,
+) -> Result<ApplyOutcome> {
     let (mut record, plan) = plan_enable(root, desired)?;
     if let Some(mut held) = load_record(root)? {
         check_no_edits(root, &held, force)?;
@@ -114,7 +126,11 @@ pub(crate) fn enable(root: &FilesystemRoot, desired: &DesiredSetup, force: bool,
 ///
 /// # Errors
 /// As [`enable`].
-pub(crate) fn disable(root: &FilesystemRoot, force: bool, run: RunCommandsFn) -> Result<ApplyOutcome> {
+pub(crate) fn disable(
+    root: &FilesystemRoot,
+    force: bool,
+    run: RunCommandsFn,
+) -> Result<ApplyOutcome> {
     let Some(mut held) = load_record(root)? else {
         // An interrupted change can leave a partial record or its empty directory.
         root.remove_temp_file(RECORD_FILE)?;
@@ -134,7 +150,10 @@ pub(crate) fn disable(root: &FilesystemRoot, force: bool, run: RunCommandsFn) ->
 ///
 /// # Errors
 /// As [`disable`].
-pub(crate) fn plan_disable(root: &FilesystemRoot, force: bool) -> Result<Option<(ChangeRecord, SetupPlan)>> {
+pub(crate) fn plan_disable(
+    root: &FilesystemRoot,
+    force: bool,
+) -> Result<Option<(ChangeRecord, SetupPlan)>> {
     let Some(held) = load_record(root)? else { return Ok(None) };
     check_no_edits(root, &held, force)?;
     let mut plan = SetupPlan { commands: held.commands.clone(), ..SetupPlan::default() };
@@ -198,7 +217,9 @@ pub(crate) fn next_resume_action(root: &FilesystemRoot, now: u64) -> Result<Resu
     Ok(match (held.phase, held.paused_until) {
         (_, Some(until)) if until > now => ResumeAction::Later(until),
         (_, Some(_)) | (ChangePhase::Enabling, None) => ResumeAction::Enable(held.desired),
-        _ if matches!(writer::detect_writer(root, &held)?, ResolvConfWriter::Network(_)) => ResumeAction::Enable(held.desired),
+        _ if matches!(writer::detect_writer(root, &held)?, ResolvConfWriter::Network(_)) => {
+            ResumeAction::Enable(held.desired)
+        }
         _ => ResumeAction::Nothing,
     })
 }
@@ -274,7 +295,11 @@ fn remove_created_directories(root: &FilesystemRoot, held: &ChangeRecord) -> Res
     held.directories.iter().try_for_each(|directory| root.remove_dir_if_empty(directory))
 }
 
-fn run_recorded_commands(root: &FilesystemRoot, record: &ChangeRecord, run: RunCommandsFn) -> Result<Vec<String>> {
+fn run_recorded_commands(
+    root: &FilesystemRoot,
+    record: &ChangeRecord,
+    run: RunCommandsFn,
+) -> Result<Vec<String>> {
     root.check_injected_failure().map_err(ClientError::refused)?;
     Ok(run(&record.commands))
 }

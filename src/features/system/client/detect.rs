@@ -93,7 +93,10 @@ pub(crate) struct OriginalFiles<'a> {
 }
 
 impl<'a> OriginalFiles<'a> {
-    pub(crate) fn new(root: &'a FilesystemRoot, record: Option<&'a ChangeRecord>) -> OriginalFiles<'a> {
+    pub(crate) fn new(
+        root: &'a FilesystemRoot,
+        record: Option<&'a ChangeRecord>,
+    ) -> OriginalFiles<'a> {
         OriginalFiles { root, record }
     }
 
@@ -115,7 +118,9 @@ impl<'a> OriginalFiles<'a> {
                 PathEntry::File { content, .. } => {
                     return Ok(String::from_utf8_lossy(&content.bytes()).into_owned());
                 }
-                PathEntry::Symlink { target } => path = resolve_link_target(&path, &target.to_string()),
+                PathEntry::Symlink { target } => {
+                    path = resolve_link_target(&path, &target.to_string())
+                }
             }
         }
         Ok(String::new())
@@ -123,7 +128,10 @@ impl<'a> OriginalFiles<'a> {
 }
 
 /// Detects the DNS configuration of a machine.
-pub(crate) fn detect_resolver_setup(root: &FilesystemRoot, sight: &OriginalFiles) -> Result<ResolverSetup> {
+pub(crate) fn detect_resolver_setup(
+    root: &FilesystemRoot,
+    sight: &OriginalFiles,
+) -> Result<ResolverSetup> {
     let text = sight.read_text(RESOLV_CONF)?;
     let target = match sight.read(RESOLV_CONF)? {
         PathEntry::Symlink { target } => resolve_link_target(RESOLV_CONF, &target.to_string()),
@@ -145,12 +153,17 @@ pub(crate) fn detect_resolver_setup(root: &FilesystemRoot, sight: &OriginalFiles
         container: root.exists("/.dockerenv") || root.exists("/run/.containerenv"),
         wsl: target.starts_with("/mnt/wsl/") || root.exists("/run/WSL"),
         systemd: systemd_version(root),
-        uplink: manager == ResolvConfManager::Resolved && target == "/run/systemd/resolve/resolv.conf",
+        uplink: manager == ResolvConfManager::Resolved
+            && target == "/run/systemd/resolve/resolv.conf",
         network_manager_dns,
         encrypted: resolved.encrypted,
         strict: resolved.strict,
-        resolved_part: file_name_sorting_last(resolved_conf::parts().flat_map(|dir| root.list_dir(dir))),
-        network_manager_part: file_name_sorting_last(NETWORK_MANAGER_DIRS.iter().flat_map(|dir| root.list_dir(dir))),
+        resolved_part: file_name_sorting_last(
+            resolved_conf::parts().flat_map(|dir| root.list_dir(dir)),
+        ),
+        network_manager_part: file_name_sorting_last(
+            NETWORK_MANAGER_DIRS.iter().flat_map(|dir| root.list_dir(dir)),
+        ),
         resolved_beside: manager != ResolvConfManager::Resolved
             && root.exists("/run/systemd/resolve/resolv.conf")
             && nsswitch_uses_resolved(&sight.read_text("/etc/nsswitch.conf")?),
@@ -164,9 +177,13 @@ pub(crate) fn detect_resolver_setup(root: &FilesystemRoot, sight: &OriginalFiles
 }
 
 /// The text that resolv.conf would have now without djdns. NetworkManager and the target of a link follow the network.
-pub(crate) fn resolv_conf_without_djdns(root: &FilesystemRoot, sight: &OriginalFiles, manager: &str) -> Result<String> {
-    let is_listed =
-        manager == ResolvConfManager::NetworkManager.name() && root.exists(system_dns::NETWORK_MANAGER);
+pub(crate) fn resolv_conf_without_djdns(
+    root: &FilesystemRoot,
+    sight: &OriginalFiles,
+    manager: &str,
+) -> Result<String> {
+    let is_listed = manager == ResolvConfManager::NetworkManager.name()
+        && root.exists(system_dns::NETWORK_MANAGER);
     sight.read_text(if is_listed { system_dns::NETWORK_MANAGER } else { RESOLV_CONF })
 }
 
@@ -205,7 +222,12 @@ impl OriginalFiles<'_> {
     }
 }
 
-fn detect_manager(root: &FilesystemRoot, target: &str, text: &str, network_manager_dns: Option<&str>) -> ResolvConfManager {
+fn detect_manager(
+    root: &FilesystemRoot,
+    target: &str,
+    text: &str,
+    network_manager_dns: Option<&str>,
+) -> ResolvConfManager {
     let stubs = [
         "/run/systemd/resolve/stub-resolv.conf",
         "/run/systemd/resolve/resolv.conf",
@@ -259,7 +281,10 @@ fn resolve_link_target(from: &str, target: &str) -> String {
 }
 
 /// The value of `dns=` in NetworkManager's `[main]`: the last one, in the order of its files.
-fn network_manager_dns_mode(root: &FilesystemRoot, sight: &OriginalFiles) -> Result<Option<String>> {
+fn network_manager_dns_mode(
+    root: &FilesystemRoot,
+    sight: &OriginalFiles,
+) -> Result<Option<String>> {
     let mut files = Vec::new();
     for dir in &NETWORK_MANAGER_DIRS[..2] {
         files.extend(root.list_dir(dir).into_iter().map(|name| format!("{dir}/{name}")));

@@ -38,7 +38,9 @@ impl EngineInstallation {
         let text = root.read(self.settings).ok().map(|_| root.read_text(self.settings))?;
 
         let servers = match self.engine {
-            ContainerEngine::Docker | ContainerEngine::DockerSnap => parse_docker_nameservers(&text),
+            ContainerEngine::Docker | ContainerEngine::DockerSnap => {
+                parse_docker_nameservers(&text)
+            }
             ContainerEngine::Podman => parse_podman_nameservers(&text),
         };
         Some(servers.unwrap_or_default())
@@ -46,7 +48,9 @@ impl EngineInstallation {
 
     /// Whether the settings give the relay to all containers, as version 0.7 advised.
     pub(crate) fn is_configured_for_relay(&self, root: &FilesystemRoot) -> bool {
-        self.configured_nameservers(root).unwrap_or_default().contains(&CONTAINER_NAMESERVER.to_string())
+        self.configured_nameservers(root)
+            .unwrap_or_default()
+            .contains(&CONTAINER_NAMESERVER.to_string())
     }
 }
 
@@ -75,10 +79,14 @@ pub(crate) fn is_any_installed(root: &FilesystemRoot) -> bool {
 }
 
 pub(crate) fn find_installed_engines(root: &FilesystemRoot) -> Vec<EngineInstallation> {
-    let is_present = |installation: &EngineInstallation| installation.programs.iter().any(|program| root.exists(program));
+    let is_present = |installation: &EngineInstallation| {
+        installation.programs.iter().any(|program| root.exists(program))
+    };
     INSTALLATIONS.into_iter().filter(is_present).collect()
 }
 
 pub(crate) fn has_docker(root: &FilesystemRoot) -> bool {
-    find_installed_engines(root).iter().any(|installation| installation.engine != ContainerEngine::Podman)
+    find_installed_engines(root)
+        .iter()
+        .any(|installation| installation.engine != ContainerEngine::Podman)
 }

@@ -76,8 +76,10 @@ impl fmt::Display for SymlinkTarget {
 
 impl FileContent {
     pub(crate) fn from_bytes(bytes: Vec<u8>) -> FileContent {
-        String::from_utf8(bytes)
-            .map_or_else(|bytes| FileContent::Base64(BASE64.encode(bytes.as_bytes())), FileContent::Text)
+        String::from_utf8(bytes).map_or_else(
+            |bytes| FileContent::Base64(BASE64.encode(bytes.as_bytes())),
+            FileContent::Text,
+        )
     }
 
     /// The bytes; empty if the base64 is damaged.
@@ -98,7 +100,9 @@ impl PathEntry {
     /// Whether both have the same contents; owner and mode may differ.
     pub(crate) fn has_same_content(&self, other: &PathEntry) -> bool {
         match (self, other) {
-            (PathEntry::File { content, .. }, PathEntry::File { content: other, .. }) => content == other,
+            (PathEntry::File { content, .. }, PathEntry::File { content: other, .. }) => {
+                content == other
+            }
             _ => self == other,
         }
     }
@@ -116,7 +120,9 @@ impl PathEntry {
     /// The text of a file. Empty for a link.
     pub(crate) fn to_text(&self) -> String {
         match self {
-            PathEntry::File { content, .. } => String::from_utf8_lossy(&content.bytes()).into_owned(),
+            PathEntry::File { content, .. } => {
+                String::from_utf8_lossy(&content.bytes()).into_owned()
+            }
             _ => String::new(),
         }
     }
@@ -316,7 +322,11 @@ fn read_entry(at: &Path) -> io::Result<PathEntry> {
     }
     let mode = permissions::mode(&meta);
     let owner = Some(permissions::owner(&meta));
-    Ok(PathEntry::File { content: FileContent::from_bytes(file::read(at, TEXT_FILE_BYTES_MAX)?), mode, owner })
+    Ok(PathEntry::File {
+        content: FileContent::from_bytes(file::read(at, TEXT_FILE_BYTES_MAX)?),
+        mode,
+        owner,
+    })
 }
 
 fn remove(at: &Path) -> io::Result<()> {
@@ -370,7 +380,8 @@ mod tests {
             assert_eq!(fs::read_link(root.real_path("/link")).unwrap(), target, "{text}");
             root.replace_atomically("/link", &PathEntry::Absent).unwrap();
         }
-        let older: PathEntry = serde_json::from_str(r#"{"kind":"symlink","target":"a/b"}"#).unwrap();
+        let older: PathEntry =
+            serde_json::from_str(r#"{"kind":"symlink","target":"a/b"}"#).unwrap();
         assert_eq!(older, PathEntry::Symlink { target: SymlinkTarget::Text("a/b".to_owned()) });
     }
 }

@@ -10,7 +10,7 @@ mod entries;
 pub(crate) mod policies;
 
 use entries::AddedPolicyEntries;
-use policies::{FIREFOX_POLICIES, has_firefox, effective_policies, build_replacement_file};
+use policies::{FIREFOX_POLICIES, build_replacement_file, effective_policies, has_firefox};
 
 use super::{
     files::{FilesystemRoot, PathEntry},
@@ -43,7 +43,9 @@ struct FirefoxPolicyLayer {
 
 impl FirefoxPolicyLayer {
     fn load(root: &FilesystemRoot) -> Result<Option<FirefoxPolicyLayer>> {
-        record::load_versioned_record(root, FIREFOX_RECORD, |layer: &FirefoxPolicyLayer| layer.version)
+        record::load_versioned_record(root, FIREFOX_RECORD, |layer: &FirefoxPolicyLayer| {
+            layer.version
+        })
     }
 
     fn empty() -> FirefoxPolicyLayer {
@@ -67,7 +69,8 @@ impl FirefoxPolicyLayer {
         if now.has_same_content(&self.after) {
             return Ok(self.before.clone());
         }
-        let Some(present) = effective_policies(root, &now).filter(|_| matches!(now, PathEntry::File { .. }))
+        let Some(present) =
+            effective_policies(root, &now).filter(|_| matches!(now, PathEntry::File { .. }))
         else {
             return Ok(now);
         };
@@ -91,7 +94,12 @@ impl FirefoxPolicyLayer {
     }
 
     /// The layer for these domains on top of a file. It adds nothing without Firefox, or to a file of another form.
-    fn for_base_file(&self, root: &FilesystemRoot, base: PathEntry, domains: Vec<String>) -> FirefoxPolicyLayer {
+    fn for_base_file(
+        &self,
+        root: &FilesystemRoot,
+        base: PathEntry,
+        domains: Vec<String>,
+    ) -> FirefoxPolicyLayer {
         let (after, added) = match add_entries_to_file(root, &base, &domains) {
             Some(changed) if has_firefox(root) => changed,
             _ => (base.clone(), AddedPolicyEntries::default()),
@@ -100,7 +108,11 @@ impl FirefoxPolicyLayer {
     }
 
     /// Changes the machine from this layer to the next. Returns whether the policy file has changed.
-    fn apply_transition(&self, root: &FilesystemRoot, mut next: FirefoxPolicyLayer) -> Result<bool> {
+    fn apply_transition(
+        &self,
+        root: &FilesystemRoot,
+        mut next: FirefoxPolicyLayer,
+    ) -> Result<bool> {
         let is_changed = !root.read(FIREFOX_POLICIES)?.has_same_content(&next.after);
         if is_changed {
             next.directories.extend(root.missing_parent_dirs(FIREFOX_POLICIES));
@@ -108,7 +120,8 @@ impl FirefoxPolicyLayer {
             next.directories.dedup();
 
             // After an interruption the file may have the old entries or the new entries.
-            FirefoxPolicyLayer { added: self.added.union(&next.added), ..next.clone() }.save(root)?;
+            FirefoxPolicyLayer { added: self.added.union(&next.added), ..next.clone() }
+                .save(root)?;
             record::write_public_file(root, FIREFOX_POLICIES, &next.after)?;
         }
 
@@ -131,14 +144,23 @@ impl FirefoxPolicyLayer {
     }
 }
 
-fn add_entries_to_file(root: &FilesystemRoot, base: &PathEntry, domains: &[String]) -> Option<(PathEntry, AddedPolicyEntries)> {
+fn add_entries_to_file(
+    root: &FilesystemRoot,
+    base: &PathEntry,
+    domains: &[String],
+) -> Option<(PathEntry, AddedPolicyEntries)> {
     let mut file = effective_policies(root, base)?;
     let added = AddedPolicyEntries::add_missing(&mut file, domains)?;
     Some((build_replacement_file(base, &file), added))
 }
 
 /// [`enable`] as the last step of `system enable`, which works without it.
-pub(crate) fn enable_and_report(client: &Client, root: &FilesystemRoot, domains: &[String], has_guard: bool) {
+pub(crate) fn enable_and_report(
+    client: &Client,
+    root: &FilesystemRoot,
+    domains: &[String],
+    has_guard: bool,
+) {
     match enable(root, domains, has_guard) {
         Ok(Some(advice)) => client.show_hint(advice),
         Ok(None) => {}
@@ -149,18 +171,29 @@ pub(crate) fn enable_and_report(client: &Client, root: &FilesystemRoot, domains:
 /// Adds the entries for the pages' domains, and returns advice for the user.
 ///
 /// With `has_guard` it also prepares for a Firefox that is installed later.
-pub(crate) fn enable(root: &FilesystemRoot, domains: &[String], has_guard: bool) -> Result<Option<SystemAdvice>> {
+pub(crate) fn enable(
+    root: &FilesystemRoot,
+    domains: &[String],
+    has_guard: bool,
+) -> Result<Option<SystemAdvice>> {
     if !has_guard && !has_firefox(root) {
         return Ok(None);
     }
 
     let layer = FirefoxPolicyLayer::load(root)?.unwrap_or_else(FirefoxPolicyLayer::empty);
     let is_changed = layer.apply_transition(root, layer.for_domains(root, domains)?)?;
-    Ok(if is_changed { Some(SystemAdvice::FirefoxLearnsNames { has_guard }) } else { diagnose_policy_file(root) })
+    Ok(if is_changed {
+        Some(SystemAdvice::FirefoxLearnsNames { has_guard })
+    } else {
+        diagnose_policy_file(root)
+    })
 }
 
 /// The policy file that [`enable`] would write, if it would write it.
-pub(crate) fn plan_enable(root: &FilesystemRoot, domains: &[String]) -> Option<(String, PathEntry)> {
+pub(crate) fn plan_enable(
+    root: &FilesystemRoot,
+    domains: &[String],
+) -> Option<(String, PathEntry)> {
     let layer = FirefoxPolicyLayer::load(root).ok()?.unwrap_or_else(FirefoxPolicyLayer::empty);
     planned_file_change(root, layer.for_domains(root, domains).ok()?.after)
 }
@@ -185,7 +218,10 @@ pub(crate) fn disable(root: &FilesystemRoot) -> Result<()> {
 
 /// The policy file that [`disable`] would write, if it would write it.
 pub(crate) fn plan_disable(root: &FilesystemRoot) -> Option<(String, PathEntry)> {
-    planned_file_change(root, FirefoxPolicyLayer::load(root).ok()??.file_without_entries(root).ok()?)
+    planned_file_change(
+        root,
+        FirefoxPolicyLayer::load(root).ok()??.file_without_entries(root).ok()?,
+    )
 }
 
 fn planned_file_change(root: &FilesystemRoot, wanted: PathEntry) -> Option<(String, PathEntry)> {
@@ -198,7 +234,8 @@ pub(crate) fn diagnose_policy_file(root: &FilesystemRoot) -> Option<SystemAdvice
     let layer = FirefoxPolicyLayer::load(root).ok()??;
     let base = layer.file_without_entries(root).ok()?;
 
-    let is_unusable = has_firefox(root) && add_entries_to_file(root, &base, &layer.domains).is_none();
+    let is_unusable =
+        has_firefox(root) && add_entries_to_file(root, &base, &layer.domains).is_none();
     is_unusable.then_some(SystemAdvice::FirefoxPoliciesUnusable { file: FIREFOX_POLICIES })
 }
 
@@ -221,7 +258,11 @@ pub(crate) fn add_page_entries(root: &FilesystemRoot, base: PathEntry) -> PathEn
 /// Writes the policy file of `system https`, with the entries on top.
 ///
 /// `directories` were made for `system https`. The entries may keep the file in them for longer, so [`disable`] removes them.
-pub(crate) fn write_with_page_entries(root: &FilesystemRoot, base: &PathEntry, directories: &[String]) -> Result<()> {
+pub(crate) fn write_with_page_entries(
+    root: &FilesystemRoot,
+    base: &PathEntry,
+    directories: &[String],
+) -> Result<()> {
     let Ok(Some(layer)) = FirefoxPolicyLayer::load(root) else {
         return record::write_public_file(root, FIREFOX_POLICIES, base);
     };
@@ -259,7 +300,8 @@ impl FirefoxPolicyUpdater {
         let next = layer.for_domains(root, &self.domains)?;
 
         // `system https` may be between its two writes, and its record has to stay then.
-        if next.domains != layer.domains || planned_file_change(root, next.after.clone()).is_some() {
+        if next.domains != layer.domains || planned_file_change(root, next.after.clone()).is_some()
+        {
             layer.apply_transition(root, next)?;
         }
         Ok(())

@@ -15,17 +15,16 @@ mod trust;
 
 pub(super) use daemon::top_label;
 use ports::{DEFAULT_ADDRESS, PortSetupState};
-use transition::{HTTPS_RECORD, HttpsRecord, HttpsPlanner, HttpsTransition};
+use transition::{HTTPS_RECORD, HttpsPlanner, HttpsRecord, HttpsTransition};
 
 use super::{
     SystemChange, SystemOptions, SystemPlan,
     apply::ApplyOutcome,
     files::FilesystemRoot,
-    report_outcome,
     firefox::{self, policies::FIREFOX_POLICIES},
-    other_server, probe,
+    make_command_runner, other_server, probe,
     record::{ChangePhase, RECORD_DIR},
-    make_command_runner, service, show,
+    report_outcome, service, show,
     systemd::is_service_behind_other_server,
 };
 use crate::{
@@ -41,7 +40,8 @@ use crate::{
             limits::https::HTTPS_LABELS_MAX,
         },
         system::api::{
-            SystemAdvice, ChangedFile, FileState, HttpsStatus, PortRedirectBlocker, SystemError, SystemStatus,
+            ChangedFile, FileState, HttpsStatus, PortRedirectBlocker, SystemAdvice, SystemError,
+            SystemStatus,
         },
     },
     os::{platform::Platform, privileges},
@@ -131,7 +131,8 @@ impl Client {
         if settings.keeps_addresses {
             done.notes.push(SystemAdvice::HttpsKeepsAddresses.to_string());
         }
-        done.notes.extend(root.is_real_machine().then(|| nameserver_advice(&root, &settings)).flatten());
+        done.notes
+            .extend(root.is_real_machine().then(|| nameserver_advice(&root, &settings)).flatten());
         report_outcome(self, &done)?;
         let labels = settings.labels();
         let address = settings.address;
@@ -156,7 +157,10 @@ impl Client {
         if let Some(cause) = takes_ports.filter(|_| obstacle.is_none()) {
             transition.plan.add_note(SystemAdvice::HttpsTakesPorts(cause).to_string());
         }
-        Ok(SystemPlan { obstacle, ..to_system_plan(&root, add_firefox_page_entries(&root, transition)) })
+        Ok(SystemPlan {
+            obstacle,
+            ..to_system_plan(&root, add_firefox_page_entries(&root, transition))
+        })
     }
 
     /// Removes the roots and keys of these labels, or of all labels if none is given. With the last label the gateway's
@@ -170,9 +174,12 @@ impl Client {
         options: &SystemOptions,
     ) -> Result<SystemChange> {
         let labels = match options.writable_machine()? {
-            Some(machine) => {
-                service::https::disable(self, &machine, &self::to_top_level_labels(labels)?, options.force)?
-            }
+            Some(machine) => service::https::disable(
+                self,
+                &machine,
+                &self::to_top_level_labels(labels)?,
+                options.force,
+            )?,
             None => self.turn_https_off(&options.writable_root()?, labels, options)?,
         };
         Ok(SystemChange::HttpsDisabled { labels })
@@ -188,11 +195,17 @@ impl Client {
         options: &SystemOptions,
     ) -> Result<Option<SystemPlan>> {
         if let Some(machine) = options.windows_or_macos_machine()? {
-            return service::https::plan_disable(&machine, &self::to_top_level_labels(labels)?, options.force);
+            return service::https::plan_disable(
+                &machine,
+                &self::to_top_level_labels(labels)?,
+                options.force,
+            );
         }
         let root = options.root();
         let planned = plan_https_off(&root, labels, options)?;
-        Ok(planned.map(|(_, transition, _)| to_system_plan(&root, add_firefox_page_entries(&root, transition))))
+        Ok(planned.map(|(_, transition, _)| {
+            to_system_plan(&root, add_firefox_page_entries(&root, transition))
+        }))
     }
 
     /// Returns the labels of the running daemon's pages for which https can be enabled and is not enabled yet. The public
@@ -267,14 +280,16 @@ impl Client {
         }
         let address = https.address.or(old.map(|old| old.address)).unwrap_or(DEFAULT_ADDRESS);
         ports::check_address(address)?;
-        let daemon = daemon::find_daemon(self, data_dir.or(old.map(|old| &*old.data_dir)), &labels)?;
+        let daemon =
+            daemon::find_daemon(self, data_dir.or(old.map(|old| &*old.data_dir)), &labels)?;
         if let Some(old) =
             old.filter(|old| (&old.data_dir, old.owner) != (&daemon.data_dir, daemon.owner))
         {
             return Err(SystemError::HttpsOfOtherDaemon { data_dir: old.data_dir.clone() }.into());
         }
         let mut authorities = old.map_or(Vec::new(), |old| old.authorities.clone());
-        let is_new = |label: &&String| !authorities.iter().any(|authority| authority.label == **label);
+        let is_new =
+            |label: &&String| !authorities.iter().any(|authority| authority.label == **label);
         if let Some(served) = &daemon.labels
             && let Some(label) = labels.iter().filter(is_new).find(|label| !served.contains(label))
         {
@@ -287,8 +302,13 @@ impl Client {
         let now = clock::wall_clock_now();
         let mut keys = Vec::new();
         for label in &labels {
-            let is_usable = |authority: &LabelAuthority| !authority.needs_renewal(now) && has_key(&authority.file_stem());
-            if !authorities.iter().any(|authority| authority.label == *label && is_usable(authority)) {
+            let is_usable = |authority: &LabelAuthority| {
+                !authority.needs_renewal(now) && has_key(&authority.file_stem())
+            };
+            if !authorities
+                .iter()
+                .any(|authority| authority.label == *label && is_usable(authority))
+            {
                 let (authority, key) =
                     LabelAuthority::create(label, now).map_err(ClientError::refused)?;
                 keys.push((authority.file_stem(), key));
@@ -312,9 +332,11 @@ impl Client {
             _ if !is_linux || !root.is_real_machine() => false,
             // Nothing is forwarded to a stopped daemon.
             None => old.is_some_and(|old| old.keeps_addresses),
-            Some(_) => {
-                other_server::leaks_local_answers(root, &daemon.data_dir, is_service_behind_other_server(root))
-            }
+            Some(_) => other_server::leaks_local_answers(
+                root,
+                &daemon.data_dir,
+                is_service_behind_other_server(root),
+            ),
         };
         let settings = HttpsSettings {
             address,
@@ -327,11 +349,12 @@ impl Client {
 
         // The daemon may have the present ports.
         let endpoint = settings.endpoint();
-        let is_to_check = root.is_real_machine() && old.is_none_or(|old| old.endpoint() != endpoint);
+        let is_to_check =
+            root.is_real_machine() && old.is_none_or(|old| old.endpoint() != endpoint);
         let obstacle =
             is_to_check.then(|| ports::find_blocker(endpoint, no_redirect.as_ref())).flatten();
-        let takes_ports =
-            no_redirect.filter(|_| root.is_real_machine() && old.is_none_or(|old| old.is_redirected));
+        let takes_ports = no_redirect
+            .filter(|_| root.is_real_machine() && old.is_none_or(|old| old.is_redirected));
         Ok(DesiredHttps { settings, keys, obstacle, takes_ports })
     }
 
@@ -361,7 +384,8 @@ impl Client {
             root.remove_temp_file(HTTPS_RECORD)?;
             return root.remove_dir_if_empty(RECORD_DIR).map(|()| Vec::new());
         };
-        report_outcome(self, &self.apply_https_transition(root, &settings, transition)?).map(|()| removed)
+        report_outcome(self, &self.apply_https_transition(root, &settings, transition)?)
+            .map(|()| removed)
     }
 
     /// Restores the gateway's address and the port helper after a reboot without systemd. `None` if nothing was missing.
@@ -375,7 +399,12 @@ impl Client {
         };
         let mut plan = super::plan::SetupPlan::default();
         if held.phase == ChangePhase::Enabled && !running.systemd {
-            ports::plan_start_commands(held.settings.endpoint(), running, options.program(), &mut plan);
+            ports::plan_start_commands(
+                held.settings.endpoint(),
+                running,
+                options.program(),
+                &mut plan,
+            );
         }
         if plan.commands.is_empty() {
             return Ok(None);
@@ -421,7 +450,10 @@ pub(super) fn daemon_problems(data_dir: &Path) -> Vec<String> {
     }
 }
 
-fn inspect_machine<'a>(root: &'a FilesystemRoot, options: &'a SystemOptions) -> Result<HttpsPlanner<'a>> {
+fn inspect_machine<'a>(
+    root: &'a FilesystemRoot,
+    options: &'a SystemOptions,
+) -> Result<HttpsPlanner<'a>> {
     let held = HttpsRecord::load(root)?;
     let running = PortSetupState::detect(root, held.as_ref().map(|held| &held.settings));
     Ok(HttpsPlanner { root, held, running, program: options.program(), force: options.force })
@@ -463,12 +495,19 @@ fn plan_https_off(
 }
 
 /// Returns what `system disable` would change for https. The entries for page names leave Firefox's policies too.
-pub(super) fn plan_disable(root: &FilesystemRoot, options: &SystemOptions) -> Result<Option<SystemPlan>> {
-    Ok(plan_https_off(root, &[], options)?.map(|(_, transition, _)| to_system_plan(root, transition)))
+pub(super) fn plan_disable(
+    root: &FilesystemRoot,
+    options: &SystemOptions,
+) -> Result<Option<SystemPlan>> {
+    Ok(plan_https_off(root, &[], options)?
+        .map(|(_, transition, _)| to_system_plan(root, transition)))
 }
 
 /// Adds the entries for page names to the planned policies of Firefox, for showing them as they would be written.
-fn add_firefox_page_entries(root: &FilesystemRoot, mut transition: HttpsTransition) -> HttpsTransition {
+fn add_firefox_page_entries(
+    root: &FilesystemRoot,
+    mut transition: HttpsTransition,
+) -> HttpsTransition {
     for (path, thing) in &mut transition.plan.files {
         if path.as_str() == FIREFOX_POLICIES {
             *thing = firefox::add_page_entries(root, thing.clone());
@@ -492,13 +531,17 @@ fn nameserver_advice(root: &FilesystemRoot, settings: &HttpsSettings) -> Option<
 
     let status = show::collect_status(root, clock::now()).ok()?;
     let is_sent = |label: &String| status.routes_label_to_djdns(label);
-    let dns = probe::status_for_data_dir(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);
-    let is_used = status.uses_nameserver_at(&dns) == Some(true) && settings.labels().iter().all(is_sent);
+    let dns =
+        probe::status_for_data_dir(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);
+    let is_used =
+        status.uses_nameserver_at(&dns) == Some(true) && settings.labels().iter().all(is_sent);
     (!is_used).then(|| SystemAdvice::HttpsNeedsNameserver.to_string())
 }
 
 /// The https setup, if there is one, with advice.
-pub(super) fn read_https_status(root: &FilesystemRoot) -> Result<Option<(HttpsStatus, Vec<String>)>> {
+pub(super) fn read_https_status(
+    root: &FilesystemRoot,
+) -> Result<Option<(HttpsStatus, Vec<String>)>> {
     let Some(held) = HttpsRecord::load(root)? else { return Ok(None) };
     let states = held.file_states(root)?.into_iter();
     let changes: Vec<ChangedFile> = states

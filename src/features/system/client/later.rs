@@ -25,12 +25,20 @@ const RESUME_TIMER_NAME: &str = "djdns-system-pause";
 pub(crate) const RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// Schedules the end of a pause.
-pub(crate) fn schedule_resume(root: &FilesystemRoot, program: &Path, until: u64) -> Result<PauseEndTrigger> {
+pub(crate) fn schedule_resume(
+    root: &FilesystemRoot,
+    program: &Path,
+    until: u64,
+) -> Result<PauseEndTrigger> {
     if !root.is_real_machine() {
         return Ok(PauseEndTrigger::User);
     }
     if root.exists("/run/systemd/system") && start_resume_timer(program, until) {
-        return Ok(if detect::is_auto_resume_enabled(root) { PauseEndTrigger::LastingTimer } else { PauseEndTrigger::Timer });
+        return Ok(if detect::is_auto_resume_enabled(root) {
+            PauseEndTrigger::LastingTimer
+        } else {
+            PauseEndTrigger::Timer
+        });
     }
     process::detached(program)
         .args(["system", "resume", "--wait"])
@@ -59,7 +67,10 @@ fn start_resume_timer(program: &Path, until: u64) -> bool {
                 "--property=Restart=on-failure",
                 &format!("--property=RestartSec={}s", RETRY_DELAY.as_secs()),
             ])
-            .args([format!("--unit={RESUME_TIMER_NAME}"), format!("--on-calendar={}", format_calendar_time(until))])
+            .args([
+                format!("--unit={RESUME_TIMER_NAME}"),
+                format!("--on-calendar={}", format_calendar_time(until)),
+            ])
             .arg(program)
             .args(["system", "resume"]),
     )

@@ -3,7 +3,7 @@
 //! Each manager has a file of its own with the settings that it understands. Nothing is written here.
 
 use super::{
-    detect::{ResolvConfManager, RESOLV_CONF, ResolverSetup, OriginalFiles},
+    detect::{OriginalFiles, RESOLV_CONF, ResolvConfManager, ResolverSetup},
     network_manager, plain,
     plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
     resolvconf, resolved,
@@ -14,7 +14,11 @@ use crate::client::{ClientError, Result};
 ///
 /// # Errors
 /// When the machine does not support the options, with an alternative.
-pub(crate) fn plan_for_manager(found: &ResolverSetup, sight: &OriginalFiles, desired: &DesiredSetup) -> Result<SetupPlan> {
+pub(crate) fn plan_for_manager(
+    found: &ResolverSetup,
+    sight: &OriginalFiles,
+    desired: &DesiredSetup,
+) -> Result<SetupPlan> {
     if desired.split && desired.domains.is_empty() {
         return Err(ClientError::refused(
             "the domains of your pages are not known. Start the daemon, or name them with --domain",
@@ -52,7 +56,9 @@ pub(crate) fn plan_for_manager(found: &ResolverSetup, sight: &OriginalFiles, des
     } else if touches && found.container {
         plan.add_note("this is a container, and its next start may restore the old resolv.conf");
     }
-    if found.has_docker && !desired.with_relay && (touches || found.manager == ResolvConfManager::Openresolv)
+    if found.has_docker
+        && !desired.with_relay
+        && (touches || found.manager == ResolvConfManager::Openresolv)
     {
         plan.add_note(
             "Docker now gives Google's nameservers to containers in its default network\n\

@@ -17,7 +17,7 @@ use crate::{
     api::report::Status,
     clock,
     features::{
-        gateway::daemon::https::settings::{SETTINGS_FILE, HttpsSettings},
+        gateway::daemon::https::settings::{HttpsSettings, SETTINGS_FILE},
         system::{
             api::other_server::{ForwarderSettings, OtherServerProblem, ServerProgram},
             daemon::{COMMON_SUFFIX, is_valid_suffix, loopback_dns_address},
@@ -57,9 +57,12 @@ impl<'a> ForwardingTarget<'a> {
         allowed: &[String],
     ) -> ForwardingTarget<'a> {
         // The other server mostly has the reverse names of the household's own devices.
-        let is_reverse = |domain: &str| domain.ends_with(".in-addr.arpa") || domain.ends_with(".ip6.arpa");
+        let is_reverse =
+            |domain: &str| domain.ends_with(".in-addr.arpa") || domain.ends_with(".ip6.arpa");
         let mut domains = suffixes.to_vec();
-        domains.retain(|domain| is_valid_suffix(domain) && is_routable(domain, allowed) && !is_reverse(domain));
+        domains.retain(|domain| {
+            is_valid_suffix(domain) && is_routable(domain, allowed) && !is_reverse(domain)
+        });
         domains.retain(|domain| domain != COMMON_SUFFIX);
         domains.sort();
         domains.dedup();
@@ -78,7 +81,10 @@ impl OtherServer {
     /// The server that has displaced djdns from port 53, or else a known server on the machine's LAN address.
     ///
     /// Other addresses do not count. libvirt and container engines have servers there, which serve no household.
-    pub(crate) fn find(root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> Option<OtherServer> {
+    pub(crate) fn find(
+        root: &FilesystemRoot,
+        target: &ForwardingTarget<'_>,
+    ) -> Option<OtherServer> {
         let is_displaced = target.address.port() != 53;
         let localhost = is_displaced.then_some(Ipv4Addr::LOCALHOST);
 
@@ -97,7 +103,11 @@ impl OtherServer {
     }
 
     /// Whether the user has begun to forward names to djdns. This sends no page name to the server's upstreams.
-    pub(crate) fn has_forwarding_set_up(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> bool {
+    pub(crate) fn has_forwarding_set_up(
+        &self,
+        root: &FilesystemRoot,
+        target: &ForwardingTarget<'_>,
+    ) -> bool {
         !domains_in_settings_file(root, &self.forwarder_settings(root, target)).is_empty()
             || probe::forwards_to_djdns(&self.address.ip().to_string())
     }
@@ -108,7 +118,11 @@ impl OtherServer {
     }
 
     /// What is wrong with the way from this server to djdns.
-    pub(crate) fn diagnose_forwarding(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> Option<OtherServerProblem> {
+    pub(crate) fn diagnose_forwarding(
+        &self,
+        root: &FilesystemRoot,
+        target: &ForwardingTarget<'_>,
+    ) -> Option<OtherServerProblem> {
         let forwarding = Box::new(self.forwarder_settings(root, target));
 
         let names = self.find_unresolved_names(target);
@@ -139,15 +153,24 @@ impl OtherServer {
     }
 
     /// Whether this server answers other machines, and asks djdns from a loopback address as this machine's programs do.
-    fn appears_as_local_client(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> bool {
+    fn appears_as_local_client(
+        &self,
+        root: &FilesystemRoot,
+        target: &ForwardingTarget<'_>,
+    ) -> bool {
         self.forwarder_settings(root, target).to.ip().is_loopback()
             && lan_address().is_some_and(|ip| {
-                !target.listeners.contains(&SocketAddr::from((ip, 53))) && is_port_53_bound(ip.into())
+                !target.listeners.contains(&SocketAddr::from((ip, 53)))
+                    && is_port_53_bound(ip.into())
             })
     }
 
     /// The lines for djdns that are still in this server's settings.
-    pub(crate) fn find_leftover_settings(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> Option<OtherServerProblem> {
+    pub(crate) fn find_leftover_settings(
+        &self,
+        root: &FilesystemRoot,
+        target: &ForwardingTarget<'_>,
+    ) -> Option<OtherServerProblem> {
         let forwarding = self.forwarder_settings(root, target);
         if domains_in_settings_file(root, &forwarding).is_empty() {
             return None;
@@ -165,7 +188,8 @@ impl OtherServer {
             if !matches!(probe::query_soa_rcode(target.address, domain), Ok(NOERROR)) {
                 continue;
             }
-            match self.query_within_rate_limit(|| probe::query_soa_rcode(self.address, domain).ok()) {
+            match self.query_within_rate_limit(|| probe::query_soa_rcode(self.address, domain).ok())
+            {
                 Some(NOERROR) => {}
                 Some(_) => missed.push(domain.clone()),
                 // Each further domain could take as long.
@@ -178,7 +202,13 @@ impl OtherServer {
                 let ask = || probe::returns_a_record(self.address, name).then_some(());
                 self.query_within_rate_limit(ask).is_some()
             };
-            missed.extend(check::find_unresolved_name_with(target.data_dir, target.address, &domains, &[], &finds));
+            missed.extend(check::find_unresolved_name_with(
+                target.data_dir,
+                target.address,
+                &domains,
+                &[],
+                &finds,
+            ));
         }
         missed
     }
@@ -194,7 +224,11 @@ impl OtherServer {
         ask().or_else(ask)
     }
 
-    fn forwarder_settings(&self, root: &FilesystemRoot, target: &ForwardingTarget<'_>) -> ForwarderSettings {
+    fn forwarder_settings(
+        &self,
+        root: &FilesystemRoot,
+        target: &ForwardingTarget<'_>,
+    ) -> ForwarderSettings {
         let file = settings_file(root, &self.program);
 
         // A server without local settings probably runs in a container, which has a loopback of its own.
@@ -217,15 +251,21 @@ impl OtherServer {
 }
 
 /// The problem of a daemon without the service, if another server has its port 53. `served` has the daemon's domains.
-pub(crate) fn port_53_taken_problem(root: &FilesystemRoot, daemon: &Status, served: &[String]) -> Option<OtherServerProblem> {
-    let dns: Vec<SocketAddr> = daemon.dns.iter().filter_map(|address| address.parse().ok()).collect();
+pub(crate) fn port_53_taken_problem(
+    root: &FilesystemRoot,
+    daemon: &Status,
+    served: &[String],
+) -> Option<OtherServerProblem> {
+    let dns: Vec<SocketAddr> =
+        daemon.dns.iter().filter_map(|address| address.parse().ok()).collect();
     if dns.iter().any(|address| address.port() == 53) {
         return None;
     }
 
     let address = dns.into_iter().find(|address| address.ip().is_loopback())?;
     let target = ForwardingTarget::new(Path::new(&daemon.data_dir), address, served, &[]);
-    let server = OtherServer::find(root, &target).filter(|server| server.address.ip().is_loopback())?;
+    let server =
+        OtherServer::find(root, &target).filter(|server| server.address.ip().is_loopback())?;
     server.diagnose_forwarding(root, &target)
 }
 
@@ -279,7 +319,11 @@ fn detect_program_at(root: &FilesystemRoot, address: SocketAddr) -> Option<Serve
 }
 
 /// Recognises a program by its process, or by the version that it reports. Pi-hole contains dnsmasq, and reports both names.
-fn identify_program(root: &FilesystemRoot, process: Option<String>, version: &str) -> ServerProgram {
+fn identify_program(
+    root: &FilesystemRoot,
+    process: Option<String>,
+    version: &str,
+) -> ServerProgram {
     let names = format!("{} {version}", process.as_deref().unwrap_or_default()).to_lowercase();
 
     if names.contains("pihole") || names.contains("pi-hole") {
@@ -298,7 +342,9 @@ fn identify_program(root: &FilesystemRoot, process: Option<String>, version: &st
 /// The file that the program reads, and that suits the lines for djdns.
 fn settings_file(root: &FilesystemRoot, program: &ServerProgram) -> Option<&'static str> {
     let has_setting = |file: &str, words: &str| {
-        root.read_text(file).lines().any(|line| !line.trim().starts_with('#') && line.contains(words))
+        root.read_text(file)
+            .lines()
+            .any(|line| !line.trim().starts_with('#') && line.contains(words))
     };
 
     // The files of an installed but stopped program say nothing about a server in a container.

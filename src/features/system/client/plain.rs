@@ -38,9 +38,15 @@ pub(crate) fn plan_changes(found: &ResolverSetup, desired: &DesiredSetup) -> Res
 }
 
 /// Adds the new file to a plan, and the old file or link, from which djdns reads the network's servers.
-pub(crate) fn plan_resolv_conf_replacement(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut SetupPlan) -> Result<()> {
+pub(crate) fn plan_resolv_conf_replacement(
+    found: &ResolverSetup,
+    desired: &DesiredSetup,
+    plan: &mut SetupPlan,
+) -> Result<()> {
     match &found.original {
-        PathEntry::Symlink { .. } => plan.files.push((SAVED_RESOLV_CONF.to_owned(), found.original.clone())),
+        PathEntry::Symlink { .. } => {
+            plan.files.push((SAVED_RESOLV_CONF.to_owned(), found.original.clone()))
+        }
         file if file.to_text().is_empty() => {}
         file => plan.add_file(SAVED_RESOLV_CONF, file.to_text()),
     }
@@ -77,12 +83,18 @@ pub(crate) fn build_resolv_conf(original: &str, desired: &DesiredSetup) -> Resul
 /// Undoes [`build_resolv_conf`], except for the original's comments. `None` for any other text.
 pub(crate) fn recover_original_text(replacement: &str) -> Option<String> {
     let is_local = |server: &&str| server.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
-    if !parse_nameservers(replacement).first().is_some_and(is_local) || !replacement.contains(REPLACED_SERVER_PREFIX) {
+    if !parse_nameservers(replacement).first().is_some_and(is_local)
+        || !replacement.contains(REPLACED_SERVER_PREFIX)
+    {
         return None;
     }
 
     let mut text = String::new();
-    for line in replacement.strip_prefix(GENERATED_FILE_HEADER)?.lines().take_while(|line| *line != SEARCH_LINE_COMMENT) {
+    for line in replacement
+        .strip_prefix(GENERATED_FILE_HEADER)?
+        .lines()
+        .take_while(|line| *line != SEARCH_LINE_COMMENT)
+    {
         if !line.starts_with("nameserver") {
             text += &format!("{}\n", line.trim_start_matches(REPLACED_SERVER_PREFIX));
         }

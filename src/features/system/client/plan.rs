@@ -83,7 +83,10 @@ impl SetupPlan {
 
 /// Splits commands into those that can run, and remarks about `systemctl` commands on machines without
 /// systemd.
-pub(crate) fn partition_runnable_commands(commands: &[Vec<String>], managed: bool) -> (Vec<Vec<String>>, Vec<String>) {
+pub(crate) fn partition_runnable_commands(
+    commands: &[Vec<String>],
+    managed: bool,
+) -> (Vec<Vec<String>>, Vec<String>) {
     let (left, run): (Vec<_>, Vec<_>) = commands
         .iter()
         .cloned()

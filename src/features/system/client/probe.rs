@@ -115,8 +115,11 @@ pub(crate) fn check_djdns_resolves(desired: &DesiredSetup) -> Result<()> {
 }
 
 fn check_resolves_at(address: SocketAddr, desired: &DesiredSetup) -> Result<()> {
-    let name =
-        if desired.split { desired.domains.first().map_or("", |name| name) } else { EXTERNAL_TEST_NAME };
+    let name = if desired.split {
+        desired.domains.first().map_or("", |name| name)
+    } else {
+        EXTERNAL_TEST_NAME
+    };
     let mut rcode = SERVFAIL;
     for tried in 0..SERVFAIL_ATTEMPTS {
         if tried > 0 {
@@ -126,7 +129,11 @@ fn check_resolves_at(address: SocketAddr, desired: &DesiredSetup) -> Result<()> 
             Ok(rcode) => rcode,
             // The server itself responds, so it still waits for its upstream.
             Err(_) if diagnose_no_response(address).is_none() => SERVFAIL,
-            Err(error) => return Err(SystemError::Silent { address, cause: describe_query_error(&error) }.into()),
+            Err(error) => {
+                return Err(
+                    SystemError::Silent { address, cause: describe_query_error(&error) }.into()
+                );
+            }
         };
         if rcode != SERVFAIL {
             break;
@@ -233,7 +240,8 @@ pub(crate) fn query_a_rcode(address: SocketAddr, name: &str) -> std::io::Result<
 
 /// Whether a server answers the query for the A records of a name with any record.
 pub(crate) fn returns_a_record(address: SocketAddr, name: &str) -> bool {
-    query_rcode_and_count(address, name, QUERY_TIMEOUT).is_ok_and(|(rcode, answers)| rcode == NOERROR && answers > 0)
+    query_rcode_and_count(address, name, QUERY_TIMEOUT)
+        .is_ok_and(|(rcode, answers)| rcode == NOERROR && answers > 0)
 }
 
 /// Queries the SOA record of a domain and returns the response code. dnsmasq may not forward a single label's query for A records.
@@ -243,12 +251,17 @@ pub(crate) fn query_soa_rcode(address: SocketAddr, domain: &str) -> std::io::Res
 
 /// A server's response to the customary query for its version, as text.
 pub(crate) fn query_server_version(address: SocketAddr) -> std::io::Result<String> {
-    let response = send_query(address, "version.bind", RecordType::TXT, CLASS_CHAOS, QUERY_TIMEOUT)?;
+    let response =
+        send_query(address, "version.bind", RecordType::TXT, CLASS_CHAOS, QUERY_TIMEOUT)?;
     Ok(String::from_utf8_lossy(&response).into_owned())
 }
 
 /// The response code, and the number of answers.
-fn query_rcode_and_count(address: SocketAddr, name: &str, timeout: Duration) -> std::io::Result<(u8, u16)> {
+fn query_rcode_and_count(
+    address: SocketAddr,
+    name: &str,
+    timeout: Duration,
+) -> std::io::Result<(u8, u16)> {
     let response = send_query(address, name, RecordType::A, CLASS_IN, timeout)?;
     Ok((response[3] & 0x0f, u16::from_be_bytes([response[6], response[7]])))
 }

@@ -26,7 +26,9 @@ pub(crate) fn find_worst_problem(data_dir: &Path) -> Option<Problem> {
 
     let root = FilesystemRoot::new(Path::new("/"));
     let problem = match ServiceRecord::load(&root) {
-        Ok(Some(record)) if record.serves_data_dir(data_dir) => diagnose_service(&root, &record, clock::now())?,
+        Ok(Some(record)) if record.serves_data_dir(data_dir) => {
+            diagnose_service(&root, &record, clock::now())?
+        }
         Ok(Some(_)) => return None,
         Ok(None) => diagnose_without_service(&root, data_dir)?,
         Err(error) => NameserverProblem::NotApplied { cause: error.to_string() },
@@ -47,7 +49,11 @@ pub(crate) fn diagnose_name(data_dir: &Path, name: &Name, is_page: bool) -> Opti
 }
 
 /// A pause matters less than a failure, and more than a past restart.
-fn diagnose_service(root: &FilesystemRoot, record: &ServiceRecord, now: u64) -> Option<NameserverProblem> {
+fn diagnose_service(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+    now: u64,
+) -> Option<NameserverProblem> {
     let problem = systemd::find_worst_problem(root, record, now);
 
     match (problem, record.paused_until) {
@@ -59,9 +65,15 @@ fn diagnose_service(root: &FilesystemRoot, record: &ServiceRecord, now: u64) -> 
 }
 
 /// Adds the advice for a machine that was pointed to a daemon for good.
-pub(super) fn add_advice_without_service(client: &Client, status: &mut SystemStatus, root: &FilesystemRoot) {
+pub(super) fn add_advice_without_service(
+    client: &Client,
+    status: &mut SystemStatus,
+    root: &FilesystemRoot,
+) {
     show::add_no_response_advice(status, probe::diagnose_no_response);
-    status.advice.extend(systemd::advise_stale_relay_settings(root).iter().map(ToString::to_string));
+    status
+        .advice
+        .extend(systemd::advise_stale_relay_settings(root).iter().map(ToString::to_string));
     if status.points_to_djdns
         && systemd::is_available(root)
         && systemd::can_convert_to_service(client, &status.addresses)

@@ -99,11 +99,16 @@ pub(crate) fn to_json_file(value: &impl Serialize) -> Result<PathEntry> {
 }
 
 /// Replaces a file. Browsers and the daemon can enter the directories that it needs, whatever root's umask is.
-pub(crate) fn write_public_file(root: &FilesystemRoot, path: &str, thing: &PathEntry) -> Result<()> {
+pub(crate) fn write_public_file(
+    root: &FilesystemRoot,
+    path: &str,
+    thing: &PathEntry,
+) -> Result<()> {
     let mut directories = root.missing_parent_dirs(path);
     root.replace_atomically(path, thing)?;
     directories.extend(path.starts_with(RECORD_DIR).then(|| RECORD_DIR.to_owned()));
-    for at in directories.iter().map(|directory| root.real_path(directory)).filter(|at| at.is_dir()) {
+    for at in directories.iter().map(|directory| root.real_path(directory)).filter(|at| at.is_dir())
+    {
         permissions::make_dir_public(&at)
             .map_err(|error| ClientError::from_file_error("written", &at, &error))?;
     }
@@ -132,7 +137,10 @@ impl ChangeRecord {
     }
 
     /// The present content and state of each changed file.
-    pub(crate) fn file_states(&self, root: &FilesystemRoot) -> Result<Vec<(&RecordedFileChange, PathEntry, FileState)>> {
+    pub(crate) fn file_states(
+        &self,
+        root: &FilesystemRoot,
+    ) -> Result<Vec<(&RecordedFileChange, PathEntry, FileState)>> {
         let stand = |change| {
             let now = root.read(&RecordedFileChange::path(change))?;
             let standing = match change.classify_file_state(&now) {

@@ -16,18 +16,33 @@ const OPENRESOLV_CONFIG: &str = "/etc/resolvconf.conf";
 /// The plan for Debian's resolvconf.
 ///
 /// djdns is listed first. The update.d/libc script always appends the servers of the network.
-pub(crate) fn plan_debian_resolvconf(sight: &OriginalFiles, desired: &DesiredSetup) -> Result<SetupPlan> {
+pub(crate) fn plan_debian_resolvconf(
+    sight: &OriginalFiles,
+    desired: &DesiredSetup,
+) -> Result<SetupPlan> {
     let mut plan = SetupPlan::default();
     let lines: String = desired
         .resolv_conf_addresses()?
         .iter()
         .map(|address| format!("nameserver {address}\n"))
         .collect();
-    plan.add_file(DEBIAN_HEAD_FILE, format!("{}{GENERATED_FILE_HEADER}{lines}", with_trailing_newline(sight.read_text(DEBIAN_HEAD_FILE)?)));
+    plan.add_file(
+        DEBIAN_HEAD_FILE,
+        format!(
+            "{}{GENERATED_FILE_HEADER}{lines}",
+            with_trailing_newline(sight.read_text(DEBIAN_HEAD_FILE)?)
+        ),
+    );
     if !desired.search.is_empty() {
         // resolvconf merges this file's search list with the lists of the networks.
         let line = format!("search {}\n", desired.search.join(" "));
-        plan.add_file(DEBIAN_BASE_FILE, format!("{}{GENERATED_FILE_HEADER}{line}", with_trailing_newline(sight.read_text(DEBIAN_BASE_FILE)?)));
+        plan.add_file(
+            DEBIAN_BASE_FILE,
+            format!(
+                "{}{GENERATED_FILE_HEADER}{line}",
+                with_trailing_newline(sight.read_text(DEBIAN_BASE_FILE)?)
+            ),
+        );
     }
     plan.add_command("resolvconf -u");
     plan.add_note(
@@ -45,14 +60,21 @@ pub(crate) fn plan_openresolv(sight: &OriginalFiles, desired: &DesiredSetup) -> 
     let mut lines = format!("name_servers=\"{}\"\n", addresses.join(" "));
     if desired.with_relay {
         let default = "127.* 0.0.0.0 255.255.255.255 ::1";
-        lines +=
-            &format!("local_nameservers=\"${{local_nameservers:-{default}}} {CONTAINER_NAMESERVER}\"\n");
+        lines += &format!(
+            "local_nameservers=\"${{local_nameservers:-{default}}} {CONTAINER_NAMESERVER}\"\n"
+        );
     }
     if !desired.search.is_empty() {
         let search = desired.search.join(" ");
         lines += &format!("search_domains_append=\"$search_domains_append {search}\"\n");
     }
-    plan.add_file(OPENRESOLV_CONFIG, format!("{}{GENERATED_FILE_HEADER}{lines}", with_trailing_newline(sight.read_text(OPENRESOLV_CONFIG)?)));
+    plan.add_file(
+        OPENRESOLV_CONFIG,
+        format!(
+            "{}{GENERATED_FILE_HEADER}{lines}",
+            with_trailing_newline(sight.read_text(OPENRESOLV_CONFIG)?)
+        ),
+    );
     plan.add_command("resolvconf -u");
     Ok(plan)
 }

@@ -122,12 +122,19 @@ fn plan_all_names(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Setu
 /// Sends only names of pages to djdns.
 ///
 /// Before version 258 the servers of all files are one list, so that those of earlier files would be asked as well.
-fn plan_split_dns(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut SetupPlan) -> Result<()> {
+fn plan_split_dns(
+    found: &ResolverSetup,
+    desired: &DesiredSetup,
+    plan: &mut SetupPlan,
+) -> Result<()> {
     let servers = format_servers(desired);
     let routes = format!("{} ~{BROWSER_CANARY}", format_route_domains(desired));
 
     if supports_delegates(found) {
-        plan.add_file(DELEGATE_FILE, format!("{GENERATED_FILE_HEADER}[Delegate]\nDNS={servers}\nDomains={routes}\n"));
+        plan.add_file(
+            DELEGATE_FILE,
+            format!("{GENERATED_FILE_HEADER}[Delegate]\nDNS={servers}\nDomains={routes}\n"),
+        );
     } else if found.strict {
         return Err(ClientError::refused(format!(
             "systemd-resolved requires TLS (`DNSOverTLS=yes`), but djdns does not use TLS at this address\n\
@@ -136,7 +143,10 @@ fn plan_split_dns(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Setu
         )));
     } else {
         let path = format!("{DROP_IN_DIR}/{}", found.resolved_part);
-        plan.add_file(&path, format!("{GENERATED_FILE_HEADER}[Resolve]\nDNS=\nDNS={servers}\nDomains={routes}\n"));
+        plan.add_file(
+            &path,
+            format!("{GENERATED_FILE_HEADER}[Resolve]\nDNS=\nDNS={servers}\nDomains={routes}\n"),
+        );
         plan.add_note(format!(
             "systemd before {DELEGATES_VERSION_MIN} sends other names to djdns, too, and not only to the network's nameservers\n\
                  Page names go only to djdns"

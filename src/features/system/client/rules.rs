@@ -13,7 +13,7 @@ use std::{
 };
 
 use crate::{
-    features::system::limits::{NFT_TIMEOUT, NFT_TABLE_CHECK_INTERVAL},
+    features::system::limits::{NFT_TABLE_CHECK_INTERVAL, NFT_TIMEOUT},
     os::{autostart::unit_command, privileges, process},
 };
 

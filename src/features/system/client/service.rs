@@ -29,7 +29,7 @@ use crate::{
     client::{Client, ClientError, Result},
     clock,
     features::system::{
-        api::{SystemAdvice, PauseEndTrigger, RollbackOutcome, SystemError},
+        api::{PauseEndTrigger, RollbackOutcome, SystemAdvice, SystemError},
         daemon::is_valid_suffix,
     },
     os::platform::Platform,
@@ -63,8 +63,9 @@ pub(super) fn plan_enable(
 ) -> Result<SystemPlan> {
     let (previous, record, steps) = prepare_enable_steps(client, machine, nameserver, options)?;
     let (table, routes) = machine.current_and_desired_routes(clock::now())?;
-    let is_done =
-        steps == plan::plan_route_update(&record) && previous == Some(record) && table.matches(&routes.rules);
+    let is_done = steps == plan::plan_route_update(&record)
+        && previous == Some(record)
+        && table.matches(&routes.rules);
     let notes = status::describe_routing_blockers(machine, &routes);
     Ok(SystemPlan { notes, ..to_system_plan(machine, if is_done { &[] } else { &steps }) })
 }
@@ -98,7 +99,11 @@ fn prepare_enable_steps(
     let record = InstallRecord {
         version: 1,
         is_complete: true,
-        daemon: setup::choose_daemon_config(client, machine, previous.as_ref().map(|held| &held.daemon))?,
+        daemon: setup::choose_daemon_config(
+            client,
+            machine,
+            previous.as_ref().map(|held| &held.daemon),
+        )?,
         allowed,
         paused_until: None,
         is_table_new: previous.as_ref().is_some_and(|held| held.is_table_new)
@@ -120,9 +125,11 @@ fn prepare_enable_steps(
 /// Whether the running daemon is of no use for the routes, so that `enable` restarts it.
 fn is_daemon_unresponsive(machine: &ServiceMachineState) -> bool {
     let responds = |address| {
-        routes::is_usable_server_address(machine.platform(), address) && super::probe::diagnose_no_response(address).is_none()
+        routes::is_usable_server_address(machine.platform(), address)
+            && super::probe::diagnose_no_response(address).is_none()
     };
-    machine.root.is_real_machine() && !machine.read_suffix_list().is_some_and(|list| responds(list.address))
+    machine.root.is_real_machine()
+        && !machine.read_suffix_list().is_some_and(|list| responds(list.address))
 }
 
 pub(super) fn program_to_install(options: &SystemOptions) -> Result<PathBuf> {
@@ -141,8 +148,11 @@ fn roll_back(
     let (steps, outcome) = match previous.filter(|previous| previous.is_complete) {
         Some(previous) => {
             let kept = machine.root.real_path(&machine.layout.previous_program_path());
-            let program =
-                if kept.exists() { kept } else { machine.root.real_path(&machine.layout.program_path()) };
+            let program = if kept.exists() {
+                kept
+            } else {
+                machine.root.real_path(&machine.layout.program_path())
+            };
             let steps = plan::plan_install(&machine.layout, &previous, program);
             (steps, RollbackOutcome::RunsAsBefore)
         }
@@ -161,10 +171,16 @@ fn roll_back(
     }
 }
 
-fn report_enabled(client: &Client, machine: &ServiceMachineState, already: bool) -> Result<SystemChange> {
+fn report_enabled(
+    client: &Client,
+    machine: &ServiceMachineState,
+    already: bool,
+) -> Result<SystemChange> {
     let (table, routes) = machine.current_and_desired_routes(clock::now())?;
     let unresolved = check::check_resolution_with_retry(machine)?.map(|advice| advice.to_string());
-    for obstacle in unresolved.into_iter().chain(status::describe_routing_blockers(machine, &routes)) {
+    for obstacle in
+        unresolved.into_iter().chain(status::describe_routing_blockers(machine, &routes))
+    {
         client.show_hint(obstacle);
     }
     Ok(SystemChange::Enabled { addresses: table.servers(), domains: table.suffixes(), already })
@@ -218,7 +234,10 @@ pub(super) fn plan_disable(
     Ok(Some(plan))
 }
 
-fn prepare_disable_steps(machine: &ServiceMachineState, options: &SystemOptions) -> Result<Option<Vec<InstallStep>>> {
+fn prepare_disable_steps(
+    machine: &ServiceMachineState,
+    options: &SystemOptions,
+) -> Result<Option<Vec<InstallStep>>> {
     if !machine.has_installed_files()? {
         return Ok(None);
     }
@@ -235,21 +254,34 @@ fn prepare_disable_steps(machine: &ServiceMachineState, options: &SystemOptions)
 }
 
 /// Removes the routes until a time. The daemon keeps running.
-pub(super) fn pause(client: &Client, machine: &ServiceMachineState, until: u64) -> Result<SystemChange> {
+pub(super) fn pause(
+    client: &Client,
+    machine: &ServiceMachineState,
+    until: u64,
+) -> Result<SystemChange> {
     let Some(record) = load_completed_record(machine)? else {
         return Err(ClientError::refused("nothing to pause: this machine does not use djdns"));
     };
-    apply::run_steps(client, machine, &plan::plan_route_update(&InstallRecord { paused_until: Some(until), ..record }))?;
+    apply::run_steps(
+        client,
+        machine,
+        &plan::plan_route_update(&InstallRecord { paused_until: Some(until), ..record }),
+    )?;
     Ok(SystemChange::Paused { until, ending: PauseEndTrigger::Service.describe() })
 }
 
 pub(super) fn plan_pause(machine: &ServiceMachineState) -> Result<Option<SystemPlan>> {
-    let steps = |record| to_system_plan(machine, &[InstallStep::Save(record), InstallStep::RemoveRoutes]);
+    let steps =
+        |record| to_system_plan(machine, &[InstallStep::Save(record), InstallStep::RemoveRoutes]);
     Ok(load_completed_record(machine)?.map(steps))
 }
 
 /// Ends a pause, if it is over or `early` is set, and updates the routes.
-pub(super) fn resume(client: &Client, machine: &ServiceMachineState, early: bool) -> Result<SystemChange> {
+pub(super) fn resume(
+    client: &Client,
+    machine: &ServiceMachineState,
+    early: bool,
+) -> Result<SystemChange> {
     let Some(record) = load_completed_record(machine)? else { return Ok(SystemChange::NothingDue) };
     let now = clock::now();
     let is_paused = record.paused_until.is_some_and(|until| until > now);
@@ -258,7 +290,11 @@ pub(super) fn resume(client: &Client, machine: &ServiceMachineState, early: bool
     if !is_due {
         return Ok(SystemChange::NothingDue);
     }
-    apply::run_steps(client, machine, &plan::plan_route_update(&InstallRecord { paused_until: None, ..record }))?;
+    apply::run_steps(
+        client,
+        machine,
+        &plan::plan_route_update(&InstallRecord { paused_until: None, ..record }),
+    )?;
     report_enabled(client, machine, false)
 }
 
@@ -280,7 +316,9 @@ pub(crate) fn prepare_route_service(
     let Some(machine) = options.writable_machine()? else {
         return Err(ClientError::refused("only Windows and macOS have a service for the routes"));
     };
-    Ok((machine.root.real_path(&machine.layout.file_path("routes.log")), move || follow::run_route_service(&machine)))
+    Ok((machine.root.real_path(&machine.layout.file_path("routes.log")), move || {
+        follow::run_route_service(&machine)
+    }))
 }
 
 /// This machine, if its service is set up for this data directory.
@@ -292,11 +330,16 @@ fn find_machine_for_data_dir(data_dir: &Path) -> Option<ServiceMachineState> {
 
 /// Whether the service is set up for this data directory.
 pub(super) fn serves_data_dir(data_dir: &Path) -> bool {
-    find_machine_for_data_dir(data_dir).is_some_and(|machine| matches!(load_completed_record(&machine), Ok(Some(_))))
+    find_machine_for_data_dir(data_dir)
+        .is_some_and(|machine| matches!(load_completed_record(&machine), Ok(Some(_))))
 }
 
 /// Gives the service a copy of `program`, and restarts it. Returns false if there is no service.
-pub(super) fn update_program(client: &Client, machine: &ServiceMachineState, program: &Path) -> Result<bool> {
+pub(super) fn update_program(
+    client: &Client,
+    machine: &ServiceMachineState,
+    program: &Path,
+) -> Result<bool> {
     let Some(record) = load_completed_record(machine)? else { return Ok(false) };
     let steps = plan::plan_install(&machine.layout, &record, program.to_owned());
 
@@ -312,7 +355,9 @@ pub(super) fn update_program(client: &Client, machine: &ServiceMachineState, pro
 
 /// The problem for `djdns status`, if programs do not find a name that the service of this data directory answers.
 pub(super) fn diagnose_resolution(data_dir: &Path) -> Option<Problem> {
-    let SystemAdvice::NotResolved { name, .. } = check::check_resolution_once(&find_machine_for_data_dir(data_dir)?).ok()?? else {
+    let SystemAdvice::NotResolved { name, .. } =
+        check::check_resolution_once(&find_machine_for_data_dir(data_dir)?).ok()??
+    else {
         return None;
     };
     Some(Problem::new(ProblemKind::RoutesIgnored { name }))

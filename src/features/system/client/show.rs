@@ -4,13 +4,15 @@ use std::net::SocketAddr;
 
 use super::{
     apply,
-    detect::{ResolvConfManager, RESOLV_CONF, OriginalFiles, detect_resolver_setup, parse_nameservers},
+    detect::{
+        OriginalFiles, RESOLV_CONF, ResolvConfManager, detect_resolver_setup, parse_nameservers,
+    },
     files::{FilesystemRoot, PathEntry},
     record::{ChangePhase, ChangeRecord},
 };
 use crate::{
     client::Result,
-    features::system::api::{SystemAdvice, ChangedFile, FileState, SystemState, SystemStatus},
+    features::system::api::{ChangedFile, FileState, SystemAdvice, SystemState, SystemStatus},
     os::platform::Platform,
 };
 
@@ -20,7 +22,8 @@ pub(crate) fn collect_status(root: &FilesystemRoot, now: u64) -> Result<SystemSt
     let found = detect_resolver_setup(root, &OriginalFiles::new(root, held.as_ref()))?;
     let today = OriginalFiles::new(root, None);
     let text = today.read_text(RESOLV_CONF)?;
-    let nameservers: Vec<String> = parse_nameservers(&text).into_iter().map(str::to_owned).collect();
+    let nameservers: Vec<String> =
+        parse_nameservers(&text).into_iter().map(str::to_owned).collect();
     let changes = list_changed_files(root, held.as_ref())?;
     let state = match held.as_ref().map(|held| held.phase) {
         None => SystemState::Off,
@@ -57,13 +60,17 @@ pub(crate) fn collect_status(root: &FilesystemRoot, now: u64) -> Result<SystemSt
         service: None,
     };
     let rewritten = held.is_some()
-        && (apply::next_resume_action(root, now)? != apply::ResumeAction::Nothing || apply::find_foreign_nameserver(root)?.is_some());
+        && (apply::next_resume_action(root, now)? != apply::ResumeAction::Nothing
+            || apply::find_foreign_nameserver(root)?.is_some());
     status.advice = collect_advice(&status, rewritten, now);
     Ok(status)
 }
 
 /// Adds a line of advice if djdns does not answer. `silence` queries an address and returns the reason.
-pub(crate) fn add_no_response_advice(status: &mut SystemStatus, silence: impl Fn(SocketAddr) -> Option<String>) {
+pub(crate) fn add_no_response_advice(
+    status: &mut SystemStatus,
+    silence: impl Fn(SocketAddr) -> Option<String>,
+) {
     if !status.points_to_djdns {
         return;
     }
@@ -76,7 +83,10 @@ pub(crate) fn add_no_response_advice(status: &mut SystemStatus, silence: impl Fn
     }
 }
 
-fn list_changed_files(root: &FilesystemRoot, held: Option<&ChangeRecord>) -> Result<Vec<ChangedFile>> {
+fn list_changed_files(
+    root: &FilesystemRoot,
+    held: Option<&ChangeRecord>,
+) -> Result<Vec<ChangedFile>> {
     let Some(held) = held else { return Ok(Vec::new()) };
     let edits = |change: &super::record::RecordedFileChange, now: &PathEntry| {
         super::record::diff_lines(&change.after.lines(), &now.lines())

@@ -81,7 +81,8 @@ fn servers_configured_in_systemd_resolved_stay_in_use() {
 
 #[test]
 fn a_note_warns_when_dns_over_tls_ends() {
-    let dir = machine_with_resolved(&[("/etc/systemd/resolved.conf", "[Resolve]\nDNSOverTLS=yes\n")]);
+    let dir =
+        machine_with_resolved(&[("/etc/systemd/resolved.conf", "[Resolve]\nDNSOverTLS=yes\n")]);
     let done = enable_on(&FilesystemRoot::new(dir.path()), false).unwrap();
     assert!(done.notes.iter().any(|note| note.contains("tls://")), "{:?}", done.notes);
 }
@@ -128,13 +129,18 @@ fn resolvconf_and_openresolv_name_the_servers() {
         write_file(dir.path(), &format!("{interfaces}/eth0.dhcp"), "nameserver 198.51.100.1\n");
         write_file(dir.path(), &format!("{interfaces}/tun0.openvpn"), "nameserver 203.0.113.1\n");
         assert_eq!(describe_found_upstreams(dir.path()), "203.0.113.1 198.51.100.1");
-        assert_eq!(apply::next_resume_action(&FilesystemRoot::new(dir.path()), 0).unwrap(), ResumeAction::Nothing);
+        assert_eq!(
+            apply::next_resume_action(&FilesystemRoot::new(dir.path()), 0).unwrap(),
+            ResumeAction::Nothing
+        );
     }
 }
 
 /// The steps of `djdns system resume`, which a unit runs after a change of the file and at a start.
 fn simulate_resume(root: &FilesystemRoot, now: u64) -> bool {
-    let ResumeAction::Enable(desired) = apply::next_resume_action(root, now).unwrap() else { return false };
+    let ResumeAction::Enable(desired) = apply::next_resume_action(root, now).unwrap() else {
+        return false;
+    };
     apply::adopt_resolv_conf(root, false).unwrap();
     apply::enable(root, &desired, false, &mut |_| Vec::new()).unwrap();
     true

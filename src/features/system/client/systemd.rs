@@ -36,15 +36,15 @@ pub(super) use status::{add_service_status, find_worst_problem};
 pub(super) use vpn::repair_stale_resolv_conf;
 
 use super::{
-    NameserverOptions, LinuxServiceOptions, SystemChange, SystemOptions, SystemPlan, apply,
-    detect::{ResolvConfManager, OriginalFiles, detect_resolver_setup, parse_nameservers},
+    LinuxServiceOptions, NameserverOptions, SystemChange, SystemOptions, SystemPlan, apply,
+    detect::{OriginalFiles, ResolvConfManager, detect_resolver_setup, parse_nameservers},
     engines,
     files::FilesystemRoot,
-    firefox,
+    firefox, make_command_runner,
     plan::{DesiredSetup, SetupPlan},
     probe,
-    record::{ChangePhase, RECORD_FILE, ChangeRecord},
-    resolved, make_command_runner,
+    record::{ChangePhase, ChangeRecord, RECORD_FILE},
+    resolved,
     service::{
         apply::{remove_file, wait_until},
         is_routable, path_to_argument, program_to_install,
@@ -56,7 +56,7 @@ use crate::{
     client::{Client, ClientError, QuestionKind, Result, session::SERVICE_DIR},
     clock,
     features::system::{
-        api::{SystemAdvice, PauseEndTrigger, RollbackOutcome, SystemError},
+        api::{PauseEndTrigger, RollbackOutcome, SystemAdvice, SystemError},
         daemon::{SuffixList, is_valid_suffix},
         limits::SERVICE_SETTLE_TIMEOUT,
     },
@@ -100,7 +100,9 @@ fn current_and_desired_records(
         && !choices.all
         && previous.as_ref().map_or(held.is_none(), |previous| previous.is_automatic);
     // A VPN's file hides the manager for a while.
-    let is_hidden = parse_nameservers(&found.text).first().is_some_and(|server| writer::is_vpn_server(root, server));
+    let is_hidden = parse_nameservers(&found.text)
+        .first()
+        .is_some_and(|server| writer::is_vpn_server(root, server));
     let by_link = link::is_supported(root, &found, is_hidden && !options.force);
 
     let (split, mut domains) = match (&previous, held) {
@@ -114,7 +116,8 @@ fn current_and_desired_records(
     }
     if nameserver.domains.is_empty() {
         // The administrator's command allows the public domains that have pages now. All other domains follow the pages.
-        let served = probe::query_daemon_in_data_dir(data_dir.as_ref()).map_or(Vec::new(), |(_, served)| served);
+        let served = probe::query_daemon_in_data_dir(data_dir.as_ref())
+            .map_or(Vec::new(), |(_, served)| served);
         for domain in served.into_iter().filter(|domain| is_valid_suffix(domain)) {
             if !is_routable(&domain, &domains) {
                 domains.push(domain);
@@ -145,7 +148,9 @@ fn current_and_desired_records(
         search,
         fallback: choices.fallback.or(previous.as_ref().and_then(|previous| previous.fallback)),
         paused_until: None,
-        reported_networks: previous.as_ref().map_or(Vec::new(), |record| record.reported_networks.clone()),
+        reported_networks: previous
+            .as_ref()
+            .map_or(Vec::new(), |record| record.reported_networks.clone()),
         found_networks: Vec::new(),
     };
     Ok((previous, record))
@@ -172,13 +177,19 @@ fn expected_setup(root: &FilesystemRoot, record: &ServiceRecord) -> DesiredSetup
         return record.desired_setup(&list);
     }
 
-    let served = probe::query_daemon_in_data_dir(record.data_dir.as_ref()).map(|(_, served)| served);
+    let served =
+        probe::query_daemon_in_data_dir(record.data_dir.as_ref()).map(|(_, served)| served);
     let mut suffixes = served.unwrap_or_default();
     suffixes.retain(|suffix| is_valid_suffix(suffix));
 
     let address = household::expected_address(root, record);
     let with_relay = engines::is_any_installed(root);
-    record.desired_setup(&SuffixList { address, suffixes, needs: ResolverRequirements::default(), with_relay })
+    record.desired_setup(&SuffixList {
+        address,
+        suffixes,
+        needs: ResolverRequirements::default(),
+        with_relay,
+    })
 }
 
 /// Refuses what would fail, or would give up protection, before anything is changed.
@@ -202,7 +213,8 @@ fn check_preconditions(
 
     let held = ChangeRecord::load(root)?;
     let found = detect_resolver_setup(root, &OriginalFiles::new(root, held.as_ref()))?;
-    let has_tls = (found.manager == ResolvConfManager::Resolved || found.resolved_beside) && found.encrypted;
+    let has_tls =
+        (found.manager == ResolvConfManager::Resolved || found.resolved_beside) && found.encrypted;
     let keeps_tls = |split: bool| split && (record.by_link || resolved::supports_delegates(&found));
 
     let was_split = previous.map(|previous| previous.split).or(held.map(|held| held.desired.split));
@@ -230,13 +242,16 @@ pub(super) fn enable(
     choices: LinuxServiceOptions,
     options: &SystemOptions,
 ) -> Result<SystemChange> {
-    let (previous, mut record) = current_and_desired_records(client, root, nameserver, choices, options)?;
+    let (previous, mut record) =
+        current_and_desired_records(client, root, nameserver, choices, options)?;
     let mut previous = previous.filter(|previous| previous.is_complete);
     check_preconditions(root, previous.as_ref(), &record, options.force)?;
 
     vpn::reclaim_from_dead_vpn(root)?;
     // With this command the user says that an unknown writer is no VPN.
-    if apply::find_foreign_nameserver(root)?.is_some_and(|server| options.force || !writer::is_vpn_server(root, &server)) {
+    if apply::find_foreign_nameserver(root)?
+        .is_some_and(|server| options.force || !writer::is_vpn_server(root, &server))
+    {
         install::stop_guard(root).map_err(to_client_error)?;
         apply::adopt_resolv_conf(root, true)?;
         vpn::regenerate_fallback_script(root)?;
@@ -252,7 +267,8 @@ pub(super) fn enable(
         previous.save(root)?;
     }
 
-    let edits = ChangeRecord::load(root)?.map_or(Ok(Vec::new()), |held| held.diff_edited_files(root))?;
+    let edits =
+        ChangeRecord::load(root)?.map_or(Ok(Vec::new()), |held| held.diff_edited_files(root))?;
     let running = reports::suffix_list_if_responding(root).filter(|_| {
         previous.is_some()
             && edits.is_empty()
@@ -321,8 +337,8 @@ fn install(
     record: &ServiceRecord,
 ) -> Result<SuffixList> {
     // A set-up without the service, which is converted.
-    let converted =
-        ChangeRecord::load(root)?.filter(|held| previous.is_none() && held.phase != ChangePhase::Paused);
+    let converted = ChangeRecord::load(root)?
+        .filter(|held| previous.is_none() && held.phase != ChangePhase::Paused);
     let is_new = previous.is_none() && !root.exists(RECORD_FILE);
 
     let attempt = || {
@@ -334,7 +350,8 @@ fn install(
         }
         if let Some(held) = &converted {
             // The machine depends on the daemon that is about to stop.
-            let may_fall_back = record.split || !setup::read_upstream_protection(&record.daemon).is_any_enabled();
+            let may_fall_back =
+                record.split || !setup::read_upstream_protection(&record.daemon).is_any_enabled();
             fallback::prepare_script(root, held, record.fallback.unwrap_or(may_fall_back))?;
             commands::systemctl(&["start", units::GUARD_UNIT])?;
         }
@@ -367,7 +384,8 @@ fn install(
             Some(previous) => roll_back_update(client, root, previous),
             None => remove_new_service(client, root, record, converted.as_ref()),
         };
-        let roll_back = roll_back.unwrap_or_else(|error| RollbackOutcome::Failed(format!("{error:#}")));
+        let roll_back =
+            roll_back.unwrap_or_else(|error| RollbackOutcome::Failed(format!("{error:#}")));
         SystemError::EnableFailed { platform: Platform::Linux, cause, roll_back }.into()
     })
 }
@@ -396,8 +414,8 @@ fn remove_new_service(
     install::remove_service(root, Some(failed))?;
 
     let has_daemon = install::start_user_daemon(failed);
-    if let Some(held) =
-        converted.filter(|_| has_daemon || setup::read_upstream_protection(&failed.daemon).is_any_enabled())
+    if let Some(held) = converted
+        .filter(|_| has_daemon || setup::read_upstream_protection(&failed.daemon).is_any_enabled())
     {
         apply::enable(root, &held.desired, false, &mut make_command_runner(client, root))?;
     }
@@ -431,7 +449,9 @@ fn ask_about_fallback(
     record: &mut ServiceRecord,
     list: &SuffixList,
 ) -> Result<()> {
-    if record.fallback.is_none() && !record.may_fall_back(list) && client.may_ask(QuestionKind::Consent)
+    if record.fallback.is_none()
+        && !record.may_fall_back(list)
+        && client.may_ask(QuestionKind::Consent)
     {
         record.fallback = Some(client.ui().confirm(&SystemAdvice::FallbackQuestion.to_string())?);
     }
@@ -439,7 +459,11 @@ fn ask_about_fallback(
 }
 
 fn report_service(client: &Client, record: &ServiceRecord) {
-    client.show_note(format!("{} starts at boot, with the pages in {}", record.unit_name(), record.data_dir));
+    client.show_note(format!(
+        "{} starts at boot, with the pages in {}",
+        record.unit_name(),
+        record.data_dir
+    ));
     if let DaemonUnitKind::Own { options, .. } = &record.daemon
         && !options.is_empty()
     {
@@ -460,7 +484,10 @@ fn report_enabled(
         DaemonUnitKind::Own { user, .. } => format!("the account {}", setup::account_name(*user)),
         DaemonUnitKind::Existing { unit } => format!("every account that may control {unit}"),
     };
-    client.show_hint(SystemAdvice::WhoDecides { account, is_limited: record.split && !record.is_automatic });
+    client.show_hint(SystemAdvice::WhoDecides {
+        account,
+        is_limited: record.split && !record.is_automatic,
+    });
     if record.is_automatic && desired.split {
         client.show_hint(SystemAdvice::WidensWithSettings);
     }
@@ -485,7 +512,8 @@ pub(super) fn plan_enable(
     choices: LinuxServiceOptions,
     options: &SystemOptions,
 ) -> Result<SystemPlan> {
-    let (previous, record) = current_and_desired_records(client, root, nameserver, choices, options)?;
+    let (previous, record) =
+        current_and_desired_records(client, root, nameserver, choices, options)?;
     let desired = expected_setup(root, &record);
     let (manager, mut plan) = if household::is_behind_other_server(root, desired.addresses[0]) {
         let mut plan = SetupPlan::default();
@@ -495,8 +523,9 @@ pub(super) fn plan_enable(
         let (held, plan) = apply::plan_enable(root, &desired)?;
         (held.manager, plan)
     };
-    let obstacle =
-        check_preconditions(root, previous.as_ref(), &record, options.force).err().map(|error| error.to_string());
+    let obstacle = check_preconditions(root, previous.as_ref(), &record, options.force)
+        .err()
+        .map(|error| error.to_string());
 
     let is_listed = !manager.is_empty() && networks::would_list_relay(root, &desired);
     let found = networks::find_blocked_networks(root, is_listed, previous.as_ref());
@@ -513,7 +542,11 @@ pub(super) fn plan_enable(
         steps.push(format!("start {}, which changes the nameserver's files", units::GUARD_UNIT));
     }
     if containers::is_relay_missing(root) {
-        steps.push(format!("start {}, which adds the link {}", units::RELAY_UNIT, relay::HOST_VETH_NAME));
+        steps.push(format!(
+            "start {}, which adds the link {}",
+            units::RELAY_UNIT,
+            relay::HOST_VETH_NAME
+        ));
     }
     if desired.by_link {
         steps.push(format!("route {} to the link {}", desired.domains.join(", "), link::LINK_NAME));
@@ -522,14 +555,23 @@ pub(super) fn plan_enable(
 }
 
 /// Gives the service a copy of `program`, and restarts it. All choices stay, and so does a pause.
-pub(super) fn update_program(client: &Client, root: &FilesystemRoot, program: &Path) -> Result<bool> {
+pub(super) fn update_program(
+    client: &Client,
+    root: &FilesystemRoot,
+    program: &Path,
+) -> Result<bool> {
     let Some(previous) = load_completed_record(root)? else { return Ok(false) };
     let lasting_server = vpn::find_permanent_tunnel_server(root, Some(&previous), false);
-    let record = ServiceRecord { program: path_to_argument(program)?, lasting_server, ..previous.clone() };
+    let record =
+        ServiceRecord { program: path_to_argument(program)?, lasting_server, ..previous.clone() };
 
     install(client, root, Some(&previous), &record)?;
 
-    let found_networks = networks::find_blocked_networks(root, networks::resolv_conf_lists_relay(root), Some(&previous));
+    let found_networks = networks::find_blocked_networks(
+        root,
+        networks::resolv_conf_lists_relay(root),
+        Some(&previous),
+    );
     if found_networks != record.found_networks {
         ServiceRecord { found_networks, ..record }.save(root)?;
     }
@@ -545,11 +587,13 @@ pub(super) fn disable(
 ) -> Result<()> {
     let record = record_to_undo(root, force)?;
     let had_relay = relay::is_running(root);
-    let leftover = record.as_ref().and_then(|record| household::find_leftover_settings(root, record));
+    let leftover =
+        record.as_ref().and_then(|record| household::find_leftover_settings(root, record));
 
     let remove = || {
         // A full disk or a damaged record must not prevent the removal. The earlier script then runs.
-        let _ = vpn::regenerate_fallback_script(root).inspect_err(|error| tracing::debug!("{error}"));
+        let _ =
+            vpn::regenerate_fallback_script(root).inspect_err(|error| tracing::debug!("{error}"));
         install::stop_guard(root)?;
         if vpn::undo_setup(root, record.as_ref())? {
             client.show_hint(SystemAdvice::RestoredAfterVpn);
@@ -589,7 +633,11 @@ fn record_to_undo(root: &FilesystemRoot, force: bool) -> Result<Option<ServiceRe
 }
 
 /// Adds the removal of the service to a plan.
-pub(super) fn plan_disable(root: &FilesystemRoot, force: bool, plan: &mut SystemPlan) -> Result<()> {
+pub(super) fn plan_disable(
+    root: &FilesystemRoot,
+    force: bool,
+    plan: &mut SystemPlan,
+) -> Result<()> {
     let record = record_to_undo(root, force)?;
     let paths = install::installed_paths(root, record.as_ref());
 
@@ -599,7 +647,11 @@ pub(super) fn plan_disable(root: &FilesystemRoot, force: bool, plan: &mut System
 }
 
 /// Restores the previous nameservers until a time. The daemon keeps running.
-pub(super) fn pause(root: &FilesystemRoot, record: ServiceRecord, until: u64) -> Result<SystemChange> {
+pub(super) fn pause(
+    root: &FilesystemRoot,
+    record: ServiceRecord,
+    until: u64,
+) -> Result<SystemChange> {
     // A failure here must not prevent the pause.
     let _ = vpn::reclaim_from_dead_vpn(root).inspect_err(|error| tracing::warn!("{error}"));
 
@@ -611,7 +663,8 @@ pub(super) fn pause(root: &FilesystemRoot, record: ServiceRecord, until: u64) ->
     }
 
     // Only one process changes the files.
-    let is_restored = || Ok(!fallback::is_prepared(root) || apply::find_foreign_nameserver(root)?.is_some());
+    let is_restored =
+        || Ok(!fallback::is_prepared(root) || apply::find_foreign_nameserver(root)?.is_some());
     if !root.exists(units::GUARD_DIR)
         || !wait_until(SERVICE_SETTLE_TIMEOUT, is_restored).map_err(to_client_error)?
     {
@@ -621,7 +674,11 @@ pub(super) fn pause(root: &FilesystemRoot, record: ServiceRecord, until: u64) ->
 }
 
 /// Ends a pause if `early` is set. The guard does everything else that `resume` does without the service.
-pub(super) fn resume(root: &FilesystemRoot, record: ServiceRecord, early: bool) -> Result<SystemChange> {
+pub(super) fn resume(
+    root: &FilesystemRoot,
+    record: ServiceRecord,
+    early: bool,
+) -> Result<SystemChange> {
     if !early || !record.is_paused(clock::now()) {
         return Ok(SystemChange::NothingDue);
     }
@@ -640,7 +697,8 @@ pub(super) fn resume(root: &FilesystemRoot, record: ServiceRecord, early: bool) 
 
 /// The domains that the service's daemon may answer from its pages.
 pub(super) fn page_domains(root: &FilesystemRoot) -> Result<Vec<String>> {
-    Ok(ServiceRecord::load(root)?.map_or(Vec::new(), |record| expected_setup(root, &record).domains))
+    Ok(ServiceRecord::load(root)?
+        .map_or(Vec::new(), |record| expected_setup(root, &record).domains))
 }
 
 pub(super) fn load_completed_record(root: &FilesystemRoot) -> Result<Option<ServiceRecord>> {
@@ -660,14 +718,16 @@ pub(super) fn serves_data_dir(data_dir: &Path) -> bool {
 
 /// Whether the unit that djdns has written runs the daemon of this data directory.
 pub(super) fn unit_runs_data_dir(data_dir: &Path) -> bool {
-    record_for_data_dir(data_dir).is_some_and(|record| matches!(record.daemon, DaemonUnitKind::Own { .. }))
+    record_for_data_dir(data_dir)
+        .is_some_and(|record| matches!(record.daemon, DaemonUnitKind::Own { .. }))
 }
 
 /// The data directory for which the service's daemon has to wait, because it is missing.
 pub(crate) fn missing_data_dir() -> Option<PathBuf> {
     let record = ServiceRecord::load(&FilesystemRoot::new(Path::new("/"))).ok()??;
     let data_dir = PathBuf::from(record.data_dir);
-    (matches!(record.daemon, DaemonUnitKind::Own { .. }) && node::is_new(&data_dir)).then_some(data_dir)
+    (matches!(record.daemon, DaemonUnitKind::Own { .. }) && node::is_new(&data_dir))
+        .then_some(data_dir)
 }
 
 /// Where the service's daemon answered at its first start.

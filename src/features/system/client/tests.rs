@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fs, os::unix::fs::symlink, path::Path};
 
 use super::{
-    record::{RECORD_FILE, ChangeRecord},
+    record::{ChangeRecord, RECORD_FILE},
     *,
 };
 use crate::features::system::api::SystemState;
@@ -420,7 +420,10 @@ fn a_pause_restores_old_files_until_it_ends() {
     assert_eq!(apply::next_resume_action(&root, 899).unwrap(), ResumeAction::Later(900));
     let overdue = show::collect_status(&root, 900).unwrap().to_string();
     assert!(overdue.contains("the pause is over"), "{overdue}");
-    assert_eq!(apply::next_resume_action(&root, 900).unwrap(), ResumeAction::Enable(desired(false)));
+    assert_eq!(
+        apply::next_resume_action(&root, 900).unwrap(),
+        ResumeAction::Enable(desired(false))
+    );
     apply::enable(&root, &desired(false), false, &mut run).unwrap();
     let status = show::collect_status(&root, 901).unwrap();
     assert!(status.points_to_djdns && status.paused_until.is_none());
@@ -498,7 +501,9 @@ fn a_server_must_answer_before_it_is_used() {
     probe::check_djdns_resolves(&here).unwrap();
     assert!(probe::check_djdns_resolves(&here).unwrap_err().to_string().contains("--split"));
     answering.join().unwrap();
-    assert!(probe::check_djdns_resolves(&here).unwrap_err().to_string().contains("does not answer"));
+    assert!(
+        probe::check_djdns_resolves(&here).unwrap_err().to_string().contains("does not answer")
+    );
 }
 
 #[test]

@@ -6,7 +6,9 @@
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 
 use super::{
-    detect::{ResolvConfManager, RESOLV_CONF, OriginalFiles, resolv_conf_without_djdns, parse_nameservers},
+    detect::{
+        OriginalFiles, RESOLV_CONF, ResolvConfManager, parse_nameservers, resolv_conf_without_djdns,
+    },
     files::{FilesystemRoot, PathEntry},
     plain,
     record::{ChangePhase, ChangeRecord},
@@ -44,7 +46,10 @@ pub(crate) enum ResolvConfWriter {
     Other(String),
 }
 
-pub(crate) fn detect_writer(root: &FilesystemRoot, held: &ChangeRecord) -> Result<ResolvConfWriter> {
+pub(crate) fn detect_writer(
+    root: &FilesystemRoot,
+    held: &ChangeRecord,
+) -> Result<ResolvConfWriter> {
     let present = root.read(RESOLV_CONF)?;
     let text = root.read_text(RESOLV_CONF);
     let servers = parse_nameservers(&text);
@@ -69,7 +74,8 @@ pub(crate) fn detect_writer(root: &FilesystemRoot, held: &ChangeRecord) -> Resul
 
     let has_manager = held.manager == ResolvConfManager::NetworkManager.name();
     let same_original = ResolvConfWriter::Network(change.before.clone());
-    let current = resolv_conf_without_djdns(root, &OriginalFiles::new(root, Some(held)), &held.manager)?;
+    let current =
+        resolv_conf_without_djdns(root, &OriginalFiles::new(root, Some(held)), &held.manager)?;
     if present.has_same_content(&change.after) {
         let is_current = text == plain::build_resolv_conf(&current, &held.desired)?;
         return Ok(if is_current { ResolvConfWriter::Djdns } else { same_original });
@@ -77,8 +83,8 @@ pub(crate) fn detect_writer(root: &FilesystemRoot, held: &ChangeRecord) -> Resul
 
     if is_own {
         // A VPN has put an earlier file of djdns back, which still names the network's servers.
-        let earlier =
-            plain::recover_original_text(&text).filter(|original| parse_nameservers(original) != parse_nameservers(&current));
+        let earlier = plain::recover_original_text(&text)
+            .filter(|original| parse_nameservers(original) != parse_nameservers(&current));
         return Ok(match earlier {
             None => ResolvConfWriter::Djdns,
             Some(_) if has_manager || matches!(change.before, PathEntry::Symlink { .. }) => {
@@ -130,7 +136,8 @@ pub(crate) fn is_vpn_server(root: &FilesystemRoot, server: &str) -> bool {
 
 /// Whether a server is private, and is reached through a tunnel now.
 pub(crate) fn is_private_tunnel_server(root: &FilesystemRoot, server: &str) -> bool {
-    let private = server.parse().ok().filter(|ip| root.is_real_machine() && special::is_private_address(*ip));
+    let private =
+        server.parse().ok().filter(|ip| root.is_real_machine() && special::is_private_address(*ip));
     let Some(interface) = private.and_then(outgoing_interface) else { return false };
     TUNNEL_TYPES.contains(&root.read_text(&format!("{INTERFACES_DIR}/{interface}/type")).trim())
 }
@@ -141,6 +148,7 @@ fn outgoing_interface(server: IpAddr) -> Option<String> {
     socket.connect(SocketAddr::new(server, 53)).ok()?;
 
     let source = socket.local_addr().ok()?.ip();
-    let interface = if_addrs::get_if_addrs().ok()?.into_iter().find(|interface| interface.ip() == source)?;
+    let interface =
+        if_addrs::get_if_addrs().ok()?.into_iter().find(|interface| interface.ip() == source)?;
     Some(interface.name)
 }

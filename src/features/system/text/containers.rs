@@ -2,19 +2,22 @@
 
 use crate::{
     api::upstream::CONTAINER_NAMESERVER,
-    features::system::api::{RelayBarrier, BlockedContainerNetwork, CutOffNetworks, ContainerEngine},
+    features::system::api::{
+        BlockedContainerNetwork, ContainerEngine, CutOffNetworks, RelayBarrier,
+    },
     text::{
         advice::{Advice, advice},
         plain_text::sanitize,
     },
-    util::plural::{singular_or_plural, join_displayed},
+    util::plural::{join_displayed, singular_or_plural},
 };
 
 impl CutOffNetworks {
     pub(super) fn advice(&self) -> Advice {
         let engine = self.engine.name();
         let noun = singular_or_plural(self.networks.len(), "network", "networks");
-        let networks = join_displayed(self.networks.iter().map(BlockedContainerNetwork::describe), ", ");
+        let networks =
+            join_displayed(self.networks.iter().map(BlockedContainerNetwork::describe), ", ");
         let mut advice = advice!(
             "containers in {engine}'s {noun} {networks} may resolve no names";
             "They cannot reach {CONTAINER_NAMESERVER}, the nameserver that they get at their start"
@@ -33,8 +36,8 @@ impl CutOffNetworks {
         advice =
             advice.then(&format!("Create them with `--dns {server}`, or with `dns:` in Compose"));
         if self.networks.iter().any(|network| network.barrier == RelayBarrier::Firewall) {
-            advice =
-                advice.then(&format!("Or let the firewall forward port 53 of {CONTAINER_NAMESERVER}"));
+            advice = advice
+                .then(&format!("Or let the firewall forward port 53 of {CONTAINER_NAMESERVER}"));
         }
         advice
     }
@@ -61,7 +64,9 @@ impl ContainerEngine {
 
     pub(super) fn container_restart_command(self) -> &'static str {
         match self {
-            ContainerEngine::Docker | ContainerEngine::DockerSnap => "docker restart $(docker ps -q)",
+            ContainerEngine::Docker | ContainerEngine::DockerSnap => {
+                "docker restart $(docker ps -q)"
+            }
             ContainerEngine::Podman => "podman restart --running",
         }
     }

@@ -44,7 +44,8 @@ pub(crate) fn build_recipes(new: &NewSecret, places: &DaemonEndpoints) -> Vec<Cl
     let dns = address_for_this_machine(places.dns);
     let ip = dns.ip();
     let port = dns.port();
-    let recipe = |client, heading: &str, lines| ClientRecipe { client, heading: heading.into(), lines };
+    let recipe =
+        |client, heading: &str, lines| ClientRecipe { client, heading: heading.into(), lines };
     let examples = [
         (RecordType::A, "192.0.2.1"),
         (RecordType::AAAA, "2001:db8::1"),
@@ -103,7 +104,11 @@ pub(crate) fn build_recipes(new: &NewSecret, places: &DaemonEndpoints) -> Vec<Cl
 }
 
 /// The recipes for ddclient and a router, which set IPv4 addresses, IPv6 addresses or both.
-fn build_dyndns_recipes(new: &NewSecret, places: &DaemonEndpoints, [has_v4, has_v6]: [bool; 2]) -> [ClientRecipe; 3] {
+fn build_dyndns_recipes(
+    new: &NewSecret,
+    places: &DaemonEndpoints,
+    [has_v4, has_v6]: [bool; 2],
+) -> [ClientRecipe; 3] {
     let id = &new.grant.id;
     let secret = &new.secret;
     let host = format_host(&new.grant.name);

@@ -12,14 +12,16 @@ use crate::{
         Answer, Rcode,
         answer::{EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED},
     },
-    features::updates::{UpdateRejection, UpdateRefusal},
+    features::updates::{UpdateRefusal, UpdateRejection},
 };
 
 impl UpdateRejection {
     /// The response code (RFC 2136 section 2.2, RFC 8945 section 5.2) with the reason.
     pub(crate) fn to_answer(&self) -> Answer<'static> {
         let rcode = match self {
-            UpdateRejection::NotAllowed | UpdateRejection::Unsigned | UpdateRejection::TransferKey => Rcode::REFUSED,
+            UpdateRejection::NotAllowed
+            | UpdateRejection::Unsigned
+            | UpdateRejection::TransferKey => Rcode::REFUSED,
             UpdateRejection::Malformed => Rcode::FORMERR,
             UpdateRejection::EdnsVersion => Rcode::BADVERS,
             UpdateRejection::Class

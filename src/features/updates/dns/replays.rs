@@ -10,7 +10,8 @@ use crate::{
     features::updates::{
         UpdateRefusal,
         limits::{
-            UPDATE_KEYS_MAX, UPDATE_REORDERING_WINDOW, UPDATE_RETRANSMISSION_WINDOW, UPDATE_SIGNATURES_MAX,
+            UPDATE_KEYS_MAX, UPDATE_REORDERING_WINDOW, UPDATE_RETRANSMISSION_WINDOW,
+            UPDATE_SIGNATURES_MAX,
         },
         store::SignatureTimeMark,
     },
@@ -116,7 +117,9 @@ impl ReplayGuard {
         source: SenderAddress,
         now: Timestamp,
     ) -> ReplayVerdict {
-        let Some(slot) = self.find_or_allocate_slot(signature.key, now) else { return ReplayVerdict::Full };
+        let Some(slot) = self.find_or_allocate_slot(signature.key, now) else {
+            return ReplayVerdict::Full;
+        };
         let window = &mut self.windows[slot];
         let stamp = signature.stamp;
         match window.seen.get(&stamp) {
@@ -131,7 +134,8 @@ impl ReplayGuard {
             }
             _ => return ReplayVerdict::Replay,
         }
-        let datagram = source.1.map(|_| Box::new(LastUdpUpdate { source, received: now, result: None }));
+        let datagram =
+            source.1.map(|_| Box::new(LastUdpUpdate { source, received: now, result: None }));
         window.seen.insert(stamp, datagram);
         (window.last, window.newest) = (stamp, window.newest.max(stamp.0));
         window.raise_floor(window.newest - UPDATE_REORDERING_WINDOW);
@@ -172,15 +176,24 @@ impl ReplayGuard {
     }
 
     /// Keeps the result of an update for its retransmissions.
-    pub(super) fn record_result(&mut self, signature: &UpdateSignature, result: &Result<(), UpdateRefusal>) {
+    pub(super) fn record_result(
+        &mut self,
+        signature: &UpdateSignature,
+        result: &Result<(), UpdateRefusal>,
+    ) {
         let window = self.windows.iter_mut().find(|window| window.key == signature.key);
-        if let Some(Some(datagram)) = window.and_then(|window| window.seen.get_mut(&signature.stamp)) {
+        if let Some(Some(datagram)) =
+            window.and_then(|window| window.seen.get_mut(&signature.stamp))
+        {
             datagram.result = Some(result.clone());
         }
     }
 
     /// The result for a retransmission. `None` while the update is being applied.
-    pub(super) fn cached_result(&self, signature: &UpdateSignature) -> Option<Result<(), UpdateRefusal>> {
+    pub(super) fn cached_result(
+        &self,
+        signature: &UpdateSignature,
+    ) -> Option<Result<(), UpdateRefusal>> {
         let window = self.find_slot(signature.key).map(|slot| &self.windows[slot]);
         match window.and_then(|window| window.seen.get(&signature.stamp)) {
             Some(Some(datagram)) => datagram.result.clone(),
@@ -204,13 +217,17 @@ impl ReplayGuard {
     }
 
     pub(super) fn on_mark_written(&mut self, mark: &SignatureTimeMark) {
-        if let Some(window) = self.windows.get_mut(mark.slot).filter(|window| window.key == mark.key) {
+        if let Some(window) =
+            self.windows.get_mut(mark.slot).filter(|window| window.key == mark.key)
+        {
             window.written = mark.time;
         }
     }
 
     pub(super) fn on_mark_synced(&mut self, mark: &SignatureTimeMark) {
-        if let Some(window) = self.windows.get_mut(mark.slot).filter(|window| window.key == mark.key) {
+        if let Some(window) =
+            self.windows.get_mut(mark.slot).filter(|window| window.key == mark.key)
+        {
             window.synced = window.synced.max(mark.time);
         }
     }
@@ -254,8 +271,9 @@ mod tests {
     #[test]
     fn each_key_has_its_own_floor() {
         let mut replays = ReplayGuard::new(&[]);
-        let mut admit =
-            |key, time, mac| replays.classify_and_record(&signature(key, time, mac), TCP, Timestamp(NOW));
+        let mut admit = |key, time, mac| {
+            replays.classify_and_record(&signature(key, time, mac), TCP, Timestamp(NOW))
+        };
         let oldest = NOW - UPDATE_REORDERING_WINDOW.as_secs();
         assert_eq!(admit("a", NOW, 1), New);
         assert_eq!(admit("a", oldest, 2), New);
@@ -267,7 +285,10 @@ mod tests {
     fn a_wrong_clock_does_not_block_a_key_forever() {
         let mut replays = ReplayGuard::new(&[]);
         let future = NOW + 86_400;
-        assert_eq!(replays.classify_and_record(&signature("k", future, 1), TCP, Timestamp(future)), New);
+        assert_eq!(
+            replays.classify_and_record(&signature("k", future, 1), TCP, Timestamp(future)),
+            New
+        );
         let mark = replays.mark_to_write(&signature("k", future, 1)).unwrap();
         let mut replays = ReplayGuard::new(&[mark]);
         assert_eq!(replays.classify_and_record(&signature("k", NOW, 2), TCP, Timestamp(NOW)), New);
@@ -280,7 +301,10 @@ mod tests {
     #[test]
     fn a_flood_is_bounded_and_forgets_no_replay() {
         let mut replays = ReplayGuard::new(&[]);
-        assert_eq!(replays.classify_and_record(&signature("quiet", NOW - 5, 0), TCP, Timestamp(NOW)), New);
+        assert_eq!(
+            replays.classify_and_record(&signature("quiet", NOW - 5, 0), TCP, Timestamp(NOW)),
+            New
+        );
         let key = signature("flood", 0, 0).key;
         let flood = |n: usize| {
             let time = NOW + (n * 3 / UPDATE_SIGNATURES_MAX) as u64;
@@ -292,17 +316,26 @@ mod tests {
         let kept: usize = replays.windows.iter().map(|window| window.seen.len()).sum();
         assert!(kept <= UPDATE_SIGNATURES_MAX, "{kept}");
         assert_eq!(replays.classify_and_record(&flood(0), TCP, Timestamp(NOW)), Replay);
-        assert_eq!(replays.classify_and_record(&signature("quiet", NOW - 5, 1), TCP, Timestamp(NOW)), New);
+        assert_eq!(
+            replays.classify_and_record(&signature("quiet", NOW - 5, 1), TCP, Timestamp(NOW)),
+            New
+        );
     }
 
     #[test]
     fn slots_of_expired_keys_are_reused() {
-        let marks =
-            (0..UPDATE_KEYS_MAX).map(|slot| SignatureTimeMark { slot, key: slot as u64, time: Timestamp(NOW) });
+        let marks = (0..UPDATE_KEYS_MAX).map(|slot| SignatureTimeMark {
+            slot,
+            key: slot as u64,
+            time: Timestamp(NOW),
+        });
         let mut replays = ReplayGuard::new(&marks.collect::<Vec<_>>());
         assert_eq!(replays.classify_and_record(&signature("k", NOW, 1), TCP, Timestamp(NOW)), Full);
         let later = NOW + 3600;
-        assert_eq!(replays.classify_and_record(&signature("k", later, 1), TCP, Timestamp(later)), New);
+        assert_eq!(
+            replays.classify_and_record(&signature("k", later, 1), TCP, Timestamp(later)),
+            New
+        );
         assert_eq!(replays.mark_to_write(&signature("k", later, 1)).unwrap().slot, 0);
     }
 }

@@ -6,18 +6,21 @@ use futures_util::future::BoxFuture;
 use hickory_server::server::Request;
 use tokio::task::spawn_blocking;
 
-use super::{AuthenticatedClient, UpdateRejection, UpdateService, parse_update, replays::SenderAddress};
+use super::{
+    AuthenticatedClient, UpdateRejection, UpdateService, parse_update, replays::SenderAddress,
+};
 use crate::{
     dns::{
         Answer, Client, Query, Source,
         answer::CLASS_IN,
         service::{
-            RequestContext, SignedMessageJob, JobResult, ParsedMessage, QueryingCredential, MessageRoute, SignedMessageHandler, TsigParseResult, TransportKind, PendingWork,
+            JobResult, MessageRoute, ParsedMessage, PendingWork, QueryingCredential,
+            RequestContext, SignedMessageHandler, SignedMessageJob, TransportKind, TsigParseResult,
         },
         transfer::{
             Transfers,
             metrics::RunningTransfer,
-            tsig::{Malformed, Signed, ResponseSigner},
+            tsig::{Malformed, ResponseSigner, Signed},
         },
     },
     features::updates::{DnsUpdate, UpdateBackend},
@@ -106,8 +109,10 @@ impl UpdateService {
             else {
                 return Ok(MessageRoute::Query);
             };
-            let reader =
-                Arc::new(QueryingCredential { credential: holder.credential, unsealed: OnceLock::new() });
+            let reader = Arc::new(QueryingCredential {
+                credential: holder.credential,
+                unsealed: OnceLock::new(),
+            });
             exchange.reader = Some(reader.clone());
             let job = SignedQuery { updates: self.updates.clone(), reader, name };
             return Ok(MessageRoute::Wait(PendingWork::Job(Box::new(job))));
@@ -143,7 +148,12 @@ impl SignedMessageHandler for Arc<UpdateService> {
         self.now()
     }
 
-    fn handle(&self, taken: TsigParseResult, parsed: ParsedMessage<'_>, exchange: &mut RequestContext) -> MessageRoute {
+    fn handle(
+        &self,
+        taken: TsigParseResult,
+        parsed: ParsedMessage<'_>,
+        exchange: &mut RequestContext,
+    ) -> MessageRoute {
         self.verify_and_route(taken, parsed, exchange)
     }
 
@@ -157,13 +167,15 @@ impl SignedMessageJob for SignedUpdate {
     fn run<'q>(self: Box<Self>, query: &'q Query<'_>, client: Client) -> BoxFuture<'q, JobResult> {
         let SignedUpdate { updates, holder, update, source } = *self;
         Box::pin(async move {
-            let (answer, signing) = match updates.apply_unless_replayed(&holder, update, source).await {
-                Ok(()) => (Answer { source: Source::Page, ..Answer::default() }, None),
-                Err(rejection) => (
-                    updates.reject(query, client, &rejection),
-                    matches!(rejection, UpdateRejection::Replayed).then(|| holder.bad_time_signing()),
-                ),
-            };
+            let (answer, signing) =
+                match updates.apply_unless_replayed(&holder, update, source).await {
+                    Ok(()) => (Answer { source: Source::Page, ..Answer::default() }, None),
+                    Err(rejection) => (
+                        updates.reject(query, client, &rejection),
+                        matches!(rejection, UpdateRejection::Replayed)
+                            .then(|| holder.bad_time_signing()),
+                    ),
+                };
             JobResult::Answer(Box::new(answer), signing)
         })
     }

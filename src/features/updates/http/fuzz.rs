@@ -19,7 +19,11 @@ impl UpdateBackend for SingleCredentialBackend {
         Box::pin(async { Ok(UpdateOutcome::Changed) })
     }
 
-    fn page_with_unsealed_changes(&self, _: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
+    fn page_with_unsealed_changes(
+        &self,
+        _: &Credential,
+        zone: &Name,
+    ) -> Result<Page, UpdateRefusal> {
         Err(UpdateRefusal::NoSuchZone(zone.clone()))
     }
 }

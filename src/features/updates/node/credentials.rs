@@ -52,7 +52,8 @@ pub(crate) struct CredentialCache {
 impl Node {
     /// The credential with this id, once [`Node::credentials`] has read the file.
     pub(crate) fn find_credential(&self, id: &Name) -> Option<Arc<Credential>> {
-        let found = self.features.get_or_default::<CredentialCache>().all.load().as_ref()?.get(id).cloned();
+        let found =
+            self.features.get_or_default::<CredentialCache>().all.load().as_ref()?.get(id).cloned();
         found.filter(|credential| self.name_key(&credential.page).is_some())
     }
 
@@ -146,7 +147,8 @@ impl Node {
         if bytes.is_empty() {
             return Ok(CredentialsById::new());
         }
-        let rows: Vec<StoredCredential> = codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
+        let rows: Vec<StoredCredential> =
+            codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
         let entry = |StoredCredential { id, secret, page, zone, name, types, created }| {
             let secret = Zeroizing::new(secret.0.into_vec());
             let credential = Credential { id, secret, page, zone, name, types, created };
@@ -166,7 +168,15 @@ fn encode_credentials(all: &CredentialsById) -> Zeroizing<Vec<u8>> {
     let row = |credential: &Arc<Credential>| {
         let Credential { id, secret, page, zone, name, types, created } =
             Credential::clone(credential);
-        StoredCredential { id, secret: Rdata(secret.as_slice().into()), page, zone, name, types, created }
+        StoredCredential {
+            id,
+            secret: Rdata(secret.as_slice().into()),
+            page,
+            zone,
+            name,
+            types,
+            created,
+        }
     };
     Zeroizing::new(codec::encode(&all.values().map(row).collect::<Vec<StoredCredential>>()))
 }

@@ -9,11 +9,11 @@ use tokio::sync::{
     oneshot,
 };
 
-use super::{UpdateResult, UpdateJob};
+use super::{UpdateJob, UpdateResult};
 use crate::{
     api::problem::{Problem, ProblemKind},
     features::updates::{
-        UpdateFuture, DnsUpdate, UpdateRefusal, UpdateBackend, limits::UPDATES_WAITING_MAX,
+        DnsUpdate, UpdateBackend, UpdateFuture, UpdateRefusal, limits::UPDATES_WAITING_MAX,
         store::UPDATE_SECRETS,
     },
     id::Id,
@@ -109,7 +109,11 @@ impl UpdateBackend for UpdateQueue {
         let (sender, result) = oneshot::channel();
         let page = credential.page;
         // A full queue drops the sender, which ends the wait.
-        let _ = self.sender.try_send((page, UpdateJob { update, credential: Some(credential) }, sender));
+        let _ = self.sender.try_send((
+            page,
+            UpdateJob { update, credential: Some(credential) },
+            sender,
+        ));
         Box::pin(async move { result.await.unwrap_or(Err(UpdateRefusal::Busy)) })
     }
 
@@ -117,7 +121,11 @@ impl UpdateBackend for UpdateQueue {
         self.node.unsealed_entries(&credential.page, name).unwrap_or_default()
     }
 
-    fn page_with_unsealed_changes(&self, credential: &Credential, zone: &Name) -> Result<Page, UpdateRefusal> {
+    fn page_with_unsealed_changes(
+        &self,
+        credential: &Credential,
+        zone: &Name,
+    ) -> Result<Page, UpdateRefusal> {
         self.node.current_update_page(credential, zone)
     }
 }

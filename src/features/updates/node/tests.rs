@@ -78,7 +78,8 @@ impl Home {
             update: message(text).unwrap(),
             credential: Some(credential.clone()),
         };
-        self.node.commit_update_batch(&self.key.page(), &messages.iter().map(job).collect::<Vec<_>>())
+        self.node
+            .commit_update_batch(&self.key.page(), &messages.iter().map(job).collect::<Vec<_>>())
     }
 
     /// The response code of one message.

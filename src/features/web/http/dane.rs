@@ -20,7 +20,8 @@ use rustls::{
 use crate::features::web::origin::{Tlsa, TlsaUsage};
 
 /// The error for a chain in which no record names a certificate.
-pub(crate) const NO_TLSA_MATCH_ERROR: CertificateError = CertificateError::ApplicationVerificationFailure;
+pub(crate) const NO_TLSA_MATCH_ERROR: CertificateError =
+    CertificateError::ApplicationVerificationFailure;
 
 /// The TLS settings for a server with these records. `base` is the name that has them.
 pub(crate) fn client_config(
@@ -80,18 +81,29 @@ impl DaneVerifier {
 
     /// The issuers that DANE-TA records name. The server need not send one that a record holds in full (RFC 7671
     /// section 5.2.2).
-    fn trust_anchors(&self, leaf: &CertificateDer<'_>, issuers: &[CertificateDer<'_>]) -> RootCertStore {
+    fn trust_anchors(
+        &self,
+        leaf: &CertificateDer<'_>,
+        issuers: &[CertificateDer<'_>],
+    ) -> RootCertStore {
         let mut anchors = RootCertStore::empty();
         let sent = issuers.iter().map(|issuer| &issuer[..]);
         let named = sent.filter(|issuer| self.matches_certificate(TlsaUsage::TrustAnchor, issuer));
-        let whole = self.records_with_usage(TlsaUsage::TrustAnchor).filter_map(Tlsa::full_certificate);
+        let whole =
+            self.records_with_usage(TlsaUsage::TrustAnchor).filter_map(Tlsa::full_certificate);
         for certificate in named.chain(whole) {
             // A certificate that cannot be parsed is no anchor.
             let _ = anchors.add(CertificateDer::from(certificate));
         }
         // A bare key has no name, so it is tried under the issuer name of each certificate.
-        for key in self.records_with_usage(TlsaUsage::TrustAnchor).filter_map(Tlsa::full_public_key_info).filter_map(parse_der_element) {
-            for fields in issuers.iter().chain([leaf]).filter_map(|sent| CertificateFields::from_der(sent)) {
+        for key in self
+            .records_with_usage(TlsaUsage::TrustAnchor)
+            .filter_map(Tlsa::full_public_key_info)
+            .filter_map(parse_der_element)
+        {
+            for fields in
+                issuers.iter().chain([leaf]).filter_map(|sent| CertificateFields::from_der(sent))
+            {
                 anchors.roots.push(TrustAnchor {
                     subject: fields.issuer.to_vec().into(),
                     subject_public_key_info: key.content.to_vec().into(),
@@ -166,7 +178,8 @@ impl<'c> CertificateFields<'c> {
     fn from_der(certificate: &'c [u8]) -> Option<CertificateFields<'c>> {
         const VERSION_TAG: u8 = 0xa0;
         let signed = parse_der_element(parse_der_element(certificate)?.content)?.content;
-        let all = std::iter::successors(parse_der_element(signed), |field| parse_der_element(field.rest));
+        let all =
+            std::iter::successors(parse_der_element(signed), |field| parse_der_element(field.rest));
         // After the version: serial number, algorithm, issuer, validity, subject, key.
         let mut fields = all.skip(usize::from(signed.first() == Some(&VERSION_TAG)));
         Some(CertificateFields { issuer: fields.nth(2)?.content, key: fields.nth(2)?.whole })

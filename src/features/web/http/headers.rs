@@ -55,7 +55,8 @@ pub(crate) const FORWARDED_MEMBER: &str = "x-forwarded-member";
 
 /// Removes the headers that an application may read as a proxy's statement about the visitor.
 pub(crate) fn remove_proxy_claims(headers: &mut HeaderMap) {
-    let claims: Vec<HeaderName> = headers.keys().filter(|name| is_proxy_claim(name)).cloned().collect();
+    let claims: Vec<HeaderName> =
+        headers.keys().filter(|name| is_proxy_claim(name)).cloned().collect();
     for name in claims {
         headers.remove(name);
     }
@@ -65,7 +66,10 @@ fn is_proxy_claim(name: &HeaderName) -> bool {
     // CGI, PHP and their heirs turn `-`, `.` and other signs into `_`.
     let name = name.as_str().replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
     name != AUTHENTIK_CSRF
-        && PROXY_HEADER_PREFIXES.iter().chain(&IDENTITY_HEADER_PREFIXES).any(|beginning| name.starts_with(beginning))
+        && PROXY_HEADER_PREFIXES
+            .iter()
+            .chain(&IDENTITY_HEADER_PREFIXES)
+            .any(|beginning| name.starts_with(beginning))
 }
 
 pub(crate) fn get_str<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
@@ -93,15 +97,16 @@ pub(crate) fn is_websocket(headers: &HeaderMap) -> bool {
 
 /// Whether a body has a transfer coding that hyper does not undo.
 pub(crate) fn has_unsupported_transfer_coding(headers: &HeaderMap) -> bool {
-    list_items(headers, header::TRANSFER_ENCODING).any(|item| !item.eq_ignore_ascii_case(b"chunked"))
+    list_items(headers, header::TRANSFER_ENCODING)
+        .any(|item| !item.eq_ignore_ascii_case(b"chunked"))
 }
 
 pub(crate) fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
     if headers.contains_key(header::TRANSFER_ENCODING) {
         headers.remove(header::CONTENT_LENGTH);
     }
-    let named =
-        list_items(headers, header::CONNECTION).filter_map(|name| HeaderName::from_bytes(name).ok());
+    let named = list_items(headers, header::CONNECTION)
+        .filter_map(|name| HeaderName::from_bytes(name).ok());
     for name in named.collect::<Vec<_>>() {
         headers.remove(name);
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use imbl::Vector;
 
-use super::{CertificateChain, RungBaseSeats, Milestones, Rung, RungProof, ContinuousRoster};
+use super::{CertificateChain, ContinuousRoster, Milestones, Rung, RungBaseSeats, RungProof};
 use crate::{
     governance::{
         chain::compact::{ExcerptsByDigest, read_proof, store_excerpts, write_proof},
@@ -39,7 +39,11 @@ impl CertificateChain {
     }
 
     /// Reads what [`CertificateChain::write_checkpoint`] wrote for this page and its newest seal.
-    pub(crate) fn read_checkpoint(page: &Page, newest: Seal, from: &mut FieldReader) -> Option<CertificateChain> {
+    pub(crate) fn read_checkpoint(
+        page: &Page,
+        newest: Seal,
+        from: &mut FieldReader,
+    ) -> Option<CertificateChain> {
         let excerpts = ExcerptsByDigest::new(excerpt_parts::decode_excerpts(from.read_bytes()?)?);
         let here = ContinuousRoster::from_page(page);
 
@@ -47,10 +51,12 @@ impl CertificateChain {
         for _ in 0..from.read_u64()? {
             let proof = read_proof(&excerpts, from)?;
             let excerpt = proof.known_seal_seats().clone();
-            let foot = RungBaseSeats { height: from.read_u64()?, excerpt, is_whole: from.read_bool()? };
+            let foot =
+                RungBaseSeats { height: from.read_u64()?, excerpt, is_whole: from.read_bool()? };
 
-            let between: Vec<ContinuousRoster> =
-                (0..from.read_u64()?).map(|_| ContinuousRoster::read_diff(&here, from)).collect::<Option<_>>()?;
+            let between: Vec<ContinuousRoster> = (0..from.read_u64()?)
+                .map(|_| ContinuousRoster::read_diff(&here, from))
+                .collect::<Option<_>>()?;
             let between = Some(between).filter(|between| !between.is_empty());
 
             let seal = proof.seal.clone();

@@ -145,7 +145,8 @@ impl CertificateChain {
 
     /// The seal of the milestone at a height, and all seats under it.
     pub(crate) fn milestone_at(&self, height: u64) -> Option<(&Seal, &Excerpt)> {
-        let milestone = self.milestones.all().into_iter().find(|milestone| milestone.seal.height == height)?;
+        let milestone =
+            self.milestones.all().into_iter().find(|milestone| milestone.seal.height == height)?;
         Some((&milestone.ladder.last()?.seal, &milestone.roll))
     }
 
@@ -161,8 +162,14 @@ impl CertificateChain {
         earlier: &CertificateChain,
         page: &Page,
     ) -> CertificateChain {
-        let like = self.milestones.kept.front().map(|milestone| milestone.roll.clone()).unwrap_or_default();
-        let ladder = earlier.rungs.iter().map(|rung| Arc::new(rung.proof().share_memory_with(&like)));
+        let like = self
+            .milestones
+            .kept
+            .front()
+            .map(|milestone| milestone.roll.clone())
+            .unwrap_or_default();
+        let ladder =
+            earlier.rungs.iter().map(|rung| Arc::new(rung.proof().share_memory_with(&like)));
         let milestone = Milestone {
             seal: KnownSeal { height: page.height(), id: page.seal() },
             ladder: ladder.collect(),
@@ -197,7 +204,8 @@ impl CertificateChain {
     pub(crate) fn outdated_rolls(&self, from: u64, page: &Page) -> impl Iterator<Item = Roll> {
         let present = self.current_roll(page);
         let kept = &self.milestones.kept;
-        let mut moved = kept.last().map_or(0, |last| changed_seat_power(&last.roll, &present, page));
+        let mut moved =
+            kept.last().map_or(0, |last| changed_seat_power(&last.roll, &present, page));
 
         let mut outdated = Vec::new();
         for milestone in kept.iter().rev().take_while(|milestone| milestone.seal.height >= from) {
@@ -237,13 +245,22 @@ impl CertificateChain {
             from = milestone.seal.height;
         }
 
-        self.build_ladder_via_milestones(0, &|seal| seal.height >= from).iter().map(CompactProof::to_signers_only_proof).collect()
+        self.build_ladder_via_milestones(0, &|seal| seal.height >= from)
+            .iter()
+            .map(CompactProof::to_signers_only_proof)
+            .collect()
     }
 
-    fn build_ladder_via_milestones(&self, above: u64, is_wanted: &dyn Fn(KnownSeal) -> bool) -> Vec<CompactProof> {
+    fn build_ladder_via_milestones(
+        &self,
+        above: u64,
+        is_wanted: &dyn Fn(KnownSeal) -> bool,
+    ) -> Vec<CompactProof> {
         let mut ladder = Vec::new();
         let mut from = None;
-        for milestone in self.milestones.all().into_iter().filter(|milestone| is_wanted(milestone.seal)) {
+        for milestone in
+            self.milestones.all().into_iter().filter(|milestone| is_wanted(milestone.seal))
+        {
             append_rungs(&mut ladder, from, &mut milestone.ladder.iter(), above);
             from = Some(milestone);
         }
@@ -359,7 +376,10 @@ impl Milestones {
         }
     }
 
-    pub(super) fn read_checkpoint(excerpts: &ExcerptsByDigest, from: &mut FieldReader) -> Option<Milestones> {
+    pub(super) fn read_checkpoint(
+        excerpts: &ExcerptsByDigest,
+        from: &mut FieldReader,
+    ) -> Option<Milestones> {
         let height = from.read_u64()?;
         let newest = from.read_optional_id()?.map(|id| KnownSeal { height, id });
         let dropped = from.read_u64()?..from.read_u64()?;

@@ -32,7 +32,10 @@ pub(super) struct ContinuousRoster {
 
 /// The participants at the heights of both, lower heights first. When there are many rosters, the
 /// lowest are merged into one, in which each participant has its least power.
-pub(super) fn merge_rosters(lower: &[ContinuousRoster], upper: &[ContinuousRoster]) -> Vec<ContinuousRoster> {
+pub(super) fn merge_rosters(
+    lower: &[ContinuousRoster],
+    upper: &[ContinuousRoster],
+) -> Vec<ContinuousRoster> {
     let mut all = lower.to_vec();
     for steady in upper {
         if all.last().is_none_or(|last| last.version.is_none() || last.version != steady.version) {
@@ -52,7 +55,8 @@ fn find_seat_tenure(page: &Page, key: &PublicKey) -> Option<SeatTenure> {
 
 impl ContinuousRoster {
     pub(crate) fn from_page(page: &Page) -> ContinuousRoster {
-        let rows = page.roster().iter().filter_map(|(key, _)| Some((*key, find_seat_tenure(page, key)?)));
+        let rows =
+            page.roster().iter().filter_map(|(key, _)| Some((*key, find_seat_tenure(page, key)?)));
         ContinuousRoster::from_tenures(page, rows.collect())
     }
 
@@ -118,7 +122,11 @@ impl ContinuousRoster {
     }
 
     /// Whether these sorted signers, who decide under `self`, have a quorum in each of the `earlier` sets.
-    pub(crate) fn has_quorum_in_all(&self, signers: &[PublicKey], earlier: &[ContinuousRoster]) -> bool {
+    pub(crate) fn has_quorum_in_all(
+        &self,
+        signers: &[PublicKey],
+        earlier: &[ContinuousRoster],
+    ) -> bool {
         let rows = signers.iter().filter_map(|key| self.power.get(key));
         let signed_here: u64 = rows.map(|(power, _)| u64::from(*power)).sum();
 
@@ -154,7 +162,10 @@ impl ContinuousRoster {
         to.write_bool(false);
     }
 
-    pub(crate) fn read_diff(base: &ContinuousRoster, from: &mut FieldReader) -> Option<ContinuousRoster> {
+    pub(crate) fn read_diff(
+        base: &ContinuousRoster,
+        from: &mut FieldReader,
+    ) -> Option<ContinuousRoster> {
         let quorum = from.read_u64()?;
         let version = from.read_optional_id()?;
 

@@ -9,7 +9,8 @@ use crate::{
 /// The proof as a peer reads it from its head and its excerpts.
 pub(super) fn transferred(proof: &ChainProof) -> ChainProof {
     let compact = CompactProof::from_ladder(std::slice::from_ref(proof)).remove(0);
-    let excerpts = excerpt_parts::decode_excerpts(&store_excerpts(&mut compact.excerpts())).unwrap();
+    let excerpts =
+        excerpt_parts::decode_excerpts(&store_excerpts(&mut compact.excerpts())).unwrap();
     ExcerptsByDigest::new(excerpts).expand_proofs(&[compact.to_head()]).unwrap().remove(0)
 }
 

@@ -188,7 +188,8 @@ fn owners_get_through_a_flood_of_keys() {
     assert_eq!((1000..2700).filter(|n| admits(*n, from(2 + (n % 200) as u8))).count(), 1600);
     assert_eq!(inbox.admit(petition(2700, 0, START), from(250), START), Err(InboxRefusal::Full));
     assert!(inbox.row(&decided.id()).is_some(), "it cannot be replayed");
-    let mut admits = |by: u16, n| inbox.admit_with_ownership(petition(by, n, START), from(1), true, START);
+    let mut admits =
+        |by: u16, n| inbox.admit_with_ownership(petition(by, n, START), from(1), true, START);
     assert_eq!((0..70).filter(|n| admits(8000, *n).is_ok()).count(), PETITIONS_PER_OWNER_MAX);
     assert!((5000..5100).all(|by| admits(by, 0) == Ok(vec![])));
 }

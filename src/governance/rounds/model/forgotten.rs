@@ -83,13 +83,17 @@ impl NodeLossModel {
         match index {
             BEN | CLEO => true,
             ANN => !is_lost,
-            _ => is_lost && (index == REPLACEMENT_NODES[0] || self.recovery == RecoveryMethod::TakeOver),
+            _ => {
+                is_lost
+                    && (index == REPLACEMENT_NODES[0] || self.recovery == RecoveryMethod::TakeOver)
+            }
         }
     }
 
     /// The moves of seats that a node may know of, as the indexes of their new nodes. The shortest lists come first.
     fn possible_seat_moves(&self, situation: &NodeSituation) -> Vec<&'static [usize]> {
-        let mut all: Vec<&[usize]> = vec![&[], &REPLACEMENT_NODES[..1], &REPLACEMENT_NODES[1..], &REPLACEMENT_NODES];
+        let mut all: Vec<&[usize]> =
+            vec![&[], &REPLACEMENT_NODES[..1], &REPLACEMENT_NODES[1..], &REPLACEMENT_NODES];
         match (self.recovery, situation.index) {
             (RecoveryMethod::Restore, _) | (_, ANN) => all.truncate(1),
             (_, BEN | CLEO) => all.retain(|moves| moves.len() >= situation.known_moves),
@@ -106,14 +110,16 @@ impl NodeLossModel {
         let mut mails = vec![Vec::new()];
         for (from, has_voted) in situation.mailbox.iter().enumerate() {
             for (seal, _) in seal_ids().zip(has_voted).filter(|(_, has_voted)| **has_voted) {
-                let with_vote =
-                    |mail: &Vec<_>| [&mail[..], &[(self.node_key(from), vote(Some(seal)))]].concat();
+                let with_vote = |mail: &Vec<_>| {
+                    [&mail[..], &[(self.node_key(from), vote(Some(seal)))]].concat()
+                };
                 mails.extend(mails.iter().map(with_vote).collect::<Vec<_>>());
             }
         }
 
-        let others =
-            (0..5).map(|from| self.node_key(from)).filter(|from| *from != self.node_key(situation.index));
+        let others = (0..5)
+            .map(|from| self.node_key(from))
+            .filter(|from| *from != self.node_key(situation.index));
         let nil_votes: Vec<(RawKey, Vote)> = others.map(|from| (from, vote(None))).collect();
         mails.push(nil_votes);
         mails
@@ -121,25 +127,33 @@ impl NodeLossModel {
 
     /// Lets a node get each mail with each proposal, and then lets its time run out. Returns the histories that can follow, each with the
     /// number of moves that the node has to know of.
-    fn next_histories(&self, situation: &NodeSituation, known: &mut HistoryIndex) -> BTreeMap<usize, usize> {
+    fn next_histories(
+        &self,
+        situation: &NodeSituation,
+        known: &mut HistoryIndex,
+    ) -> BTreeMap<usize, usize> {
         let stored = known.all[situation.history].clone();
         let mails = self.enumerate_deliveries(situation);
 
         let mut found = BTreeMap::new();
         for moves in self.possible_seat_moves(situation) {
-            let seat =
-                |to: &usize| MovedSeat { power: 1, node: node_key(*to), sealed_node: Some(node_key(ANN)) };
+            let seat = |to: &usize| MovedSeat {
+                power: 1,
+                node: node_key(*to),
+                sealed_node: Some(node_key(ANN)),
+            };
             let mut rounds = stored.restart(self.node_key(situation.index));
             rounds.set_moved_seats(moves.iter().map(seat).collect());
             rounds.set_permit(situation.permit);
             seal_ids().for_each(|seal| rounds.judge(seal, Judgement::Fresh));
 
             let electorate = build_electorate(moves);
-            for (mail, proposed) in mails
-                .iter()
-                .flat_map(|mail| enumerate_proposals(stored.round).map(move |proposed| (mail, proposed)))
-            {
-                for mut then in deliver_and_time_out(rounds.clone(), &stored, mail, proposed, &electorate) {
+            for (mail, proposed) in mails.iter().flat_map(|mail| {
+                enumerate_proposals(stored.round).map(move |proposed| (mail, proposed))
+            }) {
+                for mut then in
+                    deliver_and_time_out(rounds.clone(), &stored, mail, proposed, &electorate)
+                {
                     // A vote for no seal only restricts its node. But a witness shows by its newest vote which rounds it has left.
                     let is_witness = situation.index < ANN;
                     let newest =
@@ -159,7 +173,11 @@ impl NodeLossModel {
         found
     }
 
-    fn compute_permit(&self, state: &LossModelState, cache: &mut TransitionCache) -> Option<VotingPermit> {
+    fn compute_permit(
+        &self,
+        state: &LossModelState,
+        cache: &mut TransitionCache,
+    ) -> Option<VotingPermit> {
         let [ben_first, cleo_first] = state.first_responses?;
         if self.rule == ReplacementVotingRule::Unbound {
             return Some(VotingPermit::AnySeal);
@@ -189,7 +207,9 @@ impl NodeLossModel {
 
             let replacements = match self.recovery {
                 RecoveryMethod::Restore => 2 * signed(REPLACEMENT_NODES[0]),
-                RecoveryMethod::TakeOver => signed(REPLACEMENT_NODES[0]) + signed(REPLACEMENT_NODES[1]),
+                RecoveryMethod::TakeOver => {
+                    signed(REPLACEMENT_NODES[0]) + signed(REPLACEMENT_NODES[1])
+                }
             };
             signed(BEN) + signed(CLEO) + replacements.max(2 * signed(ANN)) >= 3
         })
@@ -250,7 +270,11 @@ fn deliver_and_time_out(
 }
 
 /// The history with only these votes of another history.
-fn filter_history_votes(history: usize, known: &mut HistoryIndex, keeps: fn(&Vote) -> bool) -> usize {
+fn filter_history_votes(
+    history: usize,
+    known: &mut HistoryIndex,
+    keeps: fn(&Vote) -> bool,
+) -> usize {
     let votes = known.all[history].votes.iter().copied().filter(keeps).collect();
     known.intern(PersistedNodeState { votes, ..PersistedNodeState::default() })
 }
@@ -268,19 +292,22 @@ impl Model for NodeLossModel {
 
         if state.first_responses.is_none() {
             let is_prevote = |vote: &Vote| vote.step == Step::Prevote && vote.seal.is_some();
-            let first =
-                [BEN, CLEO].map(|index| filter_history_votes(state.nodes[index], &mut cache.known, is_prevote));
+            let first = [BEN, CLEO].map(|index| {
+                filter_history_votes(state.nodes[index], &mut cache.known, is_prevote)
+            });
 
             let mut lost = LossModelState { first_responses: Some(first), ..*state };
-            lost.nodes[ANN] =
-                filter_history_votes(state.nodes[ANN], &mut cache.known, |vote| vote.seal.is_some());
+            lost.nodes[ANN] = filter_history_votes(state.nodes[ANN], &mut cache.known, |vote| {
+                vote.seal.is_some()
+            });
             next.push(self.canonicalize_state(lost));
         }
 
         let mut mailboxes = vec![[[false; 2]; 5]; self.rounds as usize * 2];
         for (index, history) in state.nodes.iter().enumerate() {
             for vote in cache.known.all[*history].votes.iter().filter(|vote| vote.seal.is_some()) {
-                mailboxes[step_number(vote.round, vote.step)][index][vote_value_index(vote.seal) - 1] = true;
+                mailboxes[step_number(vote.round, vote.step)][index]
+                    [vote_value_index(vote.seal) - 1] = true;
             }
         }
 
@@ -330,8 +357,11 @@ impl Model for NodeLossModel {
 
 /// The nodes that sign, once these new nodes have one seat of Ann's node each.
 fn build_electorate(moves: &[usize]) -> Electorate {
-    let mut power =
-        BTreeMap::from([(node_key(BEN), 1), (node_key(CLEO), 1), (node_key(ANN), 2 - moves.len() as u64)]);
+    let mut power = BTreeMap::from([
+        (node_key(BEN), 1),
+        (node_key(CLEO), 1),
+        (node_key(ANN), 2 - moves.len() as u64),
+    ]);
     power.extend(moves.iter().map(|to| (node_key(*to), 1)));
     power.retain(|_, power| *power > 0);
 
@@ -355,7 +385,11 @@ fn enumerate_proposals(round: u32) -> impl Iterator<Item = Option<Proposed>> {
 }
 
 /// Goes through all states. Returns their number, or the votes of each node in a fork.
-fn check_all_states(rounds: u32, recovery: RecoveryMethod, rule: ReplacementVotingRule) -> Result<usize, String> {
+fn check_all_states(
+    rounds: u32,
+    recovery: RecoveryMethod,
+    rule: ReplacementVotingRule,
+) -> Result<usize, String> {
     let mut cache = TransitionCache::default();
     cache.known.intern(PersistedNodeState::default());
     let loss = NodeLossModel { rounds, recovery, rule, cache: Mutex::new(cache) };
@@ -369,7 +403,12 @@ fn check_all_states(rounds: u32, recovery: RecoveryMethod, rule: ReplacementVoti
     let known = &checker.model().cache.lock().unwrap().known;
     let describe = |history: &usize| {
         let describe = |vote: &Vote| {
-            format!("{} {:?} {}", vote.round, vote.step, ["none", "A", "B"][vote_value_index(vote.seal)])
+            format!(
+                "{} {:?} {}",
+                vote.round,
+                vote.step,
+                ["none", "A", "B"][vote_value_index(vote.seal)]
+            )
         };
         known.all[*history].votes.iter().map(describe).collect::<Vec<String>>().join(", ")
     };

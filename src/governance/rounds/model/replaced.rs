@@ -16,22 +16,27 @@ fn check_two_nodes_of_one_seat(seat: MovedSeat) -> Result<usize, String> {
     for mail in &mut engine.mails {
         let Some((_, first)) = mail.votes.first().copied() else { continue };
         if first.step == Step::Prevote {
-            mail.votes.extend(seal_ids().map(|seal| (OTHER_NODE, Vote { seal: Some(seal), ..first })));
+            mail.votes
+                .extend(seal_ids().map(|seal| (OTHER_NODE, Vote { seal: Some(seal), ..first })));
         }
     }
 
     // The old node's prevote can end only a lock of an earlier round. So the check takes three rounds, and fixes the first prevotes.
     let prevote = Vote { round: 0, step: Step::Prevote, seal: VOTE_VALUES[1] };
     let first = PersistedNodeState { votes: vec![prevote], ..PersistedNodeState::default() };
-    HeightModel::new(merge_equivalent_histories(engine.explore_histories(first)), 3).check_all_states()
+    HeightModel::new(merge_equivalent_histories(engine.explore_histories(first)), 3)
+        .check_all_states()
 }
 
 /// S2 refuses: two seals of one height, while both nodes of a seat vote.
 #[test]
 #[ignore = "takes minutes: tests/run slow"]
 fn two_nodes_of_a_seat_get_no_second_seal() {
-    let states =
-        check_two_nodes_of_one_seat(MovedSeat { power: 1, node: FAULTY_NODE, sealed_node: Some(OTHER_NODE) });
+    let states = check_two_nodes_of_one_seat(MovedSeat {
+        power: 1,
+        node: FAULTY_NODE,
+        sealed_node: Some(OTHER_NODE),
+    });
     assert!(states.unwrap() > 10_000);
 }
 
@@ -68,7 +73,8 @@ fn check_progress(progress: fn(&HeightModel, &[usize]) -> bool) -> Result<usize,
 #[test]
 #[ignore = "takes minutes: tests/run slow"]
 fn a_replaced_node_stops_nothing_for_ever() {
-    const SEAT: MovedSeat = MovedSeat { power: 1, node: OTHER_NODE, sealed_node: Some(FAULTY_NODE) };
+    const SEAT: MovedSeat =
+        MovedSeat { power: 1, node: OTHER_NODE, sealed_node: Some(FAULTY_NODE) };
     check_progress(|height, state| decides_after_replacement(height, state, &[SEAT])).unwrap();
 }
 

@@ -5,7 +5,8 @@ use crate::key::SecretKey;
 
 const DAY: u64 = 86_400;
 const NOW: Timestamp = Timestamp(1000 * DAY);
-const ONLINE: LocalContactState = LocalContactState { contact: Some(NOW), search: PeerSearchStage::Complete };
+const ONLINE: LocalContactState =
+    LocalContactState { contact: Some(NOW), search: PeerSearchStage::Complete };
 
 /// The successor that the endorsers name.
 const NEW: Id = Id::ZERO;
@@ -63,10 +64,14 @@ fn a_minority_is_never_offered() {
 
 #[test]
 fn endorsers_stay_heard_without_attestations() {
-    let hearing = page(&[(4, true, 30), (3, true, 30), (5, false, 60)]).measure_activity(ONLINE, NOW);
+    let hearing =
+        page(&[(4, true, 30), (3, true, 30), (5, false, 60)]).measure_activity(ONLINE, NOW);
 
     assert_eq!(hearing.heard_power, 7);
-    assert_eq!([hearing.classify_support(NEW, 4), hearing.classify_support(NEW, 3)], [Remaining, Few]);
+    assert_eq!(
+        [hearing.classify_support(NEW, 4), hearing.classify_support(NEW, 3)],
+        [Remaining, Few]
+    );
 }
 
 #[test]
@@ -97,12 +102,24 @@ fn a_reader_who_was_offline_counts_no_silence() {
 fn a_minority_waits_for_the_whole_search() {
     let after = |search| LocalContactState { search, ..ONLINE };
     assert_eq!(support(&[(1, true, 0), (11, false, 30)], after(PeerSearchStage::Settled)), Few);
-    assert_eq!(support(&[(6, true, 0), (6, false, 30)], after(PeerSearchStage::Settled)), Split(Searching));
+    assert_eq!(
+        support(&[(6, true, 0), (6, false, 30)], after(PeerSearchStage::Settled)),
+        Split(Searching)
+    );
 
-    assert_eq!(support(&[(7, true, 0), (5, false, 30)], after(PeerSearchStage::Begun)), Split(Searching));
-    assert_eq!(support(&[(7, true, 0), (5, false, 30)], after(PeerSearchStage::Settled)), Remaining);
+    assert_eq!(
+        support(&[(7, true, 0), (5, false, 30)], after(PeerSearchStage::Begun)),
+        Split(Searching)
+    );
+    assert_eq!(
+        support(&[(7, true, 0), (5, false, 30)], after(PeerSearchStage::Settled)),
+        Remaining
+    );
 
-    assert_eq!(PeerSearchStage::from_uptime(LAST_SEEN_UPTIME_MIN / 2, true), PeerSearchStage::Settled);
+    assert_eq!(
+        PeerSearchStage::from_uptime(LAST_SEEN_UPTIME_MIN / 2, true),
+        PeerSearchStage::Settled
+    );
     assert_eq!(PeerSearchStage::from_uptime(LAST_SEEN_UPTIME_MIN, true), PeerSearchStage::Complete);
 }
 
@@ -111,13 +128,20 @@ fn a_signature_from_the_future_makes_no_member_silent() {
     let mut signatures = page(&[(1, true, 30), (11, false, 30)]);
     signatures.seats[0].by_participant = Timestamp::NEVER;
 
-    assert_eq!(signatures.measure_activity(LocalContactState { contact: None, ..ONLINE }, NOW).heard_power, 12);
+    assert_eq!(
+        signatures.measure_activity(LocalContactState { contact: None, ..ONLINE }, NOW).heard_power,
+        12
+    );
 }
 
 #[test]
 fn a_recent_seal_shows_a_quorum() {
-    let signatures = LastPageSignatures { sealed: ago(6), ..page(&[(2, true, 0), (10, false, 30)]) };
-    assert_eq!(signatures.measure_activity(ONLINE, NOW).classify_support(NEW, 2), Split(RecentQuorum));
+    let signatures =
+        LastPageSignatures { sealed: ago(6), ..page(&[(2, true, 0), (10, false, 30)]) };
+    assert_eq!(
+        signatures.measure_activity(ONLINE, NOW).classify_support(NEW, 2),
+        Split(RecentQuorum)
+    );
 }
 
 /// G17 refuses: a peer that withholds all attestations from a light copy whose seal is fresh.
@@ -191,7 +215,10 @@ fn delegates_with_35_or_49_percent_get_no_offer() {
 fn borrowed_seats_count_only_against_the_heard() {
     let town = town(89, 10);
     let has_sealed = LastPageSignatures { sealed: ago(1), ..town.clone() };
-    assert_eq!(has_sealed.measure_activity(ONLINE, NOW).classify_support(NEW, 1), Split(RecentQuorum));
+    assert_eq!(
+        has_sealed.measure_activity(ONLINE, NOW).classify_support(NEW, 1),
+        Split(RecentQuorum)
+    );
 
     let has_woken = LocalContactState { search: PeerSearchStage::Settled, ..ONLINE };
     assert_eq!(town.measure_activity(has_woken, NOW).classify_support(NEW, 1), Few);

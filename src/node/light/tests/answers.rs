@@ -78,7 +78,8 @@ fn rows(parts: &[Part<'_>]) -> Vec<String> {
 /// Whether the whole page denies a name only because an empty non-terminal hides a wildcard from it.
 fn hides_wildcard(page: &PageView, asked: &Name, whole: &Answer<'_>) -> bool {
     let aliases = whole.answer.iter().filter(|part| part.rtype == RecordType::CNAME);
-    let last = aliases.flat_map(Part::iter).last().map(|record| Name::from_wire(record.rdata).unwrap());
+    let last =
+        aliases.flat_map(Part::iter).last().map(|record| Name::from_wire(record.rdata).unwrap());
     let owner = last.as_ref().unwrap_or(asked).relative_to(&page.meta().name).unwrap();
     let mut above = std::iter::successors(Some(owner), Owner::parent);
     let encloser = above.find_map(|owner| page.node(owner.wire()));

@@ -336,8 +336,10 @@ impl Lab {
         self.fetch(asked, RecordType::A);
         let view = self.node.view().load_full();
         let answer = Answer::look_up(&view, &QueryName::from(&name(asked)), RecordType::A);
-        let octet = answer.answer.iter().flat_map(Part::iter).map(|record| record.rdata[3].to_string());
-        let stale = answer.errors.iter().filter(|error| error.is_stale()).map(|_| "stale".to_owned());
+        let octet =
+            answer.answer.iter().flat_map(Part::iter).map(|record| record.rdata[3].to_string());
+        let stale =
+            answer.errors.iter().filter(|error| error.is_stale()).map(|_| "stale".to_owned());
         [answer.rcode.to_string()]
             .into_iter()
             .chain(octet)
@@ -349,7 +351,9 @@ impl Lab {
     /// The peers that were caught lying.
     pub(crate) fn liars(&self) -> Vec<usize> {
         let lied = |key| {
-            self.events.iter().any(|event| matches!(event, Event::Lied { peer, .. } if *peer == key))
+            self.events
+                .iter()
+                .any(|event| matches!(event, Event::Lied { peer, .. } if *peer == key))
         };
         (0..self.peers.len()).filter(|n| lied(self.peers[*n].key())).collect()
     }

@@ -6,7 +6,10 @@
 //! A stored row has one verdict. It keeps the refusal until the operation is final, because the page shows the operation again
 //! after a restart.
 
-use super::{require_stored_page, find_admitting_operation, refusal_error, require_row, mark_proposed_for_authors, with_inbox, write_row};
+use super::{
+    find_admitting_operation, mark_proposed_for_authors, refusal_error, require_row,
+    require_stored_page, with_inbox, write_row,
+};
 use crate::{
     api::request::Failure,
     governance::{
@@ -40,7 +43,8 @@ pub(crate) fn list_open(node: &Node, page: &Governance, now: Timestamp) -> Vec<P
         let petitions: Vec<Id> = rows.map(|row| row.petition.id()).collect();
         mark_proposed_for_authors(node, page, inbox, &petitions, now);
 
-        let open = inbox.overruled_refusals().filter(|(.., operation)| page.proposal(operation).is_some());
+        let open =
+            inbox.overruled_refusals().filter(|(.., operation)| page.proposal(operation).is_some());
         let objections = open.map(|(refusal, row, operation)| PetitionObjection {
             petition: row.petition.clone(),
             refusal: refusal.clone(),
@@ -82,12 +86,19 @@ fn is_replaced(node: &Node, page: &Id, citation: &RequestCitation) -> bool {
 }
 
 /// The objection to one petition.
-pub(crate) fn find_for_petition(node: &Node, petition: &Petition) -> Result<Option<Refusal>, Failure> {
+pub(crate) fn find_for_petition(
+    node: &Node,
+    petition: &Petition,
+) -> Result<Option<Refusal>, Failure> {
     with_inbox(node, &petition.page(), |inbox| Ok(inbox.overruled_refusal(&petition.id()).cloned()))
 }
 
 /// Takes in a withdrawal, or a refusal that was made on another host. The first of them stays.
-pub(crate) fn record_objection(node: &Node, refusal: &Refusal, now: Timestamp) -> Result<(), Failure> {
+pub(crate) fn record_objection(
+    node: &Node,
+    refusal: &Refusal,
+    now: Timestamp,
+) -> Result<(), Failure> {
     let page = require_stored_page(node, &refusal.page())?;
     let id = refusal.petition();
 
@@ -106,7 +117,8 @@ pub(crate) fn record_objection(node: &Node, refusal: &Refusal, now: Timestamp) -
                 inbox.restore(after);
             }
             Fate::TakenUp(operation)
-                if page.proposal(&operation).is_some() && inbox.overruled_refusal(&id).is_none() =>
+                if page.proposal(&operation).is_some()
+                    && inbox.overruled_refusal(&id).is_none() =>
             {
                 if is_proposal_visible_on_page(&page, &after.petition, &operation) {
                     write_row(node, &after)?;
@@ -184,7 +196,8 @@ pub(super) fn finalize_decided(node: &Node, page: &Governance, inbox: &mut Inbox
         if taken_up::has_failed_or_been_dropped(page, &operation) {
             return Some(Row { verdict: Some(Verdict::Refused(refusal.clone())), ..row.clone() });
         }
-        (taken_up::operation_stage(page, &row.petition, &operation) == PetitionStage::Final).then(|| row.clone())
+        (taken_up::operation_stage(page, &row.petition, &operation) == PetitionStage::Final)
+            .then(|| row.clone())
     });
 
     for row in decided.collect::<Vec<Row>>() {

@@ -14,7 +14,7 @@ use crate::{
     limits::DUE_PER_PEER_MAX,
     node::{
         Node, NodeState,
-        log::rewrite::{replay_records, decode_seal_record},
+        log::rewrite::{decode_seal_record, replay_records},
         publish::{built, with_page},
         statement_to_record,
     },
@@ -98,7 +98,12 @@ impl Node {
         let mut records = Vec::new();
         self.store.read(id, Cursor::START, &mut |next| {
             let listed = decode_seal_record(&next).map(|seal| seal.contents).unwrap_or_default();
-            records.extend(listed.ids().filter_map(|id| waiting.remove(id)).map(|statement| statement_to_record(&statement)));
+            records.extend(
+                listed
+                    .ids()
+                    .filter_map(|id| waiting.remove(id))
+                    .map(|statement| statement_to_record(&statement)),
+            );
             if !filled.contains(&next.id) {
                 records.push(next);
             }

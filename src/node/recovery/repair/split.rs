@@ -9,7 +9,7 @@ use crate::{
     node::log::{
         repair::RepairState,
         replay::{self, Cause, Check, Note, PageLog, Step},
-        rewrite::{drop_unfinished_snapshot, height_after_record, decode_seal_record},
+        rewrite::{decode_seal_record, drop_unfinished_snapshot, height_after_record},
     },
     page::bundle,
     store::{Record, salvage::SalvagedRecords},
@@ -44,7 +44,9 @@ pub(super) fn split_damaged_log(page: &Id, salvaged: SalvagedRecords, fault: &st
     let mut causes = BTreeSet::new();
     for (record, is_checked) in rest.into_iter().map(|record| (record, true)).chain(later) {
         match record.kind {
-            replay::REPAIR_RECORD_KIND if is_checked => RepairState::apply_record(&mut earlier, &record.bytes),
+            replay::REPAIR_RECORD_KIND if is_checked => {
+                RepairState::apply_record(&mut earlier, &record.bytes)
+            }
             replay::DECISION if is_checked => local.push(record),
             replay::NOTE if is_checked => {
                 let cause = Note::read(&record.bytes).and_then(|note| note.cause());
@@ -54,7 +56,10 @@ pub(super) fn split_damaged_log(page: &Id, salvaged: SalvagedRecords, fault: &st
                 }
             }
             // The certificate of a seal is checked when the seal is applied.
-            kind if is_checked || decode_seal_record(&record).is_some() || is_validly_signed_statement(page, &record) => {
+            kind if is_checked
+                || decode_seal_record(&record).is_some()
+                || is_validly_signed_statement(page, &record) =>
+            {
                 repair.salvage_record(kind, &record.bytes);
             }
             _ => {}
@@ -116,11 +121,15 @@ fn last_intact_state(records: &[Record]) -> Option<Governance> {
 /// The number of records that bring the page to this height, and no further.
 fn count_records_to_height(records: &[Record], height: u64) -> usize {
     let is_later = |record: &Record| {
-        Kind::from_tag(record.kind).is_some_and(replay::is_said) || height_after_record(record) > Some(0)
+        Kind::from_tag(record.kind).is_some_and(replay::is_said)
+            || height_after_record(record) > Some(0)
     };
     let end = match height {
         0 => records.iter().position(is_later),
-        _ => records.iter().position(|record| height_after_record(record) == Some(height)).map(|at| at + 1),
+        _ => records
+            .iter()
+            .position(|record| height_after_record(record) == Some(height))
+            .map(|at| at + 1),
     };
     end.unwrap_or(records.len())
 }

@@ -46,7 +46,14 @@ fn start(home: &Home, change: impl FnOnce(&FakeDisk)) -> (Home, usize) {
     let mut progress = |what: &str, done, total| {
         replayed += if what == "replaying" && done == total { total as usize } else { 0 };
     };
-    let node = Node::open_with_mode(env, Path::new("/data"), "a test", LoadMode::Whole, None, &mut progress);
+    let node = Node::open_with_mode(
+        env,
+        Path::new("/data"),
+        "a test",
+        LoadMode::Whole,
+        None,
+        &mut progress,
+    );
     (Home { node: node.unwrap(), disk, number: home.number, clock: home.clock.clone() }, replayed)
 }
 
@@ -109,7 +116,8 @@ fn a_checkpoint_keeps_votes_forks_and_snapshots() {
 #[test]
 fn a_checkpoint_that_was_read_ahead_is_used() {
     let (home, id) = restarted();
-    let read_ahead = CheckpointPrefetcher::begin(Arc::new(home.disk.clone()), Path::new("/data"), true);
+    let read_ahead =
+        CheckpointPrefetcher::begin(Arc::new(home.disk.clone()), Path::new("/data"), true);
     let read = read_ahead.unwrap().finish();
     assert_eq!(read.keys().collect::<Vec<_>>(), [&id]);
     let expect = picture(&home, &id);
@@ -193,7 +201,8 @@ fn a_renewal_without_memory_keeps_the_checkpoint() {
         let env = Environment { disk: disk.clone(), ..home.node.env.clone() };
         let dir = Path::new("/data");
         let progress = &mut |_: &str, _, _| {};
-        let node = Node::open_with_mode(env, dir, "a test", LoadMode::Whole, Some(limit), progress).unwrap();
+        let node = Node::open_with_mode(env, dir, "a test", LoadMode::Whole, Some(limit), progress)
+            .unwrap();
         if node.page(&id).is_some() && disk.exists(&path).unwrap() {
             node.renew_checkpoints(&mut BTreeMap::new());
             assert!(disk.exists(&path).unwrap(), "with {limit} bytes");

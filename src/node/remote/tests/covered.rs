@@ -172,7 +172,8 @@ fn released_nodes_get_no_covered_operation() {
 }
 
 fn strip(bytes: &mut Vec<u8>) {
-    if let Some(operation) = Statement::reopen(bytes).ok().filter(|statement| statement.kind() == Kind::Operation)
+    if let Some(operation) =
+        Statement::reopen(bytes).ok().filter(|statement| statement.kind() == Kind::Operation)
     {
         *bytes = without_signature(&operation);
     }

@@ -267,7 +267,8 @@ fn a_queried_page_stays_once_it_is_imported() {
         for expect in [expect, ("nothing", 0)] {
             let page_log = giver.node.read_whole(&page).unwrap();
             let carried =
-                import_and_report(Api::offline(scenario.node()), page_log, &mut |_, _, _| {}).unwrap();
+                import_and_report(Api::offline(scenario.node()), page_log, &mut |_, _, _| {})
+                    .unwrap();
             assert_eq!((carried.0.outcome.as_str(), carried.0.statements), expect);
             assert_eq!(carried.0.page.kept, Some(Kept::Brought));
         }
@@ -326,14 +327,19 @@ fn waits_until(what: impl Fn() -> String, is_so: impl Fn() -> bool) {
 }
 
 /// Starts the driver of peers for a node, and returns it with its address and its runtime.
-fn starts(node: &Arc<Node>, to: Option<&str>, pages: usize) -> (Arc<PeersService>, String, SharedRuntime) {
+fn starts(
+    node: &Arc<Node>,
+    to: Option<&str>,
+    pages: usize,
+) -> (Arc<PeersService>, String, SharedRuntime) {
     let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     socket.set_nonblocking(true).unwrap();
     let at = socket.local_addr().unwrap().to_string();
     let contacts = to.map(|to| to.parse().unwrap()).into_iter().collect();
     let asked_max = RetentionLimits { pages, ..THREE };
     let known = load_address_book(node);
-    let options = PeersOptions { contacts, lan: Lan::Off, port_mapping: None, asked_max, dht: None };
+    let options =
+        PeersOptions { contacts, lan: Lan::Off, port_mapping: None, asked_max, dht: None };
     let runtime = SharedRuntime::start().unwrap();
     let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
     (
@@ -371,7 +377,8 @@ fn the_driver_removes_pages_and_saves_query_times() {
         let describe = || format!("it holds {:?}, not {expect:?}", held().collect::<Vec<_>>());
         waits_until(describe, || held().eq(expect.iter().copied()));
         // The bounds were applied since the pages came, by the present time.
-        let is_noted = |n: &usize| home.node.lock_last_query_times().time_for_page(&below[*n]).is_some();
+        let is_noted =
+            |n: &usize| home.node.lock_last_query_times().time_for_page(&below[*n]).is_some();
         waits_until(|| "each is noted".to_owned(), || expect.iter().all(is_noted));
         assert!(home.node.page(&above).is_some());
     };

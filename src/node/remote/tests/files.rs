@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::{
-    api::increment::{NotSigningReason, IncrementReport},
+    api::increment::{IncrementReport, NotSigningReason},
     governance::increment::IncrementalBundle,
     key::RawKey,
     node::visit,
@@ -64,7 +64,10 @@ impl Club {
 
         let messages = IncrementalBundle::decode(&file).unwrap().messages;
         let votes = messages.votes.iter().map(|vote| (vote.node, vote.round, vote.step, vote.seal));
-        let proposals = messages.proposals.iter().map(|proposal| (proposal.node, proposal.round, 0, proposal.seal));
+        let proposals = messages
+            .proposals
+            .iter()
+            .map(|proposal| (proposal.node, proposal.round, 0, proposal.seal));
         for (node, round, step, seal) in votes.chain(proposals) {
             let first =
                 self.signed.entry((node, messages.place.height, round, step)).or_insert(seal);

@@ -37,8 +37,12 @@ fn two_seals_by_copies_of_a_key_are_detected() {
         let twin = Home::on(a.disk.reboot(KEPT), 11, &clock);
         let [b, c, behind, new] = [12, 13, 14, 15].map(|number| home(number, &clock));
         behind.hold(&raw);
-        import_and_report(Api::offline(&behind.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
-            .unwrap();
+        import_and_report(
+            Api::offline(&behind.node),
+            a.node.read_whole(&id).unwrap(),
+            &mut |_, _, _| {},
+        )
+        .unwrap();
         let mut one = TestNetwork::new([a, b]);
         let mut two = TestNetwork::new([twin, c]);
         for (network, last) in [(&mut one, 100), (&mut two, 200)] {
@@ -114,8 +118,12 @@ fn parted_with_twin(seals: u8) -> (TestNetwork, Home, Id, [Id; 2], Arc<AtomicU64
     let others: Vec<Home> = (12..17).map(|number| home(number, &clock)).collect();
     for other in &others {
         other.hold(&raw);
-        import_and_report(Api::offline(&other.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
-            .unwrap();
+        import_and_report(
+            Api::offline(&other.node),
+            a.node.read_whole(&id).unwrap(),
+            &mut |_, _, _| {},
+        )
+        .unwrap();
     }
     let [b, c, behind, e, f] = others.try_into().ok().unwrap();
     let mut firsts = Vec::new();
@@ -180,7 +188,8 @@ fn a_decision_holds_while_others_keep_the_evidence() {
                 assert_eq!(member.page(&id).page().height(), height + 1, "{seals}: {n}");
                 assert_eq!(member.node.forked_at(&id), None, "{seals}: {n}");
                 assert_eq!(head(&network, n, &id), head(&network, 2, &id));
-                let verified = verify_page(&member.node, &member.page(&id), true, &mut |_, _, _| {});
+                let verified =
+                    verify_page(&member.node, &member.page(&id), true, &mut |_, _, _| {});
                 assert_eq!(verified.unwrap().height, height + 1);
                 let report = Api::offline(&member.node).page_details(&member.page(&id), 0).report;
                 assert_eq!(report.decided.len(), 1, "{:?}", report.decided);
@@ -254,13 +263,19 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let list = proposal_list::list_proposals(Api::offline(&home.node), &page, false, 0);
     let unsealed =
         list.proposals.iter().find_map(|proposal| proposal.delay.as_ref().map(ToString::to_string));
-    for said in [freshness, shown.freshness, remarks::format_page_remarks(&shown.summary), unsealed.unwrap()] {
+    for said in [
+        freshness,
+        shown.freshness,
+        remarks::format_page_remarks(&shown.summary),
+        unsealed.unwrap(),
+    ] {
         assert!(said.contains(&words), "{said}");
     }
     // A bundle and a snapshot of the rejected history are refused.
     let other = &network.members[4].home;
     let page_log = || other.node.read_whole(&id).unwrap();
-    let failure = import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap_err();
+    let failure =
+        import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap_err();
     assert!(failure.message.contains("but you chose"), "{failure}");
     let refused = Replica::adopt(&*home.node, snapshot(other, &id)).unwrap_err();
     assert!(matches!(&refused, Refused::NotNow(why) if why.contains("you chose")), "{refused:?}");
@@ -269,8 +284,12 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let again = home.again();
     let right = &network.members[5].home;
     Replica::adopt(&*again.node, snapshot(right, &id)).unwrap();
-    import_and_report(Api::offline(&home.node), right.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
-        .unwrap();
+    import_and_report(
+        Api::offline(&home.node),
+        right.node.read_whole(&id).unwrap(),
+        &mut |_, _, _| {},
+    )
+    .unwrap();
     for home in [home, again] {
         assert_eq!(home.page(&id).page().seal(), right.page(&id).page().seal());
         assert_eq!(Api::offline(&home.node).page_row(&home.page(&id)).condition.awaited_seal, None);
@@ -332,7 +351,8 @@ fn a_bundle_of_another_history_is_refused() {
     clean.hold(&furnished().1);
     Replica::adopt(&*clean.node, snapshot(&network.members[0].home, &id)).unwrap();
     let page_log = jumped.node.read_whole(&id).unwrap();
-    let failure = import_and_report(Api::offline(&clean.node), page_log, &mut |_, _, _| {}).unwrap_err();
+    let failure =
+        import_and_report(Api::offline(&clean.node), page_log, &mut |_, _, _| {}).unwrap_err();
     assert!(failure.message.contains("contains another history of club.ct."), "{failure}");
 }
 
@@ -356,7 +376,8 @@ fn an_impossible_choice_is_explained() {
     let (network, id, [ours, theirs], clock) = parted(1);
     let home = &network.members[0].home;
     let check = |digits: &str, expect: &str| {
-        let failure = resolve_fork_and_report(Api::offline(&home.node), &id.to_string(), digits).unwrap_err();
+        let failure =
+            resolve_fork_and_report(Api::offline(&home.node), &id.to_string(), digits).unwrap_err();
         assert!(failure.message.contains(expect), "{digits}: {failure}");
     };
     check("000000", "one of these");
@@ -399,7 +420,10 @@ fn seals_of_a_skipped_height_can_be_chosen() {
         }
         Replica::adopt(&*home.node, snapshot(left, &id)).unwrap();
         assert_eq!(
-            import_and_report(Api::offline(&home.node), page_log(right), &mut |_, _, _| {}).unwrap().0.outcome,
+            import_and_report(Api::offline(&home.node), page_log(right), &mut |_, _, _| {})
+                .unwrap()
+                .0
+                .outcome,
             "fork"
         );
         home.again()
@@ -417,7 +441,8 @@ fn seals_of_a_skipped_height_can_be_chosen() {
             "{refused:?}"
         );
         let failure =
-            import_and_report(Api::offline(&home.node), page_log(left), &mut |_, _, _| {}).unwrap_err();
+            import_and_report(Api::offline(&home.node), page_log(left), &mut |_, _, _| {})
+                .unwrap_err();
         assert!(failure.message.contains("but you chose"), "{failure}");
     }
     let again = home.again();
@@ -492,7 +517,8 @@ fn a_fork_is_found_however_far_one_side_has_gone() {
     (0..3).for_each(|n| seal(&a, &id, n));
     let left = home(80, &clock);
     left.hold(&raw);
-    import_and_report(Api::offline(&left.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
+    import_and_report(Api::offline(&left.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
+        .unwrap();
     (0..SEALS_REPLAYED_MAX as u8 + 6).for_each(|n| seal(&twin, &id, 100 + n));
     let mut network = TestNetwork::new([twin, left]);
     network.connect(0, 1);

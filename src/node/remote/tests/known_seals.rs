@@ -161,8 +161,14 @@ fn a_false_known_seal_serves_nothing() {
 fn later_seals_are_proved_from_the_known_seal() {
     let club = Club::new();
     let chain = club.members.node.ladder(&club.id).unwrap();
-    let above =
-        |height| Vec::from_iter(chain.build_ladder_for_peer(height, &[]).iter().map(CompactProof::to_signers_only_proof));
+    let above = |height| {
+        Vec::from_iter(
+            chain
+                .build_ladder_for_peer(height, &[])
+                .iter()
+                .map(CompactProof::to_signers_only_proof),
+        )
+    };
     let mut ladder = above(0);
     assert!(club.known.proves(&ladder));
 
@@ -177,7 +183,8 @@ fn later_seals_are_proved_from_the_known_seal() {
     assert!(!club.known.proves(&ladder));
 
     let true_rungs = above(club.known.height);
-    let followed = light.verify_ladder_from_known_seal(Some(club.known), &true_rungs, now).unwrap().unwrap();
+    let followed =
+        light.verify_ladder_from_known_seal(Some(club.known), &true_rungs, now).unwrap().unwrap();
     assert_eq!(followed.newest.id, club.members.page(&club.id).page().seal());
 }
 

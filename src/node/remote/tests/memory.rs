@@ -97,8 +97,7 @@ fn a_page_stops_growing_at_the_memory_limit() {
         (verdicts[0] != Verdict::New).then_some((said, verdicts))
     });
     let (said, verdicts) = refused.unwrap();
-    let is_refusal =
-        |verdict: &Verdict| matches!(verdict, Verdict::NotNow(why) if why.contains(TOO_LARGE_MESSAGE));
+    let is_refusal = |verdict: &Verdict| matches!(verdict, Verdict::NotNow(why) if why.contains(TOO_LARGE_MESSAGE));
     assert!(verdicts.iter().all(is_refusal), "{verdicts:?}");
     assert!(narrow.node.submit(&said).unwrap_err().message.contains(TOO_LARGE_MESSAGE));
     assert!(notices(&narrow).contains("club.ct. is almost too large"), "{}", notices(&narrow));

@@ -96,7 +96,8 @@ fn a_rejected_seal_is_not_taken_again() {
     let fork = Fork::new();
     assert_eq!(fork.send_evidence(&fork.rival), Verdict::New);
     let chosen = fork.rival.seal.id().to_string();
-    resolve_fork_and_report(Api::offline(&fork.reader.node), &fork.id.to_string(), &chosen).unwrap();
+    resolve_fork_and_report(Api::offline(&fork.reader.node), &fork.id.to_string(), &chosen)
+        .unwrap();
     fork.check_not_followed();
 }
 

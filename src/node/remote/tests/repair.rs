@@ -52,7 +52,8 @@ fn pair() -> (Home, Home, Id, Vec<Statement>) {
     clock.fetch_add(61, Ordering::Relaxed);
     let listed = a.pass(&id, 3, &[1, 2, 3]);
     seal(&a, &id, 4);
-    import_and_report(Api::offline(&b.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
+    import_and_report(Api::offline(&b.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {})
+        .unwrap();
     (a, b, id, listed)
 }
 
@@ -124,7 +125,10 @@ fn a_missing_statement_is_fetched_from_a_peer() {
     network.check_equal(0, 1, &id);
     let a = &network.members[0].home;
     assert_eq!((a.page(&id).page().head(), a.node.repair_message(&id)), (head, None));
-    assert_eq!(a.page(&id).proposal(&open[0].id()).map(|proposal| proposal.cast().count()), Some(1));
+    assert_eq!(
+        a.page(&id).proposal(&open[0].id()).map(|proposal| proposal.cast().count()),
+        Some(1)
+    );
     assert_eq!(a.node.view().load().trouble(&id), None);
     check_sound(a, &id);
     seal(a, &id, 7);
@@ -163,7 +167,12 @@ fn a_bundle_repairs_a_page() {
     for lost in [0, 1] {
         let (a, b, id, listed) = pair();
         let b = restarted_without(&b, &id, &listed[lost].id());
-        import_and_report(Api::offline(&b.node), a.node.read_whole(&id).unwrap(), &mut |_, _, _| {}).unwrap();
+        import_and_report(
+            Api::offline(&b.node),
+            a.node.read_whole(&id).unwrap(),
+            &mut |_, _, _| {},
+        )
+        .unwrap();
         assert_eq!(b.page(&id).page().head(), a.page(&id).page().head());
         check_sound(&b, &id);
     }
@@ -215,13 +224,20 @@ fn a_lost_proposal_is_awaited_from_a_peer() {
     let disk = b.disk.reboot(KEPT);
     disk.set_bytes(&file(&id, "log"), &log);
     let b = Home::on(disk, 12, &b.clock).again();
-    assert!(b.node.repair_message(&id).is_some_and(|message| message.contains("supplies what was lost")));
+    assert!(
+        b.node
+            .repair_message(&id)
+            .is_some_and(|message| message.contains("supplies what was lost"))
+    );
     let network = synced(a, b);
     network.check_equal(0, 1, &id);
     let b = &network.members[1].home;
     check_sound(b, &id);
     // Earlier versions can read the repaired log.
-    b.node.store.read(&id, Cursor::START, &mut |record| assert_ne!(record.kind, replay::REPAIR_RECORD_KIND)).unwrap();
+    b.node
+        .store
+        .read(&id, Cursor::START, &mut |record| assert_ne!(record.kind, replay::REPAIR_RECORD_KIND))
+        .unwrap();
 }
 
 /// S5 refuses: a vote at a height that the journal has passed, and to overwrite that journal.

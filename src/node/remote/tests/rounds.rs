@@ -76,7 +76,10 @@ fn a_vote_that_cannot_be_stored_is_not_sent() {
     home.disk.set_space(None);
     clock.fetch_add(61, Ordering::Relaxed);
     home.node.seal_due();
-    assert_eq!((sent_votes(), home.node.seal_wait_reason(&id)), (0, Some(SealWaitReason::AwaitsResponses)));
+    assert_eq!(
+        (sent_votes(), home.node.seal_wait_reason(&id)),
+        (0, Some(SealWaitReason::AwaitsResponses))
+    );
 
     pass_time(&mut network, &clock, 2);
     assert_eq!(network.height(proposer, &id), Some(2));

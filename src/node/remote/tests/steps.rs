@@ -19,7 +19,13 @@ pub(crate) fn clock() -> Arc<AtomicU64> {
 }
 
 /// A node that seals the page, up to this height.
-pub(crate) fn sealer(number: u8, clock: &Arc<AtomicU64>, raw: &RawPage, id: &Id, height: u8) -> Home {
+pub(crate) fn sealer(
+    number: u8,
+    clock: &Arc<AtomicU64>,
+    raw: &RawPage,
+    id: &Id,
+    height: u8,
+) -> Home {
     let home = home(number, clock);
     home.hold(raw);
     home.host(id);
@@ -106,8 +112,12 @@ fn every_new_seal_extends_the_certificates() {
         }
         seal(&network.members[0].home, &id, 90);
         network.run(60);
-        import_and_report(Api::offline(&carried.node), page_log(&network.members[0].home), &mut |_, _, _| {})
-            .unwrap();
+        import_and_report(
+            Api::offline(&carried.node),
+            page_log(&network.members[0].home),
+            &mut |_, _, _| {},
+        )
+        .unwrap();
     }
     // A held page that is behind takes a snapshot.
     let behind = home(15, &clock);
@@ -166,7 +176,8 @@ fn a_bundle_of_a_synced_page_adds_only_history() {
         for home in [home, &home.again()] {
             for outcome in ["newer", "nothing"] {
                 let carried =
-                    import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap();
+                    import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {})
+                        .unwrap();
                 assert_eq!((carried.0.outcome.as_str(), carried.0.statements), (outcome, 0), "{n}");
             }
         }
@@ -369,7 +380,9 @@ fn a_host_reports_its_seal_dated_ahead() {
     let said = Api::offline(&home.node).status().stale;
     assert!(said.len() == 1 && said[0].contains(&expect), "{said:?}");
     assert!(said[0].contains("is served as stale") && !said[0].contains("out of date"), "{said:?}");
-    assert!(attestations::build_report(Api::offline(&home.node), &page).1.to_string().contains(&expect));
+    assert!(
+        attestations::build_report(Api::offline(&home.node), &page).1.to_string().contains(&expect)
+    );
 }
 
 /// A clock ahead of those of peers stops seals for an hour, however often they report the
@@ -384,7 +397,8 @@ fn a_shifting_clock_difference_stops_seals_once() {
     assert_eq!((home.page(&id).page().height(), home.node.held().len()), (2, 1));
     let page = home.page(&id);
     let passed = page.proposals().next().unwrap().statement().id().to_string();
-    let found = proposal_list::find_proposal_by_prefix(Api::offline(&home.node), &page, &passed).unwrap();
+    let found =
+        proposal_list::find_proposal_by_prefix(Api::offline(&home.node), &page, &passed).unwrap();
     let why = found.proposals[0].delay.as_ref().unwrap().to_string();
     assert!(why.contains("clock is ahead"), "{why}");
     clock.fetch_add(1800, Ordering::Relaxed);
@@ -408,7 +422,8 @@ fn the_newest_change_is_shown_without_the_log() {
     let a = sealer(11, &clock(), &raw, &id, 3);
     let applied = SealRecord::decode(&a.sealed(&id).record).unwrap().contents.operations;
     let shown = |home: &Home| {
-        let changed = home.node.find_entry_changes(home.page(&id).page(), &applied).ok()?.pop()??;
+        let changed =
+            home.node.find_entry_changes(home.page(&id).page(), &applied).ok()?.pop()??;
         Some((changed.owner, changed.before?, changed.after))
     };
     let from_log = shown(&a.again()).unwrap();

@@ -77,7 +77,8 @@ impl Friends {
             }
             self.wait(pause);
         }
-        let open = |home: &Home| home.node.lock_state().open_height(&self.id).map(ToString::to_string);
+        let open =
+            |home: &Home| home.node.lock_state().open_height(&self.id).map(ToString::to_string);
         let open: Vec<Option<String>> = self.homes.iter().map(open).collect();
         panic!("not final after three tours from laptop {first}: {open:#?}");
     }
@@ -110,7 +111,10 @@ fn a_change_is_final_after_three_tours() {
         let is_final = friends.change(first, 7);
         friends.tour(first, pause, is_final);
         friends.meet(&[0, 1]);
-        assert_eq!(friends.homes[0].node.store.read_page_file(&friends.id, PageFile::Carried), None);
+        assert_eq!(
+            friends.homes[0].node.store.read_page_file(&friends.id, PageFile::Carried),
+            None
+        );
     }
 }
 
@@ -283,7 +287,8 @@ fn a_silent_node_is_heard_of_through_a_peer() {
     let [asking, peer] = [0, 1].map(|n| friends.homes[n].again().node);
     let id = friends.id;
     let silent = friends.homes[2].node.key();
-    let heard = |node: &PublicKey| asking.last_seen_times(&id).unwrap().last_seen(node).map(|at| at.0);
+    let heard =
+        |node: &PublicKey| asking.last_seen_times(&id).unwrap().last_seen(node).map(|at| at.0);
     assert!(heard(&silent) < Some(met - 10 * DAY));
     let request = asking.build_last_seen_request(&id, &peer.key()).unwrap();
     asking.on_last_seen_response(&id, &peer.serve_last_seen_request(&request.encode()).unwrap());

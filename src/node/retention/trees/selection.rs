@@ -71,7 +71,11 @@ pub(super) fn select_pages_that_fit(tops: &[PageSubtree], bytes_max: u64) -> Tre
 }
 
 /// All pages of these branches with their parents, in the order in which they get space.
-fn order_pages_by_priority(parent: Option<Id>, branches: &[PageSubtree], bytes_max: u64) -> Vec<(Option<Id>, &PageSubtree)> {
+fn order_pages_by_priority(
+    parent: Option<Id>,
+    branches: &[PageSubtree],
+    bytes_max: u64,
+) -> Vec<(Option<Id>, &PageSubtree)> {
     let mut pages = Vec::new();
     for branch in branches {
         let below = order_pages_by_priority(Some(branch.link.page), &branch.children, bytes_max);

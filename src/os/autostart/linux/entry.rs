@@ -42,12 +42,19 @@ impl EntryFormatter {
 
         match self.format {
             EntryFormat::Unit => self.format_entry_with_line(program, &line),
-            EntryFormat::Desktop => self.format_entry_with_line(program, &format!("{SHELL_PREFIX}{line}\"")),
+            EntryFormat::Desktop => {
+                self.format_entry_with_line(program, &format!("{SHELL_PREFIX}{line}\""))
+            }
         }
     }
 
     /// Whether some version has written this text for exactly this command.
-    pub(super) fn is_entry_for_command(&self, text: &str, program: AutostartProgram, command: &[String]) -> bool {
+    pub(super) fn is_entry_for_command(
+        &self,
+        text: &str,
+        program: AutostartProgram,
+        command: &[String],
+    ) -> bool {
         let text = self.relocate_to_current_home(text);
         let old = self.format_entry_with_line(program, &quoted(self.format, command));
 
@@ -99,7 +106,10 @@ impl EntryFormatter {
             }
             EntryFormat::Desktop => {
                 let home = if in_home.is_some() { "~/" } else { "" };
-                escape_text(EntryFormat::Desktop, &format!("{home}'{}'", rest.replace('\'', r"'\''")))
+                escape_text(
+                    EntryFormat::Desktop,
+                    &format!("{home}'{}'", rest.replace('\'', r"'\''")),
+                )
             }
         }
     }
@@ -119,8 +129,10 @@ impl EntryFormatter {
             words.find_map(|word| DEFAULT_DIRS.iter().find_map(|dir| word.strip_suffix(dir)));
 
         match (earlier, &self.home) {
-            (Some(earlier), Some(home)) if !earlier.is_empty() => text
-                .replace(&format!("\"{earlier}/"), &format!("\"{}/", escape_text(self.format, home))),
+            (Some(earlier), Some(home)) if !earlier.is_empty() => text.replace(
+                &format!("\"{earlier}/"),
+                &format!("\"{}/", escape_text(self.format, home)),
+            ),
             _ => text.to_owned(),
         }
     }
@@ -193,7 +205,8 @@ mod tests {
             let entry = before.entry(DAEMON, &serve("/none/old"));
             assert_eq!(entry, after.entry(DAEMON, &serve("/none/new")));
 
-            let old_entry = before.format_entry_with_line(DAEMON, &quoted(format, &serve("/none/old")));
+            let old_entry =
+                before.format_entry_with_line(DAEMON, &quoted(format, &serve("/none/old")));
             for text in [entry, old_entry] {
                 assert!(after.is_entry_for_command(&text, DAEMON, &serve("/none/new")), "{text}");
                 assert!(after.has_word(&text, "/none/new/.local/share/djdns"), "{text}");
@@ -201,7 +214,10 @@ mod tests {
 
                 let replaced = after.replace_word(&text, "/none/new/bin/djdns", "/opt/djdns");
                 assert!(after.has_word(&replaced, "/opt/djdns"), "{replaced}");
-                assert!(!after.is_entry_for_command(&replaced, DAEMON, &serve("/none/new")), "{replaced}");
+                assert!(
+                    !after.is_entry_for_command(&replaced, DAEMON, &serve("/none/new")),
+                    "{replaced}"
+                );
             }
         }
     }

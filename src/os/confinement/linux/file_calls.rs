@@ -27,7 +27,7 @@ use rustix::{
 use super::{
     caller::{InterceptedSyscall, ResolvedFile, SyscallReply},
     filter::*,
-    paths::{FileAccess, open_without_symlinks, descriptor_path},
+    paths::{FileAccess, descriptor_path, open_without_symlinks},
 };
 
 const SHARED_MEMORY_DIR: &str = "/dev/shm";
@@ -93,12 +93,17 @@ impl FileSyscall<'_> {
             SYS_CHOWN => self.set_owner(&self.open_if_writable(plain(0), 0)?, 1),
             SYS_LCHOWN => self.set_owner(&self.open_if_writable(plain(0), no_link)?, 1),
             libc::SYS_fchown => self.set_owner(&self.descriptor_if_writable()?, 1),
-            libc::SYS_fchownat => self.set_owner(&self.open_if_writable(at(0), call.int_argument(4))?, 2),
+            libc::SYS_fchownat => {
+                self.set_owner(&self.open_if_writable(at(0), call.int_argument(4))?, 2)
+            }
             SYS_UTIME => self.set_times(&self.open_if_writable(plain(0), 0)?, 1, None),
             SYS_UTIMES => self.set_times(&self.open_if_writable(plain(0), 0)?, 1, Some(1000)),
             SYS_FUTIMESAT | libc::SYS_utimensat => {
-                let (flags, nanoseconds) =
-                    if call.number == SYS_FUTIMESAT { (0, 1000) } else { (call.int_argument(3), 1) };
+                let (flags, nanoseconds) = if call.number == SYS_FUTIMESAT {
+                    (0, 1000)
+                } else {
+                    (call.int_argument(3), 1)
+                };
                 let file = match call.arguments[1] {
                     0 => self.descriptor_if_writable()?,
                     _ => self.open_if_writable(at(0), flags)?,
@@ -115,7 +120,10 @@ impl FileSyscall<'_> {
         if text.parent() == Some(Path::new(SHARED_MEMORY_DIR)) && !self.access.may_write(&text) {
             let mut name = OsString::from(".shm.");
             name.push(text.file_name()?);
-            return Some(TargetDirEntry { path: self.access.folder.join(name), needs_supervisor: true });
+            return Some(TargetDirEntry {
+                path: self.access.folder.join(name),
+                needs_supervisor: true,
+            });
         }
         let is_special =
             text.as_os_str().is_empty() || text.starts_with("/proc") || text.starts_with("/dev/fd");
@@ -143,7 +151,11 @@ impl FileSyscall<'_> {
         self.resolve_changeable_entry(path).filter(|entry| entry.needs_supervisor)
     }
 
-    fn resolve_supervised_pair(&self, from: PathArgument, to: PathArgument) -> Option<(TargetDirEntry, TargetDirEntry)> {
+    fn resolve_supervised_pair(
+        &self,
+        from: PathArgument,
+        to: PathArgument,
+    ) -> Option<(TargetDirEntry, TargetDirEntry)> {
         let pair = self.resolve_changeable_entry(from).zip(self.resolve_changeable_entry(to));
         pair.filter(|(from, to)| from.needs_supervisor || to.needs_supervisor)
     }
@@ -178,19 +190,30 @@ impl FileSyscall<'_> {
     }
 
     fn make_folder(&self, path: PathArgument, mode: usize) -> io::Result<SyscallReply> {
-        let Some(entry) = self.resolve_supervised_entry(path) else { return Ok(SyscallReply::Continue) };
+        let Some(entry) = self.resolve_supervised_entry(path) else {
+            return Ok(SyscallReply::Continue);
+        };
         let (folder, name) = entry.open_folder()?;
         done(rustix::fs::mkdirat(folder, name, self.call.mode_after_umask(mode)?))
     }
 
     fn remove(&self, path: PathArgument, flags: c_int) -> io::Result<SyscallReply> {
-        let Some(entry) = self.resolve_supervised_entry(path) else { return Ok(SyscallReply::Continue) };
+        let Some(entry) = self.resolve_supervised_entry(path) else {
+            return Ok(SyscallReply::Continue);
+        };
         let (folder, name) = entry.open_folder()?;
         done(rustix::fs::unlinkat(folder, name, AtFlags::from_bits_retain(flags.cast_unsigned())))
     }
 
-    fn rename(&self, from: PathArgument, to: PathArgument, flags: c_int) -> io::Result<SyscallReply> {
-        let Some((from, to)) = self.resolve_supervised_pair(from, to) else { return Ok(SyscallReply::Continue) };
+    fn rename(
+        &self,
+        from: PathArgument,
+        to: PathArgument,
+        flags: c_int,
+    ) -> io::Result<SyscallReply> {
+        let Some((from, to)) = self.resolve_supervised_pair(from, to) else {
+            return Ok(SyscallReply::Continue);
+        };
         let from = from.open_folder()?;
         let to = to.open_folder()?;
         let flags = RenameFlags::from_bits_retain(flags.cast_unsigned());
@@ -206,7 +229,9 @@ impl FileSyscall<'_> {
     }
 
     fn symlink(&self, path: PathArgument) -> io::Result<SyscallReply> {
-        let Some(entry) = self.resolve_supervised_entry(path) else { return Ok(SyscallReply::Continue) };
+        let Some(entry) = self.resolve_supervised_entry(path) else {
+            return Ok(SyscallReply::Continue);
+        };
         let (folder, name) = entry.open_folder()?;
         done(rustix::fs::symlinkat(self.call.text(0)?, folder, name))
     }
@@ -236,7 +261,10 @@ impl FileSyscall<'_> {
 
     /// The file of the descriptor in the first argument, if it may be changed.
     fn descriptor_if_writable(&self) -> io::Result<OwnedFd> {
-        let found = ResolvedFile::at(&self.call.resolve_caller_path(self.call.int_argument(0), Path::new("")), true);
+        let found = ResolvedFile::at(
+            &self.call.resolve_caller_path(self.call.int_argument(0), Path::new("")),
+            true,
+        );
         self.check(found.map_err(|_| Errno::BADF)?)
     }
 
@@ -275,7 +303,9 @@ impl FileSyscall<'_> {
     }
 
     fn set_owner(&self, file: &OwnedFd, user: usize) -> io::Result<SyscallReply> {
-        let id = |index| Some(self.call.int_argument(index).cast_unsigned()).filter(|id| *id != u32::MAX);
+        let id = |index| {
+            Some(self.call.int_argument(index).cast_unsigned()).filter(|id| *id != u32::MAX)
+        };
         let group = id(user + 1).map(Gid::from_raw);
         let user = id(user).map(Uid::from_raw);
         done(rustix::fs::chownat(file, "", user, group, AtFlags::EMPTY_PATH))

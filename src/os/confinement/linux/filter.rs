@@ -87,7 +87,12 @@ fn argument_differs(argument: u32, value: c_int) -> ArgumentCondition {
 }
 
 fn masked_argument_equals(argument: u32, mask: c_int, value: c_int) -> ArgumentCondition {
-    ArgumentCondition { argument, mask: mask.cast_unsigned(), value: value.cast_unsigned(), is_equal: true }
+    ArgumentCondition {
+        argument,
+        mask: mask.cast_unsigned(),
+        value: value.cast_unsigned(),
+        is_equal: true,
+    }
 }
 
 fn argument_has_any_bit(argument: u32, bits: c_int) -> ArgumentCondition {
@@ -184,8 +189,11 @@ impl SeccompFilter {
                     SeccompAction::Allow,
                 );
                 for protocol in [0, libc::IPPROTO_TCP] {
-                    let is_tcp =
-                        [is(0, family), masked_argument_equals(1, TYPE_MASK, libc::SOCK_STREAM), is(2, protocol)];
+                    let is_tcp = [
+                        is(0, family),
+                        masked_argument_equals(1, TYPE_MASK, libc::SOCK_STREAM),
+                        is(2, protocol),
+                    ];
                     self.rule(socket, &is_tcp, SeccompAction::Allow);
                 }
             }
@@ -201,7 +209,11 @@ impl SeccompFilter {
         for (call, flags) in
             [(libc::SYS_sendto, 3), (libc::SYS_sendmsg, 2), (libc::SYS_sendmmsg, 3)]
         {
-            self.rule(call, &[argument_has_any_bit(flags, libc::MSG_FASTOPEN)], SeccompAction::Fail(libc::EOPNOTSUPP));
+            self.rule(
+                call,
+                &[argument_has_any_bit(flags, libc::MSG_FASTOPEN)],
+                SeccompAction::Fail(libc::EOPNOTSUPP),
+            );
         }
         // With it, a program of the same user gets a share of the daemon's DNS queries.
         let shares_port = [is(1, libc::SOL_SOCKET), is(2, libc::SO_REUSEPORT)];
@@ -243,7 +255,11 @@ impl SeccompFilter {
         self.rules(&signals, &[argument_differs(0, 0)], SeccompAction::Supervise);
         self.rule(libc::SYS_pidfd_send_signal, &[], SeccompAction::Fail(libc::ENOSYS));
         // The owner of a descriptor gets a signal when the descriptor is ready.
-        self.rule(libc::SYS_fcntl, &[is(1, libc::F_SETOWN), argument_differs(2, 0)], SeccompAction::Supervise);
+        self.rule(
+            libc::SYS_fcntl,
+            &[is(1, libc::F_SETOWN), argument_differs(2, 0)],
+            SeccompAction::Supervise,
+        );
         self.rule(libc::SYS_fcntl, &[is(1, F_SETOWN_EX)], refused);
         for request in [FIOSETOWN, SIOCSPGRP] {
             self.rule(libc::SYS_ioctl, &[is(1, request)], refused);
@@ -253,11 +269,16 @@ impl SeccompFilter {
     /// Covers the access that Landlock does not cover, or that its rules cannot express.
     fn add_file_rules(&mut self, needs: &FilterRequirements) {
         /// TIOCSTI, FS_IOC_SETFLAGS, FS_IOC_FSSETXATTR, FS_IOC_ENABLE_VERITY and FS_IOC_SET_ENCRYPTION_POLICY.
-        const MODIFYING_IOCTLS: [u32; 5] = [0x5412, 0x4008_6602, 0x401c_5820, 0x4080_6685, 0x800c_6613];
+        const MODIFYING_IOCTLS: [u32; 5] =
+            [0x5412, 0x4008_6602, 0x401c_5820, 0x4080_6685, 0x800c_6613];
         const ACCESS_MODE: c_int = 3;
         let refused = SeccompAction::Fail(libc::EACCES);
         for request in MODIFYING_IOCTLS {
-            self.rule(libc::SYS_ioctl, &[is(1, request.cast_signed())], SeccompAction::Fail(libc::EPERM));
+            self.rule(
+                libc::SYS_ioctl,
+                &[is(1, request.cast_signed())],
+                SeccompAction::Fail(libc::EPERM),
+            );
         }
         // A lease on a readable file would make other programs wait to open it.
         self.rule(libc::SYS_fcntl, &[is(1, libc::F_SETLEASE)], refused);
@@ -283,9 +304,14 @@ impl SeccompFilter {
         for (call, flags) in opens {
             // Landlock checks no right for a file that is opened neither for reading nor for writing.
             self.rule(call, &[masked_argument_equals(flags, ACCESS_MODE, ACCESS_MODE)], refused);
-            self.rule(call, &[masked_argument_equals(flags, ACCESS_MODE | libc::O_TRUNC, libc::O_TRUNC)], refused);
+            self.rule(
+                call,
+                &[masked_argument_equals(flags, ACCESS_MODE | libc::O_TRUNC, libc::O_TRUNC)],
+                refused,
+            );
         }
-        let checks_truncation = needs.landlock < LANDLOCK_TRUNCATE_VERSION || needs.has_split_folders;
+        let checks_truncation =
+            needs.landlock < LANDLOCK_TRUNCATE_VERSION || needs.has_split_folders;
         if !needs.can_supervise {
             if needs.landlock < LANDLOCK_TRUNCATE_VERSION {
                 self.rule(libc::SYS_truncate, &[], refused);
@@ -349,7 +375,10 @@ impl SeccompFilter {
         let Ok(call) = u32::try_from(call) else { return };
         // Each test has three instructions. A mismatch skips the remaining tests and the action.
         let skipped = |tests_done: usize| (3 * (tests.len() - tests_done) + 1) as u8;
-        self.code.extend([load(SYSCALL_NUMBER_OFFSET), jump_instruction(libc::BPF_JEQ, call, 0, skipped(0))]);
+        self.code.extend([
+            load(SYSCALL_NUMBER_OFFSET),
+            jump_instruction(libc::BPF_JEQ, call, 0, skipped(0)),
+        ]);
         for (index, test) in tests.iter().enumerate() {
             let skip = skipped(index + 1);
             let (if_equal, otherwise) = if test.is_equal { (0, skip) } else { (skip, 0) };

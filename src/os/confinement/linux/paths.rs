@@ -86,7 +86,10 @@ impl FileAccess {
         let granted = |paths: &[PathBuf]| -> Vec<PathBuf> {
             let named = paths.iter().filter(|path| is_kernel_path(path) || !is_covered(path));
             let existing = named.filter_map(|path| path.canonicalize().ok());
-            existing.flat_map(exclude_kernel_paths).filter(|path| !is_below(path, &hidden)).collect()
+            existing
+                .flat_map(exclude_kernel_paths)
+                .filter(|path| !is_below(path, &hidden))
+                .collect()
         };
         let mut read: Vec<PathBuf> = SYSTEM_READ_PATHS.iter().map(PathBuf::from).collect();
         read.extend_from_slice(paths.read);

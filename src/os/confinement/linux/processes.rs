@@ -59,7 +59,10 @@ impl ConfinedProcesses {
         for process in &all {
             // The first thread may have ended before the other threads.
             let resident = |thread: &PathBuf| {
-                sum_memory_fields(&thread.join("status"), &["RssAnon", "RssShmem", "VmSwap", "VmPTE"])
+                sum_memory_fields(
+                    &thread.join("status"),
+                    &["RssAnon", "RssShmem", "VmSwap", "VmPTE"],
+                )
             };
             match process.threads.iter().find_map(|thread| Some((thread, resident(thread)?))) {
                 Some((thread, bytes)) => {
@@ -77,14 +80,15 @@ impl ConfinedProcesses {
         if usage.memory > exact_above {
             let mut private = 0_u64;
             let mut shared = 0_u64;
-            for (_, thread, _) in measured.iter().filter(|(process, ..)| !process.shares_parent_memory())
+            for (_, thread, _) in
+                measured.iter().filter(|(process, ..)| !process.shares_parent_memory())
             {
                 let rollup = thread.join("smaps_rollup");
                 // Before Linux 5.3 there is only the total.
-                let own =
-                    sum_memory_fields(&rollup, &["Pss_Anon", "SwapPss"]).or_else(|| sum_memory_fields(&rollup, &["Pss"]));
-                private +=
-                    own.unwrap_or(0) + sum_memory_fields(&thread.join("status"), &["VmPTE"]).unwrap_or(0);
+                let own = sum_memory_fields(&rollup, &["Pss_Anon", "SwapPss"])
+                    .or_else(|| sum_memory_fields(&rollup, &["Pss"]));
+                private += own.unwrap_or(0)
+                    + sum_memory_fields(&thread.join("status"), &["VmPTE"]).unwrap_or(0);
                 shared += sum_memory_fields(&rollup, &["Pss_Shmem"]).unwrap_or(0);
             }
             // A memory file that is mapped is in both figures.

@@ -26,15 +26,21 @@ use crate::os::tcp_owner;
 const ADDRESS_BYTES_MAX: usize = 128;
 
 /// Performs connect(2), which may block. `open_ports` are the TCP ports of djdns that the program may use.
-pub(super) fn perform_connect(call: &InterceptedSyscall, access: &FileAccess, open_ports: &[u16]) -> io::Result<SyscallReply> {
-    let length = usize::try_from(call.int_argument(2)).ok().filter(|length| *length <= ADDRESS_BYTES_MAX);
+pub(super) fn perform_connect(
+    call: &InterceptedSyscall,
+    access: &FileAccess,
+    open_ports: &[u16],
+) -> io::Result<SyscallReply> {
+    let length =
+        usize::try_from(call.int_argument(2)).ok().filter(|length| *length <= ADDRESS_BYTES_MAX);
     let bytes = call.bytes(1, length.ok_or(Errno::INVAL)?)?;
     let (family, rest) = bytes.split_first_chunk::<2>().ok_or(Errno::INVAL)?;
     let socket = call.descriptor(0)?;
     match libc::c_int::from(u16::from_ne_bytes(*family)) {
         libc::AF_UNIX => connect_unix_socket(call, access, &socket, rest)?,
         family @ (libc::AF_INET | libc::AF_INET6) => {
-            let address = parse_socket_address(family == libc::AF_INET6, rest).ok_or(Errno::INVAL)?;
+            let address =
+                parse_socket_address(family == libc::AF_INET6, rest).ok_or(Errno::INVAL)?;
             let is_checked = socket_type(&socket)? == SocketType::STREAM
                 && !open_ports.contains(&address.port());
             if is_checked && leads_to_djdns(address) {
@@ -58,8 +64,10 @@ fn connect_unix_socket(
 ) -> io::Result<()> {
     let name = name.split(|byte| *byte == 0).next().filter(|name| !name.is_empty());
     let name = Path::new(OsStr::from_bytes(name.ok_or(Errno::ACCESS)?));
-    let ResolvedFile { file, path } = ResolvedFile::at(&call.resolve_caller_path(libc::AT_FDCWD, name), true)?;
-    if !access.may_write(&path) || is_sandbox_escape(&path) && !access.is_explicitly_writable(&path) {
+    let ResolvedFile { file, path } =
+        ResolvedFile::at(&call.resolve_caller_path(libc::AT_FDCWD, name), true)?;
+    if !access.may_write(&path) || is_sandbox_escape(&path) && !access.is_explicitly_writable(&path)
+    {
         return Err(Errno::ACCESS.into());
     }
     Ok(connect(socket, &SocketAddrUnix::new(descriptor_path(&file))?)?)
@@ -117,7 +125,9 @@ mod tests {
     fn an_unspecified_address_means_this_machine() {
         let ipv6 = |ip: &str| {
             let octets = ip.parse::<Ipv6Addr>().unwrap().octets();
-            parse_socket_address(true, &[&[0, 80, 0, 0, 0, 0][..], &octets].concat()).unwrap().to_string()
+            parse_socket_address(true, &[&[0, 80, 0, 0, 0, 0][..], &octets].concat())
+                .unwrap()
+                .to_string()
         };
         assert_eq!(ipv6("::"), "[::1]:80");
         assert_eq!(ipv6("::ffff:0.0.0.0"), "[::ffff:127.0.0.1]:80");

@@ -135,8 +135,12 @@ impl Supervisor {
     #[expect(unsafe_code, reason = "no crate in use has seccomp's user notification")]
     fn request(&self, request: &mut SeccompIoctl<'_>) -> io::Result<c_int> {
         let (code, data): (_, *mut libc::c_void) = match request {
-            SeccompIoctl::Receive(data) => (libc::SECCOMP_IOCTL_NOTIF_RECV, (&raw mut **data).cast()),
-            SeccompIoctl::Respond(data) => (libc::SECCOMP_IOCTL_NOTIF_SEND, (&raw mut **data).cast()),
+            SeccompIoctl::Receive(data) => {
+                (libc::SECCOMP_IOCTL_NOTIF_RECV, (&raw mut **data).cast())
+            }
+            SeccompIoctl::Respond(data) => {
+                (libc::SECCOMP_IOCTL_NOTIF_SEND, (&raw mut **data).cast())
+            }
             SeccompIoctl::AddDescriptor(data) => {
                 (libc::SECCOMP_IOCTL_NOTIF_ADDFD, (&raw mut **data).cast())
             }

@@ -12,7 +12,7 @@ use rustix::{
     thread::set_no_new_privs,
 };
 
-use super::filter::{SeccompFilter, LANDLOCK_SIGNAL_VERSION};
+use super::filter::{LANDLOCK_SIGNAL_VERSION, SeccompFilter};
 use crate::os::confinement::ConfinementGap;
 
 /// The means of confinement.
@@ -57,8 +57,12 @@ impl ConfinementSupport {
         let files = self.landlock.is_none().then_some(ConfinementGap::Landlock { is_forbidden });
         let can_signal = self.landlock < Some(LANDLOCK_SIGNAL_VERSION);
         let calls = match self {
-            ConfinementSupport { has_filter: false, .. } => Some(ConfinementGap::Filter { can_signal }),
-            ConfinementSupport { can_supervise: false, .. } => Some(ConfinementGap::Supervision { can_signal }),
+            ConfinementSupport { has_filter: false, .. } => {
+                Some(ConfinementGap::Filter { can_signal })
+            }
+            ConfinementSupport { can_supervise: false, .. } => {
+                Some(ConfinementGap::Supervision { can_signal })
+            }
             ConfinementSupport { can_connect: false, .. } => Some(ConfinementGap::Connections),
             _ => None,
         };
@@ -79,8 +83,9 @@ fn landlock_version() -> io::Result<u32> {
 
 /// Installs a filter that allows everything, in a thread that then ends.
 fn can_install_filter(is_supervised: bool) -> bool {
-    let install =
-        move || set_no_new_privs(true).is_ok() && SeccompFilter::empty(is_supervised).install().is_ok();
+    let install = move || {
+        set_no_new_privs(true).is_ok() && SeccompFilter::empty(is_supervised).install().is_ok()
+    };
     thread::Builder::new().spawn(install).is_ok_and(|thread| thread.join().unwrap_or(false))
 }
 
@@ -122,7 +127,10 @@ mod tests {
         assert_eq!(full.gaps(), []);
         let forbidden = ConfinementSupport { landlock: None, is_landlock_forbidden: true, ..full };
         assert_eq!(forbidden.gaps(), [ConfinementGap::Landlock { is_forbidden: true }]);
-        assert_eq!(ConfinementSupport { can_connect: false, ..full }.gaps(), [ConfinementGap::Connections]);
+        assert_eq!(
+            ConfinementSupport { can_connect: false, ..full }.gaps(),
+            [ConfinementGap::Connections]
+        );
         let unsupervised = ConfinementSupport { can_supervise: false, can_connect: false, ..full };
         assert_eq!(unsupervised.gaps(), [ConfinementGap::Supervision { can_signal: true }]);
         let scoped = ConfinementSupport { landlock: Some(6), ..unsupervised };
@@ -130,7 +138,10 @@ mod tests {
         let bare = ConfinementSupport { landlock: None, has_filter: false, ..unsupervised };
         assert_eq!(
             bare.gaps(),
-            [ConfinementGap::Landlock { is_forbidden: false }, ConfinementGap::Filter { can_signal: true }]
+            [
+                ConfinementGap::Landlock { is_forbidden: false },
+                ConfinementGap::Filter { can_signal: true }
+            ]
         );
     }
 }

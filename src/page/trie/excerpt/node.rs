@@ -62,7 +62,8 @@ impl ExcerptNode {
             mask,
             hash: node_hash(mask, children.iter().map(ExcerptNode::trie_hash)),
             leaves: children.iter().map(ExcerptNode::leaf_count).sum(),
-            bytes: BRANCH_BYTES + children.iter().map(ExcerptNode::approximate_encoded_size).sum::<usize>(),
+            bytes: BRANCH_BYTES
+                + children.iter().map(ExcerptNode::approximate_encoded_size).sum::<usize>(),
             value_bytes: children.iter().map(ExcerptNode::value_bytes).sum(),
             digest: OnceLock::new(),
             children: children.into(),
@@ -121,7 +122,9 @@ impl ExcerptNode {
         match self {
             ExcerptNode::Hidden(_) => 0,
             ExcerptNode::Leaf(leaf) => size_of::<ExcerptLeaf>() + leaf.value.len(),
-            ExcerptNode::Branch(branch) => size_of::<ExcerptBranch>() + size_of_val(&*branch.children),
+            ExcerptNode::Branch(branch) => {
+                size_of::<ExcerptBranch>() + size_of_val(&*branch.children)
+            }
         }
     }
 
@@ -176,7 +179,11 @@ impl ExcerptNode {
 
         visitor(self);
         for (n, child) in self.children() {
-            child.visit_nodes_not_in_base(base.and_then(|base| base.child_at(n, depth)), depth + 1, visitor);
+            child.visit_nodes_not_in_base(
+                base.and_then(|base| base.child_at(n, depth)),
+                depth + 1,
+                visitor,
+            );
         }
     }
 
@@ -195,7 +202,10 @@ impl ExcerptNode {
     }
 
     /// Replaces each leaf by the result of `replace`. A branch without any shown leaf becomes hidden.
-    pub(crate) fn map_leaves(&self, replace: &dyn Fn(&ExcerptLeaf) -> Option<ExcerptNode>) -> ExcerptNode {
+    pub(crate) fn map_leaves(
+        &self,
+        replace: &dyn Fn(&ExcerptLeaf) -> Option<ExcerptNode>,
+    ) -> ExcerptNode {
         let branch = match self {
             ExcerptNode::Hidden(_) => return self.clone(),
             ExcerptNode::Leaf(leaf) => return replace(leaf).unwrap_or_else(|| self.clone()),

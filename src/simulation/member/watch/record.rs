@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::{
     states::RareState,
-    votes::{SeatRegistry, HeightVoteTally},
+    votes::{HeightVoteTally, SeatRegistry},
 };
 use crate::{
     governance::{
@@ -112,7 +112,10 @@ impl HeightRecord {
 
         let round = self.newest_vote().map_or(0, |vote| vote.round);
         let commits = self.seen.votes_with_quorum(Step::Precommit, &self.electorate);
-        self.record_rare_state_if(RareState::LateCommit, commits.iter().any(|commit| commit.round < round));
+        self.record_rare_state_if(
+            RareState::LateCommit,
+            commits.iter().any(|commit| commit.round < round),
+        );
     }
 
     /// Binds the node by its own votes among the messages that it has taken.
@@ -126,7 +129,10 @@ impl HeightRecord {
     }
 
     /// Checks what the node has done since the last observation. Returns whether it has voted.
-    pub(crate) fn check_step(&mut self, now: &HeightObservation<'_>) -> Result<bool, RuleViolation> {
+    pub(crate) fn check_step(
+        &mut self,
+        now: &HeightObservation<'_>,
+    ) -> Result<bool, RuleViolation> {
         if self.electorate != *now.electorate {
             self.electorate.clone_from(now.electorate);
             self.seats.add_current_speakers(now.page);
@@ -182,7 +188,9 @@ impl HeightRecord {
         let prevote = Vote { step: Step::Prevote, ..vote };
         match (vote.step, vote.seal) {
             (Step::Prevote, Some(_)) => self.check_lock(vote)?,
-            (Step::Prevote, None) if now.owes_progress => self.check_prevote_refusal(vote, held, now)?,
+            (Step::Prevote, None) if now.owes_progress => {
+                self.check_prevote_refusal(vote, held, now)?
+            }
             (Step::Precommit, Some(_)) if !self.seats.has_quorum_for(&prevote, &self.seen) => {
                 return Err(format!("casts {} without a quorum of prevotes", describe_vote(vote)));
             }
@@ -213,7 +221,11 @@ impl HeightRecord {
 
         let is_shown = |round| self.seats.has_quorum_for(&Vote { round, ..prevote }, &self.seen);
         if !(lock.round..=prevote.round).any(is_shown) {
-            return Err(format!("casts {} against {}", describe_vote(prevote), describe_vote(lock)));
+            return Err(format!(
+                "casts {} against {}",
+                describe_vote(prevote),
+                describe_vote(lock)
+            ));
         }
         self.reached.insert(RareState::LockEnded);
         Ok(())
@@ -234,9 +246,10 @@ impl HeightRecord {
 
         let lock = self.locked_vote();
         let cited = valid_round.map(|round| Vote { round, step: Step::Prevote, seal: Some(seal) });
-        let is_vouched = held.votes_with_quorum(Step::Prevote, now.electorate).into_iter().any(|quorum| {
-            Some(quorum) == cited && lock.is_none_or(|lock| lock.round <= quorum.round)
-        });
+        let is_vouched =
+            held.votes_with_quorum(Step::Prevote, now.electorate).into_iter().any(|quorum| {
+                Some(quorum) == cited && lock.is_none_or(|lock| lock.round <= quorum.round)
+            });
         if !is_vouched && lock.is_none_or(|lock| lock.seal != Some(seal)) {
             self.record_rare_state_if(RareState::LockKept, lock.is_some());
             return Ok(());
@@ -268,7 +281,11 @@ impl HeightRecord {
     }
 
     /// S3: a node waits only while no rule holds, and by a timer once a quorum has voted.
-    fn check_wait(&self, held: &HeightVoteTally, now: &HeightObservation<'_>) -> Result<(), RuleViolation> {
+    fn check_wait(
+        &self,
+        held: &HeightVoteTally,
+        now: &HeightObservation<'_>,
+    ) -> Result<(), RuleViolation> {
         if let Some(commit) = replayable_quorum(held, Step::Precommit, now) {
             return Err(format!("does not seal, but has the quorum of {}", describe_vote(commit)));
         }
@@ -288,7 +305,8 @@ impl HeightRecord {
         }
         let quorum = replayable_quorum(held, Step::Prevote, now);
         let nil = Vote { seal: None, ..own };
-        let is_hopeless = held.power_of_matching(electorate, &|vote| *vote == nil) >= electorate.skip();
+        let is_hopeless =
+            held.power_of_matching(electorate, &|vote| *vote == nil) >= electorate.skip();
         if is_hopeless || quorum.is_some_and(|quorum| quorum.round == own.round) {
             return Err(format!("does not precommit, but round {} is settled", own.round));
         }
@@ -365,7 +383,11 @@ fn is_lock(vote: &Vote) -> bool {
 }
 
 /// The newest vote with a quorum in this step, for a seal that the node can check.
-fn replayable_quorum(held: &HeightVoteTally, step: Step, now: &HeightObservation<'_>) -> Option<Vote> {
+fn replayable_quorum(
+    held: &HeightVoteTally,
+    step: Step,
+    now: &HeightObservation<'_>,
+) -> Option<Vote> {
     let mut quorums = held.votes_with_quorum(step, now.electorate).into_iter();
     quorums.find(|quorum| quorum.seal.is_some_and(|seal| (now.can_replay)(&seal)))
 }

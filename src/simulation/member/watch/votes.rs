@@ -55,7 +55,11 @@ impl HeightVoteTally {
     }
 
     /// The power of the nodes that have cast any vote of a kind.
-    pub(crate) fn power_of_matching(&self, electorate: &Electorate, is_counted: &dyn Fn(&Vote) -> bool) -> u64 {
+    pub(crate) fn power_of_matching(
+        &self,
+        electorate: &Electorate,
+        is_counted: &dyn Fn(&Vote) -> bool,
+    ) -> u64 {
         self.voters(is_counted).into_iter().filter_map(|node| electorate.power.get(node)).sum()
     }
 
@@ -82,8 +86,9 @@ impl HeightVoteTally {
     /// The votes for a seal that have a quorum in this step, newest first.
     pub(crate) fn votes_with_quorum(&self, step: Step, electorate: &Electorate) -> Vec<Vote> {
         let for_seals = self.iter().rev().filter(|vote| vote.step == step && vote.seal.is_some());
-        let has_quorum =
-            |vote: &Vote| self.power_of_matching(electorate, &|other| other == vote) >= electorate.quorum;
+        let has_quorum = |vote: &Vote| {
+            self.power_of_matching(electorate, &|other| other == vote) >= electorate.quorum
+        };
         for_seals.filter(has_quorum).collect()
     }
 }

@@ -6,7 +6,7 @@ use super::*;
 use crate::{
     content::tree::Digester,
     store::{
-        content::{list_dir, is_temp_file},
+        content::{is_temp_file, list_dir},
         fake::{FakeDisk, Operation, Survival},
     },
 };

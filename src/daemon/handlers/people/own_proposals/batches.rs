@@ -28,7 +28,11 @@ pub(super) struct GroupedSetback {
 
 impl ProposalHistory<'_> {
     /// The setbacks that are not settled, with one row for each batch.
-    pub(super) fn group_by_batch(&self, author: &PublicKey, rows: &[SetbackRow]) -> Vec<GroupedSetback> {
+    pub(super) fn group_by_batch(
+        &self,
+        author: &PublicKey,
+        rows: &[SetbackRow],
+    ) -> Vec<GroupedSetback> {
         let mut joined = Vec::new();
         for row in rows.iter().filter(|row| !row.is_settled) {
             joined.push(GroupedSetback { row: *row, parts: BatchOutcomeCounts::default() });
@@ -47,7 +51,10 @@ impl ProposalHistory<'_> {
             let first = members.iter().min_by_key(|row| {
                 (
                     !row.has_failed(),
-                    matches!(row.setback, ProposalSetback::ParentFailed | ProposalSetback::Incomplete),
+                    matches!(
+                        row.setback,
+                        ProposalSetback::ParentFailed | ProposalSetback::Incomplete
+                    ),
                 )
             });
             let Some(first) = first else { continue };
@@ -65,17 +72,21 @@ impl ProposalHistory<'_> {
         let page = self.page;
         let mut batches: Vec<Statement> = page.batches().cloned().collect();
         let ended = self.recently_ended().filter(|(_, ended)| ended.author.is_none());
-        batches.extend(ended.take(INBOX_OPERATIONS_MAX).filter_map(|(id, _)| self.find_statement(id)));
+        batches
+            .extend(ended.take(INBOX_OPERATIONS_MAX).filter_map(|(id, _)| self.find_statement(id)));
 
         // She is the co-author of another member's batch only if she has proposed all of it.
         let ids = BTreeSet::from_iter(rows.iter().map(|row| row.id));
         batches.retain(|batch| {
             batch.author() == *author
-                || batch_operations(batch).iter().all(|id| ids.contains(id) || is_in_effect(page, id))
+                || batch_operations(batch)
+                    .iter()
+                    .all(|id| ids.contains(id) || is_in_effect(page, id))
         });
 
         batches.order_by_key(|batch| {
-            let missed = rows.iter().filter(|row| !row.is_settled && !contains_operation(batch, &row.id));
+            let missed =
+                rows.iter().filter(|row| !row.is_settled && !contains_operation(batch, &row.id));
             (page.is_batch_replaced(batch), missed.count())
         });
         batches
@@ -97,7 +108,8 @@ impl ProposalHistory<'_> {
             return parts;
         }
         parts.total = batch_operations(batch).len();
-        parts.in_effect = batch_operations(batch).iter().filter(|id| is_in_effect(self.page, id)).count();
+        parts.in_effect =
+            batch_operations(batch).iter().filter(|id| is_in_effect(self.page, id)).count();
 
         let mut settled = Vec::new();
         for row in rows.iter().filter(|row| row.is_settled && contains_operation(batch, &row.id)) {

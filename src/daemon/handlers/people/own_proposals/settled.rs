@@ -61,7 +61,12 @@ impl ProposalHistory<'_> {
             None => choices.get(id).copied(),
         };
         let versions = std::cell::LazyCell::new(|| {
-            EntryVersionLog::read_for_operations(self.node, self.page.page(), &Vec::from_iter(ended)).ok()
+            EntryVersionLog::read_for_operations(
+                self.node,
+                self.page.page(),
+                &Vec::from_iter(ended),
+            )
+            .ok()
         });
         let delta = |id: &Id| self.open_delta(id).or_else(|| ended_delta(versions.as_ref()?, id));
 
@@ -155,7 +160,10 @@ impl ProposalHistory<'_> {
     fn is_pending(&self, open: &Proposal) -> bool {
         matches!(self.page.state(open), State::Open | State::Passed | State::Ratified)
             && !self.page.is_abandoned(open)
-            && matches!(self.page.find_blocking_operation(open), None | Some(BlockingOperation::OpenParent(_)))
+            && matches!(
+                self.page.find_blocking_operation(open),
+                None | Some(BlockingOperation::OpenParent(_))
+            )
     }
 
     /// The other operations on the entry of a failed operation that are on their way, or were sealed since it ended.
@@ -192,7 +200,10 @@ impl ProposalHistory<'_> {
         let Change::SetEntry(set) = &self.page.proposal(id)?.operation().change else {
             return None;
         };
-        Some(EntryDelta::new(find_records_at_version(self.page, &set.owner, set.parent).as_slice(), &set.sets))
+        Some(EntryDelta::new(
+            find_records_at_version(self.page, &set.owner, set.parent).as_slice(),
+            &set.sets,
+        ))
     }
 }
 

@@ -33,7 +33,9 @@ pub(in crate::daemon::handlers::review) fn build_proposal_cards(
     let mut ids = Vec::new();
     let mut newest_events = HashMap::new();
     for event in events {
-        for id in event_targets(&reviewer, event).into_iter().flat_map(|id| batches.card_ids_for(id)) {
+        for id in
+            event_targets(&reviewer, event).into_iter().flat_map(|id| batches.card_ids_for(id))
+        {
             if shown.insert(id) {
                 ids.push(id);
                 newest_events.insert(id, *event);
@@ -50,7 +52,10 @@ pub(in crate::daemon::handlers::review) fn build_proposal_cards(
     }
 
     Ok(EventCards {
-        cards: changes.into_iter().map(|(event, change)| (event, ChangeReview::of(change))).collect(),
+        cards: changes
+            .into_iter()
+            .map(|(event, change)| (event, ChangeReview::of(change)))
+            .collect(),
         failures,
         replaced_keys: replaced_keys::list_for_page(api.node, page),
     })
@@ -79,10 +84,15 @@ fn read_tail_containing(node: &Node, page: &Id, events: &[Id]) -> Result<LogTail
 }
 
 /// The changes that the seals of a tail have made final, each after its seal.
-fn list_final_changes(reviewer: &mut ChangeDescriber<'_>, tail: &LogTail) -> Result<Vec<(Id, ChangeDetails)>, Failure> {
-    let seals = Vec::from_iter(tail.seals.iter().map(|seal| (seal, tail.group_operations_by_batch(seal))));
+fn list_final_changes(
+    reviewer: &mut ChangeDescriber<'_>,
+    tail: &LogTail,
+) -> Result<Vec<(Id, ChangeDetails)>, Failure> {
+    let seals =
+        Vec::from_iter(tail.seals.iter().map(|seal| (seal, tail.group_operations_by_batch(seal))));
 
-    let groups = seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_OPERATIONS_MAX));
+    let groups =
+        seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_OPERATIONS_MAX));
     let small = groups.filter(|(_, ids)| tail.is_small_enough_to_describe(ids));
     reviewer.load_ended_operations(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
 
@@ -96,7 +106,10 @@ fn list_final_changes(reviewer: &mut ChangeDescriber<'_>, tail: &LogTail) -> Res
 }
 
 /// How an ended proposal has failed, unless its author has taken it back or the page has forgotten that.
-fn find_failure_state(reviewer: &ChangeDescriber<'_>, change: &ChangeDetails) -> Option<ProposalState> {
+fn find_failure_state(
+    reviewer: &ChangeDescriber<'_>,
+    change: &ChangeDetails,
+) -> Option<ProposalState> {
     let statement = reviewer.find_statement(&change.id).filter(|_| change.withdrawal.is_none())?;
     let first = statement.as_batch().map_or(Some(&change.id), |batch| batch.operations.first())?;
     Some(closed_state(reviewer.page.outcome(first)?)).filter(|state| state.has_failed())
@@ -122,7 +135,8 @@ impl BatchCardGrouping {
         for statement in tail.batches.iter().chain(page.batches()) {
             let Some(batch) = statement.as_batch() else { continue };
             let is_foreign = |id: &Id| {
-                page.proposal(id).is_some_and(|proposal| proposal.statement().author() != statement.author())
+                page.proposal(id)
+                    .is_some_and(|proposal| proposal.statement().author() != statement.author())
             };
             let mut own = batch.operations.clone();
             own.retain(|id| !batches.of_operation.contains_key(id) && !is_foreign(id));

@@ -1,6 +1,6 @@
 //! Finds the row of the timeline that has the last final change of a name.
 
-use super::{KnownOperation, ChangeDescriber, LogTail, build_final_change, build_timeline_row};
+use super::{ChangeDescriber, KnownOperation, LogTail, build_final_change, build_timeline_row};
 use crate::{
     api::{
         change::{ChangeDetails, ChangeTense},
@@ -23,7 +23,8 @@ pub(in crate::daemon::handlers::review) fn find_last_change(
     page: &Governance,
     owner: &Owner,
 ) -> Result<Option<LastChange<ChangeDetails>>, Failure> {
-    let Some(operation) = last_operation(page, owner).or_else(|| find_wildcard_or_link_removal(api, page, owner))
+    let Some(operation) =
+        last_operation(page, owner).or_else(|| find_wildcard_or_link_removal(api, page, owner))
     else {
         return Ok(None);
     };
@@ -45,7 +46,9 @@ fn find_wildcard_or_link_removal(api: Api<'_>, page: &Governance, owner: &Owner)
 
     for above in std::iter::successors(owner.parent(), Owner::parent) {
         let wildcard = Owner::from_wire(&[&b"\x01*"[..], above.wire()].concat()).ok();
-        if let Some(removal) = wildcard.filter(is_absent).and_then(|wildcard| last_operation(page, &wildcard)) {
+        if let Some(removal) =
+            wildcard.filter(is_absent).and_then(|wildcard| last_operation(page, &wildcard))
+        {
             return Some(removal);
         }
         if !is_absent(&above) {
@@ -73,7 +76,9 @@ fn build_operation_row(
 
     // The votes lie between the operation and its seal, however long ago that was.
     let start = node.store.find_change_position(&page_id, &operation).unwrap_or(Cursor::START);
-    let Some(end) = find_position_after_seal(node, &page_id, start, &operation)? else { return Ok(None) };
+    let Some(end) = find_position_after_seal(node, &page_id, start, &operation)? else {
+        return Ok(None);
+    };
     let mut tail = LogTail::read_ending_at(node, &page_id, end)?;
     for _ in 0..REVIEW_HISTORY_READS_MAX {
         if tail.start > start {
@@ -84,7 +89,8 @@ fn build_operation_row(
     tail.load_supporting_ballots(node, &page_id, 0..1);
 
     let Some(seal) = tail.seals.first() else { return Ok(None) };
-    let group = tail.group_operations_by_batch(seal).into_iter().find(|(_, ids)| ids.contains(&operation));
+    let group =
+        tail.group_operations_by_batch(seal).into_iter().find(|(_, ids)| ids.contains(&operation));
     let Some((id, ids)) = group else { return Ok(None) };
 
     let mut reviewer = ChangeDescriber::new(api, page);
@@ -101,8 +107,11 @@ fn build_operation_row(
     let author = statement.author();
     let mut review = reviewer.describe_operations(id, author, ChangeTense::Done, &[operation]);
     tail.add_votes(page, &mut review, &[]);
-    review.requests =
-        reviewer.find_cited_requests(&[operation], &tail.find_approvals(&[operation], &author), ChangeTense::Done);
+    review.requests = reviewer.find_cited_requests(
+        &[operation],
+        &tail.find_approvals(&[operation], &author),
+        ChangeTense::Done,
+    );
     review.more_in_seal = ids.len() - 1;
     Ok(Some(build_timeline_row(&reviewer, seal, review)))
 }

@@ -11,7 +11,7 @@ use crate::{
         error::proposal::ProposalError,
         proposal::ProposalState,
         request::Failure,
-        review::{VoterGroup, Voter},
+        review::{Voter, VoterGroup},
         timeline::{ProposalCard, ProposalPlace},
     },
     daemon::handlers::{Api, operations},
@@ -120,7 +120,10 @@ pub(in crate::daemon::handlers) fn card(
         is_open,
         final_since: end.and_then(|end| end.applied_at).filter(|_| is_final),
         not_voted,
-        replaced_keys: replaced_keys::filter_mentioned_in_change(&replaced_keys::list_for_page(node, page), &change),
+        replaced_keys: replaced_keys::filter_mentioned_in_change(
+            &replaced_keys::list_for_page(node, page),
+            &change,
+        ),
         change,
     })
 }
@@ -134,7 +137,9 @@ pub(in crate::daemon::handlers) fn outvoted_ballots(
     let tail = VoteEnd::find(node, page, ids)?.read_tail(node, page)?;
 
     let mut proposals = BTreeMap::new();
-    for (proposal, members) in tail.seals.iter().flat_map(|seal| tail.group_operations_by_batch(seal)) {
+    for (proposal, members) in
+        tail.seals.iter().flat_map(|seal| tail.group_operations_by_batch(seal))
+    {
         let mut ballots = BTreeMap::new();
         for id in ids.iter().filter(|id| members.contains(id)) {
             let author = page.ended(id).and_then(|ended| ended.author);
@@ -166,7 +171,8 @@ struct VoteEnd {
 impl VoteEnd {
     fn find(node: &Node, page: &Governance, ids: &[Id]) -> Result<VoteEnd, Failure> {
         let page_id = page.page().id();
-        let positions = ids.iter().take(MATCHES_MAX).map(|id| node.store.find_change_position(&page_id, id));
+        let positions =
+            ids.iter().take(MATCHES_MAX).map(|id| node.store.find_change_position(&page_id, id));
         let start = positions.flatten().min().unwrap_or(Cursor::START);
         let tally = ids.first().and_then(|id| page.ended(id)?.tally);
 
@@ -237,7 +243,9 @@ impl VoteEnd {
     fn not_voted(&self, node: &Node, page: &Governance, tail: &LogTail, id: &Id) -> VoterGroup {
         let cast = tail.latest_votes_on(id);
         let approvals = cast.values().filter(|(_, choice, _)| *choice == Choice::Approve);
-        if approvals.count() < self.approvers || tail.start > self.start && !tail.covers_entire_log() {
+        if approvals.count() < self.approvers
+            || tail.start > self.start && !tail.covers_entire_log()
+        {
             return VoterGroup::default();
         }
 
@@ -254,7 +262,10 @@ impl VoteEnd {
         for sealed in node.roster_changes(page) {
             let is_later = match sealed.height {
                 Some(height) => height >= self.height,
-                None => node.store.find_change_position(&page.page().id(), &sealed.id) >= Some(self.start),
+                None => {
+                    node.store.find_change_position(&page.page().id(), &sealed.id)
+                        >= Some(self.start)
+                }
             };
             match sealed.change {
                 _ if !is_later => break,

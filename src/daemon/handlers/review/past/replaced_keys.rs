@@ -25,7 +25,10 @@ pub(super) fn list_for_page(node: &Node, page: &Governance) -> Vec<ReplacedKey> 
 }
 
 /// The replaced keys that the row of a change mentions.
-pub(super) fn filter_mentioned_in_change(replaced: &[ReplacedKey], change: &ChangeDetails) -> Vec<ReplacedKey> {
+pub(super) fn filter_mentioned_in_change(
+    replaced: &[ReplacedKey],
+    change: &ChangeDetails,
+) -> Vec<ReplacedKey> {
     if replaced.is_empty() {
         return Vec::new();
     }

@@ -1,13 +1,15 @@
 //! Finds the rows of the timeline that a member has not seen since her admission.
 
-use super::{ChangeDescriber, AppliedSeal, LogTail, build_final_change};
+use super::{AppliedSeal, ChangeDescriber, LogTail, build_final_change};
 use crate::{
     api::{
         change::ChangeDetails,
         request::Failure,
         timeline::{SeenHeight, UnseenChanges},
     },
-    daemon::handlers::{Api, absences, news::decisions::find_name_owner, review::pages_with_participants},
+    daemon::handlers::{
+        Api, absences, news::decisions::find_name_owner, review::pages_with_participants,
+    },
     governance::{Governance, ballot::Choice, petition::citation::RequestCitation},
     id::Id,
     key::PublicKey,
@@ -40,7 +42,11 @@ pub(in crate::daemon::handlers::review) fn list_unseen_changes(
 
         let admission = api.node.first_admission(&page, &[*key]).map(|sealed| sealed.id);
         let member = ReadingMember { key: *key, own: &own, height, admission };
-        pages.extend(member.find_unseen_changes(api, &page, count.clamp(1, REVIEW_ENDED_OPERATIONS_MAX))?);
+        pages.extend(member.find_unseen_changes(
+            api,
+            &page,
+            count.clamp(1, REVIEW_ENDED_OPERATIONS_MAX),
+        )?);
         if pages.len() == UNSEEN_PAGES_MAX {
             break;
         }
@@ -100,7 +106,8 @@ impl ReadingMember<'_> {
         groups.truncate(count);
 
         let small = groups.iter().filter(|(.., ids)| tail.is_small_enough_to_describe(ids));
-        reviewer.load_ended_operations(small.flat_map(|(.., ids)| ids.iter().copied()).collect())?;
+        reviewer
+            .load_ended_operations(small.flat_map(|(.., ids)| ids.iter().copied()).collect())?;
         let mut changes = Vec::new();
         for (seal, id, ids) in &groups {
             changes.extend(build_final_change(&reviewer, &tail, seal, *id, ids));
@@ -127,7 +134,13 @@ impl ReadingMember<'_> {
 
     /// Her own proposals are news only if a member has objected. The updates that owners have requested for their own names are
     /// no news.
-    fn is_news(&self, reviewer: &ChangeDescriber<'_>, tail: &LogTail, id: &Id, operations: &[Id]) -> bool {
+    fn is_news(
+        &self,
+        reviewer: &ChangeDescriber<'_>,
+        tail: &LogTail,
+        id: &Id,
+        operations: &[Id],
+    ) -> bool {
         let Some(author) = reviewer.find_statement(id).map(|statement| statement.author()) else {
             return false;
         };
@@ -140,7 +153,8 @@ impl ReadingMember<'_> {
         let is_update = |operation: &Id| {
             let approvals = tail.find_approvals(std::slice::from_ref(operation), &author);
             let mut reasons = approvals.iter().filter_map(|ballot| ballot.as_ballot());
-            let Some((citation, _)) = reasons.find_map(|ballot| RequestCitation::parse_ballot_reason(&ballot.reason))
+            let Some((citation, _)) =
+                reasons.find_map(|ballot| RequestCitation::parse_ballot_reason(&ballot.reason))
             else {
                 return false;
             };

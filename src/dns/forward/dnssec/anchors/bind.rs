@@ -84,11 +84,15 @@ impl<'t> ConfigTokenizer<'t> {
 
         let rest = self.rest;
         let (word, after) = if let Some(quoted) = rest.strip_prefix('"') {
-            quoted.split_once('"').ok_or_else(|| (self.offset(), "a quote is not closed".to_owned()))?
+            quoted
+                .split_once('"')
+                .ok_or_else(|| (self.offset(), "a quote is not closed".to_owned()))?
         } else if rest.starts_with(PUNCTUATION) {
             rest.split_at(1)
         } else {
-            let is_end = |character: char| character.is_whitespace() || character == '"' || PUNCTUATION.contains(&character);
+            let is_end = |character: char| {
+                character.is_whitespace() || character == '"' || PUNCTUATION.contains(&character)
+            };
             rest.split_at(rest.find(is_end).unwrap_or(rest.len()))
         };
 

@@ -15,7 +15,8 @@ fn example() -> DsRecordsByZone {
 
 #[test]
 fn built_in_keys_have_the_published_digests() {
-    let digests: Vec<String> = built_in_root_anchors().iter().map(|digest| HEXUPPER.encode(digest)).collect();
+    let digests: Vec<String> =
+        built_in_root_anchors().iter().map(|digest| HEXUPPER.encode(digest)).collect();
     assert_eq!(
         digests,
         [

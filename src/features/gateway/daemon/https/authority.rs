@@ -26,7 +26,7 @@ use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
 use crate::{
-    daemon::certificate::{matches_key, encode_pem},
+    daemon::certificate::{encode_pem, matches_key},
     features::gateway::limits::https::{
         HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFETIME, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
         HTTPS_ROOT_LIFETIME, HTTPS_ROOT_RENEWAL_WINDOW,
@@ -77,7 +77,10 @@ pub(crate) struct LabelAuthority {
 
 impl LabelAuthority {
     /// Creates an authority. Also returns the intermediate's key, in PEM.
-    pub(crate) fn create(label: &str, now: Timestamp) -> Result<(LabelAuthority, Zeroizing<String>), String> {
+    pub(crate) fn create(
+        label: &str,
+        now: Timestamp,
+    ) -> Result<(LabelAuthority, Zeroizing<String>), String> {
         check_label(label)?;
         let create = || {
             let root_key = KeyPair::generate()?;
@@ -231,7 +234,12 @@ mod tests {
     }
 
     /// Verifies a leaf made at [`NOW`], as a client does at `time`.
-    fn verify(signer: &LeafSigner, host: &str, time: u64, roots: &RootCertStore) -> Result<(), String> {
+    fn verify(
+        signer: &LeafSigner,
+        host: &str,
+        time: u64,
+        roots: &RootCertStore,
+    ) -> Result<(), String> {
         let leaf = signer.get_or_sign_leaf(host, Timestamp(NOW)).unwrap();
         let parsed = ParsedCertificate::try_from(&leaf.cert[0]).unwrap();
         let time = UnixTime::since_unix_epoch(Duration::from_secs(time));

@@ -47,7 +47,9 @@ impl GatewayEndpoint {
 
     /// Connects as a browser does. Returns the first destination that does not lead to the gateway's listener.
     pub(crate) fn find_unreachable_address(self) -> Option<SocketAddr> {
-        for (destination, listener) in self.browser_addresses().into_iter().zip(self.listen_addresses()) {
+        for (destination, listener) in
+            self.browser_addresses().into_iter().zip(self.listen_addresses())
+        {
             // A web server on all addresses accepts the connection if the rule is missing.
             let arrives = |client: net::TcpStream| {
                 client.local_addr().is_ok_and(|from| tcp_owner::has_socket(listener, from))

@@ -39,7 +39,8 @@ async fn check_service(passes: &PassService, service: &WebName) -> Availability 
     let WebDestination::Service(record) = &service.destination else { return Availability::Open };
     let caller = CallerKind::Gateway { has_pass: true };
     let shared = service_target(record, service);
-    let request = services::daemon::fetch_allowed_origins(&passes.node, &passes.daemon, shared, caller);
+    let request =
+        services::daemon::fetch_allowed_origins(&passes.node, &passes.daemon, shared, caller);
 
     match timeout(START_PAGE_CHECK_TIMEOUT, request).await {
         Ok(Ok(_) | Err(ServiceError::Busy)) => Availability::Open,

@@ -56,7 +56,10 @@ pub(super) struct MemberSection {
     pub waiting: Option<PendingVotes>,
 }
 
-pub(super) fn render_start_page(settings: &PublicSettings, overview: &StartPageData) -> Response<Body> {
+pub(super) fn render_start_page(
+    settings: &PublicSettings,
+    overview: &StartPageData,
+) -> Response<Body> {
     let domain = &settings.domain;
     let member = overview.member.as_ref().ok();
     let content = html! {

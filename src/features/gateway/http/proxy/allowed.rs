@@ -137,8 +137,14 @@ mod tests {
         let host = "wiki.club".to_owned();
         let suffix = ".localhost:1".to_owned();
         let client = Ipv6Addr::UNSPECIFIED;
-        let addresses =
-            RequestAddresses { scheme: "http", host, suffix, is_service: true, client, member: None };
+        let addresses = RequestAddresses {
+            scheme: "http",
+            host,
+            suffix,
+            is_service: true,
+            client,
+            member: None,
+        };
         let mut headers = HeaderMap::new();
         for (name, value) in fields {
             headers.insert(*name, HeaderValue::from_static(value));

@@ -37,7 +37,8 @@ pub(super) fn intercept_request<B>(
         let agent = headers.get(header::USER_AGENT).map(HeaderValue::as_bytes);
         let is_browser = agent.is_some_and(|agent| agent.starts_with(b"Mozilla/"));
         let is_plain = addresses.scheme == "http" && !addresses.is_below_localhost();
-        return (is_browser && is_plain).then(|| redirect_response(&format!("https://{host}{path}")));
+        return (is_browser && is_plain)
+            .then(|| redirect_response(&format!("https://{host}{path}")));
     };
     let is_foreign = site != "same-origin" && site != "none" && !is_allowed;
     is_foreign.then(|| render_cross_site_prompt(host, &addresses.visitor_origin(host), path))

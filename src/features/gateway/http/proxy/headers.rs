@@ -13,7 +13,7 @@ use hyper::{
 
 use crate::{
     features::web::http::headers::{
-        FORWARDED_MEMBER, list_items, remove_proxy_claims, remove_hop_by_hop, set_header, get_str,
+        FORWARDED_MEMBER, get_str, list_items, remove_hop_by_hop, remove_proxy_claims, set_header,
     },
     key::PublicKey,
 };
@@ -86,7 +86,11 @@ impl RequestAddresses {
     }
 
     /// `is_web_name` says whether the gateway serves a host.
-    pub(crate) fn rewrite_response(&self, head: &mut response::Parts, is_web_name: &dyn Fn(&str) -> bool) {
+    pub(crate) fn rewrite_response(
+        &self,
+        head: &mut response::Parts,
+        is_web_name: &dyn Fn(&str) -> bool,
+    ) {
         head.version = Version::HTTP_11;
         let headers = &mut head.headers;
         remove_hop_by_hop(headers, head.status == StatusCode::SWITCHING_PROTOCOLS);
@@ -94,7 +98,8 @@ impl RequestAddresses {
             headers.remove(name);
         }
         // Clients of HTTP/2 refuse a repeated length, and the length of a body that cannot exist.
-        let length = list_items(headers, header::CONTENT_LENGTH).next().map(HeaderValue::from_bytes);
+        let length =
+            list_items(headers, header::CONTENT_LENGTH).next().map(HeaderValue::from_bytes);
         headers.remove(header::CONTENT_LENGTH);
         if let Some(Ok(length)) = length.filter(|_| head.status != StatusCode::NO_CONTENT) {
             headers.insert(header::CONTENT_LENGTH, length);
@@ -106,8 +111,8 @@ impl RequestAddresses {
             headers.append(header::SET_COOKIE, cookie);
         }
         for name in ["location", "content-location"] {
-            if let Some(url) =
-                get_str(headers, name).and_then(|url| self.rewrite_url_for_visitor(url, is_web_name))
+            if let Some(url) = get_str(headers, name)
+                .and_then(|url| self.rewrite_url_for_visitor(url, is_web_name))
             {
                 set_header(headers, name, &url);
             }
@@ -123,7 +128,11 @@ impl RequestAddresses {
     }
 
     /// The URL by which the visitor reaches what the server means. `None` if it can stay.
-    fn rewrite_url_for_visitor(&self, url: &str, is_web_name: &dyn Fn(&str) -> bool) -> Option<String> {
+    fn rewrite_url_for_visitor(
+        &self,
+        url: &str,
+        is_web_name: &dyn Fn(&str) -> bool,
+    ) -> Option<String> {
         let (scheme, rest) = url.split_once("//")?;
         let scheme = scheme.to_ascii_lowercase();
         let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
@@ -199,7 +208,14 @@ mod tests {
     fn addresses(scheme: &'static str, suffix: &str, is_service: bool) -> RequestAddresses {
         let host = "www.club".to_owned();
         let client = Ipv6Addr::UNSPECIFIED;
-        RequestAddresses { scheme, host, suffix: suffix.to_owned(), is_service, client, member: None }
+        RequestAddresses {
+            scheme,
+            host,
+            suffix: suffix.to_owned(),
+            is_service,
+            client,
+            member: None,
+        }
     }
 
     #[test]

@@ -18,7 +18,11 @@ use crate::{
 };
 
 /// Runs a WebSocket whose handshake has succeeded.
-pub(super) async fn run_websocket_tunnel(ends: [OnUpgrade; 2], upstream: BackendConnection, visitor: Visitor) {
+pub(super) async fn run_websocket_tunnel(
+    ends: [OnUpgrade; 2],
+    upstream: BackendConnection,
+    visitor: Visitor,
+) {
     let [near, far] = ends;
     let carrying = async move {
         let (near, far) = tokio::try_join!(near, far).map_err(io::Error::other)?;
@@ -50,7 +54,10 @@ async fn copy_both_directions(
     }
 }
 
-async fn copy_one_direction(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
+async fn copy_one_direction(
+    mut from: impl AsyncRead + Unpin,
+    mut to: impl AsyncWrite + Unpin,
+) -> io::Result<()> {
     let mut buffer = vec![0; PROXY_TUNNEL_BUFFER_BYTES];
     loop {
         let read = timeout(WEB_VISITOR_CHECK_INTERVAL, from.read(&mut buffer)).await;
@@ -75,6 +82,8 @@ mod tests {
         let (near, visitor) = duplex(16);
         let (far, _server) = duplex(16);
         drop(visitor);
-        assert!(timeout(2 * WEB_VISITOR_CHECK_INTERVAL, copy_both_directions(near, far)).await.is_ok());
+        assert!(
+            timeout(2 * WEB_VISITOR_CHECK_INTERVAL, copy_both_directions(near, far)).await.is_ok()
+        );
     }
 }

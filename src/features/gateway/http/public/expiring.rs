@@ -17,11 +17,17 @@ pub(crate) struct PassBoundStream {
 }
 
 impl PassBoundStream {
-    pub(crate) fn new(stream: Box<dyn AsyncStream>, ended: BoxFuture<'static, ()>) -> PassBoundStream {
+    pub(crate) fn new(
+        stream: Box<dyn AsyncStream>,
+        ended: BoxFuture<'static, ()>,
+    ) -> PassBoundStream {
         PassBoundStream { open: Some((stream, ended)) }
     }
 
-    fn stream_unless_expired(&mut self, cx: &mut Context<'_>) -> io::Result<Pin<&mut Box<dyn AsyncStream>>> {
+    fn stream_unless_expired(
+        &mut self,
+        cx: &mut Context<'_>,
+    ) -> io::Result<Pin<&mut Box<dyn AsyncStream>>> {
         self.open.take_if(|(_, ended)| ended.as_mut().poll(cx).is_ready());
         let (stream, _) = self.open.as_mut().ok_or(io::ErrorKind::ConnectionAborted)?;
         Ok(Pin::new(stream))
@@ -70,7 +76,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_waiting_read_fails_when_the_pass_ends() {
         let (near, mut service) = duplex(16);
-        let mut stream = PassBoundStream::new(Box::new(near), Box::pin(sleep(Duration::from_secs(9))));
+        let mut stream =
+            PassBoundStream::new(Box::new(near), Box::pin(sleep(Duration::from_secs(9))));
         service.write_u8(7).await.unwrap();
         assert_eq!(stream.read_u8().await.unwrap(), 7);
         assert_eq!(stream.read_u8().await.unwrap_err().kind(), io::ErrorKind::ConnectionAborted);

@@ -19,7 +19,7 @@ use crate::{
         },
         web::http::{
             body::Body,
-            headers::{set_header, get_str},
+            headers::{get_str, set_header},
         },
     },
     page::name::Name,
@@ -120,7 +120,9 @@ fn find_link_offsets(tag: &[u8]) -> Vec<usize> {
         }
         let before = tag[..sign].trim_ascii_end();
         let name = before.rsplit(|byte| !byte.is_ascii_alphabetic()).next().unwrap_or_default();
-        let is_in = |all: &[&str]| all.iter().any(|attribute| name.eq_ignore_ascii_case(attribute.as_bytes()));
+        let is_in = |all: &[&str]| {
+            all.iter().any(|attribute| name.eq_ignore_ascii_case(attribute.as_bytes()))
+        };
 
         let value = after_spaces(sign + 1);
         let quote = tag.get(value).copied().filter(|byte| matches!(byte, b'"' | b'\''));
@@ -156,9 +158,10 @@ impl HtmlLinkRewriter {
         let parts = stream::unfold(Some((body, self)), |state| async move {
             let (mut body, mut document) = state?;
             let (part, state) = match body.frame().await {
-                Some(Ok(frame)) => {
-                    (document.rewrite_chunk(&frame.into_data().unwrap_or_default()), Some((body, document)))
-                }
+                Some(Ok(frame)) => (
+                    document.rewrite_chunk(&frame.into_data().unwrap_or_default()),
+                    Some((body, document)),
+                ),
                 Some(Err(error)) => return Some((Err(error), None)),
                 None => (document.finish(), None),
             };
@@ -219,7 +222,8 @@ mod tests {
 
     fn rewritten(html: &str, part_bytes: usize) -> String {
         let is_served = |name: &Name| name.to_host() == "wiki.club";
-        let hosts: PublicHostLookup = Arc::new(move |name| is_served(name).then(|| "public".to_owned()));
+        let hosts: PublicHostLookup =
+            Arc::new(move |name| is_served(name).then(|| "public".to_owned()));
         let mut document = HtmlLinkRewriter { hosts, members_host: None, tag: Vec::new() };
         let parts = html.as_bytes().chunks(part_bytes);
         let ready: Vec<u8> = parts.flat_map(|part| document.rewrite_chunk(part)).collect();

@@ -17,7 +17,10 @@ pub(super) fn add_credentials_attribute(html: &mut Vec<u8>, begin: usize, host: 
 }
 
 fn links_own_manifest(tag: &[u8], host: &str) -> bool {
-    if !tag.get(..LINK_TAG_START.len()).is_some_and(|start| start.eq_ignore_ascii_case(LINK_TAG_START)) {
+    if !tag
+        .get(..LINK_TAG_START.len())
+        .is_some_and(|start| start.eq_ignore_ascii_case(LINK_TAG_START))
+    {
         return false;
     }
     let attributes = String::from_utf8_lossy(&tag[LINK_TAG_START.len()..]).to_ascii_lowercase();

@@ -17,7 +17,9 @@ use hyper::{
 use lru::LruCache;
 use tokio::{sync::oneshot, time::timeout};
 
-use super::schedule::{RequestSender, AdmissionDecisions, RequestFlow, RequestId, RequestScheduler, RequestTarget};
+use super::schedule::{
+    AdmissionDecisions, RequestFlow, RequestId, RequestScheduler, RequestSender, RequestTarget,
+};
 use crate::{
     features::{
         gateway::{
@@ -25,8 +27,8 @@ use crate::{
             limits::{
                 passes::PASS_RECHECK_INTERVAL,
                 public::{
-                    PUBLIC_CONNECTIONS_MAX, PUBLIC_MEMBER_ADDRESSES_MAX, PUBLIC_WEIGHT_UNIT_BYTES,
-                    PUBLIC_QUIET_TIME, PUBLIC_SMALL_UPLOAD_BYTES, PUBLIC_QUEUE_TIMEOUT,
+                    PUBLIC_CONNECTIONS_MAX, PUBLIC_MEMBER_ADDRESSES_MAX, PUBLIC_QUEUE_TIMEOUT,
+                    PUBLIC_QUIET_TIME, PUBLIC_SMALL_UPLOAD_BYTES, PUBLIC_WEIGHT_UNIT_BYTES,
                 },
             },
         },
@@ -93,7 +95,8 @@ pub(super) struct IncomingRequestInfo {
 
 impl IncomingRequestInfo {
     pub(crate) fn new(request: &Request<Incoming>, proxy: &Visitor) -> IncomingRequestInfo {
-        let fields = request.headers().iter().map(|(name, value)| name.as_str().len() + value.len());
+        let fields =
+            request.headers().iter().map(|(name, value)| name.as_str().len() + value.len());
         let path = request.uri().path_and_query().map_or(0, |path| path.as_str().len());
         IncomingRequestInfo {
             weight: 1 + (path + fields.sum::<usize>()) / PUBLIC_WEIGHT_UNIT_BYTES,
@@ -107,7 +110,9 @@ impl IncomingRequestInfo {
     /// The target of this request at a site or a service.
     pub(crate) fn target(&self, found: &WebName) -> RequestTarget {
         let name = Arc::new(found.name.clone());
-        let WebDestination::Service(record) = &found.destination else { return RequestTarget::Site(name) };
+        let WebDestination::Service(record) = &found.destination else {
+            return RequestTarget::Site(name);
+        };
         let is_upload = self.body_bytes.is_none_or(|bytes| bytes > PUBLIC_SMALL_UPLOAD_BYTES);
         RequestTarget::Service { name, machine: record.node, is_upload }
     }
@@ -123,7 +128,8 @@ impl IncomingRequestInfo {
 
 impl RequestQueue {
     pub(crate) fn new(connections: usize) -> Arc<RequestQueue> {
-        let state = QueueState { schedule: RequestScheduler::new(connections), waiting: HashMap::new() };
+        let state =
+            QueueState { schedule: RequestScheduler::new(connections), waiting: HashMap::new() };
         let member_addresses = Mutex::new(LruCache::sparse(PUBLIC_MEMBER_ADDRESSES_MAX));
         Arc::new(RequestQueue { state: Mutex::new(state), member_addresses })
     }
@@ -152,7 +158,8 @@ impl RequestQueue {
     ) -> Option<Arc<QueueTicket>> {
         let is_check = target == RequestTarget::Check;
         let is_service = matches!(target, RequestTarget::Service { .. });
-        let (mut ticket, mut begun) = self.enqueue_request(RequestFlow { client, target }, arrival.weight);
+        let (mut ticket, mut begun) =
+            self.enqueue_request(RequestFlow { client, target }, arrival.weight);
 
         // The schedule does not count the stream that a connection has kept from its last request.
         let must_wait = begun.try_recv().is_err();
@@ -173,7 +180,11 @@ impl RequestQueue {
         Some(ticket)
     }
 
-    fn enqueue_request(self: &Arc<Self>, flow: RequestFlow, weight: usize) -> (QueueTicket, oneshot::Receiver<()>) {
+    fn enqueue_request(
+        self: &Arc<Self>,
+        flow: RequestFlow,
+        weight: usize,
+    ) -> (QueueTicket, oneshot::Receiver<()>) {
         let (sender, begun) = oneshot::channel();
         let mut state = lock(&self.state);
         let (number, decisions) = state.schedule.add_request(flow, weight);
@@ -299,7 +310,7 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::features::gateway::http::visitor::{Scheme, RequestRoute};
+    use crate::features::gateway::http::visitor::{RequestRoute, Scheme};
 
     fn arrival() -> IncomingRequestInfo {
         let address = ([127, 0, 0, 1], 1).into();
@@ -311,11 +322,23 @@ mod tests {
             via: RequestRoute::Direct,
         };
         let upstreams = UpstreamPool::default();
-        IncomingRequestInfo { weight: 1, body_bytes: Some(0), proxy, upstreams, held: CurrentRequestTicket::default() }
+        IncomingRequestInfo {
+            weight: 1,
+            body_bytes: Some(0),
+            proxy,
+            upstreams,
+            held: CurrentRequestTicket::default(),
+        }
     }
 
     async fn enter(queue: &Arc<RequestQueue>) -> Option<Arc<QueueTicket>> {
-        queue.wait_for_admission(&arrival(), RequestSender::Guest([192, 0, 2, 1].into()), RequestTarget::Domain).await
+        queue
+            .wait_for_admission(
+                &arrival(),
+                RequestSender::Guest([192, 0, 2, 1].into()),
+                RequestTarget::Domain,
+            )
+            .await
     }
 
     /// The tickets of all requests that begin at once.

@@ -10,9 +10,10 @@ use foldhash::HashMap;
 
 use crate::{
     features::gateway::limits::public::{
-        RequestCapacity, PUBLIC_PASS_CHECKS_MAX, PUBLIC_CLIENT_WAITING_MAX, PUBLIC_FLOW_OPEN_MIN,
-        PUBLIC_MACHINE_REQUESTS_MAX, PUBLIC_MACHINE_UPLOADS_MAX, PUBLIC_OPEN_REQUESTS_MAX, PUBLIC_RESERVE_DIVISOR,
-        PUBLIC_SERVICE_FACTOR, PUBLIC_STUCK_WAITING_MAX, PUBLIC_TURNS_MAX, PUBLIC_TURNS_DIVISOR,
+        PUBLIC_CLIENT_WAITING_MAX, PUBLIC_FLOW_OPEN_MIN, PUBLIC_MACHINE_REQUESTS_MAX,
+        PUBLIC_MACHINE_UPLOADS_MAX, PUBLIC_OPEN_REQUESTS_MAX, PUBLIC_PASS_CHECKS_MAX,
+        PUBLIC_RESERVE_DIVISOR, PUBLIC_SERVICE_FACTOR, PUBLIC_STUCK_WAITING_MAX,
+        PUBLIC_TURNS_DIVISOR, PUBLIC_TURNS_MAX, RequestCapacity,
     },
     key::{PublicKey, RawKey},
     page::name::Name,
@@ -166,12 +167,21 @@ impl RequestScheduler {
     }
 
     /// Adds a request, which takes `weight` places while it waits.
-    pub(crate) fn add_request(&mut self, flow: RequestFlow, weight: usize) -> (RequestId, AdmissionDecisions) {
+    pub(crate) fn add_request(
+        &mut self,
+        flow: RequestFlow,
+        weight: usize,
+    ) -> (RequestId, AdmissionDecisions) {
         self.last_number += 1;
         let number = self.last_number;
         let new_flow = || FlowState { last_begun: number, ..FlowState::default() };
         let seen_begun = self.flows.entry(flow.clone()).or_insert_with(new_flow).last_begun;
-        let entry = ScheduledRequest { flow: flow.clone(), state: RequestState::Waiting, weight, seen_begun };
+        let entry = ScheduledRequest {
+            flow: flow.clone(),
+            state: RequestState::Waiting,
+            weight,
+            seen_begun,
+        };
         self.update_counters(number, &entry, true);
         self.requests.insert(number, entry);
 
@@ -228,7 +238,9 @@ impl RequestScheduler {
 
     /// Whether an open request is beyond its flow's minimum, and holds capacity of which another flow gets nothing.
     pub(crate) fn is_blocking_others(&self, number: RequestId) -> bool {
-        let Some(ScheduledRequest { flow: own, .. }) = self.requests.get(&number) else { return false };
+        let Some(ScheduledRequest { flow: own, .. }) = self.requests.get(&number) else {
+            return false;
+        };
         let is_starved = |(other, state): (&RequestFlow, &FlowState)| {
             state.open == 0
                 && other.target != RequestTarget::Check
@@ -292,12 +304,18 @@ impl RequestScheduler {
         if state.turns >= turns_max.max(PUBLIC_FLOW_OPEN_MIN) {
             return false;
         }
-        if !admits(CounterKey::Open, self.open_max, self.count(&CounterKey::OpenOf(flow.client)).all) {
+        if !admits(
+            CounterKey::Open,
+            self.open_max,
+            self.count(&CounterKey::OpenOf(flow.client)).all,
+        ) {
             return false;
         }
 
         let RequestTarget::Service { name, machine, is_upload } = &flow.target else { return true };
-        if *is_upload && !admits(CounterKey::Uploads(*machine), PUBLIC_MACHINE_UPLOADS_MAX, state.open) {
+        if *is_upload
+            && !admits(CounterKey::Uploads(*machine), PUBLIC_MACHINE_UPLOADS_MAX, state.open)
+        {
             return false;
         }
         let service = self.count(&CounterKey::Service(name.clone()));
@@ -327,7 +345,8 @@ impl RequestScheduler {
     fn remove(&mut self, number: RequestId) -> Option<RequestState> {
         let entry = self.requests.remove(&number)?;
         self.update_counters(number, &entry, false);
-        if self.flows.get(&entry.flow).is_some_and(|flow| flow.open == 0 && flow.waiting.is_empty()) {
+        if self.flows.get(&entry.flow).is_some_and(|flow| flow.open == 0 && flow.waiting.is_empty())
+        {
             self.flows.remove(&entry.flow);
         }
         Some(entry.state)

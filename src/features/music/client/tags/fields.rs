@@ -13,7 +13,8 @@ const ARTIST_SEPARATORS: [&str; 6] = [";", " / ", " feat. ", " Feat. ", " ft. ",
 /// Takes each field from the first of a file's tags that has it.
 pub(crate) fn fill_from_tags(tags: &mut FileTags, found: &[&Tag]) {
     let values = |key: ItemKey| {
-        let mut lists = found.iter().map(|tag| deduplicate(tag.get_strings(key).map(repair_encoding)));
+        let mut lists =
+            found.iter().map(|tag| deduplicate(tag.get_strings(key).map(repair_encoding)));
         lists.find(|list| !list.is_empty()).unwrap_or_default()
     };
     let text = |key| values(key).into_iter().next().unwrap_or_default();
@@ -90,7 +91,8 @@ impl ParsedTrackPosition {
     fn parse(text: &str) -> Option<(ParsedTrackPosition, &str)> {
         if let Some(letter) = text.bytes().next().filter(u8::is_ascii_alphabetic) {
             let side = u32::from(letter.to_ascii_uppercase() - b'A') + 1;
-            let (number, rest) = parse_leading_number(text[1..].strip_prefix(['-', '.']).unwrap_or(&text[1..]));
+            let (number, rest) =
+                parse_leading_number(text[1..].strip_prefix(['-', '.']).unwrap_or(&text[1..]));
             // A side with one track has no number.
             let number = number.or(Some(1).filter(|_| text.len() == 1))?;
             return Some((ParsedTrackPosition { disc: 0, side, number }, rest));

@@ -3,7 +3,7 @@
 use lofty::file::FileType;
 
 use super::{
-    audio::{AudioInfo, AudioFileError},
+    audio::{AudioFileError, AudioInfo},
     source::{AudioFileReader, read_big_endian, samples_to_seconds},
 };
 
@@ -13,7 +13,10 @@ const TAIL_BYTES: u64 = 1 << 20;
 const BLOCKS_MAX: usize = 1000;
 
 /// `start` is the offset of `fLaC`.
-pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64) -> Result<AudioInfo, AudioFileError> {
+pub(crate) fn read_audio_info(
+    source: &AudioFileReader,
+    start: u64,
+) -> Result<AudioInfo, AudioFileError> {
     let info = source.read_at(start + 8, 34)?;
     let mut frames = start + 4;
     for count in 0.. {
@@ -44,7 +47,11 @@ pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64) -> Result<Au
         }
         samples => samples,
     };
-    Ok(AudioInfo::new("audio/flac", FileType::Flac, samples_to_seconds(samples, sample_rate(&info))))
+    Ok(AudioInfo::new(
+        "audio/flac",
+        FileType::Flac,
+        samples_to_seconds(samples, sample_rate(&info)),
+    ))
 }
 
 /// The sample rate in the body of a STREAMINFO block (section 8.2).
@@ -56,7 +63,10 @@ pub(crate) fn sample_rate(info: &[u8]) -> u64 {
 fn samples_through_frame(bytes: &[u8], first: &[u8], block_size: u64) -> Option<u64> {
     // The sync code, the sample rate and the bit depth.
     const CONSTANT_HEADER_MASK: u64 = 0xffff_0f0f;
-    if bytes.first() != Some(&0xff) || read_big_endian(bytes, 0, 4) & CONSTANT_HEADER_MASK != read_big_endian(first, 0, 4) & CONSTANT_HEADER_MASK {
+    if bytes.first() != Some(&0xff)
+        || read_big_endian(bytes, 0, 4) & CONSTANT_HEADER_MASK
+            != read_big_endian(first, 0, 4) & CONSTANT_HEADER_MASK
+    {
         return None;
     }
     // The number of the frame, or of its first sample, is coded like UTF-8.

@@ -6,7 +6,7 @@
 use lofty::file::FileType;
 
 use super::{
-    audio::{AudioInfo, AudioFileError},
+    audio::{AudioFileError, AudioInfo},
     flac, iff, mp4, mpeg, ogg,
     source::{AudioFileReader, read_big_endian, read_little_endian},
     wavpack,
@@ -36,10 +36,14 @@ const UNSUPPORTED_SIGNATURES: [(&[u8], &str); 19] = [
 ];
 
 /// Finds the sound in a file. With `skips_junk`, MP3 and AAC frames need not begin immediately.
-pub(crate) fn detect_audio(source: &AudioFileReader, skips_junk: bool) -> Result<AudioInfo, AudioFileError> {
+pub(crate) fn detect_audio(
+    source: &AudioFileReader,
+    skips_junk: bool,
+) -> Result<AudioInfo, AudioFileError> {
     let start = offset_after_id3(source)?;
     let head = source.read_at(start, 16)?;
-    let by_lofty = |media_type, parser| Ok(AudioInfo { media_type, parser, seconds: None, tags: None });
+    let by_lofty =
+        |media_type, parser| Ok(AudioInfo { media_type, parser, seconds: None, tags: None });
     let word = |at: usize| head.get(at..at + 4).unwrap_or_default();
     match (word(0), word(4), word(8)) {
         (b"fLaC", ..) => flac::read_audio_info(source, start),
@@ -50,9 +54,13 @@ pub(crate) fn detect_audio(source: &AudioFileReader, skips_junk: bool) -> Result
         (b"MAC ", ..) => by_lofty("audio/x-ape", FileType::Ape),
         (b"wvpk", ..) => Ok(wavpack::read_audio_info(source, start)?),
         (b"MPCK" | [b'M', b'P', b'+', _], ..) => by_lofty("audio/x-musepack", FileType::Mpc),
-        _ if is_old_musepack(&head) => Err(AudioFileError::unsupported_format("Musepack SV4 to SV6")),
+        _ if is_old_musepack(&head) => {
+            Err(AudioFileError::unsupported_format("Musepack SV4 to SV6"))
+        }
         _ => {
-            if let Some((_, name)) = UNSUPPORTED_SIGNATURES.iter().find(|(magic, _)| head.starts_with(magic)) {
+            if let Some((_, name)) =
+                UNSUPPORTED_SIGNATURES.iter().find(|(magic, _)| head.starts_with(magic))
+            {
                 return Err(AudioFileError::unsupported_format(name));
             }
             match mpeg::read_audio_info(source, start, skips_junk || start > 0)? {
@@ -80,7 +88,8 @@ fn offset_after_id3(source: &AudioFileReader) -> std::io::Result<u64> {
             return Ok(at);
         }
         // Seven bits of each byte count.
-        let length = (6..10).fold(0, |length, at| length << 7 | read_big_endian(&header, at, 1) & 0x7f);
+        let length =
+            (6..10).fold(0, |length, at| length << 7 | read_big_endian(&header, at, 1) & 0x7f);
         let has_footer = header[3] == 4 && header[5] & 0x10 != 0;
         at += length + if has_footer { 20 } else { 10 };
     }

@@ -19,7 +19,12 @@ pub(crate) fn run(bytes: &[u8]) {
 #[cfg(test)]
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     use super::{samples::*, tests};
-    let tag = build_id3v2_tag(&[("TIT2", "Title"), ("TPE1", "Alice\0Bob"), ("TRCK", "B2"), ("TCON", "(8)")]);
+    let tag = build_id3v2_tag(&[
+        ("TIT2", "Title"),
+        ("TPE1", "Alice\0Bob"),
+        ("TRCK", "B2"),
+        ("TCON", "(8)"),
+    ]);
     let padded = |start: &[u8]| [start, &[1; 80]].concat();
     vec![
         [tag, build_mp3(&[9; 2])].concat(),

@@ -5,7 +5,7 @@ use std::io;
 use lofty::file::FileType;
 
 use super::{
-    audio::{AudioInfo, AudioFileError},
+    audio::{AudioFileError, AudioInfo},
     source::{AudioFileReader, read_big_endian, read_little_endian, samples_to_seconds},
 };
 use crate::features::music::limits::MUSIC_TAGS_BYTES_MAX;
@@ -68,8 +68,12 @@ impl ChunkSummary {
 }
 
 /// `start` is the offset of `RIFF` or `RF64`.
-pub(crate) fn read_wave_info(source: &AudioFileReader, start: u64) -> Result<AudioInfo, AudioFileError> {
-    let ChunkSummary { format, samples, sound_bytes, tags } = ChunkSummary::read(source, start, read_little_endian)?;
+pub(crate) fn read_wave_info(
+    source: &AudioFileReader,
+    start: u64,
+) -> Result<AudioInfo, AudioFileError> {
+    let ChunkSummary { format, samples, sound_bytes, tags } =
+        ChunkSummary::read(source, start, read_little_endian)?;
     let is_compressed = ![1, 3, 0xfffe].contains(&read_little_endian(&format, 0, 2));
     let seconds =
         match is_compressed && sound_bytes > 0 && (1..u64::from(u32::MAX)).contains(&samples) {
@@ -82,8 +86,12 @@ pub(crate) fn read_wave_info(source: &AudioFileReader, start: u64) -> Result<Aud
 }
 
 /// `start` is the offset of `FORM`.
-pub(crate) fn read_aiff_info(source: &AudioFileReader, start: u64) -> Result<AudioInfo, AudioFileError> {
-    let ChunkSummary { format, sound_bytes, tags, .. } = ChunkSummary::read(source, start, read_big_endian)?;
+pub(crate) fn read_aiff_info(
+    source: &AudioFileReader,
+    start: u64,
+) -> Result<AudioInfo, AudioFileError> {
+    let ChunkSummary { format, sound_bytes, tags, .. } =
+        ChunkSummary::read(source, start, read_big_endian)?;
     // The sound chunk begins with two numbers.
     let sound_bytes = sound_bytes.saturating_sub(8);
     let frame_bytes = read_big_endian(&format, 0, 2) * read_big_endian(&format, 6, 2).div_ceil(8);
@@ -94,8 +102,12 @@ pub(crate) fn read_aiff_info(source: &AudioFileReader, start: u64) -> Result<Aud
         frames => frames,
     };
     // An 80-bit floating-point number.
-    let rate = read_big_endian(&format, 10, 8) as f64 * 2f64.powi(read_big_endian(&format, 8, 2) as i32 - 16_383 - 63);
+    let rate = read_big_endian(&format, 10, 8) as f64
+        * 2f64.powi(read_big_endian(&format, 8, 2) as i32 - 16_383 - 63);
     let length = (tags.len() as u32 + 4).to_be_bytes();
     let tags = Some([&b"FORM"[..], &length, b"AIFF", &tags].concat());
-    Ok(AudioInfo { tags, ..AudioInfo::new("audio/aiff", FileType::Aiff, samples_to_seconds(samples, rate as u64)) })
+    Ok(AudioInfo {
+        tags,
+        ..AudioInfo::new("audio/aiff", FileType::Aiff, samples_to_seconds(samples, rate as u64))
+    })
 }

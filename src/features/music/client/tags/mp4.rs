@@ -5,7 +5,7 @@ use std::{io, ops::Range};
 use lofty::file::FileType;
 
 use super::{
-    audio::{AudioInfo, AudioFileError},
+    audio::{AudioFileError, AudioInfo},
     source::{AudioFileReader, read_big_endian, samples_to_seconds},
 };
 use crate::features::music::limits::MUSIC_TAGS_BYTES_MAX;
@@ -23,7 +23,10 @@ struct BoxList<'s> {
 }
 
 impl<'s> BoxList<'s> {
-    fn from_range(source: &'s AudioFileReader, Range { start: mut at, end }: BoxBodyRange) -> io::Result<BoxList<'s>> {
+    fn from_range(
+        source: &'s AudioFileReader,
+        Range { start: mut at, end }: BoxBodyRange,
+    ) -> io::Result<BoxList<'s>> {
         let mut list = Vec::new();
         while at + 8 <= end && list.len() < BOXES_MAX {
             let header = source.read_at(at, 16)?;
@@ -68,7 +71,10 @@ impl<'s> BoxList<'s> {
 }
 
 /// `start` is the offset of the first box.
-pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64) -> Result<AudioInfo, AudioFileError> {
+pub(crate) fn read_audio_info(
+    source: &AudioFileReader,
+    start: u64,
+) -> Result<AudioInfo, AudioFileError> {
     let file = BoxList::from_range(source, start..source.size)?;
     let movie = file.children_of_first(b"moov")?;
     if movie.list.is_empty() {
@@ -83,7 +89,8 @@ pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64) -> Result<Au
             continue;
         }
         let tables = media.children_of_first(b"minf")?.children_of_first(b"stbl")?;
-        if matches!(tables.read_first_body(b"stsd")?.get(12..16), Some(b"drms" | b"enca" | b"aavd")) {
+        if matches!(tables.read_first_body(b"stsd")?.get(12..16), Some(b"drms" | b"enca" | b"aavd"))
+        {
             let why = "it is copy-protected (DRM), so other people cannot play it";
             return Err(AudioFileError::Unsupported(why.to_owned()));
         }
@@ -98,12 +105,18 @@ pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64) -> Result<Au
         let id = read_big_endian(&track_header, behind_dates(&track_header), 4);
         let table = tables.read_first_body(b"stts")?;
         let runs = table.get(8..).unwrap_or_default().as_chunks::<8>().0.iter();
-        let listed = runs.map(|run| read_big_endian(run, 0, 4) * read_big_endian(run, 4, 4)).fold(0, u64::saturating_add);
+        let listed = runs
+            .map(|run| read_big_endian(run, 0, 4) * read_big_endian(run, 4, 4))
+            .fold(0, u64::saturating_add);
         let ticks = match listed.saturating_add(sum_fragment_durations(&file, &movie, id)?) {
             0 => read_big_endian(&header, at + 4, if at == 20 { 8 } else { 4 }),
             ticks => ticks,
         };
-        return Ok(AudioInfo::new("audio/mp4", FileType::Mp4, samples_to_seconds(ticks, read_big_endian(&header, at, 4))));
+        return Ok(AudioInfo::new(
+            "audio/mp4",
+            FileType::Mp4,
+            samples_to_seconds(ticks, read_big_endian(&header, at, 4)),
+        ));
     }
     match movie.body_ranges(b"trak").next() {
         Some(_) => Err(AudioFileError::Unsupported("it is a video without sound".to_owned())),

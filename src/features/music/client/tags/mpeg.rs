@@ -45,7 +45,12 @@ impl MpegFrameHeader {
             let sample_rate = *AAC_SAMPLE_RATES.get(usize::from(third >> 2 & 0xf))?;
             let length = read_big_endian(bytes, 3, 3) >> 5 & 0x1fff;
             let samples = 1024 * (1 + (read_big_endian(bytes, 6, 1) & 3));
-            return (length > 7).then_some(MpegFrameHeader { length, samples, sample_rate, bit_rate: None });
+            return (length > 7).then_some(MpegFrameHeader {
+                length,
+                samples,
+                sample_rate,
+                bit_rate: None,
+            });
         }
         // MPEG-2 has half the sample rates of MPEG-1, and MPEG-2.5 a quarter.
         let divisor = [Some(4), None, Some(2), Some(1)][usize::from(second >> 3 & 3)]?;
@@ -76,7 +81,11 @@ fn parse_frames(mut bytes: &[u8]) -> impl Iterator<Item = MpegFrameHeader> {
 }
 
 /// Finds the next row of frames, behind at most so many other bytes. Returns its offset.
-fn find_frame_sequence(source: &AudioFileReader, from: u64, junk_max: u64) -> io::Result<Option<u64>> {
+fn find_frame_sequence(
+    source: &AudioFileReader,
+    from: u64,
+    junk_max: u64,
+) -> io::Result<Option<u64>> {
     for at in (from..source.size.min(from + junk_max + 1)).step_by(WINDOW_BYTES as usize) {
         let bytes = source.read_at(at, 2 * WINDOW_BYTES)?;
         let is_row = |skipped: &u64| {
@@ -101,17 +110,27 @@ fn find_frame_sequence(source: &AudioFileReader, from: u64, junk_max: u64) -> io
 }
 
 /// `None` if no frames follow `start`.
-pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64, skips_junk: bool) -> io::Result<Option<AudioInfo>> {
-    let Some(start) = find_frame_sequence(source, start, if skips_junk { JUNK_BYTES_MAX } else { 0 })? else {
+pub(crate) fn read_audio_info(
+    source: &AudioFileReader,
+    start: u64,
+    skips_junk: bool,
+) -> io::Result<Option<AudioInfo>> {
+    let Some(start) =
+        find_frame_sequence(source, start, if skips_junk { JUNK_BYTES_MAX } else { 0 })?
+    else {
         return Ok(None);
     };
     let head = source.read_at(start, 64)?;
     let Some(first) = MpegFrameHeader::parse(&head) else { return Ok(None) };
     let Some(bit_rate) = first.bit_rate else {
-        return Ok(Some(AudioInfo::new("audio/aac", FileType::Aac, sum_frame_seconds(source, start)?)));
+        return Ok(Some(AudioInfo::new(
+            "audio/aac",
+            FileType::Aac,
+            sum_frame_seconds(source, start)?,
+        )));
     };
-    let announced =
-        read_vbr_frame_count(&head).map(|frames| samples_to_seconds(frames * first.samples, first.sample_rate));
+    let announced = read_vbr_frame_count(&head)
+        .map(|frames| samples_to_seconds(frames * first.samples, first.sample_rate));
     // A file that was cut, or joined from several, keeps the header of another length.
     let is_possible = |seconds: &f64| {
         (7000.0..500_000.0).contains(&((source.size - start) as f64 * 8.0 / seconds))
@@ -129,7 +148,9 @@ pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64, skips_junk: 
 /// The number of frames in a Xing or VBRI header, which encoders put into the first frame.
 fn read_vbr_frame_count(frame: &[u8]) -> Option<u64> {
     let frames = (4..=38).find_map(|at| match frame.get(at..at + 4)? {
-        b"Xing" | b"Info" if read_big_endian(frame, at + 4, 4) & 1 != 0 => Some(read_big_endian(frame, at + 8, 4)),
+        b"Xing" | b"Info" if read_big_endian(frame, at + 4, 4) & 1 != 0 => {
+            Some(read_big_endian(frame, at + 8, 4))
+        }
         b"VBRI" => Some(read_big_endian(frame, at + 14, 4)),
         _ => None,
     });
@@ -140,8 +161,12 @@ fn read_vbr_frame_count(frame: &[u8]) -> Option<u64> {
 fn is_constant_bit_rate(source: &AudioFileReader, start: u64, bit_rate: u64) -> io::Result<bool> {
     let last = (source.size - start).saturating_sub(WINDOW_BYTES);
     for quarter in 0..=4 {
-        let Some(at) = find_frame_sequence(source, start + last * quarter / 4, 4096)? else { return Ok(false) };
-        if parse_frames(&source.read_at(at, WINDOW_BYTES)?).any(|frame| frame.bit_rate != Some(bit_rate)) {
+        let Some(at) = find_frame_sequence(source, start + last * quarter / 4, 4096)? else {
+            return Ok(false);
+        };
+        if parse_frames(&source.read_at(at, WINDOW_BYTES)?)
+            .any(|frame| frame.bit_rate != Some(bit_rate))
+        {
             return Ok(false);
         }
     }
@@ -158,7 +183,11 @@ fn sum_frame_seconds(source: &AudioFileReader, start: u64) -> io::Result<f64> {
             sum += samples_to_seconds(frame.samples, frame.sample_rate);
             length += frame.length;
         }
-        next = if length > 0 { Some(at + length) } else { find_frame_sequence(source, at + 1, JUNK_BYTES_MAX)? };
+        next = if length > 0 {
+            Some(at + length)
+        } else {
+            find_frame_sequence(source, at + 1, JUNK_BYTES_MAX)?
+        };
     }
     Ok(sum)
 }

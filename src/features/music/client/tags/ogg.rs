@@ -5,7 +5,7 @@ use std::io;
 use lofty::file::FileType;
 
 use super::{
-    audio::{AudioInfo, AudioFileError},
+    audio::{AudioFileError, AudioInfo},
     flac,
     source::{AudioFileReader, read_little_endian, samples_to_seconds},
 };
@@ -38,7 +38,9 @@ impl OggPageHeader {
         Some(OggPageHeader {
             is_first: bytes[5] & 2 != 0,
             stream: read_little_endian(bytes, 14, 4),
-            samples: Some(read_little_endian(bytes, 6, 8)).filter(|samples| samples >> 63 == 0).unwrap_or(0),
+            samples: Some(read_little_endian(bytes, 6, 8))
+                .filter(|samples| samples >> 63 == 0)
+                .unwrap_or(0),
             lengths: (27 + segments.len() as u64, body),
         })
     }
@@ -67,7 +69,10 @@ fn detect_codec(packet: &[u8]) -> Option<(&'static str, FileType, u64)> {
 }
 
 /// `start` is the offset of the first page. Other streams, such as an index or lyrics, may be mixed with the sound.
-pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64) -> Result<AudioInfo, AudioFileError> {
+pub(crate) fn read_audio_info(
+    source: &AudioFileReader,
+    start: u64,
+) -> Result<AudioInfo, AudioFileError> {
     let mut at = start;
     let mut streams = Vec::new();
     let mut sound = None;
@@ -113,11 +118,19 @@ pub(crate) fn read_audio_info(source: &AudioFileReader, start: u64) -> Result<Au
     }
     let samples = count_samples(source, start, stream, &streams)?;
     let samples = Some(samples.saturating_sub(skipped)).filter(|left| *left > 0).unwrap_or(samples);
-    Ok(AudioInfo { tags: Some(headers), ..AudioInfo::new(media_type, parser, samples_to_seconds(samples, rate)) })
+    Ok(AudioInfo {
+        tags: Some(headers),
+        ..AudioInfo::new(media_type, parser, samples_to_seconds(samples, rate))
+    })
 }
 
 /// The samples of one of the `streams` with which a file begins, and of the streams that are chained behind them.
-fn count_samples(source: &AudioFileReader, start: u64, stream: u64, streams: &[u64]) -> io::Result<u64> {
+fn count_samples(
+    source: &AudioFileReader,
+    start: u64,
+    stream: u64,
+    streams: &[u64],
+) -> io::Result<u64> {
     let tail = source.read_at(source.size.saturating_sub(TAIL_BYTES), TAIL_BYTES)?;
     let is_other = |page: &OggPageHeader| page.stream != stream && streams.contains(&page.stream);
     let mut pages = (0..tail.len()).rev().filter_map(|at| OggPageHeader::parse(&tail[at..]));

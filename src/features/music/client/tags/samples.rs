@@ -43,7 +43,11 @@ pub(crate) fn build_flac(samples: u32, frames: u8, comments: &[&str]) -> Vec<u8>
         let header = [0xff, 0xf8, 0xc4, 0x08, number];
         [&header[..], &[crc8(&header)], &[0; 5]].concat()
     };
-    build_flac_blocks(samples, comments).concat().into_iter().chain((0..frames).flat_map(frame)).collect()
+    build_flac_blocks(samples, comments)
+        .concat()
+        .into_iter()
+        .chain((0..frames).flat_map(frame))
+        .collect()
 }
 
 /// A page of an Ogg stream with one short packet. Nothing looks at the checksum.
@@ -69,7 +73,8 @@ pub(crate) fn build_fragmented_mp4(codec: &[u8; 4]) -> Vec<u8> {
     let numbers = |kind, numbers: &[u32]| {
         build_mp4_box(kind, &[&numbers.iter().flat_map(|n| n.to_be_bytes()).collect::<Vec<u8>>()])
     };
-    let tables = build_mp4_box(b"stbl", &[&build_mp4_box(b"stsd", &[&[0; 8], &build_mp4_box(codec, &[])])]);
+    let tables =
+        build_mp4_box(b"stbl", &[&build_mp4_box(b"stsd", &[&[0; 8], &build_mp4_box(codec, &[])])]);
     let header = numbers(b"mdhd", &[0, 0, 0, 1000, 0]);
     let handler = build_mp4_box(b"hdlr", &[&[0; 8], b"soun"]);
     let media = build_mp4_box(b"mdia", &[&header, &handler, &build_mp4_box(b"minf", &[&tables])]);

@@ -13,8 +13,12 @@ fn read_as(name: &str, bytes: &[u8]) -> Result<FileTags, AudioFileError> {
 pub(super) fn ogg_flac(stream: u8) -> Vec<u8> {
     let [info, comments] = build_flac_blocks(0, &["TITLE=In Ogg"]);
     let first = [&b"\x7fFLAC\x01\0\0\x01"[..], &info].concat();
-    [build_ogg_page(2, stream, 0, &first), build_ogg_page(0, stream, 0, &comments), build_ogg_page(4, stream, 24_000, b"sound")]
-        .concat()
+    [
+        build_ogg_page(2, stream, 0, &first),
+        build_ogg_page(0, stream, 0, &comments),
+        build_ogg_page(4, stream, 24_000, b"sound"),
+    ]
+    .concat()
 }
 
 pub(super) fn rf64() -> Vec<u8> {
@@ -40,7 +44,12 @@ fn files_without_a_length_are_measured() {
         ([ogg_flac(1), ogg_flac(2)].concat(), "In Ogg", "audio/ogg", 6),
         (build_streamed_wave(b"RIFF", &[], 24_000), "x", "audio/wav", 3),
         (
-            [build_ogg_page(2, 9, 0, b"fishead\0"), ogg_flac(1), build_ogg_page(4, 9, 999_999, b"")].concat(),
+            [
+                build_ogg_page(2, 9, 0, b"fishead\0"),
+                ogg_flac(1),
+                build_ogg_page(4, 9, 999_999, b""),
+            ]
+            .concat(),
             "In Ogg",
             "audio/ogg",
             3,
@@ -65,7 +74,9 @@ fn refusals_give_the_true_reason() {
         assert_eq!(why(bytes), "it is not music");
     }
     let title = build_id3v2_tag(&[("TIT2", "Only a tag")]);
-    for bytes in [&build_flac(8000, 0, &[])[..], b"RIFF\x24\0\0\0WAVEfmt ", &ogg_flac(1)[..90], &title] {
+    for bytes in
+        [&build_flac(8000, 0, &[])[..], b"RIFF\x24\0\0\0WAVEfmt ", &ogg_flac(1)[..90], &title]
+    {
         assert_eq!(why(bytes), "it has no audio, and may be truncated");
     }
     // A download that has reserved its space, and stopped within the header.
@@ -83,9 +94,14 @@ fn no_change_of_a_byte_causes_a_panic() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("x");
     let file = File::create(&path).unwrap();
-    for mut bytes in
-        [build_flac(0, 2, &[]), ogg_flac(1), rf64(), aiff(), build_fragmented_mp4(b"mp4a"), build_mp3(&[9])]
-    {
+    for mut bytes in [
+        build_flac(0, 2, &[]),
+        ogg_flac(1),
+        rf64(),
+        aiff(),
+        build_fragmented_mp4(b"mp4a"),
+        build_mp3(&[9]),
+    ] {
         bytes.truncate(400);
         file.set_len(0).unwrap();
         for (at, value) in (0..bytes.len()).flat_map(|at| [(at, 0), (at, 0xff)]) {
@@ -216,7 +232,8 @@ fn a_huge_picture_is_left_out() {
     // A title, and a picture of 200 MiB that is only a hole in the file.
     let picture = 200 << 20;
     let mut head =
-        [&build_id3v2_tag(&[("TIT2", "Hole")])[..], b"APIC", &encode_synchsafe(picture), &[0, 0]].concat();
+        [&build_id3v2_tag(&[("TIT2", "Hole")])[..], b"APIC", &encode_synchsafe(picture), &[0, 0]]
+            .concat();
     let whole = head.len() + picture;
     head[6..10].copy_from_slice(&encode_synchsafe(whole - 10));
     let path = dir.path().join("x.mp3");

@@ -3,7 +3,7 @@
 use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use md5::{Digest, Md5};
 
-use super::query::{SubsonicResult, Query, SubsonicError};
+use super::query::{Query, SubsonicError, SubsonicResult};
 
 /// The user that players sign in as.
 pub const USER: &str = "djdns";
@@ -16,7 +16,9 @@ pub(super) fn sign_in(query: &Query, password: Option<&str>) -> SubsonicResult {
             let words = "Multiple conflicting authentication mechanisms provided";
             return Err(SubsonicError(43, words.to_owned()));
         }
-        return constant_time_eq(key, password).then_some(()).ok_or(SubsonicError(44, "Invalid API key".into()));
+        return constant_time_eq(key, password)
+            .then_some(())
+            .ok_or(SubsonicError(44, "Invalid API key".into()));
     }
     let user = query.get("u").ok_or_else(|| SubsonicError::missing_parameter("u"))?;
     let is_right = match (query.get("t"), query.get("s"), query.get("p")) {

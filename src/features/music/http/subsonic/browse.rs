@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{
     call::SubsonicCall,
     items::{self, BrowseMode},
-    query::{SubsonicResult, MUSIC_FOLDER_ID, SubsonicError},
+    query::{MUSIC_FOLDER_ID, SubsonicError, SubsonicResult},
     writer::SubsonicWriter,
 };
 use crate::features::music::index::LibraryItem;
@@ -20,7 +20,11 @@ pub(super) fn get_music_folders(out: &mut SubsonicWriter) -> SubsonicResult {
 }
 
 /// The album artists, by their first letter.
-pub(super) fn get_artists(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn get_artists(
+    call: &SubsonicCall<'_>,
+    view: BrowseMode,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     call.query.check_music_folder()?;
     let index = call.index;
     let since = call.query.number("ifModifiedSince").unwrap_or_default();
@@ -49,16 +53,25 @@ pub(super) fn get_artists(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut S
     Ok(())
 }
 
-pub(super) fn get_music_directory(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn get_music_directory(
+    call: &SubsonicCall<'_>,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     let index = call.index;
     // Some players open the music folder as a directory.
     if call.query.required("id")?.parse() == Ok(MUSIC_FOLDER_ID) {
         let artists = index.artists_by_name.iter().map(|at| &index.artists[*at]);
         out.write_object("directory", |out| {
             out.write_text("id", &MUSIC_FOLDER_ID.to_string()).write_text("name", "djdns");
-            out.write_list("child", artists.filter(|artist| artist.is_album_artist), |out, artist| {
-                out.write_id("id", &artist.id).write_bool("isDir", true).write_text("title", &artist.name);
-            });
+            out.write_list(
+                "child",
+                artists.filter(|artist| artist.is_album_artist),
+                |out, artist| {
+                    out.write_id("id", &artist.id)
+                        .write_bool("isDir", true)
+                        .write_text("title", &artist.name);
+                },
+            );
         });
         return Ok(());
     }
@@ -71,7 +84,8 @@ pub(super) fn get_music_directory(call: &SubsonicCall<'_>, out: &mut SubsonicWri
             items::write_albums(call, "child", &artist.albums, BrowseMode::Folders, out);
         }),
         LibraryItem::Album(at) => out.write_object("directory", |out| {
-            out.write_id("id", &index.storage_key(item)).write_text("name", items::album_title(call, at));
+            out.write_id("id", &index.storage_key(item))
+                .write_text("name", items::album_title(call, at));
             out.write_id("parent", &index.artists[index.albums[at].artists[0]].id);
             items::write_star_and_rating(call, item, out);
             items::write_songs(call, "child", &index.songs_of_albums(&[at]), out);
@@ -92,7 +106,9 @@ pub(super) fn get_genres(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> S
 }
 
 pub(super) fn get_artist(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
-    let LibraryItem::Artist(at) = call.require_item()? else { return Err(SubsonicError::not_found("artist")) };
+    let LibraryItem::Artist(at) = call.require_item()? else {
+        return Err(SubsonicError::not_found("artist"));
+    };
     out.write_object("artist", |out| {
         items::write_artist(call, at, out);
         items::write_albums(call, "album", &call.index.artists[at].albums, BrowseMode::Tags, out);
@@ -101,7 +117,9 @@ pub(super) fn get_artist(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> S
 }
 
 pub(super) fn get_album(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
-    let LibraryItem::Album(at) = call.require_item()? else { return Err(SubsonicError::not_found("album")) };
+    let LibraryItem::Album(at) = call.require_item()? else {
+        return Err(SubsonicError::not_found("album"));
+    };
     out.write_object("album", |out| {
         items::write_album(call, at, BrowseMode::Tags, out);
         items::write_songs(call, "song", &call.index.songs_of_albums(&[at]), out);
@@ -116,14 +134,23 @@ pub(super) fn get_song(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> Sub
 }
 
 /// Biographies and similar artists would come from other services, which djdns does not contact.
-pub(super) fn get_artist_info(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn get_artist_info(
+    call: &SubsonicCall<'_>,
+    view: BrowseMode,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     call.require_item()?;
-    out.write_object(view.pick_element_name("artistInfo", "artistInfo2"), |out| out.write_empty_list("similarArtist"));
+    out.write_object(view.pick_element_name("artistInfo", "artistInfo2"), |out| {
+        out.write_empty_list("similarArtist")
+    });
     Ok(())
 }
 
 pub(super) fn get_album_info(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
-    let album = call.index.album_of(call.require_item()?).ok_or_else(|| SubsonicError::not_found("album"))?;
+    let album = call
+        .index
+        .album_of(call.require_item()?)
+        .ok_or_else(|| SubsonicError::not_found("album"))?;
     let id = &call.index.release(album).musicbrainz_id;
     out.write_object("albumInfo", |out| {
         if !id.is_empty() {

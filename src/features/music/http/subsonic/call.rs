@@ -3,13 +3,16 @@
 use std::{cell::OnceCell, sync::Arc};
 
 use super::{
-    query::{SubsonicResult, Query, SubsonicError},
+    query::{Query, SubsonicError, SubsonicResult},
     state::{CachedPlayerFile, SubsonicState},
 };
 use crate::{
     features::music::{
         index::{LibraryIndex, LibraryItem},
-        listening::{PlayHistory, StarAndRating, PlayStats, QueueAndBookmarks, PlayerFileContent, StarsAndRatings},
+        listening::{
+            PlayHistory, PlayStats, PlayerFileContent, QueueAndBookmarks, StarAndRating,
+            StarsAndRatings,
+        },
     },
     id::Id,
     time::Timestamp,
@@ -56,11 +59,13 @@ impl<'a> SubsonicCall<'a> {
 
     /// The song that a parameter names.
     pub(super) fn require_song(&self, parameter: &str) -> Result<usize, SubsonicError> {
-        self.find_song(self.query.required(parameter)?).ok_or_else(|| SubsonicError::not_found("song"))
+        self.find_song(self.query.required(parameter)?)
+            .ok_or_else(|| SubsonicError::not_found("song"))
     }
 
     pub(super) fn star_and_rating(&self, item: LibraryItem) -> StarAndRating {
-        let stars = self.stars.get_or_init(|| self.read_saved_state(&self.state.stars).unwrap_or_default());
+        let stars =
+            self.stars.get_or_init(|| self.read_saved_state(&self.state.stars).unwrap_or_default());
         stars.get(&self.index.storage_key(item))
     }
 
@@ -75,16 +80,23 @@ impl<'a> SubsonicCall<'a> {
     /// The plays of all songs of an album.
     pub(super) fn album_plays(&self, album: usize) -> PlayStats {
         let songs = self.index.release(album).songs.iter();
-        songs.map(|song| self.play_history().get(&song.id)).fold(PlayStats::default(), PlayStats::combine)
+        songs
+            .map(|song| self.play_history().get(&song.id))
+            .fold(PlayStats::default(), PlayStats::combine)
     }
 
     /// The bookmarked position in a song, in milliseconds.
     pub(super) fn bookmark_position(&self, song: usize) -> Option<u64> {
-        let resume = self.resume.get_or_init(|| self.read_saved_state(&self.state.resume).unwrap_or_default());
+        let resume = self
+            .resume
+            .get_or_init(|| self.read_saved_state(&self.state.resume).unwrap_or_default());
         resume.bookmarks.get(&self.index.song(song).id).map(|bookmark| bookmark.position)
     }
 
-    pub(super) fn read_saved_state<T: PlayerFileContent>(&self, slot: &CachedPlayerFile<T>) -> Result<Arc<T>, SubsonicError> {
+    pub(super) fn read_saved_state<T: PlayerFileContent>(
+        &self,
+        slot: &CachedPlayerFile<T>,
+    ) -> Result<Arc<T>, SubsonicError> {
         self.state.read_saved(slot, self.index)
     }
 

@@ -16,7 +16,11 @@ pub(super) enum BrowseMode {
 }
 
 impl BrowseMode {
-    pub(super) fn pick_element_name(self, for_folders: &'static str, for_tags: &'static str) -> &'static str {
+    pub(super) fn pick_element_name(
+        self,
+        for_folders: &'static str,
+        for_tags: &'static str,
+    ) -> &'static str {
         if self == BrowseMode::Folders { for_folders } else { for_tags }
     }
 }
@@ -25,11 +29,22 @@ pub(super) fn write_artists(call: &SubsonicCall<'_>, artists: &[usize], out: &mu
     out.write_list("artist", artists, |out, at| write_artist(call, *at, out));
 }
 
-pub(super) fn write_albums(call: &SubsonicCall<'_>, name: &str, albums: &[usize], view: BrowseMode, out: &mut SubsonicWriter) {
+pub(super) fn write_albums(
+    call: &SubsonicCall<'_>,
+    name: &str,
+    albums: &[usize],
+    view: BrowseMode,
+    out: &mut SubsonicWriter,
+) {
     out.write_list(name, albums, |out, at| write_album(call, *at, view, out));
 }
 
-pub(super) fn write_songs(call: &SubsonicCall<'_>, name: &str, songs: &[usize], out: &mut SubsonicWriter) {
+pub(super) fn write_songs(
+    call: &SubsonicCall<'_>,
+    name: &str,
+    songs: &[usize],
+    out: &mut SubsonicWriter,
+) {
     out.write_list(name, songs, |out, at| write_song(call, *at, out));
 }
 
@@ -41,7 +56,12 @@ pub(super) fn write_artist(call: &SubsonicCall<'_>, at: usize, out: &mut Subsoni
     write_star_and_rating(call, LibraryItem::Artist(at), out);
 }
 
-pub(super) fn write_album(call: &SubsonicCall<'_>, at: usize, view: BrowseMode, out: &mut SubsonicWriter) {
+pub(super) fn write_album(
+    call: &SubsonicCall<'_>,
+    at: usize,
+    view: BrowseMode,
+    out: &mut SubsonicWriter,
+) {
     let index = call.index;
     let item = LibraryItem::Album(at);
     let album = index.release(at);
@@ -57,7 +77,8 @@ pub(super) fn write_album(call: &SubsonicCall<'_>, at: usize, view: BrowseMode, 
     out.write_text("artist", shown_artist).write_id("artistId", &artist.id);
     out.write_int("songCount", album.songs.len() as u64).write_int("duration", album.duration());
     out.write_date("created", album.added).write_text("displayArtist", shown_artist);
-    out.write_text("musicBrainzId", &album.musicbrainz_id).write_bool("isCompilation", album.is_compilation);
+    out.write_text("musicBrainzId", &album.musicbrainz_id)
+        .write_bool("isCompilation", album.is_compilation);
     write_year_and_genre(album.year(), &album.genres, out);
     write_cover_art(call, item, out);
     write_star_and_rating(call, item, out);
@@ -89,9 +110,13 @@ pub(super) fn write_song(call: &SubsonicCall<'_>, at: usize, out: &mut SubsonicW
     let shown_artist = if track.artist.is_empty() { &artist.name } else { &track.artist };
     out.write_id("id", &entry.id).write_id("parent", &album.id).write_bool("isDir", false);
     out.write_text("title", &track.title).write_text("album", album_title(call, entry.album));
-    out.write_id("albumId", &album.id).write_text("artist", shown_artist).write_id("artistId", &artist.id);
+    out.write_id("albumId", &album.id)
+        .write_text("artist", shown_artist)
+        .write_id("artistId", &artist.id);
     out.write_int("track", song.number.into()).write_int("discNumber", song.disc.into());
-    out.write_long("size", track.size).write_text("contentType", &track.media_type).write_text("suffix", suffix);
+    out.write_long("size", track.size)
+        .write_text("contentType", &track.media_type)
+        .write_text("suffix", suffix);
     out.write_int("duration", track.duration.into());
     // In kilobits a second, on average over the file.
     out.write_int("bitRate", (track.size / 125).checked_div(track.duration.into()).unwrap_or(0));
@@ -112,7 +137,11 @@ pub(super) fn write_song(call: &SubsonicCall<'_>, at: usize, out: &mut SubsonicW
     write_credited_artists(call, "albumArtists", &index.albums[entry.album].artists, out);
 }
 
-pub(super) fn write_star_and_rating(call: &SubsonicCall<'_>, item: LibraryItem, out: &mut SubsonicWriter) {
+pub(super) fn write_star_and_rating(
+    call: &SubsonicCall<'_>,
+    item: LibraryItem,
+    out: &mut SubsonicWriter,
+) {
     let mark = call.star_and_rating(item);
     if let Some(time) = mark.starred {
         out.write_date("starred", time);
@@ -150,7 +179,12 @@ fn write_genres(genres: &[String], out: &mut SubsonicWriter) {
     });
 }
 
-fn write_credited_artists(call: &SubsonicCall<'_>, name: &str, artists: &[usize], out: &mut SubsonicWriter) {
+fn write_credited_artists(
+    call: &SubsonicCall<'_>,
+    name: &str,
+    artists: &[usize],
+    out: &mut SubsonicWriter,
+) {
     out.write_list(name, artists, |out, at| {
         let artist = &call.index.artists[*at];
         out.write_id("id", &artist.id).write_text("name", &artist.name);

@@ -5,7 +5,7 @@ use std::{cmp::Reverse, ops::RangeInclusive};
 use super::{
     call::SubsonicCall,
     items::{self, BrowseMode},
-    query::{SubsonicResult, Query, SubsonicError},
+    query::{Query, SubsonicError, SubsonicResult},
     stars,
     writer::SubsonicWriter,
 };
@@ -20,7 +20,11 @@ pub(super) fn paginate(items: &[usize], offset: usize, size: usize) -> &[usize] 
     &rest[..size.min(rest.len())]
 }
 
-pub(super) fn get_album_list(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn get_album_list(
+    call: &SubsonicCall<'_>,
+    view: BrowseMode,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     let query = call.query;
     query.check_music_folder()?;
     let offset = query.count_or_default("offset", 0);
@@ -32,7 +36,11 @@ pub(super) fn get_album_list(call: &SubsonicCall<'_>, view: BrowseMode, out: &mu
     Ok(())
 }
 
-fn sorted_albums(call: &SubsonicCall<'_>, offset: usize, size: usize) -> Result<Vec<usize>, SubsonicError> {
+fn sorted_albums(
+    call: &SubsonicCall<'_>,
+    offset: usize,
+    size: usize,
+) -> Result<Vec<usize>, SubsonicError> {
     let query = call.query;
     let index = call.index;
     let all = 0..index.albums.len();
@@ -45,9 +53,15 @@ fn sorted_albums(call: &SubsonicCall<'_>, offset: usize, size: usize) -> Result<
             let session = call.state.update_session(query.player_name(), |session| {
                 session.shuffle = session.shuffle.filter(|_| offset > 0).or(Some(new));
             });
-            sample_randomly(all.collect(), offset.saturating_add(size), &session.shuffle.unwrap_or(new))
+            sample_randomly(
+                all.collect(),
+                offset.saturating_add(size),
+                &session.shuffle.unwrap_or(new),
+            )
         }
-        "highest" => rank_by_score(all, &|at| call.star_and_rating(LibraryItem::Album(at)).rating.into()),
+        "highest" => {
+            rank_by_score(all, &|at| call.star_and_rating(LibraryItem::Album(at)).rating.into())
+        }
         "frequent" => rank_by_score(all, &|at| call.album_plays(at).count.into()),
         "recent" => rank_by_score(all, &|at| call.album_plays(at).last.0),
         "starred" => stars::starred_items(call)?.albums,
@@ -65,7 +79,12 @@ fn sorted_albums(call: &SubsonicCall<'_>, offset: usize, size: usize) -> Result<
             }
             albums
         }
-        _ => return Err(SubsonicError::invalid_parameter("type", "one of the API's list types, such as newest")),
+        _ => {
+            return Err(SubsonicError::invalid_parameter(
+                "type",
+                "one of the API's list types, such as newest",
+            ));
+        }
     })
 }
 
@@ -101,7 +120,10 @@ fn sample_randomly(mut items: Vec<usize>, count: usize, seed: &Id) -> Vec<usize>
     items
 }
 
-pub(super) fn get_random_songs(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn get_random_songs(
+    call: &SubsonicCall<'_>,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     let query = call.query;
     let index = call.index;
     query.check_music_folder()?;
@@ -115,24 +137,38 @@ pub(super) fn get_random_songs(call: &SubsonicCall<'_>, out: &mut SubsonicWriter
         let albums: Vec<bool> = (0..index.albums.len()).map(fits).collect();
         songs.retain(|song| albums[index.songs[*song].album]);
     }
-    let songs = sample_randomly(songs, query.count_or_default("size", 10).min(PLAYER_LIST_ITEMS_MAX), &call.state.random_id());
+    let songs = sample_randomly(
+        songs,
+        query.count_or_default("size", 10).min(PLAYER_LIST_ITEMS_MAX),
+        &call.state.random_id(),
+    );
     out.write_object("randomSongs", |out| items::write_songs(call, "song", &songs, out));
     Ok(())
 }
 
-pub(super) fn get_songs_by_genre(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn get_songs_by_genre(
+    call: &SubsonicCall<'_>,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     let query = call.query;
     query.check_music_folder()?;
     let genre = call.index.find_genre(query.required("genre")?);
     let songs = genre.map(|genre| &genre.songs[..]).unwrap_or_default();
-    let songs =
-        paginate(songs, query.count_or_default("offset", 0), query.count_or_default("count", 10).min(PLAYER_LIST_ITEMS_MAX));
+    let songs = paginate(
+        songs,
+        query.count_or_default("offset", 0),
+        query.count_or_default("count", 10).min(PLAYER_LIST_ITEMS_MAX),
+    );
     out.write_object("songsByGenre", |out| items::write_songs(call, "song", songs, out));
     Ok(())
 }
 
 /// A random mix of the songs that share an artist or a genre with an artist, an album or a song.
-pub(super) fn get_similar_songs(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn get_similar_songs(
+    call: &SubsonicCall<'_>,
+    view: BrowseMode,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     let index = call.index;
     let item = call.require_item()?;
     let (artists, own) = match item {
@@ -149,7 +185,10 @@ pub(super) fn get_similar_songs(call: &SubsonicCall<'_>, view: BrowseMode, out: 
     let by_genre = genres.iter().filter_map(|name| index.find_genre(name)).flat_map(|g| &g.songs);
     let by_artist = artists.iter().flat_map(|at| &index.artists[*at].songs);
     let mut is_similar = vec![false; index.songs.len()];
-    by_genre.chain(by_artist).chain(&own).for_each(|at| is_similar[*at] = LibraryItem::Song(*at) != item);
+    by_genre
+        .chain(by_artist)
+        .chain(&own)
+        .for_each(|at| is_similar[*at] = LibraryItem::Song(*at) != item);
     let songs = (0..index.songs.len()).filter(|at| is_similar[*at]).collect();
     let count = call.query.count_or_default("count", 50).min(PLAYER_LIST_ITEMS_MAX);
     let songs = sample_randomly(songs, count, &call.state.random_id());

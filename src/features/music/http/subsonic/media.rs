@@ -10,7 +10,10 @@ use crate::{
 };
 
 /// The file of a song, or the content with this hash.
-pub(super) fn find_song_file<'i>(query: &Query, index: &'i LibraryIndex) -> Result<&'i Listed, SubsonicError> {
+pub(super) fn find_song_file<'i>(
+    query: &Query,
+    index: &'i LibraryIndex,
+) -> Result<&'i Listed, SubsonicError> {
     let id = query.required_id("id")?;
     let content = index.find_song(&id).map_or(id, |song| index.song(song).track.content);
     index.shelf.track(&content).ok_or_else(|| SubsonicError::not_found("song"))

@@ -6,7 +6,7 @@ use super::{
     auth::USER,
     call::SubsonicCall,
     items,
-    query::{SubsonicResult, SubsonicError},
+    query::{SubsonicError, SubsonicResult},
     system,
     writer::SubsonicWriter,
 };
@@ -25,7 +25,9 @@ pub(super) fn get_playlists(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -
     let own = call.read_saved_state(&call.state.playlists)?;
     let pages = call.index.pages.iter().map(|page| PlaylistView::from_page(call, page));
     let lists = pages.chain(own.0.iter().map(|list| PlaylistView::from_user_playlist(call, list)));
-    out.write_object("playlists", |out| out.write_list("playlist", lists, |out, list| list.write(call, out)));
+    out.write_object("playlists", |out| {
+        out.write_list("playlist", lists, |out, list| list.write(call, out))
+    });
     Ok(())
 }
 
@@ -89,7 +91,10 @@ pub(super) fn update_playlist(call: &SubsonicCall<'_>) -> SubsonicResult {
             !is_removed
         });
         if removed.last().is_some_and(|last| *last >= seen) {
-            return Err(SubsonicError::invalid_parameter("songIndexToRemove", "a position in the playlist"));
+            return Err(SubsonicError::invalid_parameter(
+                "songIndexToRemove",
+                "a position in the playlist",
+            ));
         }
         list.songs.extend(&added);
         Ok(())
@@ -119,18 +124,32 @@ fn begin_playlist_edit<'l>(
     Ok(list)
 }
 
-fn find_playlist_index(call: &SubsonicCall<'_>, lists: &Playlists, id: &Id) -> Result<usize, SubsonicError> {
+fn find_playlist_index(
+    call: &SubsonicCall<'_>,
+    lists: &Playlists,
+    id: &Id,
+) -> Result<usize, SubsonicError> {
     if call.index.pages.iter().any(|page| page.id == *id) {
         return Err(SubsonicError::forbidden(
             "This playlist shows a page, and changes only with the page",
         ));
     }
-    lists.0.iter().position(|list| list.id == *id).ok_or_else(|| SubsonicError::not_found("playlist"))
+    lists
+        .0
+        .iter()
+        .position(|list| list.id == *id)
+        .ok_or_else(|| SubsonicError::not_found("playlist"))
 }
 
-fn song_keys_from_parameter(call: &SubsonicCall<'_>, parameter: &str) -> Result<Vec<Id>, SubsonicError> {
+fn song_keys_from_parameter(
+    call: &SubsonicCall<'_>,
+    parameter: &str,
+) -> Result<Vec<Id>, SubsonicError> {
     let key = |id| Some(call.index.song(call.find_song(id)?).id);
-    call.query.get_all(parameter).map(|id| key(id).ok_or_else(|| SubsonicError::not_found("song"))).collect()
+    call.query
+        .get_all(parameter)
+        .map(|id| key(id).ok_or_else(|| SubsonicError::not_found("song")))
+        .collect()
 }
 
 /// A playlist with the songs that are listed now.

@@ -4,7 +4,7 @@ use super::{
     auth::USER,
     call::SubsonicCall,
     items,
-    query::{SubsonicResult, SubsonicError},
+    query::{SubsonicError, SubsonicResult},
     writer::SubsonicWriter,
 };
 use crate::{
@@ -14,7 +14,11 @@ use crate::{
 
 /// The songs of a queue that are listed, the index of the current song among them, and the position in it. If the current
 /// song is not listed, the queue resumes at the start of the next song.
-fn drop_unlisted_songs(songs: &[Option<usize>], current: usize, position: u64) -> (Vec<usize>, usize, u64) {
+fn drop_unlisted_songs(
+    songs: &[Option<usize>],
+    current: usize,
+    position: u64,
+) -> (Vec<usize>, usize, u64) {
     let found: Vec<usize> = songs.iter().flatten().copied().collect();
     let before = songs.iter().take(current).flatten().count();
     let position = songs.get(current).copied().flatten().map_or(0, |_| position);
@@ -22,7 +26,11 @@ fn drop_unlisted_songs(songs: &[Option<usize>], current: usize, position: u64) -
     (found, current, position)
 }
 
-pub(super) fn get_play_queue(call: &SubsonicCall<'_>, by_index: bool, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn get_play_queue(
+    call: &SubsonicCall<'_>,
+    by_index: bool,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     let resume = call.read_saved_state(&call.state.resume)?;
     let queue = &resume.queue;
     let songs: Vec<Option<usize>> = queue.songs.iter().map(|id| call.index.find_song(id)).collect();
@@ -51,7 +59,12 @@ pub(super) fn save_play_queue(call: &SubsonicCall<'_>, by_index: bool) -> Subson
             None if ids.is_empty() => 0,
             None => return Err(SubsonicError::missing_parameter("currentIndex")),
             Some(current) if current < ids.len() as u64 => current as usize,
-            Some(_) => return Err(SubsonicError::invalid_parameter("currentIndex", "a position in the queue")),
+            Some(_) => {
+                return Err(SubsonicError::invalid_parameter(
+                    "currentIndex",
+                    "a position in the queue",
+                ));
+            }
         }
     } else {
         ids.iter().position(|id| Some(*id) == query.get_non_empty("current")).unwrap_or(0)
@@ -60,7 +73,8 @@ pub(super) fn save_play_queue(call: &SubsonicCall<'_>, by_index: bool) -> Subson
     let (songs, current, position) =
         drop_unlisted_songs(&songs, current, query.number("position")?.unwrap_or(0));
     let songs = songs.into_iter().map(|song| call.index.song(song).id).collect();
-    let queue = PlayQueue { songs, current, position, changed: call.now, changed_by: query.player_name() };
+    let queue =
+        PlayQueue { songs, current, position, changed: call.now, changed_by: query.player_name() };
     call.update_saved_state(&call.state.resume, |resume| {
         resume.queue.clone_from(&queue);
         Ok(())
@@ -86,7 +100,10 @@ pub(super) fn get_bookmarks(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -
 
 pub(super) fn create_bookmark(call: &SubsonicCall<'_>) -> SubsonicResult {
     let key = call.index.song(call.require_song("id")?).id;
-    let position = call.query.number("position")?.ok_or_else(|| SubsonicError::missing_parameter("position"))?;
+    let position = call
+        .query
+        .number("position")?
+        .ok_or_else(|| SubsonicError::missing_parameter("position"))?;
     call.update_saved_state(&call.state.resume, |resume| {
         let created = resume.bookmarks.get(&key).map_or(call.now, |bookmark| bookmark.created);
         let comment = call.query.get("comment").unwrap_or_default().to_owned();

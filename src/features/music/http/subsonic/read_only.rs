@@ -13,10 +13,10 @@ use hyper::{
 use tokio::time::timeout;
 
 use super::{
-    SubsonicServer, auth, document_response, method_from_path, handle_authenticated_call, preflight_response,
+    SubsonicServer, auth, document_response, handle_authenticated_call,
+    handle_unauthenticated_call, method_from_path, preflight_response,
     query::{Query, SubsonicError},
     state::{SubsonicEnvironment, SubsonicState},
-    handle_unauthenticated_call,
     writer::SubsonicWriter,
 };
 use crate::{
@@ -67,12 +67,16 @@ impl PlayerRequest {
     pub(crate) fn wrong_password_response(&self) -> Answer {
         let code = if self.query.get("apiKey").is_some() { 44 } else { 40 };
         let words = "Wrong username or password. The club's start page shows both";
-        document_response(SubsonicWriter::for_error(&self.query, &SubsonicError(code, words.to_owned())))
+        document_response(SubsonicWriter::for_error(
+            &self.query,
+            &SubsonicError(code, words.to_owned()),
+        ))
     }
 
     /// The response to a client that has to wait before its password is checked.
     pub(crate) fn rate_limited_response(&self, seconds: u64) -> Answer {
-        let refusal = SubsonicError::other("Too many wrong passwords from this address. Try again later");
+        let refusal =
+            SubsonicError::other("Too many wrong passwords from this address. Try again later");
         let mut answer = document_response(SubsonicWriter::for_error(&self.query, &refusal));
         *answer.status_mut() = StatusCode::TOO_MANY_REQUESTS;
         with_header(answer, header::RETRY_AFTER, &seconds.to_string())
@@ -83,8 +87,14 @@ impl PlayerRequest {
 pub(crate) struct ReadOnlySubsonicApi(Arc<SubsonicServer>);
 
 impl ReadOnlySubsonicApi {
-    pub(crate) fn new(library: Arc<dyn Library>, host: Arc<dyn SubsonicEnvironment>) -> ReadOnlySubsonicApi {
-        ReadOnlySubsonicApi(Arc::new(SubsonicServer::with_state(library, SubsonicState::read_only(host))))
+    pub(crate) fn new(
+        library: Arc<dyn Library>,
+        host: Arc<dyn SubsonicEnvironment>,
+    ) -> ReadOnlySubsonicApi {
+        ReadOnlySubsonicApi(Arc::new(SubsonicServer::with_state(
+            library,
+            SubsonicState::read_only(host),
+        )))
     }
 
     /// Answers a request whose password the caller has accepted.
@@ -94,7 +104,14 @@ impl ReadOnlySubsonicApi {
             let PlayerRequest { head, query } = &*request;
             let method = method_from_path(head.uri.path());
             let is_head = head.method == Method::HEAD;
-            handle_authenticated_call(method, query, &head.headers, is_head, &*server.library, &server.state)
+            handle_authenticated_call(
+                method,
+                query,
+                &head.headers,
+                is_head,
+                &*server.library,
+                &server.state,
+            )
         };
         self.0.respond_on_worker_thread(job).await
     }

@@ -10,7 +10,11 @@ use super::{
 use crate::{features::music::search::SearchQuery, util::folding::fold};
 
 /// `search2` and `search3`.
-pub(super) fn search_library(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn search_library(
+    call: &SubsonicCall<'_>,
+    view: BrowseMode,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     let index = call.index;
     call.query.check_music_folder()?;
     let text = call.query.get("query").unwrap_or_default();
@@ -56,7 +60,10 @@ fn searchable_song_texts<'a>(call: &SubsonicCall<'a>, song: usize) -> [&'a str; 
 }
 
 /// `search`, which finds songs by separate fields.
-pub(super) fn search_by_fields(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn search_by_fields(
+    call: &SubsonicCall<'_>,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     let query = call.query;
     let index = call.index;
     let [title, artist, album, any] = ["title", "artist", "album", "any"]
@@ -75,7 +82,12 @@ pub(super) fn search_by_fields(call: &SubsonicCall<'_>, out: &mut SubsonicWriter
     let offset = query.count_or_default("offset", 0);
     out.write_object("searchResult", |out| {
         out.write_int("offset", offset as u64).write_int("totalHits", found.len() as u64);
-        items::write_songs(call, "match", paginate(&found, offset, query.count_or_default("count", 20)), out);
+        items::write_songs(
+            call,
+            "match",
+            paginate(&found, offset, query.count_or_default("count", 20)),
+            out,
+        );
     });
     Ok(())
 }

@@ -6,7 +6,7 @@ use super::{
     auth::USER,
     call::SubsonicCall,
     items::{self, BrowseMode},
-    query::{SubsonicResult, SubsonicError},
+    query::{SubsonicError, SubsonicResult},
     writer::SubsonicWriter,
 };
 use crate::{
@@ -40,7 +40,11 @@ pub(super) fn starred_items(call: &SubsonicCall<'_>) -> Result<StarredItems, Sub
     Ok(starred)
 }
 
-pub(super) fn get_starred(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut SubsonicWriter) -> SubsonicResult {
+pub(super) fn get_starred(
+    call: &SubsonicCall<'_>,
+    view: BrowseMode,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
     call.query.check_music_folder()?;
     let starred = starred_items(call)?;
     out.write_object(view.pick_element_name("starred", "starred2"), |out| {
@@ -55,7 +59,9 @@ pub(super) fn get_starred(call: &SubsonicCall<'_>, view: BrowseMode, out: &mut S
 pub(super) fn set_starred(call: &SubsonicCall<'_>, is_starred: bool) -> SubsonicResult {
     let key = |id: &str| match call.find_item(id) {
         Some(item) => Ok(call.index.storage_key(item)),
-        None => Id::from_hex(id).filter(|_| !is_starred).ok_or_else(|| SubsonicError::not_found("item")),
+        None => {
+            Id::from_hex(id).filter(|_| !is_starred).ok_or_else(|| SubsonicError::not_found("item"))
+        }
     };
     let ids = ["id", "albumId", "artistId"].into_iter().flat_map(|name| call.query.get_all(name));
     let keys = ids.map(key).collect::<Result<Vec<Id>, SubsonicError>>()?;
@@ -70,7 +76,8 @@ pub(super) fn set_starred(call: &SubsonicCall<'_>, is_starred: bool) -> Subsonic
 
 pub(super) fn set_rating(call: &SubsonicCall<'_>) -> SubsonicResult {
     let key = call.index.storage_key(call.require_item()?);
-    let rating = call.query.number("rating")?.ok_or_else(|| SubsonicError::missing_parameter("rating"))?;
+    let rating =
+        call.query.number("rating")?.ok_or_else(|| SubsonicError::missing_parameter("rating"))?;
     let rating = u8::try_from(rating).ok().filter(|rating| *rating <= 5);
     let rating = rating.ok_or_else(|| SubsonicError::invalid_parameter("rating", "from 0 to 5"))?;
     call.update_saved_state(&call.state.stars, |stars| {

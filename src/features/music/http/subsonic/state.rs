@@ -14,7 +14,10 @@ use crate::{
         index::LibraryIndex,
         library::Shelf,
         limits::PLAYER_SESSIONS_MAX,
-        listening::{PlayHistory, PlayerFile, Playlists, QueueAndBookmarks, PlayerFileContent, StarsAndRatings, PlayerLimitError},
+        listening::{
+            PlayHistory, PlayerFile, PlayerFileContent, PlayerLimitError, Playlists,
+            QueueAndBookmarks, StarsAndRatings,
+        },
     },
     id::Id,
     page::codec,
@@ -105,7 +108,11 @@ impl SubsonicState {
         known.insert(Arc::new(LibraryIndex::new(shelf, modified))).clone()
     }
 
-    pub(super) fn read_saved<T: PlayerFileContent>(&self, slot: &CachedPlayerFile<T>, index: &LibraryIndex) -> Result<Arc<T>, SubsonicError> {
+    pub(super) fn read_saved<T: PlayerFileContent>(
+        &self,
+        slot: &CachedPlayerFile<T>,
+        index: &LibraryIndex,
+    ) -> Result<Arc<T>, SubsonicError> {
         self.load_and_rekey(&mut lock(&slot.0), index)
     }
 
@@ -116,7 +123,9 @@ impl SubsonicState {
         index: &LibraryIndex,
         change: &mut dyn FnMut(&mut T) -> Result<(), SubsonicError>,
     ) -> Result<(), SubsonicError> {
-        let host = self.writable_host().ok_or_else(|| SubsonicError::forbidden("This server saves nothing"))?;
+        let host = self
+            .writable_host()
+            .ok_or_else(|| SubsonicError::forbidden("This server saves nothing"))?;
         let mut slot = lock(&slot.0);
         let before = self.load_and_rekey(&mut slot, index)?;
         let mut after = T::clone(&before);
@@ -168,14 +177,19 @@ impl SubsonicState {
     }
 
     /// Changes the session of a player, and returns it. At the limit the least recently used session is dropped.
-    pub(super) fn update_session(&self, player: String, change: impl FnOnce(&mut PlayerSession)) -> PlayerSession {
+    pub(super) fn update_session(
+        &self,
+        player: String,
+        change: impl FnOnce(&mut PlayerSession),
+    ) -> PlayerSession {
         let mut sessions = lock(&self.sessions);
         if sessions.len() >= PLAYER_SESSIONS_MAX && !sessions.contains_key(&player) {
             let oldest = sessions.values().map(|session| session.used).min();
             sessions.retain(|_, session| Some(session.used) != oldest);
         }
         let number = self.next_counter();
-        let session = sessions.entry(player).or_insert(PlayerSession { number, ..PlayerSession::default() });
+        let session =
+            sessions.entry(player).or_insert(PlayerSession { number, ..PlayerSession::default() });
         session.used = number;
         change(session);
         *session

@@ -3,7 +3,7 @@
 use super::{
     auth::USER,
     call::SubsonicCall,
-    query::{SubsonicResult, MUSIC_FOLDER_ID, SubsonicError},
+    query::{MUSIC_FOLDER_ID, SubsonicError, SubsonicResult},
     writer::SubsonicWriter,
 };
 
@@ -87,14 +87,21 @@ pub(super) fn get_scan_status(call: &SubsonicCall<'_>, out: &mut SubsonicWriter)
 }
 
 /// A list of something that djdns does not have is empty, a single item is not found, and a change is forbidden.
-pub(super) fn handle_unsupported_feature(method: &str, call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {
-    let mut empty = |object: &str, list: &str| out.write_object(object, |out| out.write_empty_list(list));
+pub(super) fn handle_unsupported_feature(
+    method: &str,
+    call: &SubsonicCall<'_>,
+    out: &mut SubsonicWriter,
+) -> SubsonicResult {
+    let mut empty =
+        |object: &str, list: &str| out.write_object(object, |out| out.write_empty_list(list));
     let not_found = |parameter: &str, what: &str| -> SubsonicResult {
         call.query.required(parameter)?;
         Err(SubsonicError::not_found(what))
     };
     match method {
-        "getPodcasts" if call.query.get_non_empty("id").is_some() => return not_found("id", "podcast"),
+        "getPodcasts" if call.query.get_non_empty("id").is_some() => {
+            return not_found("id", "podcast");
+        }
         "getPodcasts" => empty("podcasts", "channel"),
         "getNewestPodcasts" => empty("newestPodcasts", "episode"),
         "getInternetRadioStations" => empty("internetRadioStations", "internetRadioStation"),

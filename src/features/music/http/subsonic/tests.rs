@@ -475,7 +475,8 @@ fn a_refused_change_changes_nothing() {
     let headers = HeaderMap::new();
     let machine = &*player.machine;
     assert!(
-        text(handle_request("star", &star, &headers, true, machine, &player.state)).contains("HEAD")
+        text(handle_request("star", &star, &headers, true, machine, &player.state))
+            .contains("HEAD")
     );
     assert!(text(answer("star", &star, &headers, machine)).contains("code=\"50\""));
     machine.is_full.store(true, Relaxed);
@@ -500,7 +501,8 @@ fn a_read_only_server_shares_no_saved_data() {
     let song = owner.id("song", "one");
     owner.ok(&format!("star?id={song}"));
     let saved = lock(&owner.machine.files).clone();
-    let guest = Player { state: SubsonicState::read_only(owner.machine.clone()), machine: owner.machine };
+    let guest =
+        Player { state: SubsonicState::read_only(owner.machine.clone()), machine: owner.machine };
     assert_eq!(guest.names("getStarred", "/starred/song"), "");
     assert_eq!(guest.code(&format!("unstar?id={song}")), Some(50));
     assert_eq!(guest.code("createPlaylist?name=A"), Some(50));

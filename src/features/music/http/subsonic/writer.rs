@@ -35,7 +35,10 @@ impl SubsonicWriter {
         SubsonicWriter::new(query, "ok")
     }
 
-    pub(super) fn for_error(query: &Query, SubsonicError(code, message): &SubsonicError) -> SubsonicWriter {
+    pub(super) fn for_error(
+        query: &Query,
+        SubsonicError(code, message): &SubsonicError,
+    ) -> SubsonicWriter {
         let mut out = SubsonicWriter::new(query, "failed");
         out.write_object("error", |out| {
             out.write_int("code", u64::from(*code)).write_text("message", message);
@@ -47,21 +50,24 @@ impl SubsonicWriter {
         let is_name = |name: &&str| {
             name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_$.".contains(&byte))
         };
-        let (format, start) = match (query.get("f"), query.get_non_empty("callback").filter(is_name)) {
-            (Some("jsonp"), Some(callback)) => {
-                (Format::Jsonp, format!("/**/{callback}({{\"{ROOT_ELEMENT}\":{{"))
-            }
-            (Some("json" | "jsonp"), _) => (Format::Json, format!("{{\"{ROOT_ELEMENT}\":{{")),
-            _ => (
-                Format::Xml,
-                format!(
-                    "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
+        let (format, start) =
+            match (query.get("f"), query.get_non_empty("callback").filter(is_name)) {
+                (Some("jsonp"), Some(callback)) => {
+                    (Format::Jsonp, format!("/**/{callback}({{\"{ROOT_ELEMENT}\":{{"))
+                }
+                (Some("json" | "jsonp"), _) => (Format::Json, format!("{{\"{ROOT_ELEMENT}\":{{")),
+                _ => (
+                    Format::Xml,
+                    format!(
+                        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
                      <{ROOT_ELEMENT} xmlns=\"http://subsonic.org/restapi\""
+                    ),
                 ),
-            ),
-        };
+            };
         let mut out = SubsonicWriter { format, out: start.into_bytes(), is_fresh: true };
-        out.write_text("status", status).write_text("version", API_VERSION).write_text("type", "djdns");
+        out.write_text("status", status)
+            .write_text("version", API_VERSION)
+            .write_text("type", "djdns");
         out.write_text("serverVersion", env!("CARGO_PKG_VERSION")).write_bool("openSubsonic", true);
         out
     }

@@ -36,8 +36,11 @@ impl AddedPolicyEntries {
 
         let always_excluded = format!("{DOH_EXCLUDED_PREF_DEFAULT},{}", domains.join(","));
         let mut wanted = vec![(DOH_EXCLUDED_PREF.to_owned(), json!(always_excluded))];
-        wanted
-            .extend(domains.iter().map(|domain| (format!("{KNOWN_SUFFIX_PREF_PREFIX}{domain}"), json!(true))));
+        wanted.extend(
+            domains
+                .iter()
+                .map(|domain| (format!("{KNOWN_SUFFIX_PREF_PREFIX}{domain}"), json!(true))),
+        );
 
         let preferences = get_or_create_section(policies, "Preferences")?;
         for (key, value) in wanted {

@@ -5,7 +5,8 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::{
-    FIREFOX_POLICIES, FirefoxPolicyUpdater, FilesystemRoot, disable, enable, plan_disable, plan_enable, diagnose_policy_file,
+    FIREFOX_POLICIES, FilesystemRoot, FirefoxPolicyUpdater, diagnose_policy_file, disable, enable,
+    plan_disable, plan_enable,
 };
 use crate::features::system::client::tests::{machine, picture, text};
 

@@ -42,7 +42,8 @@ impl GatewayDaemonInfo {
             answers_port_53: running
                 .as_ref()
                 .is_some_and(|(status, _)| status.dns.iter().any(on_53)),
-            labels: running.map(|(_, domains)| domains.iter().map(|domain| top_label(domain)).collect()),
+            labels: running
+                .map(|(_, domains)| domains.iter().map(|domain| top_label(domain)).collect()),
             data_dir,
         })
     }
@@ -57,7 +58,11 @@ pub(crate) fn top_label(domain: &str) -> String {
 ///
 /// Without a chosen data directory, the candidates are the daemons of the user who ran `sudo`, of this user, and of the
 /// system service. A running daemon that has the labels is preferred, then the one on port 53.
-pub(crate) fn find_daemon(client: &Client, present: Option<&Path>, labels: &[String]) -> Result<GatewayDaemonInfo> {
+pub(crate) fn find_daemon(
+    client: &Client,
+    present: Option<&Path>,
+    labels: &[String],
+) -> Result<GatewayDaemonInfo> {
     let own = client.data_dir_with_source();
     let is_chosen =
         own.as_ref().is_ok_and(|(_, from)| ["--data-dir", "$DJDNS_DATA_DIR"].contains(from));
@@ -65,9 +70,11 @@ pub(crate) fn find_daemon(client: &Client, present: Option<&Path>, labels: &[Str
     let dirs: Vec<PathBuf> = match present {
         _ if is_chosen => own.into_iter().collect(),
         Some(dir) => vec![dir.to_owned()],
-        None => {
-            probe::callers_data_dir(client).into_iter().chain(own).chain([SERVICE_DIR.into()]).collect()
-        }
+        None => probe::callers_data_dir(client)
+            .into_iter()
+            .chain(own)
+            .chain([SERVICE_DIR.into()])
+            .collect(),
     };
     let rank = |daemon: &GatewayDaemonInfo| {
         let has_labels =
@@ -75,7 +82,8 @@ pub(crate) fn find_daemon(client: &Client, present: Option<&Path>, labels: &[Str
         (has_labels, daemon.answers_port_53)
     };
     // Of equal daemons, `max_by_key` returns the last.
-    let best = dirs.iter().rev().filter_map(|dir| GatewayDaemonInfo::from_data_dir(dir)).max_by_key(rank);
+    let best =
+        dirs.iter().rev().filter_map(|dir| GatewayDaemonInfo::from_data_dir(dir)).max_by_key(rank);
     best.ok_or_else(|| {
         let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
         ClientError::not_found(format!(
@@ -87,7 +95,10 @@ pub(crate) fn find_daemon(client: &Client, present: Option<&Path>, labels: &[Str
 }
 
 /// Sends a call to the daemon of a data directory. `None` if it is not running.
-pub(crate) fn call_daemon(data_dir: &Path, call: TypedCall<HttpsReport>) -> Option<Result<HttpsReport, String>> {
+pub(crate) fn call_daemon(
+    data_dir: &Path,
+    call: TypedCall<HttpsReport>,
+) -> Option<Result<HttpsReport, String>> {
     Some(call_daemon_at(data_dir, call)?.map_err(|_| {
         "the daemon did not respond to a request about https\n\
          It may be an older version of djdns. Restart it"

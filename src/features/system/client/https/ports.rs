@@ -26,13 +26,13 @@ use crate::{
             self,
             daemon::https::{
                 endpoint::GatewayEndpoint,
-                settings::{self, HELPER_SOCKET, SETTINGS_NAME, HttpsSettings},
+                settings::{self, HELPER_SOCKET, HttpsSettings, SETTINGS_NAME},
             },
         },
         system::{
             api::{PortRedirectBlocker, SystemError},
             client::{
-                files::{FilesystemRoot, SymlinkTarget, PathEntry},
+                files::{FilesystemRoot, PathEntry, SymlinkTarget},
                 has_systemd,
                 plan::SetupPlan,
                 service,
@@ -78,7 +78,10 @@ pub(crate) struct PortSetupState {
 
 impl PortSetupState {
     /// In the directory of a test, everything runs that the settings ask for.
-    pub(crate) fn detect(root: &FilesystemRoot, settings: Option<&HttpsSettings>) -> PortSetupState {
+    pub(crate) fn detect(
+        root: &FilesystemRoot,
+        settings: Option<&HttpsSettings>,
+    ) -> PortSetupState {
         let systemd = has_systemd(root);
         if !root.is_real_machine() {
             let address = settings.map(|settings| settings.address);
@@ -90,7 +93,8 @@ impl PortSetupState {
             };
         }
         let routed = settings.map(|settings| settings.address).filter(|ip| is_local((*ip).into()));
-        let labelled = interface_addresses().find(|(name, _)| name == ADDRESS_LABEL).map(|(_, ip)| ip);
+        let labelled =
+            interface_addresses().find(|(name, _)| name == ADDRESS_LABEL).map(|(_, ip)| ip);
         let address = routed.or(labelled);
         let helper = port_helper::is_running(Path::new(HELPER_SOCKET));
         let table = settings.is_some_and(|settings| settings.is_redirected)
@@ -125,9 +129,13 @@ pub(crate) fn check_address(address: Ipv4Addr) -> Result<()> {
 }
 
 /// Why the gateway cannot get this address and its ports now.
-pub(crate) fn find_blocker(endpoint: GatewayEndpoint, no_redirect: Option<&PortRedirectBlocker>) -> Option<String> {
+pub(crate) fn find_blocker(
+    endpoint: GatewayEndpoint,
+    no_redirect: Option<&PortRedirectBlocker>,
+) -> Option<String> {
     let address = endpoint.address;
-    if let Some((name, _)) = interface_addresses().find(|(name, ip)| *ip == address && name != ADDRESS_LABEL)
+    if let Some((name, _)) =
+        interface_addresses().find(|(name, ip)| *ip == address && name != ADDRESS_LABEL)
     {
         return Some(format!(
             "{address} is already an address of the interface {name}\nChoose an unused address with --address"
@@ -152,7 +160,8 @@ fn bind_ports(endpoint: GatewayEndpoint) -> Result<[TcpListener; 2], (SocketAddr
 /// Keeps other users from the ports to which the redirect leads, also while the daemon is stopped.
 fn reserve_ports(endpoint: GatewayEndpoint) -> Result<[PortReservation; 2]> {
     let reserve = |address| {
-        PortReservation::new(address).map_err(|error| ClientError::refused(describe_bind_error(address, &error)))
+        PortReservation::new(address)
+            .map_err(|error| ClientError::refused(describe_bind_error(address, &error)))
     };
     let [http, https] = endpoint.listen_addresses();
     Ok([reserve(http)?, reserve(https)?])
@@ -202,13 +211,19 @@ fn helper_command(program: &Path, action: &str) -> Vec<String> {
 /// Adds the unit that restores the address and the helper when the machine starts.
 ///
 /// The helper runs as the daemon's user, because that user may be able to replace the program.
-pub(crate) fn plan_systemd_unit(settings: &HttpsSettings, program: &Path, plan: &mut SetupPlan) -> Result<()> {
+pub(crate) fn plan_systemd_unit(
+    settings: &HttpsSettings,
+    program: &Path,
+    plan: &mut SetupPlan,
+) -> Result<()> {
     if program.to_str().is_none_or(|path| path.contains(char::is_control)) {
         return Err(ClientError::refused(
             "the path of djdns cannot be written in a systemd unit\nMove djdns to a path of plain text",
         ));
     }
-    let add = add_address_commands(settings.address).map(|line| format!("ExecStartPre=+{line}\n")).concat();
+    let add = add_address_commands(settings.address)
+        .map(|line| format!("ExecStartPre=+{line}\n"))
+        .concat();
     let remove = remove_address_commands().map(|line| format!("ExecStopPost=-+{line}\n")).concat();
     let serve = autostart::unit_command(&helper_command(program, "serve"));
     let (user, group) = settings.owner;
@@ -258,7 +273,11 @@ pub(crate) fn plan_systemd_unit(settings: &HttpsSettings, program: &Path, plan: 
 }
 
 /// The commands that stop the helper, and remove the address and the redirect.
-pub(crate) fn stop_commands(root: &FilesystemRoot, running: PortSetupState, program: &Path) -> Vec<Vec<String>> {
+pub(crate) fn stop_commands(
+    root: &FilesystemRoot,
+    running: PortSetupState,
+    program: &Path,
+) -> Vec<Vec<String>> {
     let mut plan = SetupPlan::default();
     if running.systemd && root.exists(UNIT_FILE) {
         plan.add_command(&format!("systemctl stop {UNIT}"));
@@ -278,7 +297,12 @@ pub(crate) fn stop_commands(root: &FilesystemRoot, running: PortSetupState, prog
 }
 
 /// Adds the commands that start what does not run yet.
-pub(crate) fn plan_start_commands(endpoint: GatewayEndpoint, running: PortSetupState, program: &Path, plan: &mut SetupPlan) {
+pub(crate) fn plan_start_commands(
+    endpoint: GatewayEndpoint,
+    running: PortSetupState,
+    program: &Path,
+    plan: &mut SetupPlan,
+) {
     let lacks_table = endpoint.is_redirected && !running.table;
     if lacks_table && running.systemd {
         plan.add_command(&format!("systemctl restart {}", NFT_TABLE.unit_name()));
@@ -299,7 +323,8 @@ pub(crate) fn plan_start_commands(endpoint: GatewayEndpoint, running: PortSetupS
 pub(crate) fn run_port_helper() -> Result<()> {
     let file = &settings::settings_dir().map_err(ClientError::refused)?.join(SETTINGS_NAME);
     let socket = Path::new(HELPER_SOCKET);
-    let settings = HttpsSettings::load(file).map_err(|error| ClientError::from_file_error("read", file, &error))?;
+    let settings = HttpsSettings::load(file)
+        .map_err(|error| ClientError::from_file_error("read", file, &error))?;
     let Some(settings) = settings else {
         return Err(SystemError::HttpsNotSetUp.into());
     };
@@ -316,7 +341,9 @@ pub(crate) fn run_port_helper() -> Result<()> {
 
     let failed = |error| ClientError::from_file_error("written", socket, &error);
     let helper = PortHelperSocket::bind(socket).map_err(failed)?;
-    if let Some(machine) = service::ServiceMachineState::detect(FilesystemRoot::new(Path::new("/")))? {
+    if let Some(machine) =
+        service::ServiceMachineState::detect(FilesystemRoot::new(Path::new("/")))?
+    {
         service::https::add_loopback_alias(&machine, address)
             .map_err(|error| ClientError::refused(format!("{error:#}")))?;
     }
@@ -326,7 +353,9 @@ pub(crate) fn run_port_helper() -> Result<()> {
     let open = || match &reserved {
         Some(reserved) => listen_on_reserved_ports(reserved)
             .map_err(|error| format!("cannot listen on {address}: {error}\nRemove the cause")),
-        None => bind_ports(endpoint).map_err(|(address, error)| describe_bind_error(address, &error)),
+        None => {
+            bind_ports(endpoint).map_err(|(address, error)| describe_bind_error(address, &error))
+        }
     };
     helper.serve(user, &open).map_err(failed)
 }

@@ -50,7 +50,10 @@ pub(crate) fn format_nft_table(address: Ipv4Addr) -> String {
 }
 
 /// Checks that this machine can have the table. The directory of a test can if it has `nft`.
-pub(crate) fn check_nft_supported(root: &FilesystemRoot, address: Ipv4Addr) -> Result<(), PortRedirectBlocker> {
+pub(crate) fn check_nft_supported(
+    root: &FilesystemRoot,
+    address: Ipv4Addr,
+) -> Result<(), PortRedirectBlocker> {
     let checked = match root.is_real_machine() {
         true => rules::validate_table(&format_nft_table(address)),
         false if root.exists(NFT_PATH) => Ok(()),

@@ -184,8 +184,10 @@ fn an_interrupted_change_is_finished_or_undone() {
         let fixture = Fixture::with(&[(FIREFOX_POLICIES, ADMINISTRATORS)]);
         let root = fixture.options.root();
         let before = picture(fixture.dir.path());
-        let (_, on) =
-            fixture.client.plan_https_enable(&root, &https_options("ourclub"), &fixture.options).unwrap();
+        let (_, on) = fixture
+            .client
+            .plan_https_enable(&root, &https_options("ourclub"), &fixture.options)
+            .unwrap();
         root.fuse.set(Some(steps));
         let is_finished = on.apply(&root, &mut |_| Vec::new()).is_ok();
         if steps % 2 == 0 {

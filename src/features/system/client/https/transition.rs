@@ -16,15 +16,15 @@ use super::{
 use crate::{
     client::{ClientError, Result},
     features::{
-        gateway::daemon::https::settings::{SETTINGS_FILE, HttpsSettings, key_file},
+        gateway::daemon::https::settings::{HttpsSettings, SETTINGS_FILE, key_file},
         system::{
-            api::{SystemAdvice, FileState},
+            api::{FileState, SystemAdvice},
             client::{
                 apply::{ApplyOutcome, RunCommandsFn, fail_on_differences},
                 files::{FileContent, FilesystemRoot, PathEntry},
                 firefox::{self, policies::FIREFOX_POLICIES},
                 plan::SetupPlan,
-                record::{self, RecordedFileChange, ChangePhase, RECORD_DIR, write_public_file},
+                record::{self, ChangePhase, RECORD_DIR, RecordedFileChange, write_public_file},
             },
         },
     },
@@ -53,7 +53,10 @@ impl HttpsRecord {
     }
 
     /// The state of each changed file, and its difference from what djdns wrote.
-    pub(crate) fn file_states(&self, root: &FilesystemRoot) -> Result<Vec<(&RecordedFileChange, FileState, Vec<String>)>> {
+    pub(crate) fn file_states(
+        &self,
+        root: &FilesystemRoot,
+    ) -> Result<Vec<(&RecordedFileChange, FileState, Vec<String>)>> {
         let mut states = Vec::new();
         for change in &self.changes {
             let now = read_current_file(root, change)?;
@@ -142,7 +145,8 @@ impl HttpsPlanner<'_> {
             None => root.read(path),
         };
         let is_on = !settings.authorities.is_empty();
-        let wanted = if is_on { self.plan_files(&settings, &firefox_base)? } else { SetupPlan::default() };
+        let wanted =
+            if is_on { self.plan_files(&settings, &firefox_base)? } else { SetupPlan::default() };
         let kept: Vec<String> = wanted.files.iter().map(|(path, _)| path.clone()).collect();
         let mut plan = SetupPlan { notes: wanted.notes, ..SetupPlan::default() };
         let mut changes = Vec::new();
@@ -170,7 +174,8 @@ impl HttpsPlanner<'_> {
         directories.dedup();
         let stop = self.plan_commands(&settings, &changes, &kept, &mut plan);
         let is_needed = !(plan.files.is_empty() && plan.commands.is_empty() && stop.is_empty())
-            || held.is_none_or(|held| held.phase != ChangePhase::Enabled || held.settings != settings);
+            || held
+                .is_none_or(|held| held.phase != ChangePhase::Enabled || held.settings != settings);
         let phase = if is_on { ChangePhase::Enabling } else { ChangePhase::Undoing };
         let during = HttpsRecord { version: 1, phase, settings, changes, directories };
         Ok(HttpsTransition { stop, plan, during, kept, keys, is_needed })
@@ -207,7 +212,8 @@ impl HttpsPlanner<'_> {
         plan: &mut SetupPlan,
     ) -> Vec<Vec<String>> {
         // An interrupted change may have written a file without running its command.
-        let is_unfinished = self.held.as_ref().is_some_and(|held| held.phase != ChangePhase::Enabled);
+        let is_unfinished =
+            self.held.as_ref().is_some_and(|held| held.phase != ChangePhase::Enabled);
         let touched: Vec<&String> = changes
             .iter()
             .map(|change| &change.path)
@@ -259,7 +265,11 @@ impl HttpsTransition {
             match (keys.iter().find(|(of, _)| of == path), thing) {
                 (Some((_, key)), PathEntry::File { mode, owner, .. }) => {
                     let content = FileContent::Text(key.to_string());
-                    write_public_file(root, path, &PathEntry::File { content, mode: *mode, owner: *owner })?;
+                    write_public_file(
+                        root,
+                        path,
+                        &PathEntry::File { content, mode: *mode, owner: *owner },
+                    )?;
                 }
                 // A key that is missing stays missing, and the daemon reports it.
                 (None, PathEntry::File { .. }) if is_key_file(path) => {}

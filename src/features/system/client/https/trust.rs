@@ -10,7 +10,9 @@ use crate::{
             files::{FilesystemRoot, PathEntry},
             firefox::{
                 self,
-                policies::{FIREFOX_POLICIES, effective_policies, build_replacement_file, read_text},
+                policies::{
+                    FIREFOX_POLICIES, build_replacement_file, effective_policies, read_text,
+                },
             },
             plan::SetupPlan,
             record::RecordedFileChange,
@@ -42,7 +44,11 @@ const CHROMIUM_POLICY_FILE: &str = "djdns.json";
 const FIREFOX_ROOT_PATH_PREFIX: &str = "/etc/firefox/policies/djdns-";
 
 /// Adds the roots to the system's store.
-pub(crate) fn plan_system_store(root: &FilesystemRoot, authorities: &[LabelAuthority], plan: &mut SetupPlan) {
+pub(crate) fn plan_system_store(
+    root: &FilesystemRoot,
+    authorities: &[LabelAuthority],
+    plan: &mut SetupPlan,
+) {
     let Some((dir, ..)) = SYSTEM_TRUST_STORES.iter().find(|(dir, ..)| root.exists(dir)) else {
         return plan.add_note(
             "this system has no known certificate store, so only browsers trust the root\n\
@@ -63,7 +69,11 @@ pub(crate) fn store_refresh_command(path: &str, is_removal: bool) -> Option<&'st
 /// Adds the roots to the policies of Chromium and Chrome.
 ///
 /// Chromium takes each policy from one file alone, so djdns uses a policy that no other file sets.
-pub(crate) fn plan_chromium_policies(root: &FilesystemRoot, authorities: &[LabelAuthority], plan: &mut SetupPlan) {
+pub(crate) fn plan_chromium_policies(
+    root: &FilesystemRoot,
+    authorities: &[LabelAuthority],
+    plan: &mut SetupPlan,
+) {
     for (dir, _) in CHROMIUM_POLICY_DIRS.iter().filter(|(_, installed)| root.exists(installed)) {
         let others = root.list_dir(dir).into_iter().filter(|name| name != CHROMIUM_POLICY_FILE);
         let others: String =
@@ -117,12 +127,17 @@ pub(crate) fn plan_firefox_policies(
 /// The policy file of Firefox without the entries of djdns. `change` is what djdns last did to it.
 ///
 /// This is the earlier file, byte for byte, unless the policies were edited since. Then the edits stay.
-pub(crate) fn firefox_policies_without_djdns(root: &FilesystemRoot, change: Option<&RecordedFileChange>) -> Result<PathEntry> {
+pub(crate) fn firefox_policies_without_djdns(
+    root: &FilesystemRoot,
+    change: Option<&RecordedFileChange>,
+) -> Result<PathEntry> {
     let now = firefox::read_without_page_entries(root)?;
     if let Some(change) = change.filter(|change| now.has_same_content(&change.after)) {
         return Ok(change.before.clone());
     }
-    let Some(present) = effective_policies(root, &now).filter(|_| matches!(now, PathEntry::File { .. })) else {
+    let Some(present) =
+        effective_policies(root, &now).filter(|_| matches!(now, PathEntry::File { .. }))
+    else {
         return Ok(now);
     };
     if !present.to_string().contains(FIREFOX_ROOT_PATH_PREFIX) {
@@ -130,7 +145,8 @@ pub(crate) fn firefox_policies_without_djdns(root: &FilesystemRoot, change: Opti
     }
     let rest = remove_djdns_roots(present);
     let is_unedited = |change: &&RecordedFileChange| {
-        effective_policies(root, &change.before).is_some_and(|before| remove_djdns_roots(before) == rest)
+        effective_policies(root, &change.before)
+            .is_some_and(|before| remove_djdns_roots(before) == rest)
     };
     Ok(change
         .filter(is_unedited)
@@ -146,7 +162,9 @@ fn certificate_install_list(policies: &mut Value) -> Option<&mut Vec<Value>> {
 
 fn remove_djdns_roots(mut policies: Value) -> Value {
     let Some(list) = certificate_install_list(&mut policies) else { return policies };
-    list.retain(|path| !path.as_str().is_some_and(|path| path.starts_with(FIREFOX_ROOT_PATH_PREFIX)));
+    list.retain(|path| {
+        !path.as_str().is_some_and(|path| path.starts_with(FIREFOX_ROOT_PATH_PREFIX))
+    });
     for (parent, key, empty) in
         [("/policies/Certificates", "Install", json!([])), ("/policies", "Certificates", json!({}))]
     {

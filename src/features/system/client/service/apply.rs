@@ -11,7 +11,7 @@ use anyhow::{Context, bail};
 
 use super::{
     machine::{DAEMON_LOG, ServiceMachineState, run_windows_program},
-    plan::{InstallRecord, ServiceKind, InstallStep, SudoUser},
+    plan::{InstallRecord, InstallStep, ServiceKind, SudoUser},
     route_table, routes,
 };
 use crate::{
@@ -39,7 +39,11 @@ const FIREWALL_RULE: &str = "name=djdns-service";
 const LOG_LINES_SHOWN: usize = 4;
 
 /// Stops at the first step that fails.
-pub(crate) fn run_steps(client: &Client, machine: &ServiceMachineState, steps: &[InstallStep]) -> Result<()> {
+pub(crate) fn run_steps(
+    client: &Client,
+    machine: &ServiceMachineState,
+    steps: &[InstallStep],
+) -> Result<()> {
     steps.iter().try_for_each(|step| {
         apply_step(client, machine, step).map_err(|error| {
             let step = step.describe(&machine.layout);
@@ -48,7 +52,11 @@ pub(crate) fn run_steps(client: &Client, machine: &ServiceMachineState, steps: &
     })
 }
 
-fn apply_step(client: &Client, machine: &ServiceMachineState, step: &InstallStep) -> anyhow::Result<()> {
+fn apply_step(
+    client: &Client,
+    machine: &ServiceMachineState,
+    step: &InstallStep,
+) -> anyhow::Result<()> {
     let root = &machine.root;
     let layout = &machine.layout;
     let is_windows = machine.platform() == Platform::Windows;
@@ -59,7 +67,9 @@ fn apply_step(client: &Client, machine: &ServiceMachineState, step: &InstallStep
             let previous = root.real_path(&layout.previous_program_path());
             replace_program(program, &root.real_path(&layout.program_path()), &previous)?;
         }
-        InstallStep::RemovePreviousProgram => remove_file(&root.real_path(&layout.previous_program_path()))?,
+        InstallStep::RemovePreviousProgram => {
+            remove_file(&root.real_path(&layout.previous_program_path()))?
+        }
         InstallStep::CreateDaemonDir(user) => {
             let dir = root.real_path(&layout.daemon_dir());
             remove_dir(&dir)?;
@@ -77,9 +87,14 @@ fn apply_step(client: &Client, machine: &ServiceMachineState, step: &InstallStep
         }
         InstallStep::Install { service, command, user } => {
             let plist = launchd::daemon_plist(service.name(), command, user.as_deref());
-            root.replace_atomically(&launchd::daemon_file(service.name()), &PathEntry::from_text(plist))?;
+            root.replace_atomically(
+                &launchd::daemon_file(service.name()),
+                &PathEntry::from_text(plist),
+            )?;
         }
-        InstallStep::Uninstall(service) if is_windows => windows_services::uninstall(service.name())?,
+        InstallStep::Uninstall(service) if is_windows => {
+            windows_services::uninstall(service.name())?
+        }
         InstallStep::Uninstall(service) => {
             root.replace_atomically(&launchd::daemon_file(service.name()), &PathEntry::Absent)?;
         }
@@ -87,8 +102,10 @@ fn apply_step(client: &Client, machine: &ServiceMachineState, step: &InstallStep
         InstallStep::RemoveRoutes => machine.remove_routes()?,
         InstallStep::RemoveEmptyTable => route_table::remove_if_empty(machine.platform(), root)?,
         InstallStep::RemoveHome => remove_dir(&root.real_path(&layout.home))?,
-        _ if !root.is_real_machine() => client
-            .show_note(format!("skipped, because this is a test directory: {}", step.describe(layout))),
+        _ if !root.is_real_machine() => client.show_note(format!(
+            "skipped, because this is a test directory: {}",
+            step.describe(layout)
+        )),
         InstallStep::Start(service) if is_windows => windows_services::start(service.name())?,
         InstallStep::Start(service) => {
             // A job stays disabled even after its file is removed, and `bootstrap` then reports only an I/O error.
@@ -118,7 +135,8 @@ fn apply_step(client: &Client, machine: &ServiceMachineState, step: &InstallStep
             let _ = launchctl(&["kickstart", &format!("gui/{id}/{LAUNCH_AGENT}")]);
         }
         InstallStep::AwaitDaemon => {
-            await_daemon(machine).map_err(|why| anyhow::anyhow!("{why}{}", read_log_tail(machine)))?;
+            await_daemon(machine)
+                .map_err(|why| anyhow::anyhow!("{why}{}", read_log_tail(machine)))?;
         }
     }
     Ok(())
@@ -288,7 +306,8 @@ fn update_routes(machine: &ServiceMachineState) -> anyhow::Result<()> {
         let (table, routes) = machine.current_and_desired_routes(clock::now())?;
         Ok(table.matches(&routes.rules))
     };
-    let is_followed = machine.root.is_real_machine() && machine.is_installed(ServiceKind::Routes)?;
+    let is_followed =
+        machine.root.is_real_machine() && machine.is_installed(ServiceKind::Routes)?;
     if !is_followed || !wait_until(SERVICE_SETTLE_TIMEOUT, are_current)? {
         machine.update_routes(clock::now())?;
     }

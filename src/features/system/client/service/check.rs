@@ -29,7 +29,9 @@ use crate::{
 };
 
 /// As [`check_resolution_once`], but gives the resolver time to read new routes.
-pub(crate) fn check_resolution_with_retry(machine: &ServiceMachineState) -> Result<Option<SystemAdvice>> {
+pub(crate) fn check_resolution_with_retry(
+    machine: &ServiceMachineState,
+) -> Result<Option<SystemAdvice>> {
     for _ in 1..RESOLVER_CHECK_TRIES {
         if check_resolution_once(machine)?.is_none() {
             return Ok(None);
@@ -61,7 +63,8 @@ pub(crate) fn find_unresolved_name(
     suffixes: &[String],
     https_labels: &[String],
 ) -> Option<String> {
-    let system_finds = |name: &str| probe::resolve_via_system(name).is_some_and(|addresses| !addresses.is_empty());
+    let system_finds =
+        |name: &str| probe::resolve_via_system(name).is_some_and(|addresses| !addresses.is_empty());
     find_unresolved_name_with(data_dir, address, suffixes, https_labels, &system_finds)
 }
 
@@ -79,7 +82,11 @@ pub(crate) fn find_unresolved_name_with(
 }
 
 /// Names of the pages that have an address: first the sites and services below the labels of https.
-fn page_hosts_with_address(data_dir: &Path, suffixes: &[String], https_labels: &[String]) -> Vec<String> {
+fn page_hosts_with_address(
+    data_dir: &Path,
+    suffixes: &[String],
+    https_labels: &[String],
+) -> Vec<String> {
     let mut hosts = Vec::new();
     if !https_labels.is_empty()
         && let Some(Ok(links)) = call_daemon_at(data_dir, gateway::calls::web_names())

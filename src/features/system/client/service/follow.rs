@@ -8,7 +8,7 @@ use super::{apply, https, machine::ServiceMachineState};
 use crate::{
     client::{ClientError, Result},
     clock,
-    features::system::limits::{ROUTES_UPDATE_INTERVAL, ROUTES_REPAIR_INTERVALS},
+    features::system::limits::{ROUTES_REPAIR_INTERVALS, ROUTES_UPDATE_INTERVAL},
     os::{
         platform::Platform,
         sessions,

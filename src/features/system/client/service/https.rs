@@ -19,21 +19,23 @@ mod windows;
 pub(crate) use macos::add_loopback_alias;
 use plan::{CurrentHttpsState, HttpsSetupStep};
 
-use super::{apply, load_completed_record, machine::ServiceMachineState, plan::DaemonRunConfig, setup};
+use super::{
+    apply, load_completed_record, machine::ServiceMachineState, plan::DaemonRunConfig, setup,
+};
 use crate::{
     client::{Client, ClientError, Result},
     features::{
         gateway::daemon::https::{
             authority::LabelAuthority,
-            settings::{self, SETTINGS_NAME, HttpsSettings},
+            settings::{self, HttpsSettings, SETTINGS_NAME},
         },
         system::{
-            api::{SystemAdvice, HttpsStatus, SystemError},
+            api::{HttpsStatus, SystemAdvice, SystemError},
             client::{
                 SystemChange, SystemOptions, SystemPlan,
                 apply::ApplyOutcome,
+                https::{self, DesiredHttps, HttpsOptions, NewPemKeys},
                 report_outcome,
-                https::{self, HttpsOptions, NewPemKeys, DesiredHttps},
             },
         },
     },
@@ -43,13 +45,26 @@ use crate::{
 /// What differs between the systems. Every change can be repeated.
 pub(crate) trait HttpsPlatform {
     /// Makes all users of the machine trust a root.
-    fn trust_root(&self, machine: &ServiceMachineState, root: &RootCertificate) -> anyhow::Result<()>;
+    fn trust_root(
+        &self,
+        machine: &ServiceMachineState,
+        root: &RootCertificate,
+    ) -> anyhow::Result<()>;
     /// Succeeds if the root is not installed.
-    fn distrust_root(&self, machine: &ServiceMachineState, root: &RootCertificate) -> anyhow::Result<()>;
+    fn distrust_root(
+        &self,
+        machine: &ServiceMachineState,
+        root: &RootCertificate,
+    ) -> anyhow::Result<()>;
     /// Needs no privileges.
     fn is_trusted(&self, machine: &ServiceMachineState, root: &RootCertificate) -> bool;
     /// Lets the daemon read a private file.
-    fn grant_key_access(&self, machine: &ServiceMachineState, file: &Path, daemon: &DaemonRunConfig) -> anyhow::Result<()>;
+    fn grant_key_access(
+        &self,
+        machine: &ServiceMachineState,
+        file: &Path,
+        daemon: &DaemonRunConfig,
+    ) -> anyhow::Result<()>;
     /// Lets the daemon listen on ports 80 and 443 of an address of the loopback interface, also after a restart.
     fn open_ports(&self, machine: &ServiceMachineState, address: Ipv4Addr) -> anyhow::Result<()>;
     fn close_ports(&self, machine: &ServiceMachineState, address: Ipv4Addr) -> anyhow::Result<()>;
@@ -100,7 +115,10 @@ impl RootCertificate {
 }
 
 /// `None` if https has left nothing. With `force`, damaged settings count as empty.
-fn read_current_state(machine: &ServiceMachineState, force: bool) -> Result<Option<CurrentHttpsState>> {
+fn read_current_state(
+    machine: &ServiceMachineState,
+    force: bool,
+) -> Result<Option<CurrentHttpsState>> {
     let dir = machine.https_dir();
     let names = machine.root.list_dir(&machine.layout.file_path(settings::DIR_NAME));
     if !dir.exists() {
@@ -140,7 +158,8 @@ fn prepare_enable(
 ) -> Result<(CurrentHttpsState, DesiredHttps, DaemonRunConfig)> {
     let platform = machine.platform();
     // The service's copy opens and serves the ports, and an older copy cannot do that.
-    let is_current = options.program.as_deref().is_none_or(|program| machine.runs_copy_of_program(program));
+    let is_current =
+        options.program.as_deref().is_none_or(|program| machine.runs_copy_of_program(program));
     let Some(record) = load_completed_record(machine)?.filter(|_| is_current) else {
         return Err(SystemError::HttpsNeedsService(platform).into());
     };
@@ -148,7 +167,8 @@ fn prepare_enable(
     let has_key = |name: &str| present.keys.iter().any(|key| key == name);
     let old = present.settings.as_ref();
     let data_dir = Path::new(&record.daemon.data_dir);
-    let mut wanted = client.build_desired_https(&machine.root, https, old, Some(data_dir), &has_key)?;
+    let mut wanted =
+        client.build_desired_https(&machine.root, https, old, Some(data_dir), &has_key)?;
     if !setup::is_same_path(&wanted.settings.data_dir, data_dir) {
         let DaemonRunConfig { data_dir, config, .. } = record.daemon;
         return Err(SystemError::OtherSetup { platform, data_dir, config }.into());
@@ -169,7 +189,8 @@ pub(crate) fn enable(
     let (before, wanted, daemon) = prepare_enable(client, machine, https, options)?;
     let DesiredHttps { settings, keys, .. } = wanted.fail_if_blocked()?;
     let steps = plan::plan_steps(&before, Some(&settings));
-    let run = HttpsStepRunner { client, machine, keys: Some((&keys, &daemon)), force: options.force };
+    let run =
+        HttpsStepRunner { client, machine, keys: Some((&keys, &daemon)), force: options.force };
     if let Err(error) = run.run_steps(&steps) {
         // A root that the user has refused must not wait for the next command.
         let undo = |now| run.run_steps(&plan::plan_cleanup(&now));
@@ -178,7 +199,9 @@ pub(crate) fn enable(
     }
     let mut done = ApplyOutcome { already: steps.is_empty(), ..ApplyOutcome::default() };
     if steps.iter().any(|step| matches!(step, HttpsSetupStep::Trust(_))) {
-        done.notes.extend(https_platform(machine).post_install_advice().iter().map(SystemAdvice::to_string));
+        done.notes.extend(
+            https_platform(machine).post_install_advice().iter().map(SystemAdvice::to_string),
+        );
     }
     if machine.root.is_real_machine() {
         https::reload_daemon(&settings.data_dir, &settings.labels(), &mut done);
@@ -186,7 +209,9 @@ pub(crate) fn enable(
         machine.flush_caches();
     }
     done.notes.extend(missing_route_advice(machine, &settings)?.map(|advice| advice.to_string()));
-    done.notes.extend(super::check::check_resolution_with_retry(machine)?.map(|advice| advice.to_string()));
+    done.notes.extend(
+        super::check::check_resolution_with_retry(machine)?.map(|advice| advice.to_string()),
+    );
     report_outcome(client, &done)?;
     let labels = settings.labels();
     let address = settings.address;
@@ -213,8 +238,8 @@ pub(crate) fn disable(
 ) -> Result<Vec<String>> {
     let Some(present) = read_current_state(machine, force)? else { return Ok(Vec::new()) };
     let (kept, removed) = present.settings_without_labels(labels);
-    let result =
-        HttpsStepRunner { client, machine, keys: None, force }.run_steps(&plan::plan_removal(&present, kept.as_ref()));
+    let result = HttpsStepRunner { client, machine, keys: None, force }
+        .run_steps(&plan::plan_removal(&present, kept.as_ref()));
     let mut done = ApplyOutcome::default();
     // Also after a failure, the daemon has to forget the keys.
     if let Some(old) = present.settings.filter(|_| machine.root.is_real_machine()) {
@@ -231,8 +256,9 @@ pub(crate) fn plan_disable(
     labels: &[String],
     force: bool,
 ) -> Result<Option<SystemPlan>> {
-    let steps = read_current_state(machine, force)?
-        .map_or(Vec::new(), |present| plan::plan_removal(&present, present.settings_without_labels(labels).0.as_ref()));
+    let steps = read_current_state(machine, force)?.map_or(Vec::new(), |present| {
+        plan::plan_removal(&present, present.settings_without_labels(labels).0.as_ref())
+    });
     Ok((!steps.is_empty()).then(|| to_system_plan(machine, &steps)))
 }
 
@@ -242,7 +268,9 @@ fn to_system_plan(machine: &ServiceMachineState, steps: &[HttpsSetupStep]) -> Sy
 }
 
 /// The https setup, if there is one, and advice.
-pub(crate) fn read_https_status(machine: &ServiceMachineState) -> (Option<HttpsStatus>, Vec<String>) {
+pub(crate) fn read_https_status(
+    machine: &ServiceMachineState,
+) -> (Option<HttpsStatus>, Vec<String>) {
     let present = match read_current_state(machine, false) {
         Ok(Some(present)) => present,
         Ok(None) => return (None, Vec::new()),
@@ -260,9 +288,16 @@ pub(crate) fn read_https_status(machine: &ServiceMachineState) -> (Option<HttpsS
 }
 
 /// Advice if no route leads to the names of a label.
-fn missing_route_advice(machine: &ServiceMachineState, settings: &HttpsSettings) -> Result<Option<SystemAdvice>> {
-    let routed: Vec<String> =
-        machine.read_route_table()?.suffixes().iter().map(|suffix| https::top_label(suffix)).collect();
+fn missing_route_advice(
+    machine: &ServiceMachineState,
+    settings: &HttpsSettings,
+) -> Result<Option<SystemAdvice>> {
+    let routed: Vec<String> = machine
+        .read_route_table()?
+        .suffixes()
+        .iter()
+        .map(|suffix| https::top_label(suffix))
+        .collect();
     let mut labels = settings.labels();
     labels.retain(|label| !routed.contains(label));
     Ok((!labels.is_empty()).then_some(SystemAdvice::HttpsNotRouted { labels }))
@@ -286,7 +321,9 @@ impl HttpsStepRunner<'_> {
                 let cause = format!("{error:#}");
                 let step_text = step.describe(&self.machine.layout);
                 match step {
-                    HttpsSetupStep::Distrust(_) => SystemError::RootStays { step: step_text, cause }.into(),
+                    HttpsSetupStep::Distrust(_) => {
+                        SystemError::RootStays { step: step_text, cause }.into()
+                    }
                     _ => ClientError::refused(format!("cannot {step_text}\n{cause}")),
                 }
             })
@@ -300,7 +337,9 @@ impl HttpsStepRunner<'_> {
             apply::create_public_dir(&dir)?;
             apply::write_public(&dir.join(name), text)
         };
-        let write_root = |authority: &LabelAuthority| write(&format!("{}.crt", authority.file_stem()), &authority.root_pem());
+        let write_root = |authority: &LabelAuthority| {
+            write(&format!("{}.crt", authority.file_stem()), &authority.root_pem())
+        };
         machine.root.check_injected_failure()?;
         match step {
             HttpsSetupStep::Trust(authority) => {

@@ -7,7 +7,7 @@ use std::{
 };
 
 use super::{
-    plan::{ServiceFileLayout, InstallRecord, ServiceKind},
+    plan::{InstallRecord, ServiceFileLayout, ServiceKind},
     route_table,
     routes::{DesiredRoutes, DnsRouteRule, DnsRouteTable},
 };
@@ -15,7 +15,7 @@ use crate::{
     client::{ClientError, Result},
     config::file,
     features::{
-        gateway::daemon::https::settings::{self, SETTINGS_NAME, HttpsSettings},
+        gateway::daemon::https::settings::{self, HttpsSettings, SETTINGS_NAME},
         system::{
             api::SystemError,
             client::files::FilesystemRoot,
@@ -43,7 +43,8 @@ impl ServiceMachineState {
         let home = platform.service_home().map_err(|error| {
             ClientError::refused(format!("cannot find the folder Program Files: {error}"))
         })?;
-        Ok(home.map(|home| ServiceMachineState { root, layout: ServiceFileLayout { platform, home } }))
+        Ok(home
+            .map(|home| ServiceMachineState { root, layout: ServiceFileLayout { platform, home } }))
     }
 
     pub(crate) fn platform(&self) -> Platform {
@@ -109,13 +110,17 @@ impl ServiceMachineState {
 
     /// The list and the allowed domains from which the routes follow. `None` if there should be no routes.
     pub(crate) fn read_route_inputs(&self, now: u64) -> Result<Option<(SuffixList, Vec<String>)>> {
-        let is_active = |record: &InstallRecord| record.paused_until.is_none_or(|until| until <= now);
+        let is_active =
+            |record: &InstallRecord| record.paused_until.is_none_or(|until| until <= now);
         let record = self.load_record()?.filter(is_active);
         Ok(record.and_then(|record| Some((self.read_suffix_list()?, record.allowed))))
     }
 
     /// The machine's rules, and the rules that it should have.
-    pub(crate) fn current_and_desired_routes(&self, now: u64) -> Result<(DnsRouteTable, DesiredRoutes)> {
+    pub(crate) fn current_and_desired_routes(
+        &self,
+        now: u64,
+    ) -> Result<(DnsRouteTable, DesiredRoutes)> {
         let table = self.read_route_table()?;
         let source = self.read_route_inputs(now)?;
         let of = |(list, allowed): (SuffixList, Vec<String>)| {

@@ -135,7 +135,11 @@ pub(crate) enum InstallStep {
 }
 
 /// Installs or updates the services with a copy of `program`.
-pub(crate) fn plan_install(layout: &ServiceFileLayout, record: &InstallRecord, program: PathBuf) -> Vec<InstallStep> {
+pub(crate) fn plan_install(
+    layout: &ServiceFileLayout,
+    record: &InstallRecord,
+    program: PathBuf,
+) -> Vec<InstallStep> {
     let daemon = &record.daemon;
     let copy = layout.program_path();
     let dir = layout.daemon_dir();
@@ -196,10 +200,18 @@ pub(crate) fn plan_route_update(record: &InstallRecord) -> Vec<InstallStep> {
 }
 
 /// Removes the services and the routes. An interrupted removal can have left them without a record.
-pub(crate) fn plan_uninstall(platform: Platform, record: Option<&InstallRecord>) -> Vec<InstallStep> {
-    let begun = record.map(|record| InstallStep::Save(InstallRecord { is_complete: false, ..record.clone() }));
+pub(crate) fn plan_uninstall(
+    platform: Platform,
+    record: Option<&InstallRecord>,
+) -> Vec<InstallStep> {
+    let begun = record
+        .map(|record| InstallStep::Save(InstallRecord { is_complete: false, ..record.clone() }));
     let mut steps: Vec<InstallStep> = begun.into_iter().collect();
-    steps.extend([InstallStep::Stop(ServiceKind::Routes), InstallStep::RemoveRoutes, InstallStep::Stop(ServiceKind::Daemon)]);
+    steps.extend([
+        InstallStep::Stop(ServiceKind::Routes),
+        InstallStep::RemoveRoutes,
+        InstallStep::Stop(ServiceKind::Daemon),
+    ]);
     if record.is_some_and(|record| record.is_table_new) {
         steps.push(InstallStep::RemoveEmptyTable);
     }
@@ -210,7 +222,9 @@ pub(crate) fn plan_uninstall(platform: Platform, record: Option<&InstallRecord>)
     }
     steps.extend([ServiceKind::Daemon, ServiceKind::Routes].map(InstallStep::Uninstall));
     steps.push(InstallStep::RemoveHome);
-    steps.extend(record.and_then(|record| record.daemon.user.clone()).map(InstallStep::StartUserDaemon));
+    steps.extend(
+        record.and_then(|record| record.daemon.user.clone()).map(InstallStep::StartUserDaemon),
+    );
     steps
 }
 
@@ -234,7 +248,9 @@ impl InstallStep {
         fmt::from_fn(move |f| match self {
             InstallStep::Save(_) => write!(f, "write {}", layout.record_path()),
             InstallStep::CopyProgram(_) => write!(f, "copy this program to {program}"),
-            InstallStep::RemovePreviousProgram => write!(f, "remove {}", layout.previous_program_path()),
+            InstallStep::RemovePreviousProgram => {
+                write!(f, "remove {}", layout.previous_program_path())
+            }
             InstallStep::CreateDaemonDir(_) => write!(f, "create {}", layout.daemon_dir()),
             InstallStep::Install { service, command, user } => {
                 let account = match (layout.platform, service) {
@@ -249,11 +265,15 @@ impl InstallStep {
             InstallStep::Start(service) => write!(f, "start the service {}", service.name()),
             InstallStep::Stop(service) => write!(f, "stop the service {}", service.name()),
             InstallStep::CreatePrivateDir(dir) => write!(f, "create {dir}"),
-            InstallStep::SetAccess(path, Some(ServicePathAccess::Full)) => write!(f, "let the service use {path}"),
+            InstallStep::SetAccess(path, Some(ServicePathAccess::Full)) => {
+                write!(f, "let the service use {path}")
+            }
             InstallStep::SetAccess(path, Some(ServicePathAccess::ReadFiles)) => {
                 write!(f, "let the service read the files directly in {path}")
             }
-            InstallStep::SetAccess(path, None) => write!(f, "remove the service's access to {path}"),
+            InstallStep::SetAccess(path, None) => {
+                write!(f, "remove the service's access to {path}")
+            }
             InstallStep::OpenFirewall => {
                 write!(f, "allow inbound UDP, and TCP on private networks, to {program}")
             }

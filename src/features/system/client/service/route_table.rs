@@ -2,7 +2,7 @@
 
 use std::{io, net::SocketAddr};
 
-use super::routes::{RULE_PREFIX, DnsRouteRule, DnsRouteTable, namespace_to_suffix};
+use super::routes::{DnsRouteRule, DnsRouteTable, RULE_PREFIX, namespace_to_suffix};
 use crate::{
     client::{ClientError, Result},
     features::system::client::files::{FilesystemRoot, PathEntry},
@@ -46,7 +46,12 @@ pub(crate) fn read(platform: Platform, root: &FilesystemRoot) -> Result<DnsRoute
         if lines.first().is_some_and(|line| line == GENERATED_FILE_MARKER) {
             let namespaces = vec![name.clone()];
             let is_outdated = lines.last().is_none_or(|line| line != FLAGS_LINE);
-            table.own.push(DnsRouteRule { name, server: parse_resolver_server(&lines), namespaces, is_outdated });
+            table.own.push(DnsRouteRule {
+                name,
+                server: parse_resolver_server(&lines),
+                namespaces,
+                is_outdated,
+            });
         } else {
             // A `domain` line overrides the name of its file, but djdns must not replace that file either.
             let domains = lines.iter().filter_map(|line| parse_domain_line(line));
@@ -57,7 +62,12 @@ pub(crate) fn read(platform: Platform, root: &FilesystemRoot) -> Result<DnsRoute
 }
 
 /// Makes the rules of djdns equal to `wanted`.
-pub(crate) fn write(platform: Platform, root: &FilesystemRoot, table: &DnsRouteTable, wanted: &[DnsRouteRule]) -> Result<()> {
+pub(crate) fn write(
+    platform: Platform,
+    root: &FilesystemRoot,
+    table: &DnsRouteTable,
+    wanted: &[DnsRouteRule],
+) -> Result<()> {
     let (stale, missing) = table.diff_rules(wanted);
     let missing = missing.into_iter().filter_map(|rule| Some((rule, rule.server?)));
     if platform == Platform::Windows {
@@ -77,13 +87,20 @@ pub(crate) fn write(platform: Platform, root: &FilesystemRoot, table: &DnsRouteT
         let dir = root.real_path(RESOLVER_DIR);
         permissions::create_public_dirs(&dir)
             .map_err(|error| ClientError::from_file_error("created", &dir, &error))?;
-        root.replace_atomically(&format!("{RESOLVER_DIR}/{}", rule.name), &PathEntry::from_text(format_resolver_file(server)))?;
+        root.replace_atomically(
+            &format!("{RESOLVER_DIR}/{}", rule.name),
+            &PathEntry::from_text(format_resolver_file(server)),
+        )?;
     }
     Ok(())
 }
 
 fn format_resolver_file(server: SocketAddr) -> String {
-    format!("{GENERATED_FILE_MARKER}\nnameserver {}\nport {}\n{FLAGS_LINE}\n", server.ip(), server.port())
+    format!(
+        "{GENERATED_FILE_MARKER}\nnameserver {}\nport {}\n{FLAGS_LINE}\n",
+        server.ip(),
+        server.port()
+    )
 }
 
 /// The server in a file, if the file is as [`format_resolver_file`] writes it. Up to version 0.8, it had no flags.

@@ -50,7 +50,12 @@ pub(crate) struct DesiredRoutes {
 
 impl DesiredRoutes {
     /// `allowed` has the domains of `djdns system enable --domain`.
-    pub(crate) fn compute(platform: Platform, list: &SuffixList, allowed: &[String], table: &DnsRouteTable) -> DesiredRoutes {
+    pub(crate) fn compute(
+        platform: Platform,
+        list: &SuffixList,
+        allowed: &[String],
+        table: &DnsRouteTable,
+    ) -> DesiredRoutes {
         let mut routes = DesiredRoutes::default();
         let mut suffixes = list.suffixes.clone();
         if !is_usable_server_address(platform, list.address) {
@@ -74,7 +79,10 @@ impl DesiredRoutes {
 
 impl DnsRouteTable {
     /// The names of the rules to remove, and the rules to write.
-    pub(crate) fn diff_rules<'a>(&'a self, wanted: &'a [DnsRouteRule]) -> (Vec<&'a str>, Vec<&'a DnsRouteRule>) {
+    pub(crate) fn diff_rules<'a>(
+        &'a self,
+        wanted: &'a [DnsRouteRule],
+    ) -> (Vec<&'a str>, Vec<&'a DnsRouteRule>) {
         let stale = self.own.iter().filter(|own| !wanted.iter().any(|rule| rule.name == own.name));
         let missing = wanted.iter().filter(|rule| !self.own.contains(rule));
         (stale.map(|rule| rule.name.as_str()).collect(), missing.collect())
@@ -125,7 +133,11 @@ fn is_public_suffix(suffix: &str) -> bool {
     suffix != COMMON_SUFFIX && (icann::is_delegated(top.as_bytes()) || RESERVED_TLDS.contains(&top))
 }
 
-fn build_rules(platform: Platform, address: SocketAddr, suffixes: Vec<String>) -> Vec<DnsRouteRule> {
+fn build_rules(
+    platform: Platform,
+    address: SocketAddr,
+    suffixes: Vec<String>,
+) -> Vec<DnsRouteRule> {
     let server = Some(address);
     if platform != Platform::Windows {
         let file = |name: String| DnsRouteRule {
@@ -165,7 +177,12 @@ mod tests {
     fn public_names_need_the_administrator() {
         let list = list("127.0.0.1:53", "ct djdns.alt com bank.com a.club.org myclub.org lan alt");
         for platform in [Platform::MacOs, Platform::Windows] {
-            let routes = DesiredRoutes::compute(platform, &list, &["club.org".to_owned()], &DnsRouteTable::default());
+            let routes = DesiredRoutes::compute(
+                platform,
+                &list,
+                &["club.org".to_owned()],
+                &DnsRouteTable::default(),
+            );
             assert_eq!(routes.public, ["alt", "bank.com", "com", "lan", "myclub.org"]);
             assert_eq!(routed(routes), ["a.club.org", "ct", "djdns.alt"]);
         }
@@ -174,7 +191,12 @@ mod tests {
     #[test]
     fn the_suffix_of_a_foreign_rule_is_left_out() {
         let table = DnsRouteTable { own: Vec::new(), foreign: vec![namespace_to_suffix(".CT")] };
-        let routes = DesiredRoutes::compute(Platform::Windows, &list("127.0.0.1:53", "ct ff.ct"), &[], &table);
+        let routes = DesiredRoutes::compute(
+            Platform::Windows,
+            &list("127.0.0.1:53", "ct ff.ct"),
+            &[],
+            &table,
+        );
         assert_eq!(routes.taken, ["ct"]);
         assert_eq!(routes.rules[0].namespaces, [".ff.ct", "ff.ct"]);
     }
@@ -182,7 +204,9 @@ mod tests {
     #[test]
     fn only_macos_can_use_another_port() {
         let list = list("127.0.0.1:5300", "ct");
-        let routes = |platform| routed(DesiredRoutes::compute(platform, &list, &[], &DnsRouteTable::default()));
+        let routes = |platform| {
+            routed(DesiredRoutes::compute(platform, &list, &[], &DnsRouteTable::default()))
+        };
         assert_eq!(routes(Platform::MacOs), ["ct"]);
         assert!(routes(Platform::Windows).is_empty());
     }

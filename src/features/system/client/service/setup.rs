@@ -18,7 +18,11 @@ use crate::{
 const STAFF_GROUP_ID: u32 = 20;
 
 /// The daemon for this command. `installed` stays, unless the command names another data directory or configuration.
-pub(crate) fn choose_daemon_config(client: &Client, machine: &ServiceMachineState, installed: Option<&DaemonRunConfig>) -> Result<DaemonRunConfig> {
+pub(crate) fn choose_daemon_config(
+    client: &Client,
+    machine: &ServiceMachineState,
+    installed: Option<&DaemonRunConfig>,
+) -> Result<DaemonRunConfig> {
     let config_file = client.options().config_file.as_deref();
     let names_data_dir = client.options().data_dir.is_some()
         || read_env_var("DJDNS_DATA_DIR").is_some_and(|dir| !dir.is_empty());
@@ -62,7 +66,9 @@ pub(crate) fn choose_daemon_config(client: &Client, machine: &ServiceMachineStat
         user,
     };
     if machine.platform() == Platform::Windows
-        && client.key_dir().is_ok_and(|keys| canonicalize_path(&keys).starts_with(canonicalize_path(&data_dir)))
+        && client
+            .key_dir()
+            .is_ok_and(|keys| canonicalize_path(&keys).starts_with(canonicalize_path(&data_dir)))
     {
         return Err(ClientError::refused(
             "your identity keys are inside the data directory, which the service can read\n\

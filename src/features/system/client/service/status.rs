@@ -10,7 +10,7 @@ use super::{
 use crate::{
     client::Result,
     features::system::{
-        api::{SystemAdvice, ServiceStatus, SystemState, SystemStatus},
+        api::{ServiceStatus, SystemAdvice, SystemState, SystemStatus},
         client::probe,
     },
     os::{nrpt, platform::Platform},
@@ -49,14 +49,19 @@ pub(crate) fn collect_status(machine: &ServiceMachineState, now: u64) -> Result<
         SystemState::Enabled => {
             let asked = addresses.iter().copied().filter(|_| machine.root.is_real_machine());
             let silent = |address| {
-                Some(SystemAdvice::ServiceSilent { platform, address, cause: probe::diagnose_no_response(address)? })
+                Some(SystemAdvice::ServiceSilent {
+                    platform,
+                    address,
+                    cause: probe::diagnose_no_response(address)?,
+                })
             };
             asked.filter_map(silent).collect()
         }
     };
     let is_whole = state == SystemState::Enabled && advice.is_empty();
     let unresolved = if is_whole { check::check_resolution_once(machine)? } else { None };
-    let mut advice: Vec<String> = advice.iter().chain(&unresolved).map(SystemAdvice::to_string).collect();
+    let mut advice: Vec<String> =
+        advice.iter().chain(&unresolved).map(SystemAdvice::to_string).collect();
     if state != SystemState::Off {
         advice.extend(describe_routing_blockers(machine, &routes));
     }
@@ -85,7 +90,10 @@ fn is_overridden_by_policy(machine: &ServiceMachineState) -> bool {
 }
 
 /// Why names of pages do not reach the service.
-pub(crate) fn describe_routing_blockers(machine: &ServiceMachineState, routes: &DesiredRoutes) -> Vec<String> {
+pub(crate) fn describe_routing_blockers(
+    machine: &ServiceMachineState,
+    routes: &DesiredRoutes,
+) -> Vec<String> {
     let mut obstacles = Vec::new();
     if is_overridden_by_policy(machine) {
         obstacles.push(
@@ -97,7 +105,8 @@ pub(crate) fn describe_routing_blockers(machine: &ServiceMachineState, routes: &
     if !routes.public.is_empty() {
         let platform = machine.platform();
         let domains = routes.public.clone();
-        let allowed = machine.load_record().ok().flatten().map_or(Vec::new(), |record| record.allowed);
+        let allowed =
+            machine.load_record().ok().flatten().map_or(Vec::new(), |record| record.allowed);
         obstacles.push(
             SystemAdvice::PublicNamesNotRouted { platform, domains, allowed, is_split: false }
                 .to_string(),

@@ -46,7 +46,11 @@ impl Mac {
             paused_until: None,
             is_table_new: !self.machine.root.exists("/etc/resolver"),
         };
-        plan::plan_install(&self.machine.layout, &record, program_to_install(&self.options).unwrap())
+        plan::plan_install(
+            &self.machine.layout,
+            &record,
+            program_to_install(&self.options).unwrap(),
+        )
     }
 
     fn installed() -> Mac {
@@ -114,7 +118,10 @@ fn a_route_of_0_8_is_recognised_and_updated() {
     let current = mac.text("/etc/resolver/ct");
     let old = current.strip_suffix("flags a aaaa\n").unwrap();
     fs::write(mac.machine.root.real_path("/etc/resolver/ct"), old).unwrap();
-    assert_eq!(mac.machine.read_route_table().unwrap().servers(), ["127.0.0.1:5300".parse().unwrap()]);
+    assert_eq!(
+        mac.machine.read_route_table().unwrap().servers(),
+        ["127.0.0.1:5300".parse().unwrap()]
+    );
 
     assert!(mac.machine.update_routes(0).unwrap());
     assert_eq!(mac.text("/etc/resolver/ct"), current);
@@ -170,12 +177,20 @@ fn an_update_replaces_the_copy_or_rolls_back() {
     assert!(matches!(mac.enable(), Ok(SystemChange::Enabled { already: true, .. })));
     fs::write(mac.dir.path().join("djdns"), "version 2").unwrap();
     let before = mac.tree();
-    let (previous, record, steps) =
-        prepare_enable_steps(&mac.client, &mac.machine, &NameserverOptions::default(), &mac.options).unwrap();
+    let (previous, record, steps) = prepare_enable_steps(
+        &mac.client,
+        &mac.machine,
+        &NameserverOptions::default(),
+        &mac.options,
+    )
+    .unwrap();
     let started = steps.iter().position(|step| *step == InstallStep::AwaitDaemon).unwrap();
     apply::run_steps(&mac.client, &mac.machine, &steps[..started]).unwrap();
     assert_eq!(mac.text(copy), "version 2");
-    assert_eq!(roll_back(&mac.client, &mac.machine, previous, &record), RollbackOutcome::RunsAsBefore);
+    assert_eq!(
+        roll_back(&mac.client, &mac.machine, previous, &record),
+        RollbackOutcome::RunsAsBefore
+    );
     assert_eq!(mac.tree(), before);
     assert!(matches!(mac.enable(), Ok(SystemChange::Enabled { already: false, .. })));
     assert_eq!(mac.text(copy), "version 2");

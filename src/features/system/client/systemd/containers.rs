@@ -10,7 +10,7 @@ use crate::{
     api::upstream::CONTAINER_NAMESERVER,
     client::Client,
     features::system::{
-        api::{SystemAdvice, NameserverProblem},
+        api::{NameserverProblem, SystemAdvice},
         client::{
             detect::{RESOLV_CONF, parse_nameservers},
             engines::{self, EngineInstallation},
@@ -44,8 +44,9 @@ pub(crate) fn diagnose_relay(root: &FilesystemRoot) -> Option<NameserverProblem>
 
 /// The circle of a machine whose nameserver runs in a container, and gets the relay as its upstream.
 pub(crate) fn detect_forwarding_loop(root: &FilesystemRoot) -> Option<NameserverProblem> {
-    let EngineInstallation { engine, settings, .. } =
-        engines::find_installed_engines(root).into_iter().find(|installation| installation.is_configured_for_relay(root))?;
+    let EngineInstallation { engine, settings, .. } = engines::find_installed_engines(root)
+        .into_iter()
+        .find(|installation| installation.is_configured_for_relay(root))?;
     Some(NameserverProblem::EngineCircle { engine, settings: settings.to_owned() })
 }
 

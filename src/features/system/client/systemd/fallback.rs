@@ -15,10 +15,10 @@ use sha2::{Digest, Sha256};
 use crate::{
     client::{ClientError, Result},
     features::system::client::{
-        detect::{ResolvConfManager, OPENRESOLV_HEADER, RESOLV_CONF},
+        detect::{OPENRESOLV_HEADER, RESOLV_CONF, ResolvConfManager},
         files::{FilesystemRoot, PathEntry},
         plan::GENERATED_FILE_MARKER,
-        record::{RecordedFileChange, RECORD_FILE, ChangeRecord},
+        record::{ChangeRecord, RECORD_FILE, RecordedFileChange},
     },
     os::file_system,
     text::shell_word::shell_quote,
@@ -52,10 +52,17 @@ pub(crate) fn is_prepared(root: &FilesystemRoot) -> bool {
 }
 
 /// Prepares the undoing of a record. This comes before its files are changed.
-pub(crate) fn prepare_script(root: &FilesystemRoot, record: &ChangeRecord, is_allowed: bool) -> Result<()> {
+pub(crate) fn prepare_script(
+    root: &FilesystemRoot,
+    record: &ChangeRecord,
+    is_allowed: bool,
+) -> Result<()> {
     for change in record.changes.iter().filter(|change| change.before != PathEntry::Absent) {
         root.replace_atomically(&backup_path(&change.path), &change.before)?;
-        file_system::copy_selinux_label(&root.real_path(&change.path), &root.real_path(&backup_path(&change.path)));
+        file_system::copy_selinux_label(
+            &root.real_path(&change.path),
+            &root.real_path(&backup_path(&change.path)),
+        );
     }
 
     set_allowed(root, is_allowed)?;
@@ -71,7 +78,8 @@ pub(crate) fn set_allowed(root: &FilesystemRoot, is_allowed: bool) -> Result<()>
     }
 
     let from = root.real_path(from);
-    fs::rename(&from, root.real_path(to)).map_err(|error| ClientError::from_file_error("renamed", &from, &error))
+    fs::rename(&from, root.real_path(to))
+        .map_err(|error| ClientError::from_file_error("renamed", &from, &error))
 }
 
 /// Runs the script, even if it is blocked. Returns false if none is prepared, or if another program has resolv.conf.
@@ -125,7 +133,10 @@ fn build_script(root: &FilesystemRoot, record: &ChangeRecord) -> String {
     let file = quoted(RESOLV_CONF);
     if record.manager == ResolvConfManager::Openresolv.name() {
         lines.push(format!("if is_taken {file} /dev/null && ! grep -qxF '{OPENRESOLV_HEADER}' {file}; then exit 0; fi"));
-    } else if record.resolv_conf_change().is_some_and(|change| change.after.to_text().contains(GENERATED_FILE_MARKER)) {
+    } else if record
+        .resolv_conf_change()
+        .is_some_and(|change| change.after.to_text().contains(GENERATED_FILE_MARKER))
+    {
         let original = quoted(&backup_path(RESOLV_CONF));
         lines.push(format!("if is_taken {file} {original}; then exit 0; fi"));
     }
@@ -134,14 +145,20 @@ fn build_script(root: &FilesystemRoot, record: &ChangeRecord) -> String {
     let mut changes: Vec<&RecordedFileChange> = record.changes.iter().collect();
     changes.sort_by_key(|change| change.path != RESOLV_CONF);
     for change in changes {
-        lines.push(format_undo_line(change, &quoted(&change.path), &quoted(&backup_path(&change.path))));
+        lines.push(format_undo_line(
+            change,
+            &quoted(&change.path),
+            &quoted(&backup_path(&change.path)),
+        ));
     }
     for directory in record.directories.iter().map(|directory| quoted(directory)) {
         lines.push(format!("rmdir {directory} 2> /dev/null"));
     }
 
     // A command fails if its service does not run, as during boot and shutdown. That service reads the files when it starts.
-    for command in add_reset_failed_commands(&record.commands).iter().filter(|_| root.is_real_machine()) {
+    for command in
+        add_reset_failed_commands(&record.commands).iter().filter(|_| root.is_real_machine())
+    {
         lines.push(command.iter().map(shell_quote).collect::<Vec<_>>().join(" "));
     }
 

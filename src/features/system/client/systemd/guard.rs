@@ -31,7 +31,7 @@ use crate::{
             firefox::FirefoxPolicyUpdater,
             plan::DesiredSetup,
             probe,
-            record::{RecordedFileChange, ChangePhase, RECORD_FILE, ChangeRecord},
+            record::{ChangePhase, ChangeRecord, RECORD_FILE, RecordedFileChange},
         },
         daemon::{ERROR_FILE, SuffixList, write_public},
         limits::{
@@ -102,9 +102,13 @@ pub(crate) enum NameserverGoal {
 
 impl NameserverGoal {
     /// The goal beside a VPN. With `is_held` the VPN has resolv.conf, and with `forwards` its resolver forwards to djdns.
-    pub(crate) fn adjust_for_vpn(self, root: &FilesystemRoot, is_held: bool, forwards: bool) -> NameserverGoal {
-        let has_own_file =
-            matches!(ChangeRecord::load(root), Ok(Some(held)) if vpn::djdns_resolv_conf(&held).is_some());
+    pub(crate) fn adjust_for_vpn(
+        self,
+        root: &FilesystemRoot,
+        is_held: bool,
+        forwards: bool,
+    ) -> NameserverGoal {
+        let has_own_file = matches!(ChangeRecord::load(root), Ok(Some(held)) if vpn::djdns_resolv_conf(&held).is_some());
         let is_protected = match self {
             NameserverGoal::Djdns { may_fall_back, .. } => !may_fall_back,
             NameserverGoal::Fallback => !fallback::is_allowed(root),
@@ -113,7 +117,9 @@ impl NameserverGoal {
 
         match self {
             // Programs have to ask the VPN's resolver first, because djdns cannot.
-            NameserverGoal::Djdns { .. } if !is_held && forwards && !is_protected => NameserverGoal::Previous,
+            NameserverGoal::Djdns { .. } if !is_held && forwards && !is_protected => {
+                NameserverGoal::Previous
+            }
             goal if !is_held => goal,
             NameserverGoal::Djdns { .. } if forwards || !has_own_file => NameserverGoal::Yield,
             goal if !has_own_file => goal,
@@ -124,12 +130,17 @@ impl NameserverGoal {
     }
 }
 
-pub(crate) fn choose_goal(record: &ServiceRecord, answering: Option<&SuffixList>, now: u64) -> NameserverGoal {
+pub(crate) fn choose_goal(
+    record: &ServiceRecord,
+    answering: Option<&SuffixList>,
+    now: u64,
+) -> NameserverGoal {
     match answering {
         _ if record.is_paused(now) => NameserverGoal::Previous,
-        Some(list) => {
-            NameserverGoal::Djdns { desired: record.desired_setup(list), may_fall_back: record.may_fall_back(list) }
-        }
+        Some(list) => NameserverGoal::Djdns {
+            desired: record.desired_setup(list),
+            may_fall_back: record.may_fall_back(list),
+        },
         None if record.fallback == Some(true) => NameserverGoal::Previous,
         None => NameserverGoal::Fallback,
     }
@@ -150,13 +161,17 @@ pub(crate) fn apply_goal(root: &FilesystemRoot, goal: &NameserverGoal) -> Result
         }
         NameserverGoal::Fallback if !fallback::is_allowed(root) => Ok(false),
         // The set-up stays for the next boot.
-        NameserverGoal::Previous | NameserverGoal::Fallback if root.exists(RECORD_FILE) && commands::is_shutting_down(root) => {
+        NameserverGoal::Previous | NameserverGoal::Fallback
+            if root.exists(RECORD_FILE) && commands::is_shutting_down(root) =>
+        {
             Ok(false)
         }
         NameserverGoal::Previous | NameserverGoal::Fallback => {
             // A DHCP client may have written the file since the script was prepared.
-            if matches!(apply::next_resume_action(root, clock::now()), Ok(ResumeAction::Enable(_))) {
-                let _ = vpn::regenerate_fallback_script(root).inspect_err(|error| tracing::warn!("{error}"));
+            if matches!(apply::next_resume_action(root, clock::now()), Ok(ResumeAction::Enable(_)))
+            {
+                let _ = vpn::regenerate_fallback_script(root)
+                    .inspect_err(|error| tracing::warn!("{error}"));
             }
             fallback::run_script(root)
         }
@@ -172,7 +187,8 @@ pub(crate) fn is_applied(root: &FilesystemRoot, desired: &DesiredSetup) -> Resul
 }
 
 fn are_files_intact(root: &FilesystemRoot, held: &ChangeRecord) -> Result<bool> {
-    let is_restored = held.file_states(root)?.iter().any(|(.., state)| *state == FileState::AsBefore);
+    let is_restored =
+        held.file_states(root)?.iter().any(|(.., state)| *state == FileState::AsBefore);
     Ok(held.phase == ChangePhase::Enabled
         && !is_restored
         && apply::next_resume_action(root, clock::now())? == ResumeAction::Nothing)
@@ -190,7 +206,11 @@ fn has_new_manager(root: &FilesystemRoot) -> Result<bool> {
     }))
 }
 
-fn make_djdns_nameserver(root: &FilesystemRoot, desired: &DesiredSetup, may_fall_back: bool) -> Result<bool> {
+fn make_djdns_nameserver(
+    root: &FilesystemRoot,
+    desired: &DesiredSetup,
+    may_fall_back: bool,
+) -> Result<bool> {
     // The script needs no record, and removes a damaged record.
     if has_new_manager(root).unwrap_or(true) {
         fallback::run_script(root)?;
@@ -220,7 +240,9 @@ fn make_djdns_nameserver(root: &FilesystemRoot, desired: &DesiredSetup, may_fall
     let mut undoing = ChangeRecord::load(root)?.map_or(Vec::new(), |held| held.commands);
     undoing.retain(|command| !planned.commands.contains(command));
     let mut run = |commands: &[Vec<String>]| match root.is_real_machine() {
-        true => probe::run_commands(&fallback::add_reset_failed_commands(&[&undoing, commands].concat())),
+        true => probe::run_commands(&fallback::add_reset_failed_commands(
+            &[&undoing, commands].concat(),
+        )),
         false => Vec::new(),
     };
     for failure in apply::enable(root, desired, false, &mut run)?.failed {
@@ -305,13 +327,19 @@ pub(crate) fn run_guard_loop(root: &FilesystemRoot) -> Result<()> {
         let responds = |address| probe::responds_within(address, GUARD_PROBE_TIMEOUT);
         let answering = monitor.check(read_heartbeat(root), responds);
         // Behind another server, the machine cannot use the daemon.
-        let usable = answering.as_ref().filter(|list| !household::is_behind_other_server(root, list.address));
+        let usable = answering
+            .as_ref()
+            .filter(|list| !household::is_behind_other_server(root, list.address));
         let holder = vpn::active_vpn_server(root, &record).unwrap_or_default();
         if let Err(error) = vpn::save_vpn_resolv_conf(root, holder.is_some()) {
             tracing::debug!("{error}");
         }
         let forwards = forwarder.check_forwards_to_djdns(root, holder.as_deref(), usable.is_some());
-        let goal = choose_goal(&record, usable, clock::now()).adjust_for_vpn(root, holder.is_some(), forwards);
+        let goal = choose_goal(&record, usable, clock::now()).adjust_for_vpn(
+            root,
+            holder.is_some(),
+            forwards,
+        );
 
         failed = match failed {
             Some((last, checks)) if last == goal && checks < GUARD_RETRY_INTERVALS => {
@@ -368,6 +396,7 @@ fn apply_goal_and_log(root: &FilesystemRoot, goal: &NameserverGoal) -> bool {
 }
 
 fn is_half_applied(root: &FilesystemRoot) -> bool {
-    let is_enabled = matches!(ChangeRecord::load(root), Ok(Some(held)) if held.phase == ChangePhase::Enabled);
+    let is_enabled =
+        matches!(ChangeRecord::load(root), Ok(Some(held)) if held.phase == ChangePhase::Enabled);
     root.exists(RECORD_FILE) && !is_enabled
 }

@@ -14,9 +14,12 @@ use crate::{
         api::other_server::OtherServerProblem,
         client::{
             SystemChange,
-            detect::{ResolvConfManager, RESOLV_CONF, OriginalFiles, detect_resolver_setup, parse_nameservers},
+            detect::{
+                OriginalFiles, RESOLV_CONF, ResolvConfManager, detect_resolver_setup,
+                parse_nameservers,
+            },
             files::FilesystemRoot,
-            other_server::{OtherServer, ForwardingTarget, is_port_53_bound},
+            other_server::{ForwardingTarget, OtherServer, is_port_53_bound},
             probe,
             record::ChangeRecord,
             service::check::find_unresolved_name,
@@ -33,12 +36,15 @@ pub(crate) fn is_behind_other_server(root: &FilesystemRoot, address: SocketAddr)
 
 /// Whether the service runs, and is behind another server.
 pub(crate) fn is_service_behind_other_server(root: &FilesystemRoot) -> bool {
-    reports::read_heartbeat(root).is_some_and(|(list, _)| is_behind_other_server(root, list.address))
+    reports::read_heartbeat(root)
+        .is_some_and(|(list, _)| is_behind_other_server(root, list.address))
 }
 
 fn programs_use_systemd_resolved(root: &FilesystemRoot) -> bool {
     let held = ChangeRecord::load(root).unwrap_or_default();
-    let Ok(found) = detect_resolver_setup(root, &OriginalFiles::new(root, held.as_ref())) else { return false };
+    let Ok(found) = detect_resolver_setup(root, &OriginalFiles::new(root, held.as_ref())) else {
+        return false;
+    };
     if found.manager != ResolvConfManager::Resolved {
         return false;
     }
@@ -51,11 +57,15 @@ fn programs_use_systemd_resolved(root: &FilesystemRoot) -> bool {
 
 /// The address that a service will get when it starts for the first time.
 pub(crate) fn expected_address(root: &FilesystemRoot, record: &ServiceRecord) -> SocketAddr {
-    let dns = probe::status_for_data_dir(record.data_dir.as_ref()).map_or(Vec::new(), |status| status.dns);
+    let dns = probe::status_for_data_dir(record.data_dir.as_ref())
+        .map_or(Vec::new(), |status| status.dns);
     let is_own = dns.iter().any(|address| address.ends_with(":53"));
     let candidates = [Ipv4Addr::LOCALHOST, SECOND_LOOPBACK];
 
-    match root.is_real_machine() && !is_own && candidates.into_iter().all(|ip| is_port_53_bound(ip.into())) {
+    match root.is_real_machine()
+        && !is_own
+        && candidates.into_iter().all(|ip| is_port_53_bound(ip.into()))
+    {
         true => DNS_FALLBACK,
         false => SocketAddr::from((Ipv4Addr::LOCALHOST, 53)),
     }
@@ -85,7 +95,11 @@ pub(crate) fn diagnose_other_server(
 }
 
 /// Whether this machine has another DNS server that probably runs in a container.
-pub(crate) fn has_server_in_container(root: &FilesystemRoot, record: &ServiceRecord, list: &SuffixList) -> bool {
+pub(crate) fn has_server_in_container(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+    list: &SuffixList,
+) -> bool {
     let target = forwarding_target(record, list);
     OtherServer::find(root, &target).is_some_and(|server| !server.has_local_settings(root))
 }
@@ -106,7 +120,9 @@ fn diagnose_for_target(
     };
 
     if is_behind {
-        return server.diagnose_forwarding(root, target).or_else(|| diagnose_bypassed_server(root, target, server));
+        return server
+            .diagnose_forwarding(root, target)
+            .or_else(|| diagnose_bypassed_server(root, target, server));
     }
     if check == OtherServerCheckMode::IfSetUp && !server.has_forwarding_set_up(root, target) {
         return None;
@@ -115,7 +131,11 @@ fn diagnose_for_target(
 }
 
 /// The problem of a machine that asks another machine, such as the router. That machine may in turn ask this server.
-fn diagnose_bypassed_server(root: &FilesystemRoot, target: &ForwardingTarget<'_>, server: &OtherServer) -> Option<OtherServerProblem> {
+fn diagnose_bypassed_server(
+    root: &FilesystemRoot,
+    target: &ForwardingTarget<'_>,
+    server: &OtherServer,
+) -> Option<OtherServerProblem> {
     let text = root.read_text(RESOLV_CONF);
     let servers = parse_nameservers(&text);
     if interfaces::is_local(servers.first()?.split('%').next()?.parse().ok()?) {
@@ -145,7 +165,9 @@ pub(crate) fn report_other_server(
     let target = forwarding_target(record, list);
     let server = OtherServer::find(root, &target);
 
-    if let Some(problem) = diagnose_for_target(root, &target, server.as_ref(), OtherServerCheckMode::Always) {
+    if let Some(problem) =
+        diagnose_for_target(root, &target, server.as_ref(), OtherServerCheckMode::Always)
+    {
         client.warn(problem);
         return SystemChange::Enabled { addresses: Vec::new(), domains: Vec::new(), already };
     }
@@ -156,7 +178,10 @@ pub(crate) fn report_other_server(
 }
 
 /// What the other server keeps of the service after its removal.
-pub(crate) fn find_leftover_settings(root: &FilesystemRoot, record: &ServiceRecord) -> Option<OtherServerProblem> {
+pub(crate) fn find_leftover_settings(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+) -> Option<OtherServerProblem> {
     let address = reports::read_heartbeat(root).map(|(list, _)| list.address).or(record.address)?;
     let target = ForwardingTarget::new(record.data_dir.as_ref(), address, &[], &[]);
 

@@ -42,14 +42,18 @@ pub(crate) fn is_installed(root: &FilesystemRoot, record: &ServiceRecord, progra
     let is_written = |(path, thing): &(String, PathEntry)| {
         root.read(path).is_ok_and(|present| present.has_same_content(thing))
     };
-    let has_copy =
-        fs::read(root.real_path(PROGRAM_PATH)).is_ok_and(|copy| fs::read(program).is_ok_and(|new| new == copy));
+    let has_copy = fs::read(root.real_path(PROGRAM_PATH))
+        .is_ok_and(|copy| fs::read(program).is_ok_and(|new| new == copy));
 
     has_copy && units::unit_files(record).iter().all(is_written)
 }
 
 /// Writes the record, the program and the units. What runs keeps running.
-pub(crate) fn write_files(root: &FilesystemRoot, record: &ServiceRecord, program: &Path) -> anyhow::Result<()> {
+pub(crate) fn write_files(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+    program: &Path,
+) -> anyhow::Result<()> {
     create_public_dir(&root.real_path(RECORD_DIR))?;
     record.save(root)?;
 
@@ -120,13 +124,21 @@ pub(crate) fn start_daemon(
 }
 
 /// Starts or restarts the guard, and waits until the machine has the settings of the record.
-pub(crate) fn start_guard(root: &FilesystemRoot, record: &ServiceRecord, list: &SuffixList) -> anyhow::Result<()> {
+pub(crate) fn start_guard(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+    list: &SuffixList,
+) -> anyhow::Result<()> {
     let _ = systemctl(&["reset-failed", GUARD_UNIT]);
     systemctl(&["restart", GUARD_UNIT])?;
     await_guard(root, record, list)
 }
 
-pub(crate) fn await_guard(root: &FilesystemRoot, record: &ServiceRecord, list: &SuffixList) -> anyhow::Result<()> {
+pub(crate) fn await_guard(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+    list: &SuffixList,
+) -> anyhow::Result<()> {
     if record.is_paused(clock::now())
         || vpn::is_vpn_queried_first(root, record)
         || household::is_behind_other_server(root, list.address)
@@ -162,10 +174,15 @@ fn stop_unit(root: &FilesystemRoot, unit: &str) -> anyhow::Result<()> {
 }
 
 /// Removes the units, the program and the record. An interrupted removal can have left them without a record.
-pub(crate) fn remove_service(root: &FilesystemRoot, record: Option<&ServiceRecord>) -> anyhow::Result<()> {
+pub(crate) fn remove_service(
+    root: &FilesystemRoot,
+    record: Option<&ServiceRecord>,
+) -> anyhow::Result<()> {
     stop_unit(root, USER_SERVICE)?;
     stop_unit(root, RELAY_UNIT)?;
-    for path in [GUARD_UNIT, USER_SERVICE, RELAY_UNIT].into_iter().flat_map(units::unit_and_link_paths) {
+    for path in
+        [GUARD_UNIT, USER_SERVICE, RELAY_UNIT].into_iter().flat_map(units::unit_and_link_paths)
+    {
         root.replace_atomically(&path, &PathEntry::Absent)?;
     }
 
@@ -204,17 +221,25 @@ pub(crate) fn start_user_daemon(record: &ServiceRecord) -> bool {
     by_command.args(["serve", "--background", "--data-dir", &record.data_dir]).args(options);
 
     let has_node = !node::is_new(record.data_dir.as_ref());
-    runs() || has_node && [by_unit, by_command].iter_mut().any(|start| run_command(start).is_ok() && runs())
+    runs()
+        || has_node
+            && [by_unit, by_command].iter_mut().any(|start| run_command(start).is_ok() && runs())
 }
 
 /// Whether `djdns system enable` has left a part of the service.
 pub(crate) fn has_installed_files(root: &FilesystemRoot) -> bool {
-    let mut units = [GUARD_UNIT, USER_SERVICE, RELAY_UNIT].into_iter().flat_map(units::unit_and_link_paths);
-    root.exists(SERVICE_CHANGES_FILE) || root.exists(PROGRAM_PATH) || units.any(|path| root.exists(&path))
+    let mut units =
+        [GUARD_UNIT, USER_SERVICE, RELAY_UNIT].into_iter().flat_map(units::unit_and_link_paths);
+    root.exists(SERVICE_CHANGES_FILE)
+        || root.exists(PROGRAM_PATH)
+        || units.any(|path| root.exists(&path))
 }
 
 /// The paths that [`remove_service`] removes.
-pub(crate) fn installed_paths(root: &FilesystemRoot, record: Option<&ServiceRecord>) -> Vec<String> {
+pub(crate) fn installed_paths(
+    root: &FilesystemRoot,
+    record: Option<&ServiceRecord>,
+) -> Vec<String> {
     let units = record.map(units::unit_files).unwrap_or_default().into_iter().map(|(path, _)| path);
     let all = units.chain([PROGRAM_PATH, SERVICE_CHANGES_FILE].map(str::to_owned));
     all.filter(|path| root.exists(path)).collect()

@@ -62,7 +62,8 @@ impl LinkDnsSettings {
 /// If a VPN's file hides the manager, a running systemd-resolved counts as the manager.
 pub(crate) fn is_supported(root: &FilesystemRoot, found: &ResolverSetup, is_hidden: bool) -> bool {
     let runs = || run_command_line("systemctl is-active systemd-resolved").is_ok();
-    (found.manager == ResolvConfManager::Resolved || is_hidden && found.manager == ResolvConfManager::Plain && runs())
+    (found.manager == ResolvConfManager::Resolved
+        || is_hidden && found.manager == ResolvConfManager::Plain && runs())
         && !found.uplink
         && !(found.encrypted && has_only_fallback_dns(root))
         && run_command_line("ip link show lo").is_ok()
@@ -125,7 +126,8 @@ fn desired_settings(root: &FilesystemRoot, desired: &DesiredSetup) -> LinkDnsSet
     }
     domains.truncate(ROUTED_SUFFIXES_MAX);
 
-    let is_default_route = has_only_fallback_dns(root) && !ResolvedConf::read(&root.real_path("/")).encrypted;
+    let is_default_route =
+        has_only_fallback_dns(root) && !ResolvedConf::read(&root.real_path("/")).encrypted;
     let servers = desired.addresses.iter().map(|address| address.ip().to_string()).collect();
     LinkDnsSettings { servers, domains, is_default_route }
 }

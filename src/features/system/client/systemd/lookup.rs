@@ -9,7 +9,7 @@ use super::{
 use crate::{
     config::{
         resolv_conf::ResolvConf,
-        system_dns::{SAVED_RESOLV_CONF, RESOLVED_LINKS},
+        system_dns::{RESOLVED_LINKS, SAVED_RESOLV_CONF},
     },
     dns::icann,
     features::system::{
@@ -26,9 +26,14 @@ use crate::{
 };
 
 /// The first obstacle. Known obstacles come before the lookup of a page name, which would send that name to another server.
-pub(crate) fn diagnose_resolution(root: &FilesystemRoot, record: &ServiceRecord) -> Option<NameserverProblem> {
+pub(crate) fn diagnose_resolution(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+) -> Option<NameserverProblem> {
     let (list, _) = reports::read_heartbeat(root).filter(|_| root.is_real_machine())?;
-    if let Some(problem) = household::diagnose_other_server(root, record, &list, OtherServerCheckMode::IfSetUp) {
+    if let Some(problem) =
+        household::diagnose_other_server(root, record, &list, OtherServerCheckMode::IfSetUp)
+    {
         return Some(NameserverProblem::OtherServer(problem));
     }
     if !probe::can_resolve_external_names() {
@@ -40,7 +45,8 @@ pub(crate) fn diagnose_resolution(root: &FilesystemRoot, record: &ServiceRecord)
         let servers = parse_nameservers(&root.read_text(RESOLV_CONF)).join(", ");
         let is_taken = vpn::active_vpn_server(root, record).is_ok_and(|holder| holder.is_some());
         return Some(
-            find_pre_vpn_servers(root).unwrap_or(NameserverProblem::NoOtherNames { servers, is_taken }),
+            find_pre_vpn_servers(root)
+                .unwrap_or(NameserverProblem::NoOtherNames { servers, is_taken }),
         );
     }
     if let Some(problem) = diagnose_vpn_takeover(root, record) {
@@ -58,7 +64,8 @@ pub(crate) fn diagnose_resolution(root: &FilesystemRoot, record: &ServiceRecord)
 
     // Newer versions of systemd-resolved forward no name below `alt`.
     domains.retain(|domain| domain != COMMON_SUFFIX);
-    if let Some(name) = find_unresolved_name(record.data_dir.as_ref(), list.address, &domains, &[]) {
+    if let Some(name) = find_unresolved_name(record.data_dir.as_ref(), list.address, &domains, &[])
+    {
         let switch = root.read_text("/etc/nsswitch.conf");
         let sources = switch.lines().find_map(|line| line.strip_prefix("hosts:")).unwrap_or("dns");
         let servers = parse_nameservers(&root.read_text(RESOLV_CONF)).join(", ");
@@ -117,7 +124,10 @@ pub(crate) fn find_blocker_for_name(
     }
 }
 
-pub(crate) fn diagnose_vpn_takeover(root: &FilesystemRoot, record: &ServiceRecord) -> Option<NameserverProblem> {
+pub(crate) fn diagnose_vpn_takeover(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+) -> Option<NameserverProblem> {
     let server = vpn::active_vpn_server(root, record).ok()??;
     (!probe::forwards_to_djdns(&server)).then_some(NameserverProblem::Taken { server })
 }
@@ -134,7 +144,11 @@ fn find_pre_vpn_servers(root: &FilesystemRoot) -> Option<NameserverProblem> {
         .into_iter()
         .rfind(|name| name.starts_with("resolv.conf.djdns-edited-"))?;
     let original = plain::recover_original_text(&root.read_text(&format!("/etc/{copy}")))?;
-    let present = root.read_text(if root.exists(SAVED_RESOLV_CONF) { SAVED_RESOLV_CONF } else { RESOLV_CONF });
+    let present = root.read_text(if root.exists(SAVED_RESOLV_CONF) {
+        SAVED_RESOLV_CONF
+    } else {
+        RESOLV_CONF
+    });
 
     let server = (*parse_nameservers(&original).first()?).to_owned();
     (!parse_nameservers(&present).contains(&&*server))

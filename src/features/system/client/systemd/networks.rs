@@ -12,10 +12,13 @@ use crate::{
     api::upstream::CONTAINER_NAMESERVER,
     config::system_dns::SAVED_RESOLV_CONF,
     features::system::{
-        api::{SystemAdvice, RelayBarrier, BlockedContainerNetwork, CutOffNetworks, ContainerEngine, NameserverProblem},
+        api::{
+            BlockedContainerNetwork, ContainerEngine, CutOffNetworks, NameserverProblem,
+            RelayBarrier, SystemAdvice,
+        },
         client::{
             apply,
-            detect::{ResolvConfManager, RESOLV_CONF, parse_nameservers},
+            detect::{RESOLV_CONF, ResolvConfManager, parse_nameservers},
             engines::{self, EngineInstallation},
             files::FilesystemRoot,
             plan::DesiredSetup,
@@ -46,7 +49,8 @@ struct EngineNetwork {
 
 /// Whether resolv.conf lists the relay now.
 pub(crate) fn resolv_conf_lists_relay(root: &FilesystemRoot) -> bool {
-    parse_nameservers(&root.read_text(RESOLV_CONF)).contains(&CONTAINER_NAMESERVER.to_string().as_str())
+    parse_nameservers(&root.read_text(RESOLV_CONF))
+        .contains(&CONTAINER_NAMESERVER.to_string().as_str())
 }
 
 /// Whether resolv.conf lists the relay once the machine has these settings.
@@ -80,45 +84,69 @@ pub(crate) fn find_blocked_networks(
 }
 
 /// Groups networks by their engine, and leaves out the engines that do not give the relay to all containers.
-pub(crate) fn group_by_engine(root: &FilesystemRoot, networks: &[BlockedContainerNetwork], is_listed: bool) -> Vec<CutOffNetworks> {
+pub(crate) fn group_by_engine(
+    root: &FilesystemRoot,
+    networks: &[BlockedContainerNetwork],
+    is_listed: bool,
+) -> Vec<CutOffNetworks> {
     let mut groups = Vec::new();
 
     for installation in engines_using_relay(root, is_listed) {
         let engine = installation.engine;
-        let networks: Vec<_> = networks.iter().filter(|network| network.engine == engine).cloned().collect();
+        let networks: Vec<_> =
+            networks.iter().filter(|network| network.engine == engine).cloned().collect();
         if networks.is_empty() {
             continue;
         }
 
-        let settings = installation.is_configured_for_relay(root).then(|| installation.settings.to_owned());
-        groups.push(CutOffNetworks { engine, networks, settings, server: find_external_nameserver(root) });
+        let settings =
+            installation.is_configured_for_relay(root).then(|| installation.settings.to_owned());
+        groups.push(CutOffNetworks {
+            engine,
+            networks,
+            settings,
+            server: find_external_nameserver(root),
+        });
     }
     groups
 }
 
 /// The networks that `enable` has not named. This asks no engine, so that it is quick and needs no privileges.
-pub(crate) fn diagnose_new_blocked_networks(root: &FilesystemRoot, record: &ServiceRecord) -> Option<NameserverProblem> {
+pub(crate) fn diagnose_new_blocked_networks(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+) -> Option<NameserverProblem> {
     let mut networks = record.found_networks.clone();
     add_missing_networks(&mut networks, read_podman_network_files(root));
     networks.retain(|network| !record.reported_networks.contains(network));
 
-    let cut_off = group_by_engine(root, &networks, resolv_conf_lists_relay(root)).into_iter().next()?;
+    let cut_off =
+        group_by_engine(root, &networks, resolv_conf_lists_relay(root)).into_iter().next()?;
     Some(NameserverProblem::NetworksCutOff(Box::new(cut_off)))
 }
 
 /// What `enable` has said about networks, as far as it still applies.
-pub(crate) fn repeat_network_advice(root: &FilesystemRoot, record: &ServiceRecord) -> Vec<SystemAdvice> {
+pub(crate) fn repeat_network_advice(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+) -> Vec<SystemAdvice> {
     let groups = group_by_engine(root, &record.reported_networks, resolv_conf_lists_relay(root));
     groups.into_iter().map(SystemAdvice::NetworksCutOff).collect()
 }
 
-fn recorded_networks(record: Option<&ServiceRecord>, engine: ContainerEngine) -> Vec<BlockedContainerNetwork> {
+fn recorded_networks(
+    record: Option<&ServiceRecord>,
+    engine: ContainerEngine,
+) -> Vec<BlockedContainerNetwork> {
     let Some(record) = record else { return Vec::new() };
     let networks = record.reported_networks.iter().chain(&record.found_networks);
     networks.filter(|network| network.engine == engine).cloned().collect()
 }
 
-fn add_missing_networks(networks: &mut Vec<BlockedContainerNetwork>, more: Vec<BlockedContainerNetwork>) {
+fn add_missing_networks(
+    networks: &mut Vec<BlockedContainerNetwork>,
+    more: Vec<BlockedContainerNetwork>,
+) {
     for network in more {
         if !networks.contains(&network) {
             networks.push(network);
@@ -138,8 +166,13 @@ fn engines_using_relay(root: &FilesystemRoot, is_listed: bool) -> Vec<EngineInst
 
 /// The machine's previous nameserver, unless that runs on this machine, or else the router.
 fn find_external_nameserver(root: &FilesystemRoot) -> Option<IpAddr> {
-    let text = root.read_text(if root.exists(SAVED_RESOLV_CONF) { SAVED_RESOLV_CONF } else { RESOLV_CONF });
-    let mut servers = parse_nameservers(&text).into_iter().filter_map(|server| server.parse::<IpAddr>().ok());
+    let text = root.read_text(if root.exists(SAVED_RESOLV_CONF) {
+        SAVED_RESOLV_CONF
+    } else {
+        RESOLV_CONF
+    });
+    let mut servers =
+        parse_nameservers(&text).into_iter().filter_map(|server| server.parse::<IpAddr>().ok());
     let is_outside = |ip: &IpAddr| *ip != CONTAINER_NAMESERVER && !interfaces::is_local(*ip);
 
     servers.find(is_outside).or_else(|| interfaces::default_routes()[0]?.gateway)
@@ -166,12 +199,17 @@ impl EngineNetwork {
 fn read_podman_network_files(root: &FilesystemRoot) -> Vec<BlockedContainerNetwork> {
     let read = |file: &String| {
         let text = root.read_text(&format!("{PODMAN_NETWORKS_DIR}/{file}"));
-        serde_json::from_str::<EngineNetwork>(&text).ok()?.check_blocked(ContainerEngine::Podman, |_| false)
+        serde_json::from_str::<EngineNetwork>(&text)
+            .ok()?
+            .check_blocked(ContainerEngine::Podman, |_| false)
     };
     root.list_dir(PODMAN_NETWORKS_DIR).iter().filter_map(read).take(ENGINE_NETWORKS_MAX).collect()
 }
 
-fn query_blocked_networks(root: &FilesystemRoot, installation: &EngineInstallation) -> Option<Vec<BlockedContainerNetwork>> {
+fn query_blocked_networks(
+    root: &FilesystemRoot,
+    installation: &EngineInstallation,
+) -> Option<Vec<BlockedContainerNetwork>> {
     let engine = installation.engine;
 
     // A command would start a stopped Docker with its containers, and would make files for a Podman that root does not use.
@@ -179,23 +217,31 @@ fn query_blocked_networks(root: &FilesystemRoot, installation: &EngineInstallati
         ContainerEngine::Docker if !systemd::is_active("docker.service") => return None,
         ContainerEngine::Docker => &["docker", "--host=unix:///run/docker.sock"],
         ContainerEngine::DockerSnap => &["/snap/bin/docker", "--host=unix:///run/docker.sock"],
-        ContainerEngine::Podman if !root.exists("/run/containers/storage") => return Some(Vec::new()),
+        ContainerEngine::Podman if !root.exists("/run/containers/storage") => {
+            return Some(Vec::new());
+        }
         ContainerEngine::Podman => &["podman"],
     };
-    let ask = |words: &[&str]| output_with_timeout(ENGINE_COMMAND_TIMEOUT_SECONDS, &[program, words].concat());
+    let ask = |words: &[&str]| {
+        output_with_timeout(ENGINE_COMMAND_TIMEOUT_SECONDS, &[program, words].concat())
+    };
 
     // A silent relay is a problem of its own.
     let can_probe = relay::is_running(root) && relay::is_responding();
 
-    let networks = networks_querying_relay(&ask, engine, installation.is_configured_for_relay(root))?;
+    let networks =
+        networks_querying_relay(&ask, engine, installation.is_configured_for_relay(root))?;
 
     // Only a probe takes time, so a macvlan network is found wherever it is in the list.
     let mut bridges = 0;
     let mut is_blocked = |network: &str| {
         bridges += 1;
-        can_probe && bridges <= ENGINE_NETWORKS_MAX && probe_relay_from_network(&ask, network) == Some(false)
+        can_probe
+            && bridges <= ENGINE_NETWORKS_MAX
+            && probe_relay_from_network(&ask, network) == Some(false)
     };
-    let found = networks.into_iter().filter_map(|network| network.check_blocked(engine, &mut is_blocked));
+    let found =
+        networks.into_iter().filter_map(|network| network.check_blocked(engine, &mut is_blocked));
     let found: Vec<BlockedContainerNetwork> = found.take(ENGINE_NETWORKS_MAX).collect();
 
     if bridges > ENGINE_NETWORKS_MAX || found.len() == ENGINE_NETWORKS_MAX {
@@ -216,7 +262,11 @@ fn networks_querying_relay(
     let listing = ask(&["network", "ls", "--format={{.Name}} {{.Driver}} {{.Internal}}"])?;
     let parse = |line: &str| {
         let [name, driver, internal] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
-        Some(EngineNetwork { name: name.into(), driver: driver.into(), internal: internal == "true" })
+        Some(EngineNetwork {
+            name: name.into(),
+            driver: driver.into(),
+            internal: internal == "true",
+        })
     };
     let mut networks: Vec<EngineNetwork> = listing.lines().filter_map(parse).collect();
 
@@ -238,7 +288,10 @@ fn docker_version(ask: &dyn Fn(&[&str]) -> Option<String>) -> Option<u32> {
 
 /// Queries the relay from a container in this network, because a firewall's rules cannot be judged by reading them. `None` if no
 /// container runs there.
-fn probe_relay_from_network(ask: &dyn Fn(&[&str]) -> Option<String>, network: &str) -> Option<bool> {
+fn probe_relay_from_network(
+    ask: &dyn Fn(&[&str]) -> Option<String>,
+    network: &str,
+) -> Option<bool> {
     let containers = ask(&["ps", "--quiet", &format!("--filter=network={network}")])?;
     let process = ask(&["inspect", "--format={{.State.Pid}}", containers.lines().next()?])?;
     let target = format!("--target={}", process.trim().parse::<u32>().ok()?);

@@ -61,7 +61,8 @@ pub(crate) fn is_running(root: &FilesystemRoot) -> bool {
 pub(crate) fn is_responding() -> bool {
     // The relay is only as fast as the machine's nameserver, so one lost query proves nothing.
     let address = (CONTAINER_NAMESERVER, 53).into();
-    probe::responds_within(address, GUARD_PROBE_TIMEOUT) || probe::diagnose_no_response(address).is_none()
+    probe::responds_within(address, GUARD_PROBE_TIMEOUT)
+        || probe::diagnose_no_response(address).is_none()
 }
 
 /// Runs until it is killed.
@@ -71,9 +72,13 @@ pub(crate) fn run() -> anyhow::Result<()> {
 
     // Before the network is up, pasta would copy a link with a route in the main table into a rootless container, which then never
     // gets a default route. The local table needs no rule, and the route ends with the link.
-    run_command_line(&format!("ip address add {HOST_VETH_ADDRESS}/30 dev {HOST_VETH_NAME} noprefixroute"))?;
+    run_command_line(&format!(
+        "ip address add {HOST_VETH_ADDRESS}/30 dev {HOST_VETH_NAME} noprefixroute"
+    ))?;
     run_command_line(&format!("ip link set {HOST_VETH_NAME} multicast off up"))?;
-    run_command_line(&format!("ip route add {CONTAINER_NAMESERVER} dev {HOST_VETH_NAME} table local"))?;
+    run_command_line(&format!(
+        "ip route add {CONTAINER_NAMESERVER} dev {HOST_VETH_NAME} table local"
+    ))?;
 
     // Capabilities belong to threads, so this comes before `notify` starts its thread.
     privileges::give_up()?;
@@ -90,7 +95,9 @@ pub(crate) fn run() -> anyhow::Result<()> {
 fn open_sockets() -> anyhow::Result<(std::net::UdpSocket, std::net::TcpListener)> {
     // The process id stands for the main thread, which stays in the machine's namespace.
     let process = std::process::id();
-    run_command_line(&format!("ip link add name eth0 type veth peer name {HOST_VETH_NAME} netns {process}"))?;
+    run_command_line(&format!(
+        "ip link add name eth0 type veth peer name {HOST_VETH_NAME} netns {process}"
+    ))?;
     run_command_line(&format!("ip address add {CONTAINER_NAMESERVER}/30 dev eth0"))?;
     run_command_line("ip link set eth0 up")?;
     run_command_line(&format!("ip route add default via {HOST_VETH_ADDRESS}"))?;
@@ -158,7 +165,9 @@ fn is_query(message: &[u8]) -> bool {
 /// The first response of any server. SERVFAIL counts as a response, because asking the next server would defeat validation.
 async fn forward_query(mut query: Vec<u8>, servers: &[SocketAddr]) -> Vec<u8> {
     for server in servers {
-        if let Ok(Ok(response)) = timeout(RELAY_SERVER_TIMEOUT, query_upstream(&query, *server)).await {
+        if let Ok(Ok(response)) =
+            timeout(RELAY_SERVER_TIMEOUT, query_upstream(&query, *server)).await
+        {
             return response;
         }
     }
@@ -199,7 +208,11 @@ async fn serve_tcp(listener: TcpListener) {
         }
 
         runtime::spawn(async move {
-            let _ = timeout(RELAY_CONNECTION_TIME_MAX, proxy_tcp_connection(stream, &current_upstream_servers())).await;
+            let _ = timeout(
+                RELAY_CONNECTION_TIME_MAX,
+                proxy_tcp_connection(stream, &current_upstream_servers()),
+            )
+            .await;
             drop(place);
         });
     }
@@ -247,7 +260,8 @@ mod tests {
         let response = forward_query(QUERY.to_vec(), &[closed, server(0).await]).await;
         assert_eq!(response[..4], [0x12, 0x34, 0x81, 0]);
 
-        let response = forward_query(QUERY.to_vec(), &[server(SERVFAIL).await, server(0).await]).await;
+        let response =
+            forward_query(QUERY.to_vec(), &[server(SERVFAIL).await, server(0).await]).await;
         assert_eq!(response[3], SERVFAIL);
     }
 

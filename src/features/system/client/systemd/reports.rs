@@ -23,7 +23,8 @@ pub(crate) type Heartbeat = (SuffixList, SystemTime);
 /// `None` if the daemon does not run, or this user cannot read its directory.
 pub(crate) fn read_heartbeat(root: &FilesystemRoot) -> Option<Heartbeat> {
     let path = root.real_path(DAEMON_DIR).join(SUFFIX_LIST_FILE);
-    let mut list = SuffixList::parse(&file::read_refusing_symlink(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
+    let mut list =
+        SuffixList::parse(&file::read_refusing_symlink(&path, SUFFIX_LIST_BYTES_MAX).ok()?)?;
 
     // A dead address would leave the containers of the default bridge without any nameserver.
     list.with_relay &= relay::is_running(root);

@@ -84,13 +84,18 @@ pub(crate) fn choose_daemon(
 /// Whether an earlier set-up has made the package's daemon the nameserver. That choice stays, also for a user with her own node.
 fn is_package_nameserver(root: &FilesystemRoot) -> Result<bool> {
     let Some(held) = ChangeRecord::load(root)? else { return Ok(false) };
-    let dns = probe::status_for_data_dir(SERVICE_DIR.as_ref()).map_or(Vec::new(), |status| status.dns);
+    let dns =
+        probe::status_for_data_dir(SERVICE_DIR.as_ref()).map_or(Vec::new(), |status| status.dns);
 
     Ok(held.desired.addresses.iter().any(|address| probe::is_listening_on(*address, &dns)))
 }
 
 /// The lasting system unit that runs the daemon of a data directory.
-fn find_existing_unit(root: &FilesystemRoot, data_dir: &Path, process: Option<u32>) -> Option<String> {
+fn find_existing_unit(
+    root: &FilesystemRoot,
+    data_dir: &Path,
+    process: Option<u32>,
+) -> Option<String> {
     let unit = match process.map(launcher::find) {
         Some(ProcessLauncher::Unit(unit)) if !unit.is_of_user => unit.name,
         None if data_dir == Path::new(SERVICE_DIR) => SYSTEM_SERVICE.to_owned(),

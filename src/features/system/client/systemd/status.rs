@@ -11,8 +11,13 @@ use super::{
 };
 use crate::{
     features::system::{
-        api::{SystemAdvice, NameserverProblem, OutageCause, ServiceStatus, SystemState, SystemStatus},
-        client::{files::FilesystemRoot, plan::DesiredSetup, probe, record::ChangeRecord, service::is_routable},
+        api::{
+            NameserverProblem, OutageCause, ServiceStatus, SystemAdvice, SystemState, SystemStatus,
+        },
+        client::{
+            files::FilesystemRoot, plan::DesiredSetup, probe, record::ChangeRecord,
+            service::is_routable,
+        },
         daemon::ERROR_FILE,
         limits::{GUARD_PROBE_TIMEOUT, RESTART_NOTICE_SECONDS},
     },
@@ -22,7 +27,8 @@ use crate::{
 /// Why the daemon does not answer. `None` if it does.
 fn detect_outage(root: &FilesystemRoot) -> Option<OutageCause> {
     if let Some((list, _)) = reports::read_heartbeat(root) {
-        let responds = !root.is_real_machine() || probe::responds_within(list.address, GUARD_PROBE_TIMEOUT);
+        let responds =
+            !root.is_real_machine() || probe::responds_within(list.address, GUARD_PROBE_TIMEOUT);
         return (!responds).then_some(OutageCause::Hung);
     }
 
@@ -39,7 +45,11 @@ fn can_read_daemon_reports(root: &FilesystemRoot) -> bool {
 }
 
 /// The worst problem of the service.
-pub(crate) fn find_worst_problem(root: &FilesystemRoot, record: &ServiceRecord, now: u64) -> Option<NameserverProblem> {
+pub(crate) fn find_worst_problem(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+    now: u64,
+) -> Option<NameserverProblem> {
     if !record.is_complete {
         return Some(NameserverProblem::Interrupted);
     }
@@ -70,17 +80,26 @@ pub(crate) fn find_worst_problem(root: &FilesystemRoot, record: &ServiceRecord, 
         return Some(problem);
     }
 
-    if let Some(problem) = containers::diagnose_relay(root).or_else(|| networks::diagnose_new_blocked_networks(root, record)) {
+    if let Some(problem) = containers::diagnose_relay(root)
+        .or_else(|| networks::diagnose_new_blocked_networks(root, record))
+    {
         return Some(problem);
     }
 
     let (outage, at) = read_last_outage(root)?;
     let is_news = outage != OutageCause::Stopped && now.saturating_sub(at) < RESTART_NOTICE_SECONDS;
-    is_news.then(|| NameserverProblem::Restarted { outage, at, unit: record.unit_name().to_owned() })
+    is_news.then(|| NameserverProblem::Restarted {
+        outage,
+        at,
+        unit: record.unit_name().to_owned(),
+    })
 }
 
 /// Says which search domains are in use, and which wait for their page.
-pub(crate) fn search_domain_advice(record: &ServiceRecord, desired: &DesiredSetup) -> Vec<SystemAdvice> {
+pub(crate) fn search_domain_advice(
+    record: &ServiceRecord,
+    desired: &DesiredSetup,
+) -> Vec<SystemAdvice> {
     let mut advice = Vec::new();
     if !desired.search.is_empty() {
         advice.push(SystemAdvice::Searches { domains: desired.search.clone() });
@@ -92,7 +111,12 @@ pub(crate) fn search_domain_advice(record: &ServiceRecord, desired: &DesiredSetu
 }
 
 /// Adds the service to the status of the machine's files.
-pub(crate) fn add_service_status(status: &mut SystemStatus, root: &FilesystemRoot, record: &ServiceRecord, now: u64) {
+pub(crate) fn add_service_status(
+    status: &mut SystemStatus,
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+    now: u64,
+) {
     let is_paused = record.is_paused(now);
     let list = reports::read_heartbeat(root).map(|(list, _)| list);
 
@@ -115,12 +139,17 @@ pub(crate) fn add_service_status(status: &mut SystemStatus, root: &FilesystemRoo
     status.service = Some(ServiceStatus {
         data_dir: record.data_dir.clone().into(),
         log: root.real_path(DAEMON_DIR).join(ERROR_FILE),
-        daemon_runs: if can_read_daemon_reports(root) { list.is_some() } else { status.points_to_djdns },
+        daemon_runs: if can_read_daemon_reports(root) {
+            list.is_some()
+        } else {
+            status.points_to_djdns
+        },
         routes_follow: root.exists(GUARD_DIR),
     });
 
     let mut problem = find_worst_problem(root, record, now);
-    let is_behind = list.as_ref().is_some_and(|list| household::is_behind_other_server(root, list.address));
+    let is_behind =
+        list.as_ref().is_some_and(|list| household::is_behind_other_server(root, list.address));
     if let Some(list) = list.as_ref().filter(|_| problem.is_none() && !is_paused) {
         if is_behind {
             status.points_to_djdns = true;
@@ -128,7 +157,8 @@ pub(crate) fn add_service_status(status: &mut SystemStatus, root: &FilesystemRoo
             status.addresses = vec![list.address];
             status.domains = household::expected_forwarded_domains(record, list);
         } else {
-            let of_household = household::diagnose_other_server(root, record, list, OtherServerCheckMode::Always);
+            let of_household =
+                household::diagnose_other_server(root, record, list, OtherServerCheckMode::Always);
             problem = of_household.map(NameserverProblem::OtherServer);
         }
     }
@@ -144,11 +174,16 @@ pub(crate) fn add_service_status(status: &mut SystemStatus, root: &FilesystemRoo
 
         if status.points_to_djdns {
             advice.extend(containers::advise_dns_option(root).iter().map(SystemAdvice::to_string));
-            advice.extend(networks::repeat_network_advice(root, record).iter().map(SystemAdvice::to_string));
+            advice.extend(
+                networks::repeat_network_advice(root, record).iter().map(SystemAdvice::to_string),
+            );
         }
         if status.points_to_djdns && !is_behind {
-            advice
-                .extend(search_domain_advice(record, &record.desired_setup(list)).iter().map(SystemAdvice::to_string));
+            advice.extend(
+                search_domain_advice(record, &record.desired_setup(list))
+                    .iter()
+                    .map(SystemAdvice::to_string),
+            );
         }
 
         let mut domains = list.suffixes.clone();

@@ -10,11 +10,11 @@ use crate::{
         client::{
             detect::RESOLV_CONF,
             engines,
-            files::{SymlinkTarget, PathEntry},
+            files::{PathEntry, SymlinkTarget},
             plan::GENERATED_FILE_HEADER,
             record::RECORD_FILE,
         },
-        daemon::{ENDED_FILE, SUFFIX_LIST_FILE, SERVICE_DIR_VARIABLE},
+        daemon::{ENDED_FILE, SERVICE_DIR_VARIABLE, SUFFIX_LIST_FILE},
     },
     os::{
         autostart::unit_command,
@@ -64,7 +64,9 @@ pub(crate) fn unit_files(record: &ServiceRecord) -> Vec<(String, PathEntry)> {
         DaemonUnitKind::Own { user, options, .. } => {
             unit_file_with_link(USER_SERVICE, daemon_unit_text(*user, &record.data_dir, options))
         }
-        DaemonUnitKind::Existing { unit } => vec![(drop_in_path(unit), PathEntry::from_text(drop_in_text()))],
+        DaemonUnitKind::Existing { unit } => {
+            vec![(drop_in_path(unit), PathEntry::from_text(drop_in_text()))]
+        }
     };
     files.extend(unit_file_with_link(GUARD_UNIT, guard_unit_text()));
     files.push((format!("{UNIT_DIR}/{RELAY_UNIT}"), PathEntry::from_text(relay_unit_text())));
@@ -132,7 +134,10 @@ fn daemon_unit_text(user: u32, data_dir: &str, options: &[String]) -> String {
 }
 
 fn drop_in_text() -> String {
-    format!("{GENERATED_FILE_HEADER}[Service]\nEnvironment={SERVICE_DIR_VARIABLE}={DAEMON_DIR}\n{}", common_daemon_settings())
+    format!(
+        "{GENERATED_FILE_HEADER}[Service]\nEnvironment={SERVICE_DIR_VARIABLE}={DAEMON_DIR}\n{}",
+        common_daemon_settings()
+    )
 }
 
 /// The lines by which any daemon gets port 53, and reports to the guard and to `status`.

@@ -13,10 +13,13 @@ use crate::{
     features::system::{
         client::{
             apply,
-            detect::{ResolvConfManager, OPENRESOLV_HEADER, RESOLV_CONF, OriginalFiles, detect_resolver_setup, parse_nameservers},
+            detect::{
+                OPENRESOLV_HEADER, OriginalFiles, RESOLV_CONF, ResolvConfManager,
+                detect_resolver_setup, parse_nameservers,
+            },
             files::{FilesystemRoot, PathEntry},
             plain, probe,
-            record::{RECORD_FILE, ChangeRecord},
+            record::{ChangeRecord, RECORD_FILE},
             writer::{self, ResolvConfWriter},
         },
         limits::FORWARDER_PROBES,
@@ -33,13 +36,19 @@ pub(crate) fn save_vpn_resolv_conf(root: &FilesystemRoot, is_held: bool) -> Resu
     let present = root.read_text(RESOLV_CONF);
     let known = root.read_text(VPN_ACTIVE_COPY);
     if is_held {
-        return if present == known { Ok(()) } else { root.replace_atomically(VPN_ACTIVE_COPY, &PathEntry::from_text(present)) };
+        return if present == known {
+            Ok(())
+        } else {
+            root.replace_atomically(VPN_ACTIVE_COPY, &PathEntry::from_text(present))
+        };
     }
     if known.is_empty() {
         return Ok(());
     }
 
-    if root.exists(RECORD_FILE) && !parse_nameservers(&present).iter().any(|server| server.starts_with("127.")) {
+    if root.exists(RECORD_FILE)
+        && !parse_nameservers(&present).iter().any(|server| server.starts_with("127."))
+    {
         root.replace_atomically(VPN_DISPLACED_COPY, &PathEntry::from_text(known))?;
     }
     root.replace_atomically(VPN_ACTIVE_COPY, &PathEntry::Absent)
@@ -47,7 +56,10 @@ pub(crate) fn save_vpn_resolv_conf(root: &FilesystemRoot, is_held: bool) -> Resu
 
 /// Notes that the present file is about to be overwritten.
 fn record_displaced_file(root: &FilesystemRoot) -> Result<()> {
-    root.replace_atomically(VPN_DISPLACED_COPY, &PathEntry::from_text(root.read_text(RESOLV_CONF)))?;
+    root.replace_atomically(
+        VPN_DISPLACED_COPY,
+        &PathEntry::from_text(root.read_text(RESOLV_CONF)),
+    )?;
     root.replace_atomically(VPN_ACTIVE_COPY, &PathEntry::Absent)
 }
 
@@ -69,14 +81,19 @@ pub(crate) fn return_resolv_conf_to_vpn(root: &FilesystemRoot) -> Result<()> {
 /// Takes resolv.conf back from a VPN that has died without restoring it.
 pub(crate) fn reclaim_from_dead_vpn(root: &FilesystemRoot) -> Result<()> {
     let is_down = |server: String| !writer::is_private_tunnel_server(root, &server);
-    if apply::find_foreign_nameserver(root)?.is_some_and(is_down) && !probe::can_resolve_external_names() {
+    if apply::find_foreign_nameserver(root)?.is_some_and(is_down)
+        && !probe::can_resolve_external_names()
+    {
         return reclaim_resolv_conf(root);
     }
     Ok(())
 }
 
 /// The first server of the program that has resolv.conf now, if djdns leaves the file to it.
-pub(crate) fn active_vpn_server(root: &FilesystemRoot, record: &ServiceRecord) -> Result<Option<String>> {
+pub(crate) fn active_vpn_server(
+    root: &FilesystemRoot,
+    record: &ServiceRecord,
+) -> Result<Option<String>> {
     if root.exists(RECORD_FILE) {
         return apply::find_foreign_nameserver(root);
     }
@@ -106,10 +123,15 @@ pub(crate) fn find_permanent_tunnel_server(
     force: bool,
 ) -> Option<String> {
     let held = ChangeRecord::load(root).unwrap_or_default();
-    let saved = held.as_ref().and_then(ChangeRecord::resolv_conf_change).map(|change| change.before.to_text());
+    let saved = held
+        .as_ref()
+        .and_then(ChangeRecord::resolv_conf_change)
+        .map(|change| change.before.to_text());
 
     for text in [force.then(|| root.read_text(RESOLV_CONF)), saved].into_iter().flatten() {
-        if let Some(first) = parse_nameservers(&text).first().filter(|server| writer::is_vpn_server(root, server)) {
+        if let Some(first) =
+            parse_nameservers(&text).first().filter(|server| writer::is_vpn_server(root, server))
+        {
             return Some((*first).to_owned());
         }
     }
@@ -131,7 +153,12 @@ pub(crate) struct ForwardingProbe {
 }
 
 impl ForwardingProbe {
-    pub(crate) fn check_forwards_to_djdns(&mut self, root: &FilesystemRoot, holder: Option<&str>, is_answering: bool) -> bool {
+    pub(crate) fn check_forwards_to_djdns(
+        &mut self,
+        root: &FilesystemRoot,
+        holder: Option<&str>,
+        is_answering: bool,
+    ) -> bool {
         // Debian's resolvconf lists a VPN's server after djdns.
         let text = root.read_text(RESOLV_CONF);
         let relay = CONTAINER_NAMESERVER.to_string();
@@ -199,12 +226,16 @@ pub(crate) fn regenerate_fallback_script(root: &FilesystemRoot) -> Result<()> {
 }
 
 /// Undoes the set-up for good, while the daemon still answers. Returns true if a VPN keeps resolv.conf for now.
-pub(crate) fn undo_setup(root: &FilesystemRoot, record: Option<&ServiceRecord>) -> anyhow::Result<bool> {
-    let has_own_file = matches!(ChangeRecord::load(root), Ok(Some(held)) if djdns_resolv_conf(&held).is_some());
+pub(crate) fn undo_setup(
+    root: &FilesystemRoot,
+    record: Option<&ServiceRecord>,
+) -> anyhow::Result<bool> {
+    let has_own_file =
+        matches!(ChangeRecord::load(root), Ok(Some(held)) if djdns_resolv_conf(&held).is_some());
     let holder = apply::find_foreign_nameserver(root).unwrap_or_default().filter(|_| has_own_file);
-    let works_alone = holder
-        .as_ref()
-        .is_some_and(|server| !probe::forwards_to_djdns(server) && probe::can_resolve_external_names());
+    let works_alone = holder.as_ref().is_some_and(|server| {
+        !probe::forwards_to_djdns(server) && probe::can_resolve_external_names()
+    });
 
     let present = root.read(RESOLV_CONF)?;
     if holder.is_some() {
@@ -218,7 +249,8 @@ pub(crate) fn undo_setup(root: &FilesystemRoot, record: Option<&ServiceRecord>) 
         root.replace_atomically(RESOLV_CONF, &present)?;
     }
 
-    let address = record.and_then(|record| record.address).filter(|_| root.exists(VPN_DISPLACED_COPY));
+    let address =
+        record.and_then(|record| record.address).filter(|_| root.exists(VPN_DISPLACED_COPY));
     for copy in [VPN_ACTIVE_COPY, VPN_DISPLACED_COPY] {
         root.replace_atomically(copy, &PathEntry::Absent)?;
     }

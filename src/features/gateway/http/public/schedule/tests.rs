@@ -14,7 +14,11 @@ struct Run {
 
 impl Run {
     fn new(connections: usize) -> Run {
-        Run { schedule: RequestScheduler::new(connections), open: VecDeque::new(), refused: Vec::new() }
+        Run {
+            schedule: RequestScheduler::new(connections),
+            open: VecDeque::new(),
+            refused: Vec::new(),
+        }
     }
 
     fn note(&mut self, decisions: AdmissionDecisions) {
@@ -22,7 +26,12 @@ impl Run {
         self.refused.extend(decisions.refused);
     }
 
-    fn send(&mut self, client: RequestSender, target: &RequestTarget, count: usize) -> Vec<RequestId> {
+    fn send(
+        &mut self,
+        client: RequestSender,
+        target: &RequestTarget,
+        count: usize,
+    ) -> Vec<RequestId> {
         let mut numbers = Vec::new();
         for _ in 0..count {
             let (number, decisions) =
@@ -34,7 +43,12 @@ impl Run {
     }
 
     /// Sends requests whose responses become event streams.
-    fn listen(&mut self, client: RequestSender, target: &RequestTarget, count: usize) -> Vec<RequestId> {
+    fn listen(
+        &mut self,
+        client: RequestSender,
+        target: &RequestTarget,
+        count: usize,
+    ) -> Vec<RequestId> {
         let mut numbers = Vec::new();
         for _ in 0..count {
             let number = self.send(client, target, 1)[0];
@@ -168,7 +182,10 @@ fn many_addresses_do_not_shut_members_out() {
         run.send(guest(number), &site(), 8);
         run.send(guest(number), &RequestTarget::Check, 8);
     }
-    assert!(run.begins_at_once(RequestSender::MemberAddress([192, 0, 2, 1].into()), &RequestTarget::Check));
+    assert!(run.begins_at_once(
+        RequestSender::MemberAddress([192, 0, 2, 1].into()),
+        &RequestTarget::Check
+    ));
 
     let album = run.send(member(), &site(), 200);
     assert!(run.open_among(&album) >= PUBLIC_FLOW_OPEN_MIN);

@@ -33,12 +33,20 @@ const JOB_TARGET: &str = "system/djdns-https";
 pub(crate) struct MacOsHttps;
 
 impl HttpsPlatform for MacOsHttps {
-    fn trust_root(&self, machine: &ServiceMachineState, root: &RootCertificate) -> anyhow::Result<()> {
+    fn trust_root(
+        &self,
+        machine: &ServiceMachineState,
+        root: &RootCertificate,
+    ) -> anyhow::Result<()> {
         let add = ["add-trusted-cert", "-d", "-r", "trustRoot", "-p", "ssl", "-k", KEYCHAIN];
         change_trust(machine, &add, root)
     }
 
-    fn distrust_root(&self, machine: &ServiceMachineState, root: &RootCertificate) -> anyhow::Result<()> {
+    fn distrust_root(
+        &self,
+        machine: &ServiceMachineState,
+        root: &RootCertificate,
+    ) -> anyhow::Result<()> {
         if self.is_trusted(machine, root) {
             change_trust(machine, &["remove-trusted-cert", "-d"], root)?;
         }
@@ -47,7 +55,11 @@ impl HttpsPlatform for MacOsHttps {
         if run_program(machine, SECURITY_PROGRAM, &["find-certificate", "-a", "-Z", KEYCHAIN])?
             .contains(&thumbprint)
         {
-            run_program(machine, SECURITY_PROGRAM, &["delete-certificate", "-Z", &thumbprint, KEYCHAIN])?;
+            run_program(
+                machine,
+                SECURITY_PROGRAM,
+                &["delete-certificate", "-Z", &thumbprint, KEYCHAIN],
+            )?;
         }
         Ok(())
     }
@@ -58,7 +70,12 @@ impl HttpsPlatform for MacOsHttps {
             .is_ok_and(|text| trust_dump_contains(&text, &root.name))
     }
 
-    fn grant_key_access(&self, machine: &ServiceMachineState, file: &Path, daemon: &DaemonRunConfig) -> anyhow::Result<()> {
+    fn grant_key_access(
+        &self,
+        machine: &ServiceMachineState,
+        file: &Path,
+        daemon: &DaemonRunConfig,
+    ) -> anyhow::Result<()> {
         let user = daemon.user.as_ref().filter(|_| machine.root.is_real_machine());
         Ok(user.map_or(Ok(()), |user| permissions::set_owner(file, (user.id, user.group)))?)
     }
@@ -68,7 +85,10 @@ impl HttpsPlatform for MacOsHttps {
         let program = machine.layout.program_path();
         let file = launchd::daemon_file(JOB_LABEL);
         let command = [&program, "system", "https", "--ports", "serve"].map(str::to_owned);
-        machine.root.replace_atomically(&file, &PathEntry::from_text(launchd::daemon_plist(JOB_LABEL, &command, None)))?;
+        machine.root.replace_atomically(
+            &file,
+            &PathEntry::from_text(launchd::daemon_plist(JOB_LABEL, &command, None)),
+        )?;
         // A job stays disabled even after its file is removed.
         let _ = run_program(machine, LAUNCHCTL, &["enable", JOB_TARGET]);
         run_program(machine, LAUNCHCTL, &["bootstrap", "system", &file])?;
@@ -83,7 +103,8 @@ impl HttpsPlatform for MacOsHttps {
         if query_job_state(machine).is_some() {
             // It reports an error while the process is still ending.
             let _ = run_program(machine, LAUNCHCTL, &["bootout", JOB_TARGET]);
-            let has_ended = wait_until(SERVICE_SETTLE_TIMEOUT, || Ok(query_job_state(machine).is_none()))?;
+            let has_ended =
+                wait_until(SERVICE_SETTLE_TIMEOUT, || Ok(query_job_state(machine).is_none()))?;
             ensure!(has_ended, "The job {JOB_LABEL} still runs");
         }
         machine.root.replace_atomically(&launchd::daemon_file(JOB_LABEL), &PathEntry::Absent)?;
@@ -104,13 +125,17 @@ impl HttpsPlatform for MacOsHttps {
 }
 
 /// Gives the loopback interface the gateway's address.
-pub(crate) fn add_loopback_alias(machine: &ServiceMachineState, address: Ipv4Addr) -> anyhow::Result<()> {
+pub(crate) fn add_loopback_alias(
+    machine: &ServiceMachineState,
+    address: Ipv4Addr,
+) -> anyhow::Result<()> {
     let alias = ["lo0", "alias", &address.to_string(), "netmask", "255.255.255.255"];
     run_program(machine, IFCONFIG, &alias).map(drop)
 }
 
 fn has_loopback_alias(machine: &ServiceMachineState, address: Ipv4Addr) -> bool {
-    run_program(machine, IFCONFIG, &["lo0"]).is_ok_and(|text| text.contains(&format!("inet {address} ")))
+    run_program(machine, IFCONFIG, &["lo0"])
+        .is_ok_and(|text| text.contains(&format!("inet {address} ")))
 }
 
 /// The state of the job. `None` if it is not loaded.
@@ -125,10 +150,18 @@ fn trust_dump_contains(text: &str, name: &str) -> bool {
 }
 
 /// Since macOS 11, even root has to confirm a change of trust with a password.
-fn change_trust(machine: &ServiceMachineState, words: &[&str], root: &RootCertificate) -> anyhow::Result<()> {
+fn change_trust(
+    machine: &ServiceMachineState,
+    words: &[&str],
+    root: &RootCertificate,
+) -> anyhow::Result<()> {
     let file = root.file.to_string_lossy();
-    let changed =
-        run_program_with_timeout(machine, SECURITY_PROGRAM, &[words, &[&file]].concat(), PASSWORD_DIALOG_TIMEOUT);
+    let changed = run_program_with_timeout(
+        machine,
+        SECURITY_PROGRAM,
+        &[words, &[&file]].concat(),
+        PASSWORD_DIALOG_TIMEOUT,
+    );
     changed.map(drop).map_err(|error| {
         anyhow::anyhow!(
             "{error:#}\nmacOS asks for an administrator's password in a dialog, so this does not work over SSH"
@@ -136,7 +169,11 @@ fn change_trust(machine: &ServiceMachineState, words: &[&str], root: &RootCertif
     })
 }
 
-fn run_program(machine: &ServiceMachineState, program: &str, arguments: &[&str]) -> anyhow::Result<String> {
+fn run_program(
+    machine: &ServiceMachineState,
+    program: &str,
+    arguments: &[&str],
+) -> anyhow::Result<String> {
     run_program_with_timeout(machine, program, arguments, SERVICE_SETTLE_TIMEOUT)
 }
 

@@ -9,7 +9,7 @@ use crate::{
     features::{
         gateway::daemon::https::{
             authority::LabelAuthority,
-            settings::{DIR_NAME, SETTINGS_NAME, HttpsSettings},
+            settings::{DIR_NAME, HttpsSettings, SETTINGS_NAME},
         },
         system::{api::SystemAdvice, client::service::plan::ServiceFileLayout},
     },
@@ -48,7 +48,10 @@ pub(crate) enum HttpsSetupStep {
 /// The steps that lead to these settings, or that turn https off.
 ///
 /// A new root comes first, because the user may refuse it. An old root goes last: without its key it is harmless.
-pub(crate) fn plan_steps(present: &CurrentHttpsState, wanted: Option<&HttpsSettings>) -> Vec<HttpsSetupStep> {
+pub(crate) fn plan_steps(
+    present: &CurrentHttpsState,
+    wanted: Option<&HttpsSettings>,
+) -> Vec<HttpsSetupStep> {
     let is_lost = |authority: &&LabelAuthority| {
         !present.roots.contains(&authority.file_stem())
             && wanted.is_none_or(|wanted| !wanted.authorities.contains(authority))
@@ -56,17 +59,27 @@ pub(crate) fn plan_steps(present: &CurrentHttpsState, wanted: Option<&HttpsSetti
     let lost: Vec<&LabelAuthority> = present.authorities().iter().filter(is_lost).collect();
     let mut restored = present.clone();
     restored.roots.extend(lost.iter().map(|authority| authority.file_stem()));
-    lost.into_iter().cloned().map(HttpsSetupStep::WriteRoot).chain(plan_setting_changes(&restored, wanted)).collect()
+    lost.into_iter()
+        .cloned()
+        .map(HttpsSetupStep::WriteRoot)
+        .chain(plan_setting_changes(&restored, wanted))
+        .collect()
 }
 
 /// The steps that turn labels off. They do not restore the root of another label, which the user may have removed on purpose.
-pub(crate) fn plan_removal(present: &CurrentHttpsState, kept: Option<&HttpsSettings>) -> Vec<HttpsSetupStep> {
+pub(crate) fn plan_removal(
+    present: &CurrentHttpsState,
+    kept: Option<&HttpsSettings>,
+) -> Vec<HttpsSetupStep> {
     let mut steps = plan_steps(present, kept);
     steps.retain(|step| !matches!(step, HttpsSetupStep::Trust(_)));
     steps
 }
 
-fn plan_setting_changes(present: &CurrentHttpsState, wanted: Option<&HttpsSettings>) -> Vec<HttpsSetupStep> {
+fn plan_setting_changes(
+    present: &CurrentHttpsState,
+    wanted: Option<&HttpsSettings>,
+) -> Vec<HttpsSetupStep> {
     let Some(wanted) = wanted else {
         let mut steps = Vec::from_iter(present.keys.iter().cloned().map(HttpsSetupStep::RemoveKey));
         steps.extend(present.address.map(HttpsSetupStep::ClosePorts));
@@ -75,13 +88,19 @@ fn plan_setting_changes(present: &CurrentHttpsState, wanted: Option<&HttpsSettin
         steps.push(HttpsSetupStep::RemoveDir);
         return steps;
     };
-    let untrusted = wanted.authorities.iter().filter(|authority| !present.trusted.contains(&authority.file_stem()));
+    let untrusted = wanted
+        .authorities
+        .iter()
+        .filter(|authority| !present.trusted.contains(&authority.file_stem()));
     let mut steps = Vec::from_iter(untrusted.cloned().map(HttpsSetupStep::Trust));
-    let new = wanted.authorities.iter().filter(|authority| !present.authorities().contains(authority));
+    let new =
+        wanted.authorities.iter().filter(|authority| !present.authorities().contains(authority));
     steps.extend(new.map(|authority| HttpsSetupStep::WriteKey(authority.file_stem())));
     let moved_from = present.address.filter(|address| *address != wanted.address);
     steps.extend(moved_from.map(HttpsSetupStep::ClosePorts));
-    steps.extend((present.settings.as_ref() != Some(wanted)).then(|| HttpsSetupStep::Save(wanted.clone())));
+    steps.extend(
+        (present.settings.as_ref() != Some(wanted)).then(|| HttpsSetupStep::Save(wanted.clone())),
+    );
     if moved_from.is_some() || !present.has_ports {
         steps.push(HttpsSetupStep::OpenPorts(wanted.address));
     }
@@ -104,15 +123,21 @@ impl CurrentHttpsState {
 
     /// Removes the keys and roots of all other authorities.
     fn plan_unused_removal(&self, used: &[LabelAuthority]) -> Vec<HttpsSetupStep> {
-        let is_unused = |name: &&String| !used.iter().any(|authority| authority.file_stem() == **name);
+        let is_unused =
+            |name: &&String| !used.iter().any(|authority| authority.file_stem() == **name);
         let keys = self.keys.iter().filter(is_unused).cloned().map(HttpsSetupStep::RemoveKey);
-        keys.chain(self.roots.iter().filter(is_unused).cloned().map(HttpsSetupStep::Distrust)).collect()
+        keys.chain(self.roots.iter().filter(is_unused).cloned().map(HttpsSetupStep::Distrust))
+            .collect()
     }
 
     /// The settings without these labels, or without all labels. Also returns the labels that lose their roots.
-    pub(crate) fn settings_without_labels(&self, labels: &[String]) -> (Option<HttpsSettings>, Vec<String>) {
+    pub(crate) fn settings_without_labels(
+        &self,
+        labels: &[String],
+    ) -> (Option<HttpsSettings>, Vec<String>) {
         let kept = self.settings.clone().map(|mut kept| {
-            kept.authorities.retain(|authority| !labels.is_empty() && !labels.contains(&authority.label));
+            kept.authorities
+                .retain(|authority| !labels.is_empty() && !labels.contains(&authority.label));
             kept
         });
         let kept = kept.filter(|kept| !kept.authorities.is_empty());
@@ -128,8 +153,9 @@ impl CurrentHttpsState {
     /// Why the setup is not whole.
     pub(crate) fn diagnose_incomplete_setup(&self) -> Option<SystemAdvice> {
         let labels = self.settings.as_ref().map_or(Vec::new(), HttpsSettings::labels);
-        let lacks =
-            |names: &[String]| self.authorities().iter().any(|authority| !names.contains(&authority.file_stem()));
+        let lacks = |names: &[String]| {
+            self.authorities().iter().any(|authority| !names.contains(&authority.file_stem()))
+        };
         if !plan_cleanup(self).is_empty() {
             Some(SystemAdvice::HttpsInterrupted { labels })
         } else if lacks(&self.keys) || lacks(&self.roots) {
@@ -150,7 +176,9 @@ impl HttpsSetupStep {
             HttpsSetupStep::Trust(one) => {
                 format!("trust a root that can sign only names below {}", one.label)
             }
-            HttpsSetupStep::WriteRoot(one) => format!("write {}.crt", dir.file_path(&one.file_stem())),
+            HttpsSetupStep::WriteRoot(one) => {
+                format!("write {}.crt", dir.file_path(&one.file_stem()))
+            }
             HttpsSetupStep::WriteKey(name) => format!("write {}.key", dir.file_path(name)),
             HttpsSetupStep::Save(_) => format!("write {}", dir.file_path(SETTINGS_NAME)),
             HttpsSetupStep::OpenPorts(address) => {
@@ -159,7 +187,9 @@ impl HttpsSetupStep {
             HttpsSetupStep::ClosePorts(address) => format!("remove the loopback address {address}"),
             HttpsSetupStep::RemoveKey(name) => format!("remove {}.key", dir.file_path(name)),
             HttpsSetupStep::RemoveSettings => format!("remove {}", dir.file_path(SETTINGS_NAME)),
-            HttpsSetupStep::Distrust(name) => format!("remove the root {name} from the trusted roots"),
+            HttpsSetupStep::Distrust(name) => {
+                format!("remove the root {name} from the trusted roots")
+            }
             HttpsSetupStep::RemoveDir => format!("remove {}", dir.home),
         }
     }
@@ -251,9 +281,15 @@ mod tests {
         let mut present = whole(&["ct-1", "our-club-2"]);
         assert!(present.diagnose_incomplete_setup().is_none());
         present.settings = Some(settings(&["ct-1"]));
-        assert!(matches!(present.diagnose_incomplete_setup(), Some(SystemAdvice::HttpsInterrupted { .. })));
+        assert!(matches!(
+            present.diagnose_incomplete_setup(),
+            Some(SystemAdvice::HttpsInterrupted { .. })
+        ));
         let (kept, removed) = present.settings_without_labels(&["our-club".to_owned()]);
         assert_eq!((kept, removed), (present.settings.clone(), vec!["our-club".to_owned()]));
-        assert_eq!(present.settings_without_labels(&[]), (None, vec!["ct".to_owned(), "our-club".to_owned()]));
+        assert_eq!(
+            present.settings_without_labels(&[]),
+            (None, vec!["ct".to_owned(), "our-club".to_owned()])
+        );
     }
 }

@@ -41,8 +41,17 @@ impl HttpsPlatform for WindowsHttps {
         root_store::has(&root.der)
     }
 
-    fn grant_key_access(&self, _: &ServiceMachineState, file: &Path, _: &DaemonRunConfig) -> anyhow::Result<()> {
-        Ok(windows_services::set_access(ServiceKind::Daemon.name(), file, Some(ServicePathAccess::Full))?)
+    fn grant_key_access(
+        &self,
+        _: &ServiceMachineState,
+        file: &Path,
+        _: &DaemonRunConfig,
+    ) -> anyhow::Result<()> {
+        Ok(windows_services::set_access(
+            ServiceKind::Daemon.name(),
+            file,
+            Some(ServicePathAccess::Full),
+        )?)
     }
 
     fn open_ports(&self, _: &ServiceMachineState, address: Ipv4Addr) -> anyhow::Result<()> {
@@ -64,7 +73,9 @@ impl HttpsPlatform for WindowsHttps {
 
 fn has_address(address: Ipv4Addr) -> bool {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    interfaces.iter().any(|interface| interface.index == Some(LOOPBACK_INTERFACE_INDEX) && interface.ip() == address)
+    interfaces.iter().any(|interface| {
+        interface.index == Some(LOOPBACK_INTERFACE_INDEX) && interface.ip() == address
+    })
 }
 
 /// Adds or removes the address. The result is checked, because netsh also fails if only its stored setting needed no change.

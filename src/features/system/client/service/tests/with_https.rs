@@ -45,7 +45,10 @@ fn an_interrupted_change_is_finished_or_undone() {
         fuse.set(None);
         if steps % 2 == 0 {
             mac.https_on().unwrap();
-            assert_eq!((mac.counts(), https::read_https_status(&mac.machine).1), ([1; 4], Vec::new()));
+            assert_eq!(
+                (mac.counts(), https::read_https_status(&mac.machine).1),
+                ([1; 4], Vec::new())
+            );
         }
         fuse.set(Some(steps));
         let is_off = off().is_ok();
@@ -64,7 +67,8 @@ fn damaged_settings_are_removed_by_force() {
     let mac = Mac::with_programs();
     let before = mac.tree();
     mac.https_on().unwrap();
-    fs::write(mac.machine.root.real_path("/Library/djdns-service/https/gateway.json"), "{").unwrap();
+    fs::write(mac.machine.root.real_path("/Library/djdns-service/https/gateway.json"), "{")
+        .unwrap();
     assert!(https::read_https_status(&mac.machine).1[0].contains("--off --force"));
     assert!(mac.client.system_disable(&mac.options).is_err());
     let removed = https::disable(&mac.client, &mac.machine, &[], true).unwrap();
@@ -79,7 +83,9 @@ fn a_root_is_removed_even_without_its_file() {
     files
         .filter(|file| file.extension() == Some("crt".as_ref()))
         .for_each(|file| fs::remove_file(file).unwrap());
-    assert!(https::read_https_status(&mac.machine).1[0].starts_with("files for https were removed"));
+    assert!(
+        https::read_https_status(&mac.machine).1[0].starts_with("files for https were removed")
+    );
     mac.client.system_disable(&mac.options).unwrap();
     assert_eq!(mac.counts(), [0; 4]);
 }
