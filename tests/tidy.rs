@@ -14,6 +14,7 @@ mod tidy {
     pub mod features;
     pub mod layers;
     pub mod methods;
+    pub mod names;
     pub mod os;
     pub mod purity;
     pub mod rules;
@@ -23,7 +24,7 @@ mod tidy {
 }
 
 use tidy::{
-    answers, circles, client, commands, features, layers, methods, os, purity, rules, shape,
+    answers, circles, client, commands, features, layers, methods, names, os, purity, rules, shape,
     source::{self, Source},
     words,
 };
@@ -96,6 +97,11 @@ fn only_the_faces_and_text_spell_commands() {
 #[test]
 fn each_variant_in_an_answer_has_its_version() {
     expect_none(answers::check(&SRC, &source::read(answers::TABLE)));
+}
+
+#[test]
+fn no_private_type_is_a_bare_participle() {
+    expect_none(names::check(&SRC));
 }
 
 #[test]
