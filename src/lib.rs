@@ -41,6 +41,8 @@
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
 #![warn(clippy::unwrap_used)]
+// `pub` shows what is promised to other crates.
+#![warn(unreachable_pub)]
 
 pub(crate) mod api;
 #[doc(hidden)]
