@@ -6,7 +6,7 @@ use crate::{
     client::{
         ClientError, DelegateOptions, JoinRequest, ProposeOptions, QuestionKind, Result,
         TrustedPage,
-        propose::batch_size::Pruning,
+        propose::batch_size::PruningPlan,
         seats::{LeavingMember, pick_seat_delegate, planned::LoanChoice},
         signing::{self, KeyNames},
     },
@@ -98,7 +98,7 @@ pub(super) fn confirm_departure(
     if has_vanished {
         if context.confirm(&format!("{advice}\nPropose to remove them first?"))? {
             let pruning = context.plan_pruning(page, key, &departure.members)?;
-            if let Some(Pruning { members, size }) = &pruning
+            if let Some(PruningPlan { members, size }) = &pruning
                 && let Some(duration) = member_batch::duration(members.len(), size.seal_interval)
                 && !context.confirm(&format!("{duration}\nContinue?"))?
             {
@@ -125,7 +125,7 @@ pub(super) fn prune_vanished_members(
     key: Option<&str>,
 ) -> Result<()> {
     let pruning = context.plan_pruning(page, key, &[])?;
-    if let Some(Pruning { members, size }) = &pruning
+    if let Some(PruningPlan { members, size }) = &pruning
         && !members.is_empty()
         && context.may_ask(QuestionKind::Dialogue)
     {
@@ -154,10 +154,10 @@ pub(super) fn prune_vanished_members(
 fn propose_removing_vanished(
     context: &mut CommandContext,
     page: &str,
-    pruning: Option<&Pruning>,
+    pruning: Option<&PruningPlan>,
     key: Option<&str>,
 ) -> Result<String> {
-    let Some(Pruning { members, size }) = pruning else {
+    let Some(PruningPlan { members, size }) = pruning else {
         return Ok(member_batch::NONE_VANISHED.to_owned());
     };
     let summary =

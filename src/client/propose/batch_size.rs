@@ -25,7 +25,7 @@ pub(crate) struct BatchSize {
 }
 
 /// The vanished members whom the next vote removes.
-pub(crate) struct Pruning {
+pub(crate) struct PruningPlan {
     /// Empty if the author has approved the removal of all of them, or of as many as she has slots.
     pub members: Vec<PublicKey>,
     pub size: BatchSize,
@@ -38,7 +38,7 @@ impl Client {
         page: &str,
         key: Option<&str>,
         spared: &[PublicKey],
-    ) -> Result<Option<Pruning>> {
+    ) -> Result<Option<PruningPlan>> {
         let (own, _) = Keyring::open(self)?.load_all()?;
         let is_other = |member: &PublicKey| own.iter().all(|key| key.file.public() != *member);
 
@@ -76,7 +76,7 @@ impl Client {
         };
         members.truncate(size.open);
         members.extend(new.into_iter().take(size.new));
-        Ok(Some(Pruning { members, size }))
+        Ok(Some(PruningPlan { members, size }))
     }
 
     /// Fits `open` proposed changes and `new` changes into one vote.

@@ -87,7 +87,7 @@ struct BorrowedPower {
 
 /// The power behind one successor.
 #[derive(Default)]
-struct Backing {
+struct BackingPower {
     own: u64,
     borrowed: u64,
 }
@@ -177,7 +177,7 @@ impl LastPageSignatures {
 
         let mut silent_power = 0;
         let mut unable_power = 0;
-        let mut backings: BTreeMap<Id, Backing> = BTreeMap::new();
+        let mut backings: BTreeMap<Id, BackingPower> = BTreeMap::new();
         for seat in &self.seats {
             let power = u64::from(seat.power);
             let can_sign = seat.by_node.is_some_and(is_recent);

@@ -4,7 +4,7 @@ use crate::{
     api::seats::DepartureForecast,
     client::{
         Client,
-        propose::batch_size::Pruning,
+        propose::batch_size::PruningPlan,
         seats::{LeavingMember, planned::LoanChoice},
         signing::{self, KeyNames},
     },
@@ -31,7 +31,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     form.command.add_arguments(&["people", &page_word, "prune"]);
     accept_with_action(move |client, form| {
         let options = form.propose_options();
-        let Some(Pruning { members, size }) =
+        let Some(PruningPlan { members, size }) =
             client.plan_pruning(&page, options.key.as_deref(), &[])?
         else {
             return Ok(capitalize(member_batch::NONE_VANISHED) + ".");
