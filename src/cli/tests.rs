@@ -88,7 +88,7 @@ fn global_options_stand_before_or_after_the_command() {
 fn a_free_text_may_begin_with_a_minus_sign() {
     let parses = |line: &str, text: &str| {
         let words = ["djdns"].into_iter().chain(line.split(' ')).chain([text]);
-        super::parse_arguments(words.map(OsString::from).collect()).is_ok()
+        parse_arguments(words.map(OsString::from).collect()).is_ok()
     };
     for line in [
         "vote ct 5f0c5f --reject --reason",

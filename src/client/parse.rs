@@ -79,7 +79,7 @@ fn invalid_id_message(text: &str) -> String {
 /// A message for the user.
 pub(crate) fn parse_key_and_power(text: &str) -> Result<(String, u32), String> {
     let Some((key, power)) = text.rsplit_once('=') else { return Ok((text.to_owned(), 1)) };
-    Ok((key.to_owned(), self::parse_power(power)?))
+    Ok((key.to_owned(), parse_power(power)?))
 }
 
 /// Reads the power of a participant.

@@ -115,6 +115,6 @@ mod tests {
         let drawn = render_qr_code("DMCT:0.5428:31415:a3f2c8b9", "").unwrap().into_string();
         assert!(drawn.contains("viewBox=\"0 0 33 33\""), "25 squares and the zone: {drawn}");
         assert!(drawn.contains("M4 4h1v1h-1z"), "the corner of the first pattern");
-        assert!(super::render_qr_code(&"A".repeat(5000), "").is_none());
+        assert!(render_qr_code(&"A".repeat(5000), "").is_none());
     }
 }

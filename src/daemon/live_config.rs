@@ -185,7 +185,7 @@ impl LiveConfig {
             node.await_hosts_file();
         }
         let ambient = Ambient { now: clock::ticks, random: random::words };
-        let forward = Forward::new(self::forwarding_rules(&settings), ambient);
+        let forward = Forward::new(forwarding_rules(&settings), ambient);
         set_network_zones(node, &settings, &forward);
         hooks::Settings::load(&config)?.apply(node);
         node.set_light_copies_allowed(light::load(&config)?.unwrap_or(true));

@@ -246,7 +246,7 @@ pub(super) mod tests {
     fn certificates_are_deterministic() {
         let certificate = build_self_signed_certificate(&alice()).unwrap();
         assert_eq!(identity(std::slice::from_ref(&certificate)), Ok(alice().public()));
-        assert_eq!(self::build_self_signed_certificate(&alice()).unwrap(), certificate);
+        assert_eq!(build_self_signed_certificate(&alice()).unwrap(), certificate);
     }
 
     /// N1 refuses: no certificate, two of them, another kind of key, a weak key, malformed bytes.

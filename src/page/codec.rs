@@ -88,9 +88,9 @@ impl io::Write for ComparingWriter<'_> {
 
 /// Declares an enum that is encoded as `[tag, body]`, with explicit `u8` tags (P1).
 macro_rules! tagged {
-    ($(#[$meta:meta])* pub enum $name:ident { $($(#[$doc:meta])* $tag:literal => $variant:ident($body:ty),)+ }) => {
+    ($(#[$meta:meta])* $visibility:vis enum $name:ident { $($(#[$doc:meta])* $tag:literal => $variant:ident($body:ty),)+ }) => {
         $(#[$meta])*
-        pub(crate) enum $name { $($(#[$doc])* $variant($body),)+ }
+        $visibility enum $name { $($(#[$doc])* $variant($body),)+ }
 
         impl serde::Serialize for $name {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

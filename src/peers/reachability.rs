@@ -40,7 +40,7 @@ use crate::{
 
 tagged! {
     /// The request for a probe. The answer is whether the probe was answered.
-    pub enum Request {
+    pub(crate) enum Request {
         25 => Probe(u16),
     }
 }

@@ -52,7 +52,7 @@ pub(crate) struct EndorsementsRequest {
 }
 
 tagged! {
-    pub enum RawRequest {
+    pub(crate) enum RawRequest {
         34 => Endorsements(EndorsementsRequest),
     }
 }

@@ -69,7 +69,7 @@ pub(crate) struct RawIntroducedNode {
 }
 
 tagged! {
-    pub enum RawRequest {
+    pub(crate) enum RawRequest {
         17 => Meet(RawMeetRequest),
         18 => Call(RawIntroducedNode),
     }

@@ -31,7 +31,7 @@ pub(crate) struct LastSeenRequest {
 }
 
 tagged! {
-    pub enum RawRequest {
+    pub(crate) enum RawRequest {
         31 => LastHeard(LastSeenRequest),
     }
 }

@@ -44,7 +44,7 @@ pub(crate) struct RawMembershipQuery {
 }
 
 tagged! {
-    pub enum RawRequest {
+    pub(crate) enum RawRequest {
         20 => Membership(RawMembershipQuery),
     }
 }

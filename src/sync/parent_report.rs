@@ -18,7 +18,7 @@ pub(crate) struct ParentReport {
 }
 
 tagged! {
-    pub enum RawRequest {
+    pub(crate) enum RawRequest {
         33 => Parent(ParentReport),
     }
 }

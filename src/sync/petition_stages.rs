@@ -39,7 +39,7 @@ pub(crate) struct StagesRequest {
 }
 
 tagged! {
-    pub enum RawRequest {
+    pub(crate) enum RawRequest {
         32 => Stages(StagesRequest),
     }
 }

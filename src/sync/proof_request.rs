@@ -6,7 +6,7 @@ use crate::{
 };
 
 tagged! {
-    pub enum ProofRequest {
+    pub(crate) enum ProofRequest {
         /// The ladder from the genesis, through the seals at these heights.
         37 => Ladder((Id, Vec<u64>)),
         /// A small page (N16), whose ladder passes through the seal at this height.

@@ -32,7 +32,7 @@ const LEAVES_MAX: usize = 2048;
 const STATEMENTS_MAX: usize = 256;
 
 tagged! {
-    pub enum RawRequest {
+    pub(crate) enum RawRequest {
         35 => SmallPage(Id),
     }
 }

@@ -104,7 +104,7 @@ impl RichText {
 pub(crate) fn format_number(number: usize) -> String {
     match number / 1000 {
         0 => number.to_string(),
-        thousands => format!("{},{:03}", self::format_number(thousands), number % 1000),
+        thousands => format!("{},{:03}", format_number(thousands), number % 1000),
     }
 }
 

@@ -207,12 +207,7 @@ mod tests {
         zone: Vec<(Owner, RecordSets)>,
     ) -> Result<ZoneFileDiff, ActionError> {
         let present = CurrentEntries { entries: entries.into_iter().collect(), open: Vec::new() };
-        super::diff_page_with_zone(
-            page,
-            present,
-            zone,
-            DeletionPolicy::Ordinary { requester: None },
-        )
+        diff_page_with_zone(page, present, zone, DeletionPolicy::Ordinary { requester: None })
     }
 
     fn ct() -> Name {

@@ -235,7 +235,7 @@ mod tests {
 
     fn edited(edit: impl Fn(&mut EntryRecordSets) -> Result<()>) -> Result<EntryRecordSets> {
         let page = Name::parse("ct").unwrap();
-        super::apply_edit(&page, &Owner::parse("www", &page).unwrap(), &sets(), &edit)
+        apply_edit(&page, &Owner::parse("www", &page).unwrap(), &sets(), &edit)
     }
 
     #[test]
@@ -303,7 +303,7 @@ mod tests {
         link_page_id(&mut present, one).unwrap();
         let check = |edit: &dyn Fn(&mut EntryRecordSets), expect: bool| {
             let owner = Owner::parse("sub", &Name::parse("ct").unwrap()).unwrap();
-            let done = super::apply_edit(&Name::parse("ct").unwrap(), &owner, &present, &|sets| {
+            let done = apply_edit(&Name::parse("ct").unwrap(), &owner, &present, &|sets| {
                 edit(sets);
                 Ok(())
             });

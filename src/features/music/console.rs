@@ -274,7 +274,7 @@ fn render_proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
     };
     html! {
         div .proposed-album {
-            (player::render_cover(media, cover.as_deref(), &album.title))
+            (render_cover(media, cover.as_deref(), &album.title))
             div .stack {
                 p { strong { (render_untrusted_text(&album.title)) } br; span .dim { (render_untrusted_text(&album.artist)) } }
                 (player::render_play_button(media, &songs, "Listen"))

@@ -21,7 +21,7 @@ use crate::{
 pub(super) type UncheckedNodeKey = [u8; 32];
 
 tagged! {
-    pub enum Request {
+    pub(crate) enum Request {
         26 => Relay(RawKey),
     }
 }

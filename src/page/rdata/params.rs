@@ -173,7 +173,7 @@ fn parse_value(key: u16, generic: bool, raw: &[u8]) -> Result<Vec<u8>, Fault> {
         MANDATORY => {
             let mut keys = text()?
                 .split(',')
-                .map(|text| self::parse_key(text.as_bytes()))
+                .map(|text| parse_key(text.as_bytes()))
                 .collect::<Result<Vec<_>, _>>()?;
             keys.sort_unstable();
             value.extend(keys.into_iter().flat_map(u16::to_be_bytes));

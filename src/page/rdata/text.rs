@@ -23,7 +23,7 @@ pub(super) fn write_name(octets: &[u8], out: &mut String) {
         out.push('.');
     }
     for label in octets::iter_character_strings(octets).take_while(|label| !label.is_empty()) {
-        self::write_label(label, out);
+        write_label(label, out);
         out.push('.');
     }
 }

@@ -24,7 +24,7 @@ const RESPONSE_BYTES_MAX: usize = 2048;
 const REQUEST_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(1800));
 
 tagged! {
-    pub enum RawRequest {
+    pub(crate) enum RawRequest {
         /// With the number of other nodes' addresses that are wanted.
         36 => WebAddresses(u32),
     }

@@ -50,7 +50,7 @@ pub(crate) struct Referral {
 }
 
 tagged! {
-    pub enum RawRequest {
+    pub(crate) enum RawRequest {
         42 => Report(SourceReport),
     }
 }

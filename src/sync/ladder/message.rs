@@ -28,7 +28,7 @@ pub(in crate::sync) const HEIGHTS_MAX: usize = 2;
 const HEADS_TAG: u8 = 1;
 
 tagged! {
-    pub enum LadderRequest {
+    pub(crate) enum LadderRequest {
         44 => Heads(HeadsRequest),
         45 => Parts(PartsRequest),
     }

@@ -53,7 +53,7 @@ impl Client {
         let policy = self.permissions_to_policy(permissions)?;
         let report = self.send_policy_request(name, Some(policy))?;
         self.warn_about_policy_gaps(name, &report);
-        Ok(self::policy_to_permissions(report.policy))
+        Ok(policy_to_permissions(report.policy))
     }
 
     /// Takes a key off the senders from which an agent takes tasks.

@@ -177,7 +177,7 @@ impl Client {
             Some(machine) => service::https::disable(
                 self,
                 &machine,
-                &self::to_top_level_labels(labels)?,
+                &to_top_level_labels(labels)?,
                 options.force,
             )?,
             None => self.turn_https_off(&options.writable_root()?, labels, options)?,
@@ -197,7 +197,7 @@ impl Client {
         if let Some(machine) = options.windows_or_macos_machine()? {
             return service::https::plan_disable(
                 &machine,
-                &self::to_top_level_labels(labels)?,
+                &to_top_level_labels(labels)?,
                 options.force,
             );
         }

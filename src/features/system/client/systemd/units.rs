@@ -216,7 +216,7 @@ fn relay_unit_text() -> String {
          DynamicUser=yes\n\
          # The program gives up these rights as soon as it has its network namespace.\n\
          AmbientCapabilities={CAPABILITIES}\n\
-         CapabilityBoundingSet={RIGHTS}\n\
+         CapabilityBoundingSet={CAPABILITIES}\n\
          DevicePolicy=closed\n\
          MemoryDenyWriteExecute=yes\n\
          ProtectClock=yes\n\
