@@ -16,7 +16,7 @@ use super::{
     peer_manager::{OpenRequest, PeerManager},
     response_meter::ResponseWait,
 };
-use crate::{id::Id, limits::NEWS_IDS_MAX, time::Tick};
+use crate::{id::Id, key::PublicKey, limits::NEWS_IDS_MAX, time::Tick};
 
 /// For how long a second response is measured (choice: the slow start of a distant peer).
 const TRIAL_TIME: Duration = Duration::from_secs(2);
@@ -57,7 +57,7 @@ pub(super) fn should_continue_response(
         return true;
     }
 
-    let rate = asked.meter.rate(now);
+    let rate = peer_rate(&page.id, &asked.peer, manager);
     // The first peer may have announced far more than there is to send.
     let awaited_time = AWAITED_TIME_MIN
         .max(asked.meter.remaining_time(now).saturating_mul(SPEEDUP_FACTOR_MIN as u32));
@@ -69,7 +69,8 @@ pub(super) fn should_continue_response(
     let is_as_good = |first: &OpenRequest| {
         first.at >= page.awaitable_from
             && !first.is_cancelled
-            && rate < first.meter.rate(now) * SPEEDUP_FACTOR_MIN
+            && first.meter.received_bytes() > 0
+            && rate < peer_rate(&page.id, &first.peer, manager) * SPEEDUP_FACTOR_MIN
             && first.meter.remaining_time(now) <= awaited_time
             && (may_duplicate_response(&asked.request, &first.request) || crowds(first))
     };
@@ -89,11 +90,13 @@ pub(super) fn should_continue_response(
 
 /// Ends the waits for responses that have ended otherwise, have become much slower, or take too long. Returns whether there were any.
 pub(super) fn end_expired_waits(page: &mut PageContext, manager: &PeerManager) -> bool {
+    let id = page.id;
     let now = manager.now.tick();
     let is_over = |wait: &mut ResponseWait| {
         let Some(awaited) = manager.open_request(wait.ask) else { return true };
         wait.until <= now
-            || wait.cancelled_rate > Some(awaited.meter.rate(now) * SPEEDUP_FACTOR_MIN * 2)
+            || wait.cancelled_rate
+                > Some(peer_rate(&id, &awaited.peer, manager) * SPEEDUP_FACTOR_MIN * 2)
     };
 
     let mut has_ended = false;
@@ -102,14 +105,21 @@ pub(super) fn end_expired_waits(page: &mut PageContext, manager: &PeerManager) -
         has_ended = true;
 
         // A node that catches up needs several long responses, so a peer may wait for one after another. But they may be
-        // useless, and must not keep it waiting for ever. So after a series, or a slow response, its next try runs to its end.
-        let may_wait_again =
-            manager.open_request(wait.ask).is_none() && Some(now) < page.wait_series_until;
+        // useless, and must not keep it waiting for ever. So after a series its next try runs to its end.
+        let may_wait_again = Some(now) < page.wait_series_until;
         if wait.cancelled_rate.is_some() && !may_wait_again {
             page.awaitable_from = page.awaitable_from.max(now.max(state.not_before).next());
         }
     }
     has_ended
+}
+
+/// The bytes a second of all responses of a peer about a page. They share its connection, so one alone says little.
+fn peer_rate(page: &Id, peer: &PublicKey, manager: &PeerManager) -> u64 {
+    let now = manager.now.tick();
+    let requests = manager.open_requests_for_page(page).map(|(_, request)| request);
+    let running = requests.filter(|request| request.peer == *peer && !request.is_cancelled);
+    running.map(|request| request.meter.rate(now)).sum()
 }
 
 /// Whether the response may have many statements that the request does not name, as for a seal or an announced batch.
@@ -148,7 +158,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        key::{PublicKey, SecretKey},
+        key::SecretKey,
         sync::{
             Book,
             dialling::PeerLinkState,
@@ -238,6 +248,18 @@ mod tests {
         let asks = [lab.ask(1, 0..1000), lab.ask(1, 1000..2000), lab.ask(2, 2000..3000)];
         let goes_on = asks.map(|ask| lab.report(2, ask, 5_000, MEGABYTE));
         assert_eq!(goes_on, [true, true, false]);
+    }
+
+    /// N6 refuses: a second response that is only faster than each of a peer's several responses.
+    #[test]
+    fn all_responses_of_a_peer_count() {
+        let mut lab = Lab::new();
+        let firsts = [0, 1000, 2000, 3000].map(|from| lab.ask(1, from..from + 1000));
+        let second = lab.ask(2, 0..1000);
+        for first in firsts {
+            assert!(lab.report(2, first, 2_000, 250_000));
+        }
+        assert!(!lab.report(2, second, 8_000, 250_000));
     }
 
     /// N6 refuses: a first response that begins fast and then trickles.
