@@ -282,7 +282,7 @@ pub(crate) fn serve_until_shutdown(
         let dns = addresses.clone();
         let quiet = options.quiet;
         shared.spawn_blocking(move || {
-            print_dns_addresses(Api::new(&announced, &daemon), &dns, quiet)
+            print_dns_addresses(Api::new(&announced, &daemon), &dns, quiet);
         });
         let status = format!("answering DNS on {}", join_displayed(&addresses, " and "));
         notify::report_ready(&status);

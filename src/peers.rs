@@ -414,7 +414,7 @@ impl PeersContext {
     /// Wants a page for a person.
     fn request_page_urgently(&self, reason: FetchReason, page: Lacking) {
         self.update_wanted_pages(|wanted| {
-            wanted.request_urgently(reason, reason.demand_for_page(page), clock::monotonic_now())
+            wanted.request_urgently(reason, reason.demand_for_page(page), clock::monotonic_now());
         });
     }
 
@@ -464,7 +464,7 @@ impl PeersContext {
                 self.lock_wanted_pages().on_failed(&page, clock::monotonic_now());
                 self.selection_due.notify_one();
                 self.update_engine_status(|facts| {
-                    record_page_message(&mut facts.given_up, page, why)
+                    record_page_message(&mut facts.given_up, page, why);
                 });
             }
             Event::Stuck { page, why } => {

@@ -152,7 +152,7 @@ mod tests {
     fn damaged_hints_are_ignored() {
         let word = hints().to_string();
         (0..word.len()).for_each(|end| {
-            assert!(ConnectionHints::find_in_text(&word[..end]).is_empty(), "{end}")
+            assert!(ConnectionHints::find_in_text(&word[..end]).is_empty(), "{end}");
         });
         let addresses = ConnectionHints { ticket: None, ..hints() };
         assert_eq!(ConnectionHints::decode(&addresses.encode().repeat(50)), addresses);

@@ -88,7 +88,7 @@ pub fn beacons_among(
         let Some(beacon) = verified.read(&text) else { continue };
         match places.get(&beacon.key()) {
             Some(&at) if verified.rank_beacon(&beacon) > verified.rank_beacon(&found[at]) => {
-                found[at] = beacon
+                found[at] = beacon;
             }
             None if found.len() < BEACONS_OF_PAGE_MAX => {
                 places.insert(beacon.key(), found.len());

@@ -338,7 +338,7 @@ impl ProposeCommand {
                 None,
             ) => change.run(context, &page, &options),
             (Some(ProposeSubcommand::One(what)), None) => {
-                let proposal = context.propose(&page, &what.to_change()?, &options)?;
+                let proposal = context.propose(&page, &what.into_change()?, &options)?;
                 print_proposal(context, &page, &proposal)
             }
             (None, Some(petition)) => {
@@ -365,18 +365,18 @@ impl ProposeCommand {
 }
 
 impl SingleOperationSubcommand {
-    fn to_change(self) -> Result<Change> {
+    fn into_change(self) -> Result<Change> {
         Ok(match self {
-            SingleOperationSubcommand::Set(record) => Change::Set(record.to_record()?),
-            SingleOperationSubcommand::Add(record) => Change::Add(record.to_record()?),
+            SingleOperationSubcommand::Set(record) => Change::Set(record.into_record()?),
+            SingleOperationSubcommand::Add(record) => Change::Add(record.into_record()?),
             SingleOperationSubcommand::Delete { owner, rtype, .. } => {
                 Change::Delete { name: owner, rtype }
             }
-            SingleOperationSubcommand::Link(subpage) => subpage.to_link_change(),
-            SingleOperationSubcommand::Relink(subpage) => subpage.to_relink_change(),
+            SingleOperationSubcommand::Link(subpage) => subpage.into_link_change(),
+            SingleOperationSubcommand::Relink(subpage) => subpage.into_relink_change(),
             SingleOperationSubcommand::Unlink { label } => Change::Unlink { label },
             SingleOperationSubcommand::Params { values } => Change::Parameters(values),
-            SingleOperationSubcommand::Participant { change } => change.to_change()?,
+            SingleOperationSubcommand::Participant { change } => change.into_change()?,
         })
     }
 }
@@ -411,7 +411,7 @@ impl ParticipantSubcommand {
                 context.remove_members(page, &members, options)?
             }
             one => {
-                let proposal = context.propose(page, &one.to_change()?, options)?;
+                let proposal = context.propose(page, &one.into_change()?, options)?;
                 return print_proposal(context, page, &proposal);
             }
         };
@@ -420,7 +420,7 @@ impl ParticipantSubcommand {
     }
 
     /// The change of one person.
-    fn to_change(self) -> Result<Change> {
+    fn into_change(self) -> Result<Change> {
         let missing = || ClientError::invalid("the participant's key is missing");
 
         Ok(match self {
@@ -446,7 +446,7 @@ impl ParticipantSubcommand {
 
 impl RecordArgs {
     /// The record. On a command line, data that looks like an option is probably a misplaced option, and is refused.
-    pub(crate) fn to_record(self) -> Result<NewRecord> {
+    pub(crate) fn into_record(self) -> Result<NewRecord> {
         if let Some(option) = self.rdata.iter().find(|word| is_long_option(word)) {
             return Err(ClientError::invalid(format!(
                 "`{option}` looks like an option, but here it would be record data\n\

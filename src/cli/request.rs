@@ -301,11 +301,11 @@ impl RequestCommand {
                 show(context, &petition)
             }
             (Some(page), RequestSubcommand::Set { record, message }) => {
-                let change = RequestedChange::Change(Change::Set(record.to_record()?));
+                let change = RequestedChange::Change(Change::Set(record.into_record()?));
                 send(context, &page, change, author, message)
             }
             (Some(page), RequestSubcommand::Add { record, message }) => {
-                let change = RequestedChange::Change(Change::Add(record.to_record()?));
+                let change = RequestedChange::Change(Change::Add(record.into_record()?));
                 send(context, &page, change, author, message)
             }
             (Some(page), RequestSubcommand::Apply { file, whole: true, message }) => {
@@ -338,13 +338,13 @@ impl RequestCommand {
                 send(context, &page, change, author, message)
             }
             (Some(page), RequestSubcommand::Link { subpage, message }) => {
-                let change = subpage.to_link_change();
+                let change = subpage.into_link_change();
                 send(context, &page, RequestedChange::Change(change), author, message)
             }
             (Some(page), RequestSubcommand::Relink { subpage, message }) => send(
                 context,
                 &page,
-                RequestedChange::Change(subpage.to_relink_change()),
+                RequestedChange::Change(subpage.into_relink_change()),
                 author,
                 message,
             ),

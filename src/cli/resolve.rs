@@ -172,7 +172,7 @@ pub(crate) fn render_trace_page(
     let mut out = style.paint(TextColor::Bold, &sanitize(&step.name.to_string())) + "\n";
     let mut table = TextTable::new(["", "", ""]);
     let mut row = |what: &str, value: String| {
-        table.add_row([text_cell(""), label_cell(what), text_cell(value)])
+        table.add_row([text_cell(""), label_cell(what), text_cell(value)]);
     };
     row("page", step.page.short());
     if with_seal {

@@ -130,7 +130,7 @@ impl StatusCommand {
             let connections = status.connections.take().unwrap_or_default();
             let connections = connections.named(|key| known.name(key).map(str::to_owned));
             let mut rows = Features::status_rows(&status);
-            rows.extend(space.disk.map(|disk| ("disk", disk.to_line())));
+            rows.extend(space.disk.map(|disk| ("disk", disk.format_line())));
             if context.is_dnssec_enabled()? {
                 rows.push(("DNSSEC", "validation is on".to_owned()));
             }

@@ -24,11 +24,11 @@ fn parse_subpage(text: &str) -> Result<String, String> {
 }
 
 impl SubpageArgs {
-    pub(crate) fn to_link_change(self) -> Change {
+    pub(crate) fn into_link_change(self) -> Change {
         Change::Link { subpage: self.subpage_text(), label: self.label }
     }
 
-    pub(crate) fn to_relink_change(self) -> Change {
+    pub(crate) fn into_relink_change(self) -> Change {
         Change::Relink { subpage: self.subpage_text(), label: self.label }
     }
 

@@ -95,7 +95,7 @@ impl Client {
         let selection = BackupSelection::new(self, options)?;
         let mut target = BackupDestination::open(file, options.force)?;
         let written =
-            selection.write(self, &mut target).map_err(|failed| failed.to_client_error(file))?;
+            selection.write(self, &mut target).map_err(|failed| failed.into_client_error(file))?;
 
         let known = KnownKeys::load_and_update(&self.key_dir()?);
         let unsaved_key = |path: &Path| earlier::find_unsaved_key(path, &written.keys, &known);
@@ -140,7 +140,7 @@ impl Client {
     ) -> Result<BackupContents> {
         let written = BackupSelection::new(self, options)?
             .write(self, out)
-            .map_err(|failed| failed.to_client_error(name))?;
+            .map_err(|failed| failed.into_client_error(name))?;
         out.flush().map_err(|error| target::write_error(name, &error))?;
         written.notes.iter().for_each(|note| self.show_note(note));
         self.record_key_backup(&written.contents.keys);
@@ -280,7 +280,7 @@ enum BackupError {
 
 impl BackupError {
     /// The error of a backup to this destination.
-    fn to_client_error(self, destination: &Path) -> ClientError {
+    fn into_client_error(self, destination: &Path) -> ClientError {
         match self {
             BackupError::Out(error) => target::write_error(destination, &error),
             BackupError::Other(error) => error,

@@ -201,7 +201,7 @@ impl Client {
             self.own_petitions().ok()?.iter().any(|own| (own.page_id, own.author) == (page, key));
         if is_sent || !is_wanted {
             copies::update_recovery_state(self, |state| {
-                state.early_requests.retain(|row| row.0 != page)
+                state.early_requests.retain(|row| row.0 != page);
             });
             return None;
         }

@@ -361,7 +361,7 @@ impl Client {
             None => {
                 let mut progress = self.start_progress();
                 self.open_node_connection(&mut |label, done, total| {
-                    progress.update(label, done, total)
+                    progress.update(label, done, total);
                 })?
             }
         };

@@ -108,7 +108,7 @@ impl ResolvedConf {
                 ("DNS", list) => self.servers.extend(parse_servers(list)),
                 ("FallbackDNS", list) => self.fallback.extend(parse_servers(list)),
                 ("Domains", list) => {
-                    self.alone |= list.split_whitespace().any(|domain| domain == "~.")
+                    self.alone |= list.split_whitespace().any(|domain| domain == "~.");
                 }
                 ("DNSOverTLS", value) => {
                     self.encrypted = !["", "no", "false", "off", "0"].contains(&value);

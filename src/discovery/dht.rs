@@ -155,7 +155,7 @@ impl Dht {
             JobPriority::Urgent
         };
         self.find_peers_under_key(topic.key(), priority, |at| {
-            as_ipv4(at).into_iter().for_each(&mut found)
+            as_ipv4(at).into_iter().for_each(&mut found);
         })
         .await;
     }

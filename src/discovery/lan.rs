@@ -176,7 +176,7 @@ impl MdnsBrowser {
             let rest = schedule.looks_at.since(self.clock.now());
             match timeout(rest, events.recv_async()).await {
                 Ok(Ok(ServiceEvent::ServiceResolved(service))) => {
-                    self.on_service_resolved(&service)
+                    self.on_service_resolved(&service);
                 }
                 // The responder was stopped, or gave up because events were not handled in time.
                 Ok(Err(_)) => return,

@@ -374,7 +374,7 @@ impl StreamConnection {
     fn queue_response(&mut self, finished: CompletedResponse) {
         match finished {
             CompletedResponse::Response(answer, _) => {
-                push_with_length_prefix(&mut self.unread, &answer)
+                push_with_length_prefix(&mut self.unread, &answer);
             }
             CompletedResponse::Transfer(transfer) => self.transfer = Some(transfer),
         }

@@ -202,7 +202,7 @@ impl PackedNameTable {
         let end = bucket.end_offset(n);
         let start = end - node.octets().len();
         bucket.modify_in_place(|octets| {
-            PackedName::set_child_count(&mut octets[start..end], children)
+            PackedName::set_child_count(&mut octets[start..end], children);
         });
         true
     }

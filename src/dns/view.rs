@@ -329,7 +329,7 @@ impl View {
         ttl_cap: Option<u32>,
     ) -> View {
         self.with_page_modified(page, |page| {
-            page.put_entry(owner.wire(), sets, ttl_cap.unwrap_or(u32::MAX))
+            page.put_entry(owner.wire(), sets, ttl_cap.unwrap_or(u32::MAX));
         })
     }
 

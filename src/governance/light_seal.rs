@@ -118,7 +118,7 @@ impl VerifiedSealHead {
         VerifiedSealHead { height, id: seal, time, state_root: known.state_root }
     }
 
-    fn to_known(&self, page: Id) -> Known {
+    fn known_on_page(&self, page: Id) -> Known {
         let head = Head { height: self.height, seal: self.id, time: self.time };
         Known { page, head, state_root: self.state_root }
     }
@@ -210,7 +210,7 @@ impl LightSealState {
     }
 
     pub(crate) fn known_genesis(&self) -> Known {
-        self.genesis.to_known(self.page())
+        self.genesis.known_on_page(self.page())
     }
 
     /// Whether the newest seal is this seal, or was proved directly from it.
@@ -305,7 +305,7 @@ impl LightSealState {
             };
             if self
                 .signers
-                .check_quorum(&self.from_verified_proof(proof, foot)?.signers, height)
+                .check_quorum(&self.seal_of_verified_proof(proof, foot)?.signers, height)
                 .is_ok()
             {
                 return Err(LightProofError::Forked(height));
@@ -318,7 +318,7 @@ impl LightSealState {
         let Some(next) = proofs.iter().position(|proof| proof.seal.height > held.height) else {
             return Ok(None);
         };
-        let seal = self.from_verified_proof(&proofs[next], &way[next])?;
+        let seal = self.seal_of_verified_proof(&proofs[next], &way[next])?;
         // In these two cases the proof has shown the participants of the held seal themselves.
         if way[next].head.seal != held.id && proofs[next].seal.previous != held.id {
             let known = self.fetched.first().unwrap_or(&self.signers);
@@ -326,7 +326,7 @@ impl LightSealState {
         }
         match proofs.len() - 1 {
             last if last == next => Ok(Some(seal)),
-            last => Ok(Some(seal.from_verified_proof(&proofs[last], &way[last])?)),
+            last => Ok(Some(seal.seal_of_verified_proof(&proofs[last], &way[last])?)),
         }
     }
 
@@ -345,7 +345,7 @@ impl LightSealState {
         let freezes = is_recent(held.time, now) || self.can_signers_block().unwrap_or(!is_at_known);
 
         let is_proved = |next: &ChainProof| {
-            next.seal.previous == held.id || next.check(&held.to_known(self.page())).is_ok()
+            next.seal.previous == held.id || next.check(&held.known_on_page(self.page())).is_ok()
         };
         let next = proofs.iter().find(|proof| proof.seal.height > held.height);
         match self.follow(proofs) {
@@ -362,7 +362,7 @@ impl LightSealState {
     /// The verified seal from which the first proof starts, and the seal of that proof.
     fn resolve_proof_base(&self, first: &ChainProof) -> Result<Vec<Known>, ChainRefusal> {
         let from = |start: &VerifiedSealHead| {
-            let known = start.to_known(self.page());
+            let known = start.known_on_page(self.page());
             Ok(vec![known, first.check(&known)?])
         };
         let later = [&self.newest, &self.foot].into_iter().filter(|start| start.height > 0);
@@ -370,7 +370,7 @@ impl LightSealState {
     }
 
     /// The seal of a proof that was checked from `foot`.
-    fn from_verified_proof(
+    fn seal_of_verified_proof(
         &self,
         proof: &ChainProof,
         foot: &Known,

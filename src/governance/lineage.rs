@@ -279,7 +279,7 @@ impl Governance {
                 _ if rival.is_some() || self.is_abandoned(proposal) => ancestry.failed = Some(id),
                 State::Open => ancestry.open = ancestry.open.or(Some(id)),
                 State::Passed if self.would_addition_stall_sealing(proposal) => {
-                    ancestry.stalled = Some(id)
+                    ancestry.stalled = Some(id);
                 }
                 State::Ratified | State::Passed | State::Waiting => {}
                 _ => ancestry.failed = Some(id),

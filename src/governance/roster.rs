@@ -57,7 +57,7 @@ fn plan_roster_edit<'a>(
     let mut edit = RosterEdit::default();
     match change {
         RosterChange::Add(new) => {
-            edit.added = Some((require_non_participant(roster, new.key)?, new.power))
+            edit.added = Some((require_non_participant(roster, new.key)?, new.power));
         }
         RosterChange::Remove(key) => edit.removed = Some(require_participant(roster, *key)?.0),
         RosterChange::SetPower(set) => {

@@ -98,10 +98,10 @@ pub fn text(families: &[Family]) -> String {
         for (labels, value) in series {
             match value {
                 MetricValue::Number(number) => {
-                    write_sample_line(&mut out, name, "", labels, None, *number)
+                    write_sample_line(&mut out, name, "", labels, None, *number);
                 }
                 MetricValue::Histogram(histogram) => {
-                    write_histogram(&mut out, name, labels, histogram)
+                    write_histogram(&mut out, name, labels, histogram);
                 }
             }
         }

@@ -320,7 +320,7 @@ async fn dial_addresses(
         match done {
             Ok(Ok(connected)) => return Ok(connected),
             Ok(Err(error)) => {
-                most_specific = Some(choose_more_specific_error(most_specific, error))
+                most_specific = Some(choose_more_specific_error(most_specific, error));
             }
             // The runtime shuts down.
             Err(_) => {}

@@ -94,7 +94,7 @@ impl DhtMemory {
                 Some(("address", address)) => memory.address = address.parse().ok(),
                 Some(("reachable", flag)) => memory.is_reachable = flag.parse().ok(),
                 Some(("invitation", rest)) => {
-                    memory.invitations.extend(AcceptedInvitation::parse(rest))
+                    memory.invitations.extend(AcceptedInvitation::parse(rest));
                 }
                 _ => memory.nodes.extend(line.parse::<SocketAddrV4>()),
             }

@@ -294,7 +294,7 @@ mod tests {
     fn a_change_leaves_what_it_does_not_name() {
         let before = Wish { pace: Pace::Paused, bytes_max: Some(5), bytes_per_second_max: Some(6) };
         let check = |change: WishChange, expect: Wish| {
-            assert_eq!(apply_policy_change(before, &change), expect)
+            assert_eq!(apply_policy_change(before, &change), expect);
         };
         let none = WishChange::default;
         check(none(), before);

@@ -64,7 +64,7 @@ impl LogDefects {
     fn scan_record(&mut self, record: &Record) {
         match record.kind {
             replay::REPAIR_RECORD_KIND => {
-                RepairState::apply_record(&mut self.repair, &record.bytes)
+                RepairState::apply_record(&mut self.repair, &record.bytes);
             }
             _ => self.gaps.scan_record(record),
         }
@@ -163,7 +163,7 @@ impl Node {
                 self.fill_gaps_from_log(id);
             }
             LogContents::Download(partial) => {
-                self.lock_state().entry_or_default(id).download = Some(partial)
+                self.lock_state().entry_or_default(id).download = Some(partial);
             }
             LogContents::TooLarge(refusal) => {
                 self.mark_too_large(id, &refusal);

@@ -115,7 +115,7 @@ impl Node {
             self.remove_unused_comparison_page(&id);
             for old in old_pages {
                 if let Err(failure) = self.update_successor_decision(old.page().id(), |decision| {
-                    decision.record_oversized(id)
+                    decision.record_oversized(id);
                 }) {
                     tracing::warn!("an oversized successor may be fetched again: {failure}");
                 }
@@ -205,7 +205,7 @@ impl Node {
 
         if let Some(rival) = rival {
             self.update_successor_decision(rival, |decision| {
-                decision.switched_to = Some(new.id())
+                decision.switched_to = Some(new.id());
             })?;
         }
         if self.successor_decision(&new.id()).switched_to.is_some_and(|id| Some(id) == rival) {

@@ -422,7 +422,7 @@ mod tests {
         let key = *page.roster().iter().next().unwrap().0;
         let strong = Seat { power: 7, joined_by: None, presence: None };
         let strong = |state: &mut Trie| {
-            state.insert(participant_key(&key), encode_participant_leaf(&key, &strong))
+            state.insert(participant_key(&key), encode_participant_leaf(&key, &strong));
         };
         check("sums", &strong, &|r| *r == StateRefusal::Total { named: 3, found: 9 });
         let genesis = page.shared_genesis();

@@ -78,7 +78,7 @@ pub(super) fn execute_call(shared: &Arc<PeersContext>, call: DialAction) {
     let shared = shared.clone();
     match call {
         DialAction::Ring(node) => {
-            shared.start_rendezvous(DialTarget { addresses: node.addresses, key: node.key }, false)
+            shared.start_rendezvous(DialTarget { addresses: node.addresses, key: node.key }, false);
         }
         DialAction::Stream(address, source, ip) => {
             drop(
@@ -88,10 +88,10 @@ pub(super) fn execute_call(shared: &Arc<PeersContext>, call: DialAction) {
             );
         }
         DialAction::Upgrade(key, addresses) => {
-            drop(runtime.spawn(shared.try_upgrade_to_udp(key, addresses)))
+            drop(runtime.spawn(shared.try_upgrade_to_udp(key, addresses)));
         }
         DialAction::Resolve(name, port) => {
-            drop(runtime.spawn(resolve_peer_name(shared, name, port)))
+            drop(runtime.spawn(resolve_peer_name(shared, name, port)));
         }
         DialAction::Report(peer, report) => drop(runtime.spawn(send_report(shared, peer, report))),
     }

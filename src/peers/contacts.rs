@@ -113,10 +113,10 @@ impl PeersContext {
             for contact in contacts {
                 match contact {
                     Contact::Address(address) => {
-                        self.ring_contact_doorbell(DialTarget::from_address(address))
+                        self.ring_contact_doorbell(DialTarget::from_address(address));
                     }
                     Contact::Code(Code::Long(beacon)) => {
-                        self.ring_contact_doorbell(DialTarget::from_beacon(&beacon))
+                        self.ring_contact_doorbell(DialTarget::from_beacon(&beacon));
                     }
                     Contact::Code(Code::Short(_)) => {}
                     Contact::Host(name, port) => self.resolve_contact_by_name(name, port),

@@ -123,7 +123,7 @@ impl PeersService {
         let demand = selection::successor_demand(old, successor)
             .with_size_limit(successor_size_limit(old).max(ASKED_PAGE_BYTES_MAX));
         shared.update_wanted_pages(|wanted| {
-            wanted.request_urgently(FetchReason::Comparison, demand, clock::monotonic_now())
+            wanted.request_urgently(FetchReason::Comparison, demand, clock::monotonic_now());
         });
 
         let deadline = clock::monotonic_now() + JOIN_PATIENCE;

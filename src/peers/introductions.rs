@@ -239,7 +239,7 @@ impl PeersContext {
         if let Some(beacon) = beacon {
             let introducer = Some(*neighbour);
             self.queue.try_push_closure(move |engine| {
-                engine.add_beacon_to_book(&beacon, How::Exchange, introducer)
+                engine.add_beacon_to_book(&beacon, How::Exchange, introducer);
             });
         }
         // Both sides open their routers before an ordinary packet of the other side arrives (D8).

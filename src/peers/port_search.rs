@@ -168,7 +168,7 @@ impl PeersContext {
                 }
                 // A note or a connection may arrive meanwhile.
                 PortSearchStep::Wait(until) => {
-                    sleep(until.since(clock::monotonic_now()).min(DHT_LOOK_LEAST)).await
+                    sleep(until.since(clock::monotonic_now()).min(DHT_LOOK_LEAST)).await;
                 }
                 PortSearchStep::End => break,
             }

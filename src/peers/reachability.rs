@@ -252,7 +252,7 @@ impl PeersContext {
         let is_reachable = reachability.is_reachable.filter(|_| reachability.address == address);
         let address = address.and_then(as_public_ipv4);
         self.update_stored_dht_state(|memory| {
-            (memory.address, memory.is_reachable) = (address, is_reachable)
+            (memory.address, memory.is_reachable) = (address, is_reachable);
         });
     }
 

@@ -92,7 +92,7 @@ impl FetchRequest {
         if self.deadline().is_some_and(|at| at <= now) {
             match self.state {
                 FetchRequestState::Resting(_) if self.reason.retries_automatically() => {
-                    self.state = FetchRequestState::Due
+                    self.state = FetchRequestState::Due;
                 }
                 FetchRequestState::Resting(_) => return false,
                 _ => self.record_failure(now),

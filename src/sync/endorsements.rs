@@ -256,7 +256,7 @@ impl EndorsementReport {
                 let has_room = self.members.len() < 2 * SEATS_MAX;
                 match self.members.get_mut(key) {
                     Some(member) => {
-                        known.newer.iter().for_each(|newer| member.admit_presence(newer))
+                        known.newer.iter().for_each(|newer| member.admit_presence(newer));
                     }
                     None if has_room && earlier.state_root == self.state_root => {
                         self.members.insert(*key, known.clone());

@@ -258,7 +258,7 @@ impl SyncEngine {
             let lasted = now.tick().since(peer.since.tick());
             match peer.outbound {
                 true if self.counts_as_failed_attempt(key, lasted) => {
-                    self.manager.book.parted(key, 0, now)
+                    self.manager.book.parted(key, 0, now);
                 }
                 true => self.manager.book.parted(key, to_millis(lasted), now),
                 false => self.manager.book.on_inbound_closed(key),

@@ -661,7 +661,7 @@ impl PeerManager {
                 match asked.form {
                     RequestEncoding::Plain => peer.is_without_rounds = true,
                     RequestEncoding::Heads | RequestEncoding::Parts(_) => {
-                        peer.is_without_ladder_parts = true
+                        peer.is_without_ladder_parts = true;
                     }
                 }
             }

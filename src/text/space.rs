@@ -7,7 +7,7 @@ use crate::{
 };
 
 impl DiskUse {
-    pub(crate) fn to_line(&self) -> String {
+    pub(crate) fn format_line(&self) -> String {
         let [pages, music, sites] = [self.pages, self.music, self.sites].map(size);
         format!("pages {pages}, music {music}, sites {sites}")
     }
@@ -21,7 +21,7 @@ impl SpaceReport {
             notes.push(format!(
                 "the disk has {} free, and downloads leave {} for votes and seals. In use: {}\n  \
                  To free space: `djdns track forget ALBUM`, `djdns track keep PAGE --copies 0` or `djdns page follow PAGE --no-tree`",
-                size(disk.free), size(disk.reserve), disk.to_line()
+                size(disk.free), size(disk.reserve), disk.format_line()
             ));
         }
         notes.extend(self.copies.iter().map(describe_replication_warning));

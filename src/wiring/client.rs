@@ -53,7 +53,7 @@ impl ClientHooks for Features {
                 client.revoke_gateway(service, &node)?;
             }
             (GrantedRight::AgentTasks { agent }, GrantHolder::Key(key)) => {
-                client.remove_allowed_sender(agent, &key)?
+                client.remove_allowed_sender(agent, &key)?;
             }
             _ => return Ok(false),
         }

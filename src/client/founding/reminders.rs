@@ -129,7 +129,7 @@ impl Client {
                     });
                 }
                 _ if clock::now() > row.requested.saturating_add(REMINDER_LIFETIME_SECS) => {
-                    ended.push(row)
+                    ended.push(row);
                 }
                 _ => {}
             }

@@ -197,7 +197,7 @@ impl Client {
         }
         people.set_name(key, name)?;
         copies::update_recovery_state(self, |state| {
-            state.admitted.retain(|(friend, _)| *friend != key)
+            state.admitted.retain(|(friend, _)| *friend != key);
         });
         Ok(key)
     }

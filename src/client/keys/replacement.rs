@@ -205,7 +205,7 @@ impl Client {
                 self.activate_new_key(&row.old, &new)?;
             }
             copies::update_recovery_state(self, |state| {
-                state.replacements.retain(|other| *other != row)
+                state.replacements.retain(|other| *other != row);
             });
             finished.push(draft.name);
         }

@@ -165,7 +165,7 @@ impl AutoApprover {
                 }
                 AutoApprovalDecision::Wait => {}
                 AutoApprovalDecision::Person(reason) => {
-                    self.defer_to_moderator(client, request.id, reason)
+                    self.defer_to_moderator(client, request.id, reason);
                 }
             }
         }

@@ -206,7 +206,7 @@ pub(super) fn apply_steps(
             EntryEditStep::Relink(_) => return Err(LinkError::ChangeNotAlone.into()),
             EntryEditStep::Replace(new) => sets.clone_from(new),
             EntryEditStep::Owner(heir) => {
-                *sets = build_handover_records(owner, served, author, *heir)?
+                *sets = build_handover_records(owner, served, author, *heir)?;
             }
         }
     }

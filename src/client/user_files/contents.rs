@@ -81,7 +81,7 @@ impl Client {
             // Restoring a key has just written this file.
             UserFile::Recovery => {
                 copies::update_recovery_state(self, |state| {
-                    state.merge(copies::parse_recovery_state(bytes).unwrap_or_default())
+                    state.merge(copies::parse_recovery_state(bytes).unwrap_or_default());
                 });
                 Ok(())
             }

@@ -296,7 +296,7 @@ mod tests {
     #[test]
     fn an_axis_has_round_steps_with_units() {
         let check = |most, unit, expect: &str| {
-            assert_eq!(labels(&ValueAxis::linear(most, unit), unit), expect)
+            assert_eq!(labels(&ValueAxis::linear(most, unit), unit), expect);
         };
         check(0.0, ChartUnit::Queries, "0, 1, 2, 3, 4");
         check(21.0, ChartUnit::Queries, "0, 10, 20, 30");

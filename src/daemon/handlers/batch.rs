@@ -33,7 +33,7 @@ pub(crate) fn report_agenda_items<'i>(
                 batches.push(report_batch(node, page, seats, item.statement, &batch.operations));
             }
             None => {
-                proposals.extend(operations::report_open_or_ended(node, page, seats, &item.id()))
+                proposals.extend(operations::report_open_or_ended(node, page, seats, &item.id()));
             }
         }
     }

@@ -27,7 +27,7 @@ pub(crate) fn permit_public_dht(
     }
     let Some(peers) = api.peers() else {
         node.update_dht_memory(|own| {
-            own.permission = own.permission.max(PublicDhtPermission::Given)
+            own.permission = own.permission.max(PublicDhtPermission::Given);
         })?;
         return Ok(Answer::EnteredDht { notice: None, is_joined: false });
     };

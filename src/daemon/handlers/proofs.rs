@@ -93,7 +93,7 @@ fn offer_known_seal(
     match agreement {
         KnownSealAgreement::Agrees => known_seals::store_confirmed_seal(node, &page, known)?,
         KnownSealAgreement::Behind | KnownSealAgreement::Unproved => {
-            known_seals::set_offered_seal(node, &page, known)?
+            known_seals::set_offered_seal(node, &page, known)?;
         }
         KnownSealAgreement::Contradicts => {}
     }

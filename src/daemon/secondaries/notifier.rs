@@ -113,7 +113,7 @@ impl Notifier {
         match event {
             TransferEvent::Asked(serial) => self.secondaries().asked(from, page, serial, now.0),
             TransferEvent::Transferred(serial) => {
-                lock(&self.checks).on_transfer_completed(from, page, serial, now)
+                lock(&self.checks).on_transfer_completed(from, page, serial, now);
             }
             TransferEvent::Refused(refusal) => {
                 let fault =

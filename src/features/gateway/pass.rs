@@ -113,12 +113,12 @@ impl Pass {
     }
 
     /// The link that gives the pass to a browser. Browsers send a fragment to no server, and in no `Referer`.
-    pub(crate) fn to_link(&self, domain: &Name) -> String {
+    pub(crate) fn format_link(&self, domain: &Name) -> String {
         format!("{}#{self}", start_page_url(domain))
     }
 
     /// The header line with which an app sends the pass.
-    pub(crate) fn to_header_line(&self) -> String {
+    pub(crate) fn format_header_line(&self) -> String {
         format!("Cookie: {PASS_COOKIE}={self}")
     }
 

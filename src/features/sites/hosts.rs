@@ -73,7 +73,7 @@ impl HostSearch {
         {
             Some((host, None)) => insert_within_limit(&mut self.loaded, host),
             Some((host, Some(port))) => {
-                insert_within_limit(&mut self.blocked, format!("{host}:{port}"))
+                insert_within_limit(&mut self.blocked, format!("{host}:{port}"));
             }
             None => {}
         });

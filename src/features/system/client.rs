@@ -224,7 +224,7 @@ impl Client {
         match ServiceRecord::load(&root)? {
             Some(record) => systemd::add_service_status(&mut status, &root, &record, clock::now()),
             None if root.is_real_machine() => {
-                problem::add_advice_without_service(self, &mut status, &root)
+                problem::add_advice_without_service(self, &mut status, &root);
             }
             None => {}
         }

@@ -283,7 +283,7 @@ impl RegistryTransaction<'_> {
         for (name, standing) in parts {
             match (standing, owned_name_for_record(name)) {
                 (AuthorRelation::HandsOver(heir), Some(name)) => {
-                    self.transfer_ownership(&name, heir, request)?
+                    self.transfer_ownership(&name, heir, request)?;
                 }
                 (_, Some(name)) => self.release_ownership(&name)?,
                 (_, None) if has_changed => self.update_owner_record(name, standing, request)?,

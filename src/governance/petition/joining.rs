@@ -157,7 +157,7 @@ mod tests {
         let joining = plain.joining().unwrap();
         let new = plain.asking().author;
         let rejoin = petition(Id::ZERO, |asking| {
-            *asking = joining.build_key_replacement_request(&lost, new, 1000)
+            *asking = joining.build_key_replacement_request(&lost, new, 1000);
         });
         assert_eq!((rejoin.joining(), rejoin.lost_key()), (Some(joining.clone()), Some(lost)));
         let acceptance = joining.acceptance;

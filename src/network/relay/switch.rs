@@ -276,11 +276,11 @@ impl RelaySwitchState {
             |quota: &mut RelayQuota| quota.admit_packet([from, to], bytes, &mut self.stats, now);
         match self.quota.as_mut().map_or(ForwardVerdict::NoPair, pass) {
             ForwardVerdict::Forward => {
-                self.send_message_to(&to, RelayMessageKind::Deliver(end), from, message.packet)
+                self.send_message_to(&to, RelayMessageKind::Deliver(end), from, message.packet);
             }
             ForwardVerdict::OverLimit => {}
             ForwardVerdict::NoPair => {
-                self.send_message_to(&from, RelayMessageKind::Gone, to, Bytes::new())
+                self.send_message_to(&from, RelayMessageKind::Gone, to, Bytes::new());
             }
         }
     }

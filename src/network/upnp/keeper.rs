@@ -222,7 +222,7 @@ impl MappingMaintainer {
             .retain(|protocol| !target.is_pinhole() || *protocol != Some(MappingProtocol::NatPmp));
         match &self.lease {
             Some(MappingLease::Pcp(_, current, _)) => {
-                protocols.sort_by_key(|p| *p != Some(*current))
+                protocols.sort_by_key(|p| *p != Some(*current));
             }
             Some(_) => protocols.rotate_right(1),
             None => {}
@@ -244,7 +244,7 @@ impl MappingMaintainer {
             match result {
                 Ok(lease) => return Ok(lease),
                 Err(why) if rank_failure_detail(&why) >= rank_failure_detail(&failure) => {
-                    failure = why
+                    failure = why;
                 }
                 Err(_) => {}
             }
@@ -290,7 +290,7 @@ impl MappingMaintainer {
                 Err(why)
                     if rank_failure_detail(&why) < rank_failure_detail(&NoMapping::forbidden()) =>
                 {
-                    self.gateway = None
+                    self.gateway = None;
                 }
                 Err(why) => return Err(why),
             }
@@ -323,10 +323,10 @@ impl MappingMaintainer {
         match &self.lease {
             Some(MappingLease::Pcp(client, protocol, _)) => client.delete_mapping(*protocol).await,
             Some(MappingLease::Upnp(gateway, outside)) => {
-                Box::pin(gateway.delete_mapping(outside.port())).await
+                Box::pin(gateway.delete_mapping(outside.port())).await;
             }
             Some(MappingLease::Pinhole(firewall, id, _)) => {
-                Box::pin(firewall.close_pinhole(*id)).await
+                Box::pin(firewall.close_pinhole(*id)).await;
             }
             None => {}
         }

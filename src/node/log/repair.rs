@@ -52,7 +52,7 @@ impl RepairState {
                 repair.fault = String::from_utf8_lossy(fault).into_owned();
             }
             [SALVAGED_TAG, kind, bytes @ ..] => {
-                repair.get_or_insert_default().salvage_record(*kind, bytes)
+                repair.get_or_insert_default().salvage_record(*kind, bytes);
             }
             [INCOMPLETE_TAG] => repair.get_or_insert_default().is_incomplete = true,
             _ => {}

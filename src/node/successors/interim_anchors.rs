@@ -57,7 +57,7 @@ impl Node {
         for (old, successor) in self.switches_with_interim_anchor() {
             if successor.unwrap_or(old) == page && stored_name(self, &page).as_ref() == Some(name) {
                 self.update_successor_decision(old, |decision| {
-                    decision.has_interim_anchor = false
+                    decision.has_interim_anchor = false;
                 })?;
             }
         }

@@ -30,20 +30,20 @@ impl TokenCursor<'_> {
         match kind {
             RdataFieldKind::U8 => out.push(parse_u32(self.next_plain_text()?, 0xff)? as u8),
             RdataFieldKind::U16 => {
-                out.extend((parse_u32(self.next_plain_text()?, 0xffff)? as u16).to_be_bytes())
+                out.extend((parse_u32(self.next_plain_text()?, 0xffff)? as u16).to_be_bytes());
             }
             RdataFieldKind::U32 => {
-                out.extend(parse_u32(self.next_plain_text()?, u32::MAX)?.to_be_bytes())
+                out.extend(parse_u32(self.next_plain_text()?, u32::MAX)?.to_be_bytes());
             }
             RdataFieldKind::Span => {
-                out.extend(parse_time_span(self.next_plain_text()?)?.to_be_bytes())
+                out.extend(parse_time_span(self.next_plain_text()?)?.to_be_bytes());
             }
             RdataFieldKind::Time => {
-                out.extend(timestamp::parse(self.next_plain_text()?)?.to_be_bytes())
+                out.extend(timestamp::parse(self.next_plain_text()?)?.to_be_bytes());
             }
             RdataFieldKind::Word(width, words) => self.parse_mnemonic(*width, words, out)?,
             RdataFieldKind::Type => {
-                out.extend(self.next_plain_text()?.parse::<RecordType>()?.0.to_be_bytes())
+                out.extend(self.next_plain_text()?.parse::<RecordType>()?.0.to_be_bytes());
             }
             RdataFieldKind::Ipv4 => out.extend(parse_ipv4(self.next_plain_text()?)?.octets()),
             RdataFieldKind::Ipv6 => out.extend(parse_ipv6(self.next_plain_text()?)?.octets()),
@@ -56,7 +56,7 @@ impl TokenCursor<'_> {
                 }
             }
             RdataFieldKind::Text | RdataFieldKind::DidKey | RdataFieldKind::Substitution => {
-                push_character_string(self.next_token()?, out)?
+                push_character_string(self.next_token()?, out)?;
             }
             RdataFieldKind::Texts(..) | RdataFieldKind::Utf8Texts(..) => {
                 while self.peek().is_some() {

@@ -211,7 +211,7 @@ impl<S> DeadNsSearch<'_, S> {
             match self.check_ns_target(index, &target) {
                 NsTargetStatus::Found => {}
                 NsTargetStatus::Through(cut) => {
-                    relying.entry(cut).or_default().push((index, nth, target))
+                    relying.entry(cut).or_default().push((index, nth, target));
                 }
                 NsTargetStatus::Nowhere => {
                     dead_ends.insert((index, nth));

@@ -169,7 +169,7 @@ impl PeersContext {
         }
         if self.node.dht_memory().permission == PublicDhtPermission::Given {
             self.update_stored_dht_state(|memory| {
-                memory.permission = PublicDhtPermission::Explained
+                memory.permission = PublicDhtPermission::Explained;
             });
             tracing::warn!("{PUBLIC_DHT_NOTICE}");
         }

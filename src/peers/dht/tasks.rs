@@ -149,7 +149,7 @@ impl PeersContext {
             if may_try && self.is_new_address(&address.into()) {
                 found += 1;
                 self.queue.try_push_closure(move |engine| {
-                    engine.on_dht_announcement(&page, address.into())
+                    engine.on_dht_announcement(&page, address.into());
                 });
             }
         })

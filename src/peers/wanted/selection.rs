@@ -68,7 +68,7 @@ pub(in crate::peers) async fn run_selection_loop(shared: Arc<PeersContext>) {
 fn set_wanted_pages(shared: &PeersContext, reason: FetchReason, pages: Vec<Lacking>) {
     let demands = pages.into_iter().map(|page| reason.demand_for_page(page)).collect();
     shared.update_wanted_pages(|wanted| {
-        wanted.replace_pages_for_reason(reason, demands, clock::monotonic_now())
+        wanted.replace_pages_for_reason(reason, demands, clock::monotonic_now());
     });
 }
 
@@ -117,7 +117,7 @@ fn select_trees(shared: &PeersContext) -> bool {
         demands.clear();
     }
     shared.update_wanted_pages(|wanted| {
-        wanted.replace_pages_for_reason(FetchReason::Tree, demands, clock::monotonic_now())
+        wanted.replace_pages_for_reason(FetchReason::Tree, demands, clock::monotonic_now());
     });
     is_missing
 }
@@ -144,7 +144,7 @@ fn select_successors(shared: &PeersContext, earlier: &[Id]) -> Vec<Id> {
         }
     }
     shared.update_wanted_pages(|wanted| {
-        wanted.replace_pages_for_reason(FetchReason::Successor, demands, clock::monotonic_now())
+        wanted.replace_pages_for_reason(FetchReason::Successor, demands, clock::monotonic_now());
     });
 
     for id in earlier.iter().filter(|id| !endorsed.contains(id)) {

@@ -210,7 +210,7 @@ impl SinglePageReplica {
         self.giver.set(None);
         match stage {
             ChangeStage::Sealed => {
-                self.votes.borrow_mut().cast_due_votes(&self.me, &self.page.round)
+                self.votes.borrow_mut().cast_due_votes(&self.me, &self.page.round);
             }
             _ => self.stage.set(stage),
         }

@@ -119,7 +119,7 @@ impl Book {
             book.places.insert(decode_address(&at)?, place);
         }
         for row in file.nodes {
-            let (key, known) = row.to_known_node()?;
+            let (key, known) = row.into_known_node()?;
             if key != me && !book.liars.contains_key(&key) {
                 let table = if known.met > 0 { &mut book.met } else { &mut book.heard };
                 table.insert(key, known);
@@ -130,7 +130,7 @@ impl Book {
 }
 
 impl NodeRow {
-    fn to_known_node(self) -> Result<(PublicKey, Known), BookRefusal> {
+    fn into_known_node(self) -> Result<(PublicKey, Known), BookRefusal> {
         let key = PublicKey::admit(self.key)?;
         let beacon = self.beacon.first().map(|beacon| Beacon::admit(&beacon.0)).transpose()?;
         let hints = self.hints.iter().take(BOOK_HINTS_MAX).map(decode_address);

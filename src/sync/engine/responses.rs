@@ -115,7 +115,7 @@ impl SyncEngine {
             let open = answer.and_then(|answer| {
                 let read = request.read_open(answer);
                 read.inspect_err(|why| {
-                    manager.ban_for_false_data(peer, format!("invalid response: {why}"))
+                    manager.ban_for_false_data(peer, format!("invalid response: {why}"));
                 })
                 .ok()
             });
@@ -159,7 +159,7 @@ impl SyncEngine {
                 _ => request.read_items(answer),
             };
             read.inspect_err(|why| {
-                manager.ban_for_false_data(peer, format!("invalid response: {why}"))
+                manager.ban_for_false_data(peer, format!("invalid response: {why}"));
             })
             .ok()
         });

@@ -51,7 +51,7 @@ impl PageSync {
         match form {
             RequestEncoding::Heads => self.ladder.on_heads(*peer, above, response, page, manager),
             RequestEncoding::Parts(transfer) => {
-                self.ladder.on_parts(transfer, response, page, manager)
+                self.ladder.on_parts(transfer, response, page, manager);
             }
             RequestEncoding::Plain => {
                 let proofs = response.and_then(|response| {
@@ -59,7 +59,7 @@ impl PageSync {
                     let proofs = items.and_then(|items| Ok(decode_proofs(&items)?));
                     let lied = |why| {
                         manager
-                            .ban_for_false_data(peer, format!("invalid certificate proof: {why}"))
+                            .ban_for_false_data(peer, format!("invalid certificate proof: {why}"));
                     };
                     proofs.map_err(lied).ok()
                 });

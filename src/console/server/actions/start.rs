@@ -367,7 +367,7 @@ fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
         if wants_link {
             match client.link_to_parent(&name, page, key) {
                 Ok(Some(_)) => {
-                    result += &format!("\nYou asked {} for the link.", format_parent_name(&name))
+                    result += &format!("\nYou asked {} for the link.", format_parent_name(&name));
                 }
                 Ok(None) => {}
                 Err(error) => client.warn(format!("the link is not requested: {error}")),

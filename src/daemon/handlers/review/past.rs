@@ -116,7 +116,7 @@ impl LogTail {
             match kind {
                 Some(Kind::Seal) => self.add_seal(&bytes),
                 _ => {
-                    Statement::reopen(&bytes).into_iter().for_each(|said| self.add_statement(said))
+                    Statement::reopen(&bytes).into_iter().for_each(|said| self.add_statement(said));
                 }
             }
         }

@@ -220,7 +220,7 @@ impl Validator {
                 match &result {
                     Ok(valid) => forgeries.record_valid_answer(server, name, qtype, valid),
                     Err(bogus) => {
-                        forgeries.record_bogus_answer(server, qtype, bogus, self.ticks.now())
+                        forgeries.record_bogus_answer(server, qtype, bogus, self.ticks.now());
                     }
                 }
             }
@@ -238,7 +238,7 @@ impl Validator {
                     return Ok(limit_ttl_and_trust(kept));
                 }
                 Err(bogus) => {
-                    self.record_bogus_response(route, rejected, server, &kept, bogus).await
+                    self.record_bogus_response(route, rejected, server, &kept, bogus).await;
                 }
             }
         }

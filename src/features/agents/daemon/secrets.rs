@@ -76,7 +76,7 @@ pub(super) fn find_stray_secrets(folder: &Path, known: &[PathBuf]) -> Vec<PathBu
             match entry.file_type() {
                 Ok(kind) if kind.is_dir() => folders.push_back(entry.path()),
                 Ok(kind) if kind.is_file() && is_secret_by_name_and_content(&entry.path()) => {
-                    found.push(entry.path())
+                    found.push(entry.path());
                 }
                 _ => {}
             }

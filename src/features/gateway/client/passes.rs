@@ -47,8 +47,8 @@ impl Client {
 
         let signed = Pass::sign(&key, domain, issued);
         Ok(IssuedPass {
-            link: SecretText::new(signed.to_link(domain)),
-            header: SecretText::new(signed.to_header_line()),
+            link: SecretText::new(signed.format_link(domain)),
+            header: SecretText::new(signed.format_header_line()),
             expires: pass::expiry_time(issued),
         })
     }

@@ -37,7 +37,7 @@ fn admit(register: &UsedPassRegister, passes: &[Pass]) -> Result<PassBearer, Pas
 #[test]
 fn a_pass_is_read_back_and_admitted() {
     for issued in [NOW, NOW + PASS_CLOCK_SKEW_MAX, NOW - PASS_LIFETIME + SECOND] {
-        let link = pass(ANN, issued).to_link(&domain()).to_ascii_lowercase();
+        let link = pass(ANN, issued).format_link(&domain()).to_ascii_lowercase();
         let text = link.strip_prefix("https://club.example/#").unwrap();
         let read = Pass::parse(text.as_bytes()).unwrap();
         assert_eq!(admit(&UsedPassRegister::default(), &[read]), Ok(bearer(ANN, issued)));

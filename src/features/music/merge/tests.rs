@@ -117,7 +117,7 @@ fn any_album() -> impl Strategy<Value = Vec<AlbumFile>> {
                     0 => details.place = TrackPosition { disc: 0, side: disc, number },
                     1 => {
                         (details.place, details.file) =
-                            (TrackPosition { disc, side: 0, number: 0 }, name)
+                            (TrackPosition { disc, side: 0, number: 0 }, name);
                     }
                     _ => {}
                 }

@@ -51,7 +51,7 @@ impl PipeCommand {
             match stdio::input_file().and_then(|mut input| copy_unbuffered(&mut input, &mut writer))
             {
                 Ok(true) if writer.finish().is_ok() => {
-                    drop(input_ended.send(Ok(ClosedDirection::Input)))
+                    drop(input_ended.send(Ok(ClosedDirection::Input)));
                 }
                 Ok(_) => {}
                 Err(error) => drop(input_ended.send(Err(error))),

@@ -78,7 +78,7 @@ impl Drop for ServiceStream {
             _ if !self.is_incomplete => {}
             // While its write to the service is blocked, the sharing node notices only the stop.
             ServiceStreamKind::Remote { send, recv, .. } => {
-                _ = (send.reset(ERROR_CODE_BROKEN), recv.stop(ERROR_CODE_BROKEN))
+                _ = (send.reset(ERROR_CODE_BROKEN), recv.stop(ERROR_CODE_BROKEN));
             }
             ServiceStreamKind::Local { socket, .. } => socket.reset_on_close(),
         }

@@ -7,7 +7,7 @@ const FILES: [&str; 5] = ["404.html", "app.js", "docs/index.html", "gone.html", 
 fn parse(redirects: &str, headers: &str) -> (SiteRules, Vec<IgnoredRuleReason>) {
     let mut ignored = Vec::new();
     let rules = SiteRules::parse(redirects.as_bytes(), headers.as_bytes(), &mut |rule| {
-        ignored.push(rule.reason)
+        ignored.push(rule.reason);
     });
     (rules, ignored)
 }

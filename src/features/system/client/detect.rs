@@ -119,7 +119,7 @@ impl<'a> OriginalFiles<'a> {
                     return Ok(String::from_utf8_lossy(&content.bytes()).into_owned());
                 }
                 PathEntry::Symlink { target } => {
-                    path = resolve_link_target(&path, &target.to_string())
+                    path = resolve_link_target(&path, &target.to_string());
                 }
             }
         }

@@ -45,7 +45,7 @@ pub(crate) fn plan_resolv_conf_replacement(
 ) -> Result<()> {
     match &found.original {
         PathEntry::Symlink { .. } => {
-            plan.files.push((SAVED_RESOLV_CONF.to_owned(), found.original.clone()))
+            plan.files.push((SAVED_RESOLV_CONF.to_owned(), found.original.clone()));
         }
         file if file.to_text().is_empty() => {}
         file => plan.add_file(SAVED_RESOLV_CONF, file.to_text()),

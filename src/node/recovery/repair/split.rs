@@ -45,7 +45,7 @@ pub(super) fn split_damaged_log(page: &Id, salvaged: SalvagedRecords, fault: &st
     for (record, is_checked) in rest.into_iter().map(|record| (record, true)).chain(later) {
         match record.kind {
             replay::REPAIR_RECORD_KIND if is_checked => {
-                RepairState::apply_record(&mut earlier, &record.bytes)
+                RepairState::apply_record(&mut earlier, &record.bytes);
             }
             replay::DECISION if is_checked => local.push(record),
             replay::NOTE if is_checked => {

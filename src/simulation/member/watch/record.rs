@@ -189,7 +189,7 @@ impl HeightRecord {
         match (vote.step, vote.seal) {
             (Step::Prevote, Some(_)) => self.check_lock(vote)?,
             (Step::Prevote, None) if now.owes_progress => {
-                self.check_prevote_refusal(vote, held, now)?
+                self.check_prevote_refusal(vote, held, now)?;
             }
             (Step::Precommit, Some(_)) if !self.seats.has_quorum_for(&prevote, &self.seen) => {
                 return Err(format!("casts {} without a quorum of prevotes", describe_vote(vote)));

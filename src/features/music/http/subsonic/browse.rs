@@ -141,7 +141,7 @@ pub(super) fn get_artist_info(
 ) -> SubsonicResult {
     call.require_item()?;
     out.write_object(view.pick_element_name("artistInfo", "artistInfo2"), |out| {
-        out.write_empty_list("similarArtist")
+        out.write_empty_list("similarArtist");
     });
     Ok(())
 }

@@ -26,7 +26,7 @@ pub(super) fn get_playlists(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -
     let pages = call.index.pages.iter().map(|page| PlaylistView::from_page(call, page));
     let lists = pages.chain(own.0.iter().map(|list| PlaylistView::from_user_playlist(call, list)));
     out.write_object("playlists", |out| {
-        out.write_list("playlist", lists, |out, list| list.write(call, out))
+        out.write_list("playlist", lists, |out, list| list.write(call, out));
     });
     Ok(())
 }

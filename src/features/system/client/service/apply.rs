@@ -68,7 +68,7 @@ fn apply_step(
             replace_program(program, &root.real_path(&layout.program_path()), &previous)?;
         }
         InstallStep::RemovePreviousProgram => {
-            remove_file(&root.real_path(&layout.previous_program_path()))?
+            remove_file(&root.real_path(&layout.previous_program_path()))?;
         }
         InstallStep::CreateDaemonDir(user) => {
             let dir = root.real_path(&layout.daemon_dir());
@@ -93,7 +93,7 @@ fn apply_step(
             )?;
         }
         InstallStep::Uninstall(service) if is_windows => {
-            windows_services::uninstall(service.name())?
+            windows_services::uninstall(service.name())?;
         }
         InstallStep::Uninstall(service) => {
             root.replace_atomically(&launchd::daemon_file(service.name()), &PathEntry::Absent)?;
