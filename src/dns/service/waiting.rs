@@ -57,7 +57,7 @@ pub(crate) enum JobResult {
 /// The response to a message that has waited.
 pub(in crate::dns) enum CompletedResponse {
     Response(Vec<u8>, Source),
-    /// Only for [`Via::Stream`](super::Via::Stream).
+    /// Only for [`TransportKind::Stream`](super::TransportKind::Stream).
     Transfer(Box<Transfer>),
 }
 

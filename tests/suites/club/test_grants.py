@@ -291,7 +291,7 @@ class BorrowedSeats(lab.Test):
 class Kinds(lab.Test):
     def test_every_kind_of_grant_has_a_row(self):
         source = (nodes.ROOT / "src/api/grants.rs").read_text()
-        variants = re.search(r"^pub enum Right \{$(.*?)^\}", source, re.M | re.S)[1]
+        variants = re.search(r"^pub enum GrantedRight \{$(.*?)^\}", source, re.M | re.S)[1]
         self.assertEqual(re.findall(r"^    ([A-Z]\w*)", variants, re.M), [*ROWS, *SEAT_ROWS])
 
 
