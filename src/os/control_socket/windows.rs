@@ -64,7 +64,7 @@ pub(crate) const OTHER_USER: &str =
     "the daemon accepts commands only from users who may write its data directory";
 
 /// The pipe of a daemon.
-pub(crate) struct Listener {
+pub struct Listener {
     name: Vec<u16>,
     security: SecurityDescriptor,
     /// The instance for the next client. There always is one, so that the name never becomes free.

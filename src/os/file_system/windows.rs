@@ -230,7 +230,7 @@ pub(crate) struct FileVersion {
 }
 
 impl FileVersion {
-    pub fn of(file: &Metadata) -> FileVersion {
+    pub(crate) fn of(file: &Metadata) -> FileVersion {
         let created = file.creation_time();
         let modified = file.last_write_time();
         FileVersion { created, length: file.len(), modified }
