@@ -388,11 +388,11 @@ mod tests {
     }
 
     /// Is in a transfer or not, and gets no request.
-    struct Paused {
+    struct IdleSession {
         is_transferring: bool,
     }
 
-    impl Session for Paused {
+    impl Session for IdleSession {
         fn is_transferring(&self) -> bool {
             self.is_transferring
         }
@@ -411,10 +411,11 @@ mod tests {
         let idle = Duration::from_millis(1);
         let (mut client, mut served) = control_socket::pair();
         served.set_timeout(idle).unwrap();
-        assert!(next_request(&mut served, &Paused { is_transferring: false }).is_err());
+        assert!(next_request(&mut served, &IdleSession { is_transferring: false }).is_err());
 
-        let server =
-            thread::spawn(move || next_request(&mut served, &Paused { is_transferring: true }));
+        let server = thread::spawn(move || {
+            next_request(&mut served, &IdleSession { is_transferring: true })
+        });
         // The client pauses by waiting for a reply that does not come.
         client.set_timeout(idle * 100).unwrap();
         assert!(read_message::<Reply>(&mut client).is_err());

@@ -99,7 +99,7 @@ pub(crate) fn removals_proposed(
     }
 }
 
-/// Says that a batch has no room for some people. With `more_slots`, the author's slots are the reason.
+/// Says that some people do not fit into a batch. With `more_slots`, the author's slots are the reason.
 pub(crate) fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) -> Advice {
     let who = format!(
         "{} more {} to wait",

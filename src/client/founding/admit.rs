@@ -211,7 +211,7 @@ impl Client {
         Ok(founding_state(&self.page_report(page)?, &admissions))
     }
 
-    /// Leaves out the last applicants, for whom one vote has no room. Returns what the user has to be told of them.
+    /// Removes the applicants who do not fit into one vote. Returns a warning about them.
     pub(crate) fn fit_applicants(
         &mut self,
         page: &str,

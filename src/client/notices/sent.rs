@@ -52,7 +52,8 @@ impl SentNoticeLog {
     pub(crate) fn open(key_dir: &Path, file: UserFile) -> Result<SentNoticeLog, LockError> {
         let lock =
             DataDirLock::acquire(&file.path(key_dir).with_extension("lock"), WATCHER_LOCK_HOLDER)?;
-        let (key_dir, order) = (key_dir.to_owned(), parse_id_lines(&file.read(key_dir)));
+        let order = parse_id_lines(&file.read(key_dir));
+        let key_dir = key_dir.to_owned();
         let entries = order.iter().copied().collect();
         Ok(SentNoticeLog { key_dir, file, order, entries, is_changed: false, _lock: lock })
     }

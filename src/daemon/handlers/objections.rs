@@ -1,4 +1,4 @@
-//! Finds the rejections of a member's proposals: of those that she can still correct, and of those that have passed.
+//! Finds the rejections of a member's proposals, whether she can still correct them or they have passed.
 
 use std::collections::BTreeMap;
 

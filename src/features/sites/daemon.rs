@@ -119,7 +119,8 @@ impl SiteManager {
     }
 
     async fn fetch_manifest(&self, record: &SiteRecord) -> Result<Manifest, SiteError> {
-        let (record, part) = (*record, SitePart::for_manifest(record)?);
+        let part = SitePart::for_manifest(record)?;
+        let record = *record;
         let bytes = self.parts.clone().get_or_fetch(record.root, part).await?;
         let manifest = spawn_blocking(move || Manifest::decode_and_check(&record, &bytes));
         Ok(manifest.await.map_err(|_| SiteError::shutting_down())??)

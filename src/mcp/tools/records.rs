@@ -50,7 +50,7 @@ pub(super) struct Part {
     pub rest: Option<Cursor>,
 }
 
-/// The rows that fit into `bytes_max`, and at least one. `records` are those that follow `start.after`.
+/// The rows that fit into `bytes_max`, and at least one. `records` begins after `start.after`.
 pub(super) fn first_part(records: &[AnswerRow], start: &Cursor, bytes_max: usize) -> Part {
     let mut rows = Vec::new();
     let mut bytes = 0;

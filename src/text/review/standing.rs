@@ -201,7 +201,7 @@ pub(crate) fn forgotten(id: Id) -> String {
     format!("{} has ended. This machine has no seal that made all of it final", id.short())
 }
 
-/// The command that goes on from the card of one proposal.
+/// The next command that the card of a proposal suggests.
 pub(crate) fn next_step(review: &ChangeReview, state: Option<ProposalState>) -> Option<String> {
     let id = review.id.short();
     match state? {
