@@ -59,6 +59,7 @@ fn a_restart_answers_from_images_before_logs_are_read() {
     assert!(daemon.terminate().success());
     let mode = fs::metadata(image(&home, &page)).expect("it was written").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
+    let old_image = fs::read(image(&home, &page)).expect("it is there");
 
     let daemon = home.start();
     assert_eq!(daemon.resolver().addresses("n7.large."), [address(7)]);
@@ -70,11 +71,10 @@ fn a_restart_answers_from_images_before_logs_are_read() {
     let change = proposal(&page, "alice", 0, &owner, origin_version(&page, &owner), ADDRESS);
     let ballots = ["alice", "bob"].map(|person| approval(&page, person, 1, &change.id()));
     daemon.ask(&submission(&[&change, &ballots[0], &ballots[1]])).expect("it is ratified");
-    let before = fs::read(image(&home, &page)).expect("it is there");
     daemon.kill();
 
-    // The image does not have what was added after it was written.
-    assert_eq!(fs::read(image(&home, &page)).expect("it is there"), before);
+    // An image that lacks the change is not used. After loading, a thread of low priority may already have written a newer one.
+    fs::write(image(&home, &page), old_image).expect("it is put back");
     let daemon = home.start();
     assert_eq!(daemon.resolver().addresses("new.large."), [ADDRESS]);
     assert!(!said(&daemon).contains(WORDS), "{}", said(&daemon));
