@@ -16,6 +16,7 @@ import re
 import shutil
 import signal
 import subprocess
+import tempfile
 import threading
 
 import lab
@@ -107,8 +108,8 @@ class Friends:
     def __init__(self):
         self.homes, self.terminals, self.all_terminals, self.ahead = {}, {}, [], 0
         lab.world()
-        self.shared = pathlib.Path(os.environ["LAB_SCRATCH"]) / "guide"
-        self.shared.mkdir()
+        self.shared = pathlib.Path(tempfile.mkdtemp(dir=os.environ["LAB_SCRATCH"]))
+        self.shared.chmod(0o755)
         self.clock = self.shared / "clock"
         self.clock.write_text("0")
         subprocess.run(["cc", "-shared", "-fPIC", "-o", self.shared / "clock.so", ROOT / "tests/support/clock.c"], check=True)
@@ -142,6 +143,13 @@ class Friends:
             for file in self.release.iterdir():
                 (home.folder / file.name).symlink_to(file)
         return self.homes[name]
+
+    def switch_all_off(self):
+        """Ends every program on the friends' computers."""
+        for home in self.homes.values():
+            for process in subprocess.check_output(["ip", "netns", "pids", home.namespaces[-1]], text=True).split():
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(int(process), signal.SIGKILL)
 
     def start(self, name, command):
         self.terminals[name] = Terminal(self.home(name), command)

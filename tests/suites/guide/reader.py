@@ -46,6 +46,8 @@ IDEAS = ROOT / "docs/guide/ideas.md"
 # tests/suites/offline follows this page.
 NO_NETWORK = ROOT / "docs/guide/no-network.md"
 README = ROOT / "README.md"
+# test_reference.py follows each of these pages by itself. The pages that a test writes from the program have no examples.
+REFERENCE = [page for page in sorted((ROOT / "docs/reference").glob("*.md")) if not page.read_text().startswith("<!-- generated")]
 
 COMMENT = r"<!-- (?P<kind>test|not run): (?P<comment>[^\n]+) -->\n"
 BLOCK = r"```(?P<language>\w*)\n(?P<block>.*?)^```\n"

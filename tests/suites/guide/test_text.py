@@ -6,7 +6,7 @@ import re
 import subprocess
 
 import lab
-from reader import GUIDE, HIERARCHY, HOME_SERVER, IDEAS, LARGE_PAGES, NO_NETWORK, OWN_MACHINES, README, REGISTRY, RESOLVER, ROOT, ZONE_IN_GIT, passages
+from reader import GUIDE, HIERARCHY, HOME_SERVER, IDEAS, LARGE_PAGES, NO_NETWORK, OWN_MACHINES, README, REFERENCE, REGISTRY, RESOLVER, ROOT, ZONE_IN_GIT, passages
 
 PAGES = [IDEAS, *GUIDE, REGISTRY, HIERARCHY, LARGE_PAGES, RESOLVER, OWN_MACHINES, ZONE_IN_GIT, HOME_SERVER, NO_NETWORK]
 
@@ -44,13 +44,13 @@ class Text(lab.Test):
             self.assertIn(f"]({following.name})", page.read_text().splitlines()[-1], page)
 
     def test_every_block_is_run_or_has_a_reason(self):
-        for page in (README, *PAGES):
+        for page in (README, *PAGES, *REFERENCE):
             self.assertEqual([passage.place for passage in passages(page) if not passage.kind], [])
             prose = re.sub(r"(?ms)^```.*?^```", "", page.read_text())
             self.assertEqual(re.findall(r"(?m)^(?: {4}|\t| +```|~~~).*", prose), [], f"{page} has a block that is not read")
 
     def test_the_help_knows_every_command(self):
-        for page in (README, *PAGES):
+        for page in (README, *PAGES, *REFERENCE):
             commands = re.findall(r"`djdns ([^`]+)`", page.read_text())
             for passage in passages(page):
                 if passage.kind == "not run":
@@ -63,7 +63,7 @@ class Text(lab.Test):
             self.assertIn(word, unknown_words(command))
 
     def test_every_picture_exists_and_is_described(self):
-        for page in (README, *PAGES):
+        for page in (README, *PAGES, *REFERENCE):
             for description, file in re.findall(r"!\[(.*?)\]\((.*?)\)", page.read_text()):
                 self.assertTrue(description and (page.parent / file).is_file(), f"{page}: {file}")
 
