@@ -41,6 +41,9 @@ use crate::{
 /// After --alone, your other machines run `djdns join LINE --recover` with the code from `djdns key code`. `djdns invite` adds
 /// members at any time.
 ///
+/// With --zone, the page gets enough slots to replace all of its names in one batch. Each changed name takes one of a member's
+/// slots until the change is final. `djdns names import --help` describes the lists of names that --zone reads.
+///
 /// NAME can be any name, also `.` for the root of a hierarchy. If this machine trusts the page directly above NAME, the command
 /// offers to request a link there. With that link, your names resolve for all readers of that page. To request it
 /// later, run `djdns request PAGE link LABEL NAME`.

@@ -65,10 +65,16 @@ enum NamesSubcommand {
     },
     /// Add the names of a hosts file, or make a page match a zone file, with one vote.
     ///
-    /// The local names of Pi-hole, dnsmasq and Unbound are added too. If names end in one public domain, the command
-    /// offers to replace that ending.
-    ///
     /// With a zone file, the names that the file lacks are deleted. Sites, services, music and links stay.
+    ///
+    /// A hosts file only adds records. So do the local names of Pi-hole, dnsmasq and Unbound. dnsmasq's `address=` and Unbound's
+    /// `redirect` zones also give a wildcard. Loopback, link-local IPv6 and blocking addresses are ignored. The command warns of
+    /// options that it cannot read, such as `dhcp-host=` and `include:`. Save other formats, such as CSV and AdGuard's files, as a
+    /// hosts file first.
+    ///
+    /// The page's name replaces the local endings `lan`, `home`, `home.arpa`, `local`, `localdomain`, `internal` and `fritz.box`.
+    /// If names end in one public domain, the command offers to replace that ending too. Other public names are left out, with a
+    /// warning.
     #[command(after_help = "EXAMPLE\n  djdns names ff.ct import ff.ct.zone --dry-run --as alice")]
     Import {
         /// The file; `-` is standard input

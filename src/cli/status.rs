@@ -57,8 +57,8 @@ use crate::{
 /// `root` is the page from which all names of pages are found. `trusted` lists other pages that you trust by their id,
 /// with `djdns page join`. It also adds the open proposals of pages on which you have no vote.
 ///
-/// The exit code is 0 also if no daemon runs: then the data directory itself is read. It is 3 if there
-/// is no data directory. With --check it is 0 only if the daemon answers DNS.
+/// The exit code is 0 also if no daemon runs: then the data directory itself is read. It is 3 if there is no data directory. With
+/// --check it is 0 only if the daemon answers DNS. With --json, each row under `waiting` is a single change, and not a batch.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns status --details\n  djdns status --json")]
 pub(crate) struct StatusCommand {
