@@ -89,9 +89,9 @@ use output::TerminalStyle;
 
 /// A DNS server for names that people decide by vote.
 ///
-/// Names come from signed pages. A page is one DNS zone: its participants propose changes and vote on
+/// Names come from signed pages. A page is one DNS zone: its members propose changes and vote on
 /// them. A change with enough votes is served immediately. It is final when the page is sealed, which
-/// means that the participants' nodes have signed the new state. Commands talk to the running daemon. If
+/// means that the members' nodes have signed the new state. Commands talk to the running daemon. If
 /// no daemon runs, they work on the data directory directly.
 #[derive(Parser)]
 #[command(name = "djdns", version, arg_required_else_help = true, after_help = HELP_EXAMPLE)]

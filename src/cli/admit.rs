@@ -27,7 +27,7 @@ use crate::{
 /// invitation can send a request under any name, so compare the key with the key that `djdns join` showed your friend.
 ///
 /// While you found a page, your confirmation is enough. Later, this command proposes the person and casts your vote, and the
-/// person joins when participants with 70 % of the vote power have approved. Several people become one batch, which
+/// person joins when members with 70 % of the vote power have approved. Several people become one batch, which
 /// takes one vote of each member. Each person takes one of your slots.
 #[derive(Args)]
 #[command(

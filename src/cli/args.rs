@@ -31,7 +31,7 @@ const GLOBAL_SHORT_OPTIONS: &[u8] = b"hqv";
 /// The identity that signs.
 #[derive(Args, Clone, Default)]
 pub(crate) struct SignerArgs {
-    /// The key that signs: its name, its did:key, or demo:alice [default: your only key that is a participant]
+    /// The key that signs: its name, its did:key, or demo:alice [default: your only key that is a member]
     #[arg(id = "signing-key", long = "as", value_name = "KEY", global = true)]
     pub key: Option<String>,
 }

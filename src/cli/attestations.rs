@@ -21,8 +21,8 @@ use crate::{
 /// Show whether other nodes confirm that a page is up to date.
 ///
 /// A seal is the signed record that makes changes final; HEIGHT is its number. The nodes that
-/// participants named with `djdns host` attest four times a day which seal is the newest they know.
-/// STRENGTH is the share of all power (the weight of participants' votes) that confirms a seal or one
+/// members named with `djdns host` attest four times a day which seal is the newest they know.
+/// STRENGTH is the share of all power (the weight of members' votes) that confirms a seal or one
 /// that follows it. Coherence is the same share, counted only among the nodes that attested.
 ///
 /// A page is fresh when enough power confirms the newest seal on this machine: as much power as a name change needs.

@@ -51,7 +51,7 @@ mod unseen;
 /// Show what waits for your vote, on all pages.
 ///
 /// Lists the open proposals that you have not voted on, each as a sentence with its changes and expiry. A batch is one item.
-/// Also lists requests by people who are not participants. It lists your open proposals that a member has rejected,
+/// Also lists requests by people who are not members. It lists your open proposals that a member has rejected,
 /// and for some days your proposals that have failed or need more votes, with the reason. It also says when the link to your page was granted, removed
 /// or given to another page, and when a name was taken from you. On a terminal it lists, once, the changes that other
 /// members have made since you last looked, and your changes that have passed despite an objection.
@@ -71,8 +71,8 @@ mod unseen;
 /// and `djdns propose PAGE --from-request ID`.
 ///
 /// Lines that begin with `-` name pages in which no machine seals for you, pages that you were removed from, and
-/// pages that list you as a participant but that only peers have. Before you fetch such a page, compare its id
-/// with the other participants: anyone can found a page with any name and any keys.
+/// pages that list you as a member but that only peers have. Before you fetch such a page, compare its id
+/// with the other members: anyone can found a page with any name and any keys.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns inbox --as alice\n  djdns inbox 1f2e3d4c")]
 pub(crate) struct InboxCommand {

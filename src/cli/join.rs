@@ -27,7 +27,7 @@ mod returning;
 /// Join a page with the line that a friend sent you.
 ///
 /// LINE is the invitation from `djdns found` or `djdns invite`. This machine then trusts that page for its name, fetches
-/// it, and sends your request to become a participant. If you have no key yet, the command creates one.
+/// it, and sends your request to become a member. If you have no key yet, the command creates one.
 ///
 /// Once you are admitted, this machine seals changes for you. On a terminal the command waits for that during a founding.
 /// Otherwise `djdns watch`, the console or your next command finishes it. A key with a passphrase gets a notice instead.
@@ -37,7 +37,7 @@ mod returning;
 /// asks whether the old machine is gone for good. Without the code, join under your old name, and answer yes to "Is this you?".
 /// The other members then vote on a new key for you.
 ///
-/// If the name already comes from another page, the command first shows which participants of that page have signed anything
+/// If the name already comes from another page, the command first shows which members of that page have signed anything
 /// on the new page. It replaces the page only after a yes on a terminal, or with --replace.
 ///
 /// The same consent is needed if the page would replace names of the public DNS, such as example.org, or special names, such
@@ -50,10 +50,10 @@ pub(crate) struct JoinCommand {
     /// The invitation. Without it, the command asks for it, and takes a line that a mail program has wrapped
     #[arg(value_name = "LINE")]
     line: Vec<String>,
-    /// Your name, as the participants see it [default: the name of your key]
+    /// Your name, as the members see it [default: the name of your key]
     #[arg(long, value_name = "NAME", value_parser = parse_person_name)]
     name: Option<String>,
-    /// Only trust and fetch the page, without becoming a participant
+    /// Only trust and fetch the page, without becoming a member
     #[arg(long, conflicts_with_all = ["name", "wait"])]
     only_follow: bool,
     /// Lend your vote and your seat to this member once you are admitted, so that this machine may go off. See `djdns delegate --help`

@@ -42,7 +42,7 @@ enum KeySubcommand {
     /// Create an identity key.
     ///
     /// The key file is secret. Keep a copy in another safe place: a lost key can be replaced only by a
-    /// vote of the other participants.
+    /// vote of the other members.
     #[command(after_help = "EXAMPLE\n  djdns key new alice")]
     New {
         /// A name for the key on this machine: letters, digits, `.`, `_`, `-`
@@ -65,7 +65,7 @@ enum KeySubcommand {
     },
     /// Give a name to another person's key.
     ///
-    /// Commands then show this name, and accept it in place of the key. Participants also choose names for
+    /// Commands then show this name, and accept it in place of the key. Members also choose names for
     /// themselves on their pages. Anyone can choose any name, so such a name works only after you confirm it
     /// here. Without arguments, lists the names that you have given.
     #[command(after_help = "EXAMPLE\n  djdns key name ben did:key:z6Mk…\n  djdns key name")]

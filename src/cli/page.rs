@@ -28,7 +28,7 @@ mod visit;
 
 /// Show, found, copy and trust pages.
 ///
-/// A page is one DNS zone together with the people who decide about it, its participants. PAGE stands for
+/// A page is one DNS zone together with the people who decide about it, its members. PAGE stands for
 /// the page's name, or for at least six digits of its id. The id never changes, and other machines trust the page by
 /// its id.
 #[derive(Args)]

@@ -31,7 +31,7 @@ use crate::{
 /// `djdns page list` shows whether your pages are up to date. The lines above the table say whether nodes on
 /// other networks can reach this node.
 ///
-/// NAME is the participant who chose that node with `djdns host`. WAY is `direct`, `over https`, or the node that relays the
+/// NAME is the member who chose that node with `djdns host`. WAY is `direct`, `over https`, or the node that relays the
 /// encrypted packets.
 ///
 /// FOUND says how the peer was found: `told` (you gave its address), `lan` or `broadcast` (on this network), `dht`

@@ -23,12 +23,12 @@ use crate::{
 
 /// Choose the node that signs final changes of a page for you.
 ///
-/// Run this once on your own machine, as every participant does on theirs. Changes with enough votes become
+/// Run this once on your own machine, as every member does on theirs. Changes with enough votes become
 /// final when nodes seal the page, which means that they sign its new state together. That needs the nodes of
-/// participants with 70 % of the power (the weight of their votes); the other nodes may be off. Your identity key
+/// members with 70 % of the power (the weight of their votes); the other nodes may be off. Your identity key
 /// stays with you: the node has its own key.
 ///
-/// On a page of two or three equal participants, every node has to sign. The nodes need not be on together.
+/// On a page of two or three equal members, every node has to sign. The nodes need not be on together.
 ///
 /// If you move to another node, the previous node has to run until a final change names the new node.
 ///
@@ -44,7 +44,7 @@ pub(crate) struct HostCommand {
     /// The node: its did:key, or the first letters that tables show [default: this node]
     #[arg(long, value_name = "KEY")]
     node: Option<String>,
-    /// The name that the other participants see; `-` for none [default: your previous name, or your key's name]
+    /// The name that the other members see; `-` for none [default: your previous name, or your key's name]
     #[arg(long, value_name = "NAME", value_parser = parse_name_argument)]
     name: Option<String>,
     /// Your previous node is permanently lost, so the new node signs without it. If the previous node still runs,
@@ -58,7 +58,7 @@ pub(crate) struct HostCommand {
 /// Undo `djdns host`, so that no node signs for you.
 ///
 /// From the next final change on, no node signs for you. Changes of the page then become final only if the
-/// nodes of enough other participants sign.
+/// nodes of enough other members sign.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns unhost ff.ct --as alice")]
 pub(crate) struct UnhostCommand {
@@ -71,9 +71,9 @@ pub(crate) struct UnhostCommand {
 
 /// Lend your vote while you are away, or take it back.
 ///
-/// Each participant whom you name votes with a share of your power, which is the weight of your
-/// vote. The rest abstains. If you vote yourself on an operation, your own vote counts there. A delegate who has also
-/// delegated passes your power on, for at most eight steps. A proposal still needs two participants who vote
+/// Each member whom you name votes with a share of your power, which is the weight of your
+/// vote. The rest abstains. If you vote yourself on a proposal, your own vote counts there. A delegate who has also
+/// delegated passes your power on, for at most eight steps. A proposal still needs two members who vote
 /// themselves, so a page of two cannot decide without you.
 ///
 /// Your machine still has to sign seals, the records that make changes final. To switch it off, lend your seat

@@ -55,7 +55,7 @@ use cards::TerminalCardRenderer;
 /// who has not voted.
 ///
 /// --details prints a table with the changed records, and with the tracks and states below. Its YES and NO count
-/// power, the weight of each participant's vote.
+/// power, the weight of each member's vote.
 #[derive(Args)]
 #[command(after_help = STATES_HELP)]
 pub(crate) struct ProposalsCommand {
@@ -65,10 +65,10 @@ pub(crate) struct ProposalsCommand {
     /// Show only this proposal of the page: its id, or its first six or more digits
     #[arg(value_name = "ID", value_parser = args::parse_id_prefix, conflicts_with = "batch")]
     id: Option<String>,
-    /// Also show operations that have ended
+    /// Also show proposals that have ended
     #[arg(long)]
     all: bool,
-    /// Show every operation of this batch: its id, or its first six or more digits
+    /// Show every change of this batch: its id, or its first six or more digits
     #[arg(long, value_name = "ID", value_parser = args::parse_id_prefix, conflicts_with = "all")]
     batch: Option<String>,
 }
@@ -81,7 +81,7 @@ EXAMPLE
 
 TRACKS
   1           a change of names: needs a little over 30 % of the votes
-  2           a change of participants, parameters or a subpage's owner: needs 70 %
+  2           a change of members, parameters or a subpage's owner: needs 70 %
 
 STATES
   open        needs more votes
@@ -90,13 +90,13 @@ STATES
   outvoted    has enough votes, but another change of the same name has more
   defeated    cannot get enough votes any more
   waiting     builds on a change that is not known on this machine
-  withdrawn   its author withdrew it, and no other participant approves it
-  displaced   its author used its slot for another operation
+  withdrawn   its author withdrew it, and no other member approves it
+  displaced   its author used its slot for another proposal
   faulty      can never take effect, for the reason given
   final       took effect and cannot be replaced (`sealed` in JSON)
   superseded  replaced by another change of the same name, which is final
   expired     did not get enough votes in time
-  dropped     impossible since the participants or parameters changed";
+  dropped     impossible since the members or parameters changed";
 
 /// The JSON output of `proposals`.
 #[derive(Serialize)]

@@ -46,19 +46,19 @@ use crate::{
 pub(crate) mod batch;
 pub(super) mod removal;
 
-/// Propose a link, a revert, or a change of participants or parameters.
+/// Propose a link, a revert, or a change of members or parameters.
 ///
 /// To change names, see `djdns set`, `add`, `delete` and `names import`.
 ///
 /// Prints the proposal with its id. Scripts get only the whole id on standard output. Your own vote for it is cast at
-/// the same time, unless you give --no-vote. The other participants find it with `djdns inbox`.
+/// the same time, unless you give --no-vote. The other members find it with `djdns inbox`.
 ///
 /// A change of a name includes your open changes of that name, and takes their place. A name that this machine has
 /// claimed changes at once.
 ///
 /// A change of names needs a little over 30 % of the votes. A change of
-/// participants, parameters or a subpage's owner needs 70 %. A page can set other thresholds. Each vote is weighted
-/// by the participant's power.
+/// members, parameters or a subpage's owner needs 70 %. A page can set other thresholds. Each vote is weighted
+/// by the member's power.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns propose ff.ct participant remove bob --as alice\n  \
                   djdns propose ff.ct --from-request 4c5d6e --as alice")]
@@ -83,7 +83,7 @@ pub(crate) struct ProposerArgs {
     /// Do not vote for the change yourself
     #[arg(long, global = true)]
     pub no_vote: bool,
-    /// A reason for your vote, for the other participants
+    /// A reason for your vote, for the other members
     #[arg(long, value_name = "TEXT", global = true, conflicts_with = "no_vote")]
     pub reason: Option<String>,
 }
@@ -112,7 +112,7 @@ enum ProposeSubcommand {
     /// sites, services, music, agents, beacons and names that were granted to their owners, unless the file is an export.
     /// A hosts file or a Pi-hole's list of names only adds records.
     ///
-    /// Every changed name takes one of your slots until the change is final. A participant has 256
+    /// Every changed name takes one of your slots until the change is final. A member has 256
     /// slots unless the page says otherwise, and one always stays free. --dry-run shows the
     /// differences, how many of them fit, and how to get more slots.
     ///
@@ -137,7 +137,7 @@ enum ProposeSubcommand {
     /// Undo a change that took effect, by proposing its opposite.
     ///
     /// Names get their previous records back. Records that were changed again later stay, and are listed. A
-    /// batch is undone as one batch. For a change of participants, parameters or a subpage's owner the
+    /// batch is undone as one batch. For a change of members, parameters or a subpage's owner the
     /// command that undoes it is shown.
     ///
     /// ID may also be a version from `djdns site versions`. An earlier version is brought back. For the served version, the
@@ -146,7 +146,7 @@ enum ProposeSubcommand {
     /// To go back to an earlier state of the whole page, use `djdns page export PAGE --height N` and `djdns names import`.
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct revert f578aa93 --as alice")]
     Revert {
-        /// The operation or batch, as `djdns page history` shows it: its id, or its first six or more digits
+        /// The proposal or batch, as `djdns page history` shows it: its id, or its first six or more digits
         #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
         operation: String,
     },
@@ -194,7 +194,7 @@ enum SingleOperationSubcommand {
         after_help = "EXAMPLE\n  djdns propose ct link friends 5f0c1d --as alice\n  djdns propose ct link friends DJDNS:FRIENDS.CT/AAAA…"
     )]
     Link(SubpageArgs),
-    /// Add, remove or replace a participant, or change the power of one.
+    /// Add, remove or replace a member, or change the power of one.
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct participant power bob=3 --as alice")]
     Participant {
         #[command(subcommand)]
@@ -244,53 +244,53 @@ pub(crate) struct RecordArgs {
 
 #[derive(Subcommand)]
 enum ParticipantSubcommand {
-    /// Add a participant, who agreed with `djdns page accept`.
+    /// Add a member, who agreed with `djdns page accept`.
     ///
-    /// With --file, the people become one batch, which takes one vote of each participant.
+    /// With --file, the people become one batch, which takes one vote of each member.
     #[command(
         override_usage = "djdns propose <PAGE> participant add [OPTIONS] --acceptance <CODE> <KEY[=POWER]>\n       \
                           djdns propose <PAGE> participant add [OPTIONS] --file <FILE>",
         after_help = "EXAMPLE\n  djdns propose ff.ct participant add z6Mk…=2 --acceptance accept:…"
     )]
     Add {
-        /// The new participant's key, and its power, the weight of its vote [default: 1]
+        /// The new member's key, and her power, the weight of her vote [default: 1]
         #[arg(value_name = "KEY[=POWER]", value_parser = args::parse_key_and_power, required_unless_present = "file")]
         key: Option<(String, u32)>,
-        /// The code that `djdns page accept` printed for the new participant
+        /// The code that `djdns page accept` printed for the new member
         #[arg(long, value_name = "CODE", value_parser = accept::parse_acceptance_code, required_unless_present = "file")]
         acceptance: Option<Signature>,
         /// A file with `KEY[=POWER] CODE` on each line; `-` is standard input
         #[arg(long, value_name = "FILE", conflicts_with_all = ["key", "acceptance"])]
         file: Option<PathBuf>,
     },
-    /// Remove one or many participants.
+    /// Remove one or many members.
     #[command(
         override_usage = "djdns propose <PAGE> participant remove [OPTIONS] <KEY>...",
         after_help = "EXAMPLE\n  djdns propose ff.ct participant remove bob --as alice"
     )]
     Remove {
-        /// The participants. Several become one batch
+        /// The members. Several become one batch
         #[arg(value_name = "KEY", required = true)]
         keys: Vec<String>,
     },
-    /// Change the power of a participant, which is the weight of its vote.
+    /// Change the power of a member, which is the weight of her vote.
     #[command(
         override_usage = "djdns propose <PAGE> participant power [OPTIONS] <KEY=POWER>",
         after_help = "EXAMPLE\n  djdns propose ff.ct participant power bob=3 --as alice"
     )]
     Power {
-        /// The participant and its new power
+        /// The member and her new power
         #[arg(value_name = "KEY=POWER", value_parser = args::parse_key_with_power)]
         key: (String, u32),
     },
-    /// Replace a participant's key, for example a lost key.
+    /// Replace a member's key, for example a lost key.
     #[command(
         override_usage = "djdns propose <PAGE> participant replace [OPTIONS] --acceptance <CODE> <OLD> <NEW>",
         after_help = "EXAMPLE\n  djdns propose ff.ct participant replace z6Mk…old z6Mk…new \
                       --acceptance accept:…"
     )]
     Replace {
-        /// The participant's current key
+        /// The member's current key
         old: String,
         /// The new key
         new: String,

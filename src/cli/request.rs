@@ -32,7 +32,7 @@ pub(super) mod tips;
 
 /// Request a name in another group's page.
 ///
-/// The author of a request needs a key but no vote; participants of the page propose
+/// The author of a request needs a key but no vote; members of the page propose
 /// instead. They see the request in `djdns inbox`, and approve it with `djdns requests PAGE ID --approve`,
 /// which proposes it, or refuse it. After 14 days it expires.
 ///
@@ -195,7 +195,7 @@ enum RequestSubcommand {
     /// Show the state of your requests.
     ///
     /// A request is waiting, proposed or being voted on, granted, not accepted, refused (with a reason), withdrawn, replaced by
-    /// your later change, or expired. In JSON, a request that a participant has proposed is `taken up`.
+    /// your later change, or expired. In JSON, a request that a member has proposed is `taken up`.
     #[command(
         override_usage = "djdns request status [OPTIONS] [ID]",
         after_help = "EXAMPLE\n  djdns request status 4c5d6e --json"
@@ -218,7 +218,7 @@ enum RequestSubcommand {
         #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
         id: String,
     },
-    /// Refuse a request, as a participant of its page.
+    /// Refuse a request, as a member of its page.
     #[command(
         hide = true,
         override_usage = "djdns request refuse [OPTIONS] --reason <TEXT> <ID>",
@@ -236,7 +236,7 @@ enum RequestSubcommand {
 
 #[derive(Args)]
 struct RequestMessageArgs {
-    /// A message for the participants of the page
+    /// A message for the members of the page
     #[arg(long, value_name = "TEXT", default_value = "")]
     words: String,
     /// One more change in the same request, such as 'add shop AAAA 2001:db8::7': set, add, delete or link

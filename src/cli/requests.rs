@@ -36,7 +36,7 @@ use crate::{
 
 mod decide;
 
-/// Show the requests to a page by people who are not participants, and decide many at once.
+/// Show the requests to a page by people who are not members, and decide many at once.
 ///
 /// Each request has its author, the requested change, a message, and the time until it
 /// expires. Requests for one name are listed together. Your own requests are listed by `djdns request status`.

@@ -21,8 +21,8 @@ use crate::{
 ///
 /// On a terminal it asks whether the old disk is destroyed or wiped. Then the node keeps its key, and the seats that are lent to it.
 ///
-/// Otherwise the node gets a new key, because the old machine may still be running. The new node signs seals for a participant
-/// only after the participant has chosen it. The command prints how to do that, and every other step
+/// Otherwise the node gets a new key, because the old machine may still be running. The new node signs seals for a member
+/// only after the member has chosen it. The command prints how to do that, and every other step
 /// that is left. `djdns status` repeats the steps until they are done.
 #[derive(Args)]
 #[command(

@@ -30,11 +30,10 @@ use crate::{
 
 /// Vote on proposed changes of a page.
 ///
-/// Your vote approves unless you give --reject or --withdraw. A later vote replaces your earlier vote.
-/// `djdns proposals PAGE` shows the ids of open operations, which are proposed changes. The id of a batch
-/// votes on all operations in it. If a batch has lost one of its changes, an approval counts for the rest, and the command
-/// exits with 1. It counts for nothing if the rest removes a name, or may be half of a rename. If a correction has replaced
-/// the batch, --withdraw also takes back your vote on the correction.
+/// Your vote approves unless you give --reject or --withdraw. A later vote replaces your earlier vote. `djdns proposals PAGE`
+/// shows the ids of open proposals. The id of a batch votes on all changes in it. If a batch has lost one of its changes, an
+/// approval counts for the rest, and the command exits with 1. It counts for nothing if the rest removes a name, or may be half
+/// of a rename. If a correction has replaced the batch, --withdraw also takes back your vote on the correction.
 ///
 /// The page can be left out. If the change is final already, --reject and --withdraw print the command that proposes to undo
 /// it, with your reason.
@@ -45,8 +44,8 @@ use crate::{
 /// Rejecting is no veto: a proposal passes if it has enough approving votes, and more of them than rejecting
 /// votes. A rejected proposal stays open until it expires, so that members can change their minds.
 ///
-/// Prints the proposal with its votes. With --details, YES and NO count power, the weight of each participant's
-/// vote. For a batch they are the range over its operations.
+/// Prints the proposal with its votes. With --details, YES and NO count power, the weight of each member's
+/// vote. For a batch they are the range over its changes.
 #[derive(Args)]
 #[command(
     group = ArgGroup::new("choice").multiple(false),
@@ -57,7 +56,7 @@ pub(crate) struct VoteCommand {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
-    /// Id of an operation or batch, or its first six or more digits; `-` reads ids from standard input [default: list
+    /// Id of a proposal or batch, or its first six or more digits; `-` reads ids from standard input [default: list
     /// the open proposals]
     #[arg(value_name = "PROPOSAL")]
     operations: Vec<String>,
@@ -70,7 +69,7 @@ pub(crate) struct VoteCommand {
     /// Withdraw your earlier vote
     #[arg(long, group = "choice")]
     withdraw: bool,
-    /// A reason, for the other participants
+    /// A reason, for the other members
     #[arg(long, value_name = "TEXT", default_value = "")]
     reason: String,
     /// Do not ask before approving a proposal that its author has taken back

@@ -51,7 +51,7 @@ pub(crate) struct WatchCommand {
     /// Approve the requests to this page by which owners change their own names
     #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector, conflicts_with = "login")]
     approve_owners: Option<String>,
-    /// The key that approves [default: your only key that is a participant]
+    /// The key that approves [default: your only key that is a member]
     #[arg(long = "as", value_name = "KEY", requires = "approve_owners")]
     key: Option<String>,
     /// Run as the watcher of `djdns autostart`, for the keys in this directory

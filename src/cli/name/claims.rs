@@ -21,9 +21,9 @@ use crate::{
 
 /// Claim a name, so that this machine can change it without further votes.
 ///
-/// This founds a subpage whose only participant is a new name key, which the daemon keeps. Then it proposes to link the
-/// subpage, or sends a request if you are not a participant. The usual votes grant the name and all names below it.
-/// Records that the name has move into the subpage. The participants can take the name back with 70 % of the votes.
+/// This founds a subpage whose only member is a new name key, which the daemon keeps. Then it proposes to link the
+/// subpage, or sends a request if you are not a member. The usual votes grant the name and all names below it.
+/// Records that the name has move into the subpage. The members can take the name back with 70 % of the votes.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns name claim home.ff.ct --as demo:alice\n  djdns name claim --page homelab"
@@ -69,7 +69,7 @@ pub(crate) struct FollowAddressCommand {
 
 /// Give up a claimed name.
 ///
-/// This deletes the name key, and the records of a subpage. If you are a participant of the page above, it also proposes
+/// This deletes the name key, and the records of a subpage. If you are a member of the page above, it also proposes
 /// to remove the link. A whole page keeps its records, and can never change again.
 #[derive(Args)]
 #[command(

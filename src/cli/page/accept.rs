@@ -17,9 +17,9 @@ use crate::{
     util::pasted,
 };
 
-/// Agree to become a participant of a page.
+/// Agree to become a member of a page.
 ///
-/// Prints a code, and the line with which a participant proposes you. The code is valid for this page and this key
+/// Prints a code, and the line with which a member proposes you. The code is valid for this page and this key
 /// only, and it is not secret. Once you are admitted and this machine has the page, it seals changes for you.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page accept ff.ct --as frank")]

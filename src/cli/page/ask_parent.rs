@@ -18,7 +18,7 @@ use crate::{
 /// A link names a known seal, from which new readers prove the page. When that seal no longer protects them, djdns requests
 /// a newer seal by itself. This command does so for a key with a passphrase, for a member of the parent page, and after a refusal.
 ///
-/// After a renewal it asks for a link to the new page, if the request of `djdns page renew` has failed or expired. A participant of the
+/// After a renewal it asks for a link to the new page, if the request of `djdns page renew` has failed or expired. A member of the
 /// parent page proposes the link, and any other member sends a request. The parent's voters see who endorses the new page.
 ///
 /// For the first link of a page, use `djdns request PAGE link LABEL PAGE-ID` instead.

@@ -29,7 +29,7 @@ use crate::{
 /// with `djdns page choose`.
 ///
 /// An imported page is not trusted. If its name comes from another page, that page stays in use unless you give
-/// --replace, and the command shows which of that page's participants have signed anything on the imported page.
+/// --replace, and the command shows which of that page's members have signed anything on the imported page.
 ///
 /// A file from `djdns page export --since` also has the signatures of the next seal. This machine adds its own, and the command
 /// says whose machine the file should visit next. In this way a club decides without any network.

@@ -18,7 +18,7 @@ use crate::{
 /// A seal is the signed record that makes changes final; its height is its number. A page is forked
 /// when its nodes made two different seals of the same height, for example because a data directory was
 /// copied. Such a page is still served, but does not change until you decide. `djdns page history
-/// PAGE` shows both seals. Ask the participants which seal is correct, and run this command on every node
+/// PAGE` shows both seals. Ask the members which seal is correct, and run this command on every node
 /// where the page is forked.
 ///
 /// If you choose the seal that this machine has, the page resumes immediately. If you choose the other seal:
@@ -32,7 +32,7 @@ use crate::{
 ///   fork may have to be proposed again.
 ///
 /// A node that sealed the history that was not chosen does not seal these heights again. If the page needs that node's
-/// signature, let the participants name another node with `djdns host`.
+/// signature, let the members name another node with `djdns host`.
 ///
 /// Secondaries (DNS servers that copy the page) may have records of the other history. Unless the page is a
 /// public domain, transfer the zone again there: `knotc zone-retransfer`, `nsd-control force_transfer` or `rndc retransfer`.

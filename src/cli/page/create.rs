@@ -33,14 +33,14 @@ use crate::{
 
 /// Found a page with chosen keys, powers or parameters. Otherwise use `djdns found`.
 ///
-/// From then on the participants decide everything by vote, including who is a participant. Prints
+/// From then on the members decide everything by vote, including who is a member. Prints
 /// the page id, by which other machines trust the page.
 ///
 /// Its names resolve once the parent page links to it, or on machines that trust it with `djdns page
-/// join`. With --parent the link is proposed immediately, if you are a participant of the parent page.
+/// join`. With --parent the link is proposed immediately, if you are a member of the parent page.
 /// Several pages may have the same name, but only one of them can be linked.
 ///
-/// The command also says how many lost keys the page survives, and how many dishonest participants
+/// The command also says how many lost keys the page survives, and how many dishonest members
 /// it would take to change names or to fork the page.
 #[derive(Args)]
 #[command(
@@ -52,7 +52,7 @@ pub(crate) struct CreatePageCommand {
     /// The page's name
     #[arg(value_parser = args::parse_name)]
     name: Name,
-    /// A participant's key, and its power, the weight of its vote [default: 1]; may be repeated
+    /// A member's key, and her power, the weight of her vote [default: 1]; may be repeated
     #[arg(long, value_name = "KEY[=POWER]", required_unless_present = "participants", value_parser = args::parse_key_and_power)]
     participant: Vec<(String, u32)>,
     /// A file with a KEY[=POWER] on each line, or a CSV file with keys and a column `power`; `-` is standard input

@@ -54,26 +54,26 @@ pub(crate) struct ListPagesCommand {
     all: bool,
 }
 
-/// Show a page: its state, participants and parameters.
+/// Show a page: its state, members and parameters.
 ///
 /// A seal is the signed record that makes changes final; its height is its number. A page is fresh when
-/// other nodes confirm that its newest seal is on this machine. Power is the weight of a participant's
-/// vote. The known seal is the last seal that changed the participants or their nodes. Give it to a new reader
-/// together with the page id, so that former participants cannot show her another history.
+/// other nodes confirm that its newest seal is on this machine. Power is the weight of a member's
+/// vote. The known seal is the last seal that changed the members or their nodes. Give it to a new reader
+/// together with the page id, so that former members cannot show her another history.
 ///
-/// Participants change the parameters with `djdns propose PAGE params NAME=VALUE`:
+/// Members change the parameters with `djdns propose PAGE params NAME=VALUE`:
 ///
 /// - track1_bp: power that a name change needs, in basis points (100 are 1 %)
 ///
 /// - track2_bp: power that any other change, and a seal, needs
 ///
-/// - min_voters: participants who must vote for a change themselves
+/// - min_voters: members who must vote for a change themselves
 ///
 /// - seal_interval: minimum time between two seals
 ///
 /// - soft_ttl_max: longest time to cache an answer that is soft, which means not final yet
 ///
-/// - open_operations_max: how many changes one participant may have pending until they are final
+/// - open_operations_max: how many changes one member may have pending until they are final
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page show ff.ct")]
 pub(crate) struct ShowPageCommand {
@@ -82,14 +82,14 @@ pub(crate) struct ShowPageCommand {
     page: PageSelector,
 }
 
-/// List the participants of a page, and the weight of their votes.
+/// List the members of a page, and the weight of their votes.
 ///
-/// POWER is the weight of a participant's vote. NODE is the node that signs final changes for the
-/// participant, as chosen with `djdns host`; "not seen" means that there was no contact with that node in the last
-/// hour. Before a new node signs, the previous node has to hand over. LENDS TO shows who votes for a participant who is
-/// away. Participants who signed contradictory statements are listed below.
+/// POWER is the weight of a member's vote. NODE is the node that signs final changes for the
+/// member, as chosen with `djdns host`; "not seen" means that there was no contact with that node in the last
+/// hour. Before a new node signs, the previous node has to hand over. LENDS TO shows who votes for a member who is
+/// away. Members who signed contradictory statements are listed below.
 ///
-/// Of more than 200 participants, a terminal shows the 20 who carry the most votes. --details and --json list all.
+/// Of more than 200 members, a terminal shows the 20 who carry the most votes. --details and --json list all.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page participants ff.ct")]
 pub(crate) struct ParticipantsCommand {
@@ -127,7 +127,7 @@ pub(crate) struct VerifyPageCommand {
 /// Also ask for the known seal, which `djdns page show` prints. With the id alone, the founders can show this machine
 /// another history, even after they have left.
 ///
-/// If the name already comes from another page, the new page is fetched first, and the command shows which participants
+/// If the name already comes from another page, the new page is fetched first, and the command shows which members
 /// of the page in use have signed anything on it. It replaces that page only after a yes on a terminal, or with
 /// --replace. The command warns if the page replaces names of the public DNS, or special names such as lan.
 #[derive(Args)]

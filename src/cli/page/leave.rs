@@ -15,14 +15,14 @@ use crate::{
 
 /// Propose to leave a page.
 ///
-/// This needs the same votes as any change of participants. The page stays on this machine, and its names still work.
+/// This needs the same votes as any change of members. The page stays on this machine, and its names still work.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page leave ff.ct --as bob")]
 pub(crate) struct LeavePageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     pub page: PageSelector,
-    /// A reason, for the other participants
+    /// A reason, for the other members
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,
     #[command(flatten)]

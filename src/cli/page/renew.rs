@@ -19,16 +19,16 @@ use crate::{
 
 /// Replace a locked page with a new page of its remaining members.
 ///
-/// A change of participants needs 70 % of the power by default. If the remaining keys have less, the participants can
+/// A change of members needs 70 % of the power by default. If the remaining keys have less, the members can
 /// never be changed again. This command founds a new page with the same names and parameters, and the remaining
-/// participants. This machine then resolves the names from the new page, and hosts it. You endorse it on the old page, so each
-/// remaining participant finds it in `djdns inbox`, and switches with one step. A machine with version 0.4 runs `djdns join`
-/// with the printed line instead. If you are a participant of the parent page, the new link is proposed there.
+/// members. This machine then resolves the names from the new page, and hosts it. You endorse it on the old page, so each
+/// remaining member finds it in `djdns inbox`, and switches with one step. A machine with version 0.4 runs `djdns join`
+/// with the printed line instead. If you are a member of the parent page, the new link is proposed there.
 /// Otherwise the parent that links the page gets a request.
 ///
 /// If another member has founded the same renewal, you join that page. `djdns page switch PAGE --back` takes a renewal back.
 ///
-/// A page whose newest seal is dated more than a day ahead is renewed with all its participants, without --without.
+/// A page whose newest seal is dated more than a day ahead is renewed with all its members, without --without.
 /// Peers accept no seal of such a page before that date. Check first that this machine's clock is right.
 ///
 /// So is a page whose next seal is overdue for any reason: it has been due for five minutes with enough machines online, or a
@@ -48,7 +48,7 @@ pub(crate) struct RenewPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: PageSelector,
-    /// A participant to leave out, by name or key; may be repeated
+    /// A member to leave out, by name or key; may be repeated
     #[arg(long, value_name = "MEMBER")]
     without: Vec<String>,
     /// Keep only the members whose own machines can sign, and who have not stopped voting

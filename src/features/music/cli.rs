@@ -39,7 +39,7 @@ const RUN_AGAIN_ADVICE: &str =
 
 /// Share and play the music that pages list.
 ///
-/// A page lists albums and tracks, as its participants decide. The files are downloaded from all nodes that have
+/// A page lists albums and tracks, as its members decide. The files are downloaded from all nodes that have
 /// them, and each piece is verified. `djdns track player` shows how to connect a music player.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns track list music.ct")]

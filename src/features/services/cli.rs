@@ -31,7 +31,7 @@ pub(crate) mod pipe;
 
 /// Share a local TCP port, or a web application's URL, under a name.
 ///
-/// The nodes of the page's participants then reach the service through routers and relays: with a browser, or with
+/// The nodes of the page's members then reach the service through routers and relays: with a browser, or with
 /// `djdns pipe`. The port or URL stays on this machine. The page gets a SERVICE record, which names only this machine's node.
 /// The command proposes that record, and prints the id of the proposal. It then tries the service as a visitor would, and
 /// says what to change if that fails.
@@ -54,7 +54,7 @@ pub(crate) struct ShareCommand {
     /// The whole name, such as films.ourclub
     #[arg(long, required = true, value_name = "NAME", value_parser = args::parse_name)]
     at: Option<Name>,
-    /// Admit every node, not only the participants' nodes
+    /// Admit every node, not only the members' nodes
     #[arg(long)]
     public: bool,
     /// For a URL: send this Host header, in place of the shared name. The application may then take visitors for local users

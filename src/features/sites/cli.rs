@@ -29,7 +29,7 @@ use crate::{
 
 /// Publish a folder as a web site, or list, get and remove sites.
 ///
-/// A site needs no web server. The participants of its page vote on each version, and every node that follows the
+/// A site needs no web server. The members of its page vote on each version, and every node that follows the
 /// page serves it to its own browser.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns site list")]

@@ -25,7 +25,7 @@ pub struct PermissionArgs {
     /// Deny tasks the network, including this machine's ports
     #[arg(long)]
     no_network: bool,
-    /// Take tasks only from the page's `participants`, or from these people, nodes or agents [default: anyone]
+    /// Take tasks only from the page's members (the word `participants`), or from these people, nodes or agents [default: anyone]
     #[arg(long, value_name = "participants|KEY", num_args = 1.., value_delimiter = ',')]
     only_from: Vec<String>,
 }
