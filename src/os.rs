@@ -6,6 +6,25 @@
 //!
 //! `tests/tidy` keeps `std::os`, rustix, libc, nix and the kernel's file systems out of all other modules. This module
 //! imports only layer 0, and only layer 4 and above may read its [`clock`].
+//!
+//! | submodule | uses | is compiled for |
+//! |---|---|---|
+//! | `linux` | calls and files that only Linux has, such as `recvmmsg`, netlink and `/proc` | Linux |
+//! | `portable` | the standard library and POSIX | macOS, Linux with the feature `portable`, and Windows where the standard library suffices |
+//! | `unix` | POSIX, where Linux has nothing better | Linux and macOS |
+//! | `macos` | libSystem. Apple's frameworks need Apple's SDK to link | macOS |
+//! | `windows` | the Win32 API | Windows |
+//!
+//! The feature `portable` exists for testing (`tests/run --portable`). It is slower, and runs no agents' programs.
+//!
+//! - Outside `src/os`, branch on an `os::platform::Platform` argument instead of `#[cfg]`, so that Linux tests every system's logic.
+//!   The hidden option `djdns system --root DIR` works on a scratch root, recognises macOS by its files, and runs
+//!   that root's own `security`, `launchctl` and `ifconfig` for https.
+//! - Refuse in one sentence what a system cannot do. A guard that a system cannot check must refuse, not allow. Never suggest a command
+//!   that the system lacks.
+//! - Windows may refuse to replace or remove an open file, or to rename its directory. Close the file first, and use
+//!   `os::file_system`. `FakeDisk::with_windows_rules` enforces this in tests.
+//! - Mind 32 bits, as `docs/internals/development.md` describes.
 
 pub(crate) mod autostart;
 pub(crate) mod browser;

@@ -1,5 +1,8 @@
 //! The server side of the control socket, with one thread for each of at most [`CONTROL_CLIENTS_MAX`]
 //! clients.
+//!
+//! A connection that is idle for a minute is closed, unless its session has an upload or a download in parts. A session refuses the later
+//! parts of an upload that another connection has begun.
 
 use std::{
     io,

@@ -6,6 +6,14 @@
 //!
 //! Answers from pages never wait. A message that has to wait becomes a value (`waiting`), and its transport decides
 //! whether there is capacity for it.
+//!
+//! hickory-proto alone encodes the other responses outside the fast path:
+//!
+//! - responses to signed or malformed messages, and zone transfers;
+//! - responses to common UDP queries for outside names, and to queries that had to wait for a page or an upstream,
+//!   because the listener limits these queries;
+//! - responses with more than 59 records or 63 labels, which the builder would compress less;
+//! - responses that fit only with compression, because hickory's own limit counts a name before it is compressed.
 
 use std::{
     net::{IpAddr, SocketAddr},

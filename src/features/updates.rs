@@ -1,6 +1,11 @@
 //! Dynamic updates (RFC 2136): what a client sends, who may send it, and the result (U2).
 //!
 //! `dns` and `http` turn requests into an [`DnsUpdate`], and pass it to [`UpdateBackend`], which the daemon implements.
+//!
+//! 1. `dns` verifies the signature and rejects replays (U3). For dyndns2, `http` checks the password.
+//! 2. The update is queued, so that DNS threads wait for neither the disk nor the node's lock.
+//! 3. `node` evaluates a page's waiting updates in order, and signs their operations and one ballot with the name key.
+//! 4. These statements are stored like any vote, and then the response is sent.
 
 use std::{future::Future, pin::Pin, sync::Arc};
 

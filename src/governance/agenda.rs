@@ -2,6 +2,9 @@
 //!
 //! Every list, notice and vote starts from these items, so that no voter is offered half of a batch. Nothing here changes which
 //! statements are valid, or which count.
+//!
+//! `governance::corrections` finds the withdrawn operations, and the slots that can be used again. The daemon makes its lists, counts and
+//! notices from the items, and the faces draw them as `api::item::VotableItem`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,13 @@
 //! Endorsements: a participant names the page that is to take the place of this page, as a text entry of its presence (G16).
 //!
 //! Nodes treat the entry like any other text. It needs no seal, and changes nothing on the page.
+//!
+//! A renewal takes these steps:
+//!
+//! 1. `client::pages::renew` founds the successor, and endorses it. A light copy requests endorsements with `sync::endorsements` (G17).
+//! 2. `node::successors` tracks the endorsed pages and the user's decisions, and `comparison` compares the two pages.
+//! 3. `client::pages::successors` switches when the user agrees, and `daemon::handlers::carry_over` moves what the machine has bound to the
+//!    old page. A genesis does not name its predecessor, so `node::predecessors` stores it.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 

@@ -6,6 +6,11 @@
 //! | without them | ring's assembly | 16 at once, in the [`lanes`] of vectors |
 //!
 //! An unoptimised build has no vector code, so it hashes messages one by one.
+//!
+//! The vector code is a plain loop that the compiler vectorises, with AVX-512, AVX2, SSE2 or NEON. Its users are the keys of entries, the
+//! levels of a trie, and the blocks of sites and songs. Logs, images, bundles and whole files are single messages. To avoid a second hash,
+//! a start compares a CRC-32 for the part of a log that was hashed before (`store::verified`). A site's part is hashed again when its file
+//! changes, and when it is read more than a minute after its last hash.
 
 use std::{fmt, sync::LazyLock};
 

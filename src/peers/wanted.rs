@@ -4,6 +4,8 @@
 //!
 //! Queries, commands and [`selection`] add reasons and end them. [`WantedPages::take_lookup_changes`] turns the running reasons of a page into
 //! the terms of one lookup, so that no reason can narrow or cancel the lookup of another reason. Times are arguments.
+//!
+//! Each reason gives a size limit and a retry policy, and every pause comes from `util::backoff`. A small page arrives in one response (N16).
 
 mod reason;
 pub(super) mod selection;

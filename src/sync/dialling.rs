@@ -2,6 +2,10 @@
 //!
 //! Discovery only offers addresses. [`policy`] says for each page whether it has the sources that this node's role needs,
 //! and every call that no person has asked for follows from that.
+//!
+//! `peers::calls` shows the network to the engine, and carries out its calls. The simulator runs the same code. `peers::call_pauses` paces
+//! the calls to absent nodes, which ring when they return. To QUIC all ways are one socket: `network::relay::switch` sends each packet by
+//! UDP, through a relay, or into a WebSocket of `network::stream`.
 
 mod host_check;
 mod inbound;

@@ -1,4 +1,20 @@
 //! The threads and descriptors of a daemon: at rest, and at the limit on open files.
+//!
+//! On two processors a new node has these descriptors. Each further processor adds a DNS worker with five more.
+//!
+//! | descriptors of a new node | for |
+//! |---|---|
+//! | 12 | four tokio runtimes: the shared one, the main thread's, and one for each DNS worker. tokio gives each an epoll, its duplicate and a waker |
+//! | 6 | DNS on two addresses: TCP, and UDP for each worker |
+//! | 6 | multicast DNS: the library has an epoll, a waker, and two sockets with a duplicate each |
+//! | 4 | HTTP listeners: status, music, and sites on two addresses |
+//! | 4 | notices about the network, the system's files, the mounts and the clock |
+//! | 3 | the standard streams |
+//! | 3 | the lock, the index and the control socket |
+//! | 2 | discovery by broadcast, in IPv4 and IPv6 |
+//! | 2 | the search for a router, while it runs |
+//! | 2 | events for signals, and for stopping the DNS workers |
+//! | 1 | peers |
 
 use std::{
     io::{Read, Write},
@@ -49,7 +65,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
 
     /// The main thread answers DNS over TCP. sled has the seven threads `sled-io-N`.
     const THREADS: [&str; 4] = ["djdns", "log", "mDNS_daemon", "sync"];
-    /// Besides the standard streams and what else the daemon inherits. docs/internals/architecture.md lists them.
+    /// Besides the standard streams and what else the daemon inherits. The header of this file lists them.
     const FILES: usize = 32;
     /// Two sockets and a runtime.
     const FILES_PER_DNS_WORKER: usize = 5;

@@ -1,4 +1,12 @@
 //! Handles the requests from which a client plans a change of names.
+//!
+//! This is the second step of a change of names:
+//!
+//! 1. A face or a feature makes an `EditPlan` (`client::propose::plan`), which chooses a name key, a proposal or a request.
+//! 2. This module drafts each entry with the author's open changes. The client applies the caller's edit, and finds the operations that the
+//!    result replaces.
+//! 3. `client::propose::base` causes a seal if the newest seal is old, or if slots have to be freed.
+//! 4. The client submits the withdrawal, the operations, their batch and the approval together, to `Node::try_submit`.
 
 mod entries;
 mod equal_grants;

@@ -1,4 +1,8 @@
 //! Collects what voters have to know about operations, batches and petitions, as [`ChangeDetails`]s with their votes.
+//!
+//! A proposal that has ended is read from the log, by `past`. That module makes one kind of row, `FinalChange`, for the console's History,
+//! for the last change of a name and for the inbox. `client::timeline::seen` stores the height that the user has seen. `undoing` follows the
+//! earlier versions of a name, to find the work that a proposal undoes.
 
 mod batch;
 mod lent;

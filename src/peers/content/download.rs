@@ -1,4 +1,14 @@
 //! The readers of a transfer (C3). Each reader has its own patience, and the transfer ends with its last reader.
+//!
+//! A download takes these steps:
+//!
+//! 1. A player, a command, a task or a host takes a `DownloadHandle`. Its transfer counts against the limit of transfers only while it
+//!    requests pieces.
+//! 2. `node::space` lists the stored contents and parts of sites, and `content::budget` selects the ones to delete. The configured limits
+//!    of music and sites use the same function.
+//! 3. `features::sites::retention` and `features::music::node::copies` compute the priorities from the pages. Priorities are never stored.
+//! 4. A node that keeps music asks its peers what they have promised (`content::claims`). `content::replicas` decides which copies it takes
+//!    and drops, and `features::music::peers` carries that out.
 
 use std::{
     sync::{Arc, Mutex, OnceLock},
