@@ -3,6 +3,18 @@
 //! Members change names and members, while their machines meet in small groups, crash, or are lost, restored or copied. Then
 //! machines with a quorum stay connected, and the other machines stay off. A new change has to become final on the same page.
 //! The invariants of all scenarios hold throughout.
+//!
+//! A club has three to seven members. At any step of a seal a machine may crash, fill its disk, or be lost, restored, rolled back or copied.
+//! Seats that forget votes or have two nodes stay below 40 % (S2). In the end people follow the remedies of their problems, and the new
+//! change has an hour. A failure prints the story, and what each machine waits for.
+//!
+//! Some lives begin with the loss of a machine that signs for 2q - T or more, short of a quorum.
+//! It is restored with its node key, or its seats are taken over, and then it meets members who are behind.
+//! In the end a person accepts the risk of a fork only if every awaited member stays away.
+//!
+//! Lives draw the rare states on purpose. At some meetings chosen proposals and votes arrive late, and machines lose power right after a vote.
+//! `djdns simulate life` ends with the number of heights that have reached each state, and `--json` has them in `reached`.
+//! `tests/simulation.rs` fails if its seeds never reach one.
 
 mod disks;
 mod events;

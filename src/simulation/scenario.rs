@@ -1,4 +1,7 @@
 //! Scenarios of the simulation, written in TOML: nodes, pages, events and expectations.
+//!
+//! In every written scenario, participants replace their presences and ballots while a seal is being decided and a node is off. At
+//! the end each node verifies its logs and restarts, and a log that needs a repair fails the run.
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 

@@ -1,4 +1,22 @@
 //! Members, a requester and a job change names at random. In the end the records have to agree with the model.
+//!
+//! In each story, three to five members, a requester without a vote and a job take twelve random steps. They set, delete, rename and import
+//! names, retry, vote, take votes back, and go offline. Between the steps they run any `vote`, `retry` or `undo` command that was printed
+//! earlier. Then all members approve what they are offered. A plain model, which uses nothing of the
+//! library, checks that:
+//!
+//! - each change is served, was replaced by a later change, or its author was told that it failed;
+//! - a requester never loses to her own earlier request;
+//! - a change whose votes were taken back is not final, or else a voter is told;
+//! - a rename loses a record only if a member has acted on a machine that was offline;
+//! - an old `vote` command never removes the old name of a rename without creating the new name;
+//! - `retry` adds only records that its author had added, and removes only records that she had removed or replaced.
+//!
+//! The model knows no history, so it stops judging a name once a revert has changed it.
+//!
+//! Without daemons, the people who are online share one machine, bundles reach the others, and weeks can pass. With daemons, each of up to four
+//! members has her own daemon on loopback, which stops when she leaves. The seeds run in parallel, and a failure prints its story as commands.
+//! `DJDNS_TEST_PROGRAM` names another program to test.
 
 mod actions;
 mod bundles;

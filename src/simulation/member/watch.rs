@@ -3,6 +3,14 @@
 //! A fork needs several coincidences, so a run that waits for a fork misses most broken rules. The watch sees the signed
 //! messages that reach the node, that it holds and that leave it, and the journal that a power cut would leave. The module
 //! `record` has the rules for one height.
+//!
+//! | about | a node |
+//! |---|---|
+//! | safety | votes once in a step, precommits only by a quorum of prevotes, and leaves its lock only for such a quorum that is no older |
+//! | the journal | sends no vote that a power cut would lose, and stores the newest quorum of prevotes with its seal |
+//! | recall | casts its first vote only after the responses that S5 asks for. After a restore, copy or rollback it is excused for votes that no peer has shown |
+//! | progress | follows T - q + 1 to their round, acts on each quorum, repeats and accepts the valid seal, leaves a hopeless round, and runs its timer |
+//! | responses | leaves out no vote and no wanted seal |
 
 mod record;
 pub(crate) mod states;
