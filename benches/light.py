@@ -1,6 +1,6 @@
 #!/usr/bin/python3 -B
 """Measures what a light copy costs: round trips and bytes for a name, and bytes for a seal. Compares it with a whole
-copy, and derives the daily costs of docs/reference/light-copies.md.
+copy, and derives the daily costs of docs/internals/benchmarks.md.
 
     benches/light.py                     a page of 1,000,000 names
     NAMES=10000000 benches/light.py      ten million
