@@ -1,4 +1,13 @@
 //! Lets queries wait for the buckets of light copies (N12).
+//!
+//! A query without the RD flag fetches no bucket, and gets SERVFAIL if its bucket is not stored. A query that waits in vain gets
+//! SERVFAIL with Extended DNS Error 14. A paused copy fetches no buckets.
+//!
+//! One query can need several buckets, whose combination usually shows the name to the peer. `www.foo` needs the buckets of `foo` and
+//! `www.foo`, and of `*.foo` if it does not exist. A delegation needs the bucket of its nameserver, and the web gateway asks for
+//! `_443._tcp.foo`. A petition needs the buckets of its names, of its key, and of up to 16 participants. Each peer sees only its share
+//! of the buckets, which does not help with a single peer, or with peers that compare what they see. Large entries make buckets split,
+//! and smaller buckets hide less.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

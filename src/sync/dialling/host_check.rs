@@ -1,6 +1,9 @@
 //! When a page that is in use is compared with another host (N7).
 //!
 //! A stuck host looks like the host of a quiet page, so only another host can show the difference.
+//!
+//! A host with a full disk is an example: it still responds, but gets no new seals. A linked page that no query uses causes no calls,
+//! and the check needs no DHT.
 
 use crate::{
     key::PublicKey,

@@ -1,6 +1,8 @@
 //! Gives each caller a lasting place, or else a short visit (N7).
 //!
 //! A visit is enough to fetch the news, to find the hosts of a linked page, and to be referred to other readers.
+//!
+//! A reader who can reach none of these other readers, for example because only https passes, gets news only during her visits.
 
 use std::{cmp::Reverse, collections::BTreeMap, net::SocketAddr, time::Duration};
 
