@@ -2,6 +2,9 @@
 //!
 //! An unknown address changes nothing, and neither does a machine without any address. The record of a missing address
 //! family is removed after [`FOLLOW_REMOVAL_DELAY`].
+//!
+//! A followed name may be a wildcard. For IPv6 it gets the most stable global address of the interfaces. In the local scope it gets the
+//! IPv4 address of the interface with the default route, and a unique local IPv6 address if there is one.
 
 use std::{
     collections::BTreeMap,

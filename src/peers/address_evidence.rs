@@ -1,4 +1,7 @@
 //! Collects what other machines say about this node's public address, for followed names (U1).
+//!
+//! DHT nodes show a new address within about 20 s, and peers when they reconnect. The router's mapping shows it within 45 s, or with
+//! UPnP at the next renewal.
 
 use super::PeersService;
 use crate::{limits::PEERS_LOOK_PATIENCE, node::addresses::AddressEvidence};

@@ -2,6 +2,9 @@
 //!
 //! hickory parses the message, and the daemon's [`UpdateBackend`] decides what it changes. Whatever may wait for the disk or
 //! the node's lock runs on a blocking thread.
+//!
+//! Updates work over every DNS transport, with at most 2,048 bytes over HTTPS and QUIC, and 4,096 over UDP. A larger UDP update gets
+//! REFUSED with the flag TC, so that the client uses TCP.
 
 use std::{
     io,

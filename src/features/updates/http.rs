@@ -2,6 +2,18 @@
 //!
 //! Clients search the body for a few fixed words, so the reason for a refusal is in the header `Djdns-Reason` and in
 //! the log.
+//!
+//! | body | meaning |
+//! |---|---|
+//! | `good` | the new addresses are on disk, and are served |
+//! | `nochg` | the name already has these addresses |
+//! | `badauth` | the id or the secret is wrong |
+//! | `nohost` | the secret does not cover this name, or the name is a CNAME |
+//! | `notfqdn`, `numhost` | a name is not valid, or the request has too many names |
+//! | `badagent` | the request has no valid address, or comes from a browser |
+//! | `911` | the daemon cannot write the change, or has lost its secrets |
+//!
+//! `hostname` lists names, which change together. `myip`, `myipv4` and `myipv6` replace the records of their address families.
 
 use std::{
     net::{IpAddr, Ipv6Addr},

@@ -2,6 +2,10 @@
 //!
 //! Updates that arrive together are evaluated in order, and are written with one ballot and one sync. The node stays
 //! locked from the first prerequisite to the new view, so no other change comes between them.
+//!
+//! One name takes 64 changes per seal, and a seal may be dated ahead by a limited time. So about 19,000 changes of one name pass at
+//! full speed, and then 64 a second. In the first 30 s after the daemon's start, the 65th change of a name can get SERVFAIL, and has to
+//! be sent again.
 
 use std::{sync::Arc, time::Duration};
 

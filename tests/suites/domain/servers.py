@@ -19,9 +19,10 @@ DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs/reference"
 
 
 def recipe(page, heading, nth=0):
-    """An indented block below a heading of the manual."""
+    """A fenced or indented block below a heading of the manual."""
     section = (DOCS / page).read_text().split(f"# {heading}\n")[1]
-    return textwrap.dedent(re.findall(r"(?m)(?:^    .*\n)+", section)[nth])
+    fenced, indented = re.findall(r"(?m)^```\w+\n((?s:.*?))^```|((?:^    .*\n)+)", section)[nth]
+    return fenced or textwrap.dedent(indented)
 
 
 def ask(home, name, rtype="A", key=None, **options):

@@ -38,7 +38,7 @@ class Updaters(lab.Test):
         cls.knot.follow(cls.ann)
         (cls.ann.folder / ".tofurc").write_text(f'provider_installation {{\nfilesystem_mirror {{\npath = "{TOFU}/plugins"\n}}\n}}\n')
         source = 'terraform {\nrequired_providers {\ndns = { source = "registry.terraform.io/hashicorp/dns" }\n}\n}\n'
-        provider = recipe("updates.md", "Terraform and OpenTofu").replace("ID", cls.secret["id"]).replace("SECRET", cls.secret["secret"])
+        provider = recipe("updates.md", "Use Terraform or OpenTofu").replace("ID", cls.secret["id"]).replace("SECRET", cls.secret["secret"])
         cls.provider = source + provider
         (cls.ann.folder / "provider.tf").write_text(cls.provider.replace('"tcp"', '"udp"'))
         cls.tofu("init")

@@ -1,4 +1,9 @@
 //! Routes the messages of clients that have a credential: updates, zone transfers and queries (U3).
+//!
+//! A record that is not sealed yet is served with a short TTL, which Terraform would take for a difference. So a signed query gets the
+//! TTL as it was written. After a truncated response, Terraform's provider repeats the query without its signature, and so needs TCP
+//! from the start. A signed query for a delegated name gets the referral, so that Ansible can read back a delegation whose servers do
+//! not run yet.
 
 use std::sync::{Arc, OnceLock};
 
