@@ -2,6 +2,8 @@
 //!
 //! The caller keeps its router open, and announces itself in the DHT under the callee's doorbell. The callee polls its
 //! doorbell and calls back. Meanwhile the caller tries the callee's reachable peers, which can introduce or relay.
+//!
+//! If the two clocks differ by more than half a minute, the call back takes 30 s longer, or only an introduction works.
 
 use std::{
     collections::{BTreeMap, VecDeque},

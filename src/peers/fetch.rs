@@ -1,4 +1,6 @@
 //! Fetches missing pages, for queries that wait (N2) and for `djdns page join`.
+//!
+//! If a page does not fit on the disk, its partial download is deleted. It is retried until the user forgets the page.
 
 use std::{pin::pin, time::Duration};
 

@@ -1,6 +1,8 @@
 //! Carries out port searches, which connect a node behind a symmetric router without a third node (D10).
 //!
 //! [`crate::discovery::port_search`] decides who may begin a search, and each of its steps.
+//!
+//! The notes of a search are public in the DHT, like the rings that show which addresses a node tries to reach.
 
 use std::{
     net::{SocketAddrV4, UdpSocket},

@@ -1,4 +1,7 @@
 //! The addresses of the setting `public-address`. A host name is resolved regularly, for dynamic DNS (D7).
+//!
+//! A name is also resolved when the network changes, and is looked up in this machine's pages first. If a lookup fails, the last
+//! addresses stay. Without a port, the setting stands for the port that the router has mapped, or else the listening port.
 
 use std::{
     net::{IpAddr, SocketAddr},

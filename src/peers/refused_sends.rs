@@ -2,6 +2,8 @@
 //!
 //! Each report first repeats the send, so the problem ends as soon as sends work. A blocked remote address is no refusal while other
 //! sends reach the internet.
+//!
+//! Packets that are dropped silently, and errors of DNS-SD, cannot be noticed here.
 
 use std::net::SocketAddr;
 

@@ -6,6 +6,17 @@
 //! `peers::calls` shows the network to the engine, and carries out its calls. The simulator runs the same code. `peers::call_pauses` paces
 //! the calls to absent nodes, which ring when they return. To QUIC all ways are one socket: `network::relay::switch` sends each packet by
 //! UDP, through a relay, or into a WebSocket of `network::stream`.
+//!
+//! An attacker can still delay changes:
+//!
+//! | the attacker | effect |
+//! |---|---|
+//! | keeps calling the hosts from many networks | a reader without an honest peer gets a change at its next visit |
+//! | does that far more than 30 times a second, from over 48 networks | readers can be cut off for hours. Named nodes still connect |
+//! | falsely claims to be near a host | a reader keeps one such peer, but still visits the hosts |
+//! | floods a node with handshakes | a named node competes with the flood if it has a new IP address, or comes through a stranger's relay |
+//! | runs a host | she can withhold changes until her readers check with another host, and can recommend her other nodes |
+//! | is among a node's first peers | all three strangers that the node keeps for introductions and relays can be hers, and stay so |
 
 mod host_check;
 mod inbound;

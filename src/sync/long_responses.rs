@@ -6,6 +6,9 @@
 //!
 //! Short responses are never cancelled. A peer waits only after it has proved no faster, and only for a bounded time. A peer
 //! that keeps its connection busy without responding is given up if the page has another peer.
+//!
+//! A peer that sends just enough can still delay a page whose other peers can offer only a snapshot. An author on a slow line sends her
+//! change to each of her peers at once, so it crosses that line several times.
 
 use std::time::Duration;
 

@@ -2,6 +2,9 @@
 //!
 //! A request counts with the expected bytes of its response, and is corrected once the response has arrived. Both include
 //! the overhead on the wire. Requests are kept small, because a response arrives as one burst. Time is an argument.
+//!
+//! The rate counts both directions, and stays within 10 % of the limit over any two seconds. Only the proofs at the start of a snapshot
+//! arrive at full speed.
 
 use super::message::{Part, Parts, Request};
 use crate::{

@@ -3,6 +3,10 @@
 //! Pairs of the relay's own nodes and pairs with a stranger have separate totals, so that strangers take nothing from the own
 //! nodes. A part of each total is reserved for light traffic, so that one download does not stop the votes of other pairs.
 //! Times are arguments, in milliseconds of a monotonic clock.
+//!
+//! A rate counts both directions together. The unused part of the daily limit carries over, so after a quiet day a relay can forward
+//! twice that limit. When many pairs of strangers download through one relay, their songs slow down, and may time out once the daily
+//! limit is used up.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,9 @@
 //! Notices a router's restart by the multicast announcements that it sends anyway.
 //!
 //! A renewal by UPnP takes 4 kB, so polling once a minute would take 6 MB a day. Listening takes nothing.
+//!
+//! The announcements go to 239.255.255.250 port 1900, and to 224.0.0.1 port 5350. If a firewall blocks them, a mapping by UPnP can be
+//! missing for 30 minutes after a restart, because it is granted for an hour and renewed after half of it.
 
 use std::{
     collections::VecDeque,
