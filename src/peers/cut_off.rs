@@ -1,4 +1,8 @@
 //! Decides whether this machine is cut off, and whether a new statement can leave it.
+//!
+//! A machine is cut off if neither a peer nor the DHT responds. A page is cut off if none of its machines outside the local network
+//! responds, even while colleagues or other clubs are connected. With the DHT turned off, a blocked network looks like peers that are
+//! off, so the machine is not reported as cut off.
 
 use std::time::Duration;
 
