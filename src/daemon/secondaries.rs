@@ -2,6 +2,9 @@
 //!
 //! The pages are read on the shared runtime, so that queries do not wait. Each name has one zone: the page that the user
 //! means, or a public domain with its subpages ([`PublicDomains`]). [`Notifier`] sends NOTIFY for new serials.
+//!
+//! A page's serial is the height of its newest seal, plus an offset that keeps it rising when a successor replaces the page. A public
+//! domain has a serial of its own, which only signed queries and transfers show. Other queries and `djdns page export` show the height.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

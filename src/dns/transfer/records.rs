@@ -5,6 +5,9 @@
 //! this server answers them as well. A subpage becomes a delegation to the synthetic name server, so that a
 //! secondary of the parent page alone does not deny names in the subpage. The zone of a public domain has the
 //! subpage's names instead.
+//!
+//! RRSIG and NSEC are among the omitted records, while DNSKEY, CDS and CDNSKEY are sent. The types of djdns are sent as unknown types
+//! (RFC 3597).
 
 use super::ixfr::ZoneHistory;
 use crate::{

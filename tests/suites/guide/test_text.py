@@ -46,6 +46,9 @@ class Text(lab.Test):
     def test_every_block_is_run_or_has_a_reason(self):
         for page in (README, *PAGES, *REFERENCE):
             self.assertEqual([passage.place for passage in passages(page) if not passage.kind], [])
+            # Tests of released versions read this page's indented blocks. tests/daemon/secondaries and tests/suites/domain run them.
+            if page.name == "secondaries.md":
+                continue
             prose = re.sub(r"(?ms)^```.*?^```", "", page.read_text())
             self.assertEqual(re.findall(r"(?m)^(?: {4}|\t| +```|~~~).*", prose), [], f"{page} has a block that is not read")
 
