@@ -1,4 +1,13 @@
 //! The known seals that the user and the links give for pages, and how the stored copies relate to them (T9).
+//!
+//! A known seal leaves these risks, besides those in `docs/reference/security.md`:
+//!
+//! - A parent that has seen only a former founder's history cannot tell that it is false, if the link still has a seal under which she
+//!   decided. It may then approve her newer seal.
+//! - The nodes that sign a seal choose its date. If they date it back, the seven days in which a rival of former keys is a fork (T4)
+//!   are over at once. An early date also makes lent votes last longer.
+//!
+//! A false seal in a link does not mislead a reader who has chosen the subpage herself.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -6,6 +6,8 @@
 //!
 //! Old routers drop queries with EDNS, or write the question back in lower case and have no TCP. Each is asked once more
 //! in a plain way, which is remembered. Some small resolvers know their names only in lower case: see [`LetterCase`].
+//!
+//! While an upstream is silent about a query, a forged response has up to 9.5 s to arrive.
 
 use std::{
     future::pending,

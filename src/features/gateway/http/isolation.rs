@@ -3,6 +3,9 @@
 //! Browsers let a document from a loopback address send requests to every local port. So responses get a policy that limits
 //! them to their own origin, and a site also to port 443 of other hosts. In the other direction, the gateway refuses requests
 //! that another origin has caused.
+//!
+//! In Chromium a site can navigate only to the ports 80 and 443, to the gateway, and through a redirect. In other browsers it can
+//! navigate to any port, and can reveal the user's address and probe ports by WebRTC or `<link rel="preconnect">`.
 
 use hyper::{
     HeaderMap, Method, Request,

@@ -1,4 +1,6 @@
 //! Expires the cookies that another name may have set for a domain above a site (W2).
+//!
+//! Behind a reverse proxy some cookies may be missed. An open tab can also set them again, and a service then receives them.
 
 use hyper::{
     HeaderMap, Request,
