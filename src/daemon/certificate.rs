@@ -4,6 +4,15 @@
 //! section 4.2). Both files are in the data directory. The certificate is made again before it
 //! expires, and when a listening address is missing from it. Its key, and so the pin, stays the
 //! same. A certificate that a wrong date displaced is kept, and returns when the clock is right.
+//!
+//! The operator's files are read again at a reload. With certbot, whose option `--reuse-key` keeps the pin, this script in
+//! `/etc/letsencrypt/renewal-hooks/deploy/` renews them for the system service:
+//!
+//! ```sh
+//! #!/bin/sh
+//! install -o djdns -m 600 "$RENEWED_LINEAGE/fullchain.pem" "$RENEWED_LINEAGE/privkey.pem" /etc/djdns/
+//! systemctl reload djdns
+//! ```
 
 use std::{
     borrow::Cow,

@@ -8,6 +8,11 @@
 //! combines them. `dnssec` validates answers if that is turned on. Nothing here knows about pages.
 //!
 //! The servers of delegated zones are queried in the same way, by `servers`. `bailiwick` limits their responses to their zone.
+//!
+//! In an outage, clients stop waiting in steps. Once three domains have had no response, and nothing else has arrived, an expired
+//! answer is given at once. After 30 s of that, other names get SERVFAIL within half a second, until any response arrives. Without a
+//! route to the upstreams, the expired answer or SERVFAIL comes at once. Error responses are cached for a few seconds. Silence is not
+//! cached, and neither is a refusal that is only a header in a datagram, because that is easy to forge.
 
 use std::{
     net::SocketAddr,

@@ -2,6 +2,8 @@
 //!
 //! hickory parses the message. Only fields that an answer depends on are kept. The question keeps its original spelling
 //! (RFC 4343).
+//!
+//! Queries of other classes than IN and ANY are refused. A client subnet (RFC 7871) is ignored, and is not sent to the upstreams.
 
 use std::net::{Ipv4Addr, SocketAddr};
 

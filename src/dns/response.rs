@@ -1,6 +1,9 @@
 //! An answer as a hickory message, cut to the length that the client accepts.
 //!
 //! Records that do not fit are left out one by one, and TC is set. Additional records are left out first, as whole sets.
+//!
+//! Addresses keep the order that the page or the upstream gives them, and are not rotated. The length counts after compression, which
+//! covers owners, and the names in CNAME, MX, NS, PTR and SOA records.
 
 use hickory_proto::{
     ProtoError,

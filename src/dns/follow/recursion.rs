@@ -5,6 +5,9 @@
 //! The forwarder sends each query and caches its response.
 //!
 //! Queries do not ask for recursion, so a delegation to djdns itself fails without a loop.
+//!
+//! A rule for the delegated name replaces the page's servers. A client that does not ask for recursion gets only the page's NS records,
+//! as a referral. So does an updater that signs its query with a secret for that name.
 
 use std::{
     net::{IpAddr, SocketAddr},

@@ -1,6 +1,11 @@
 //! Decides which names belong to the home network, and which resolvers get them.
 //!
 //! Any network can announce any resolver and search domain. So only names that the public DNS cannot have belong to the home.
+//!
+//! The home's names are single labels that are no public top-level domains, names in the customary private domains, private reverse
+//! names, and names in an announced search domain that passes `is_home_domain`. If the network has no resolver at a local address, they
+//! are forwarded like all other names. A network's resolver that is no upstream gets no other queries, except for DNS64, in portal
+//! mode, and for the host name of an encrypted upstream.
 
 use std::{collections::HashSet, sync::LazyLock};
 

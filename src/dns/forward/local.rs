@@ -1,6 +1,9 @@
 //! Answers names from the overrides in the configuration and from the hosts file.
 //!
 //! They take precedence over upstreams. The caller reads the files.
+//!
+//! Only the overrides can have wildcards. An exact name in the hosts file wins over a wildcard, and a reverse lookup finds no
+//! wildcards.
 
 use crate::{
     dns::{Answer, Overrides, Source, answer::Part, service::Wanted},

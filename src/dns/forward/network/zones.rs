@@ -1,5 +1,8 @@
 //! Questions to the servers of delegated zones. They share the cache and the running questions with upstreams, under
 //! keys that have a scope.
+//!
+//! When a page changes a delegation's NS records or their addresses, the answers that were cached from the old servers are no longer
+//! used. An answer that was reached through a public alias can stay for up to 10 s longer.
 
 use std::{net::SocketAddr, sync::Arc};
 

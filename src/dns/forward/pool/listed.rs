@@ -1,6 +1,10 @@
 //! Uses upstreams in their listed order: the first gets every query, and the others are spares.
 //!
 //! A spare gets a query that the upstreams before it have failed. An upstream that is down moves to the end while a spare answers.
+//!
+//! A block is no failure: the client gets `0.0.0.0`, NXDOMAIN, or a response with the extended error 15, 16 or 17. With validation, a
+//! block in a signed zone becomes SERVFAIL if it has such an error. Without that error it looks forged, so the spare is asked. After a
+//! gap of the link, a waiting query has gone to both upstreams, and the faster of them answers it.
 
 use super::{Pool, Server};
 use crate::{
