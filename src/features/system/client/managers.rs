@@ -1,6 +1,16 @@
 //! Plans the change of a machine for the program that manages its `resolv.conf`.
 //!
 //! Each manager has a file of its own with the settings that it understands. Nothing is written here.
+//!
+//! | manager | what is written | the upstreams afterwards |
+//! |---|---|---|
+//! | systemd-resolved | nothing with `djdns0`, or else a drop-in or delegate file | a full VPN's servers, or the links' servers and `DNS=` |
+//! | NetworkManager | `dns=none` in a drop-in, and `resolv.conf` | NetworkManager's list |
+//! | resolvconf, openresolv | a `head` file, or `name_servers=` | the interfaces' servers |
+//! | none | `resolv.conf`, unless it is immutable | the servers of the old file, or a DHCP client's newer servers |
+//!
+//! Pages have no DNSSEC signatures, so a validating resolver would reject their names. Their domains therefore get negative trust
+//! anchors in systemd-resolved, and in an Unbound whose configuration includes `unbound.conf.d`.
 
 use super::{
     detect::{OriginalFiles, RESOLV_CONF, ResolvConfManager, ResolverSetup},

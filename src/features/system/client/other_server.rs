@@ -1,6 +1,12 @@
 //! Finds another DNS server on this machine, such as a Pi-hole, and checks that it answers page names.
 //!
 //! djdns never edits that server's settings. It only reports the lines that are missing.
+//!
+//! The server is looked for at 127.0.0.1 and at the address of the default route. The check asks it for each domain, and for one name
+//! in a few domains. It also reports a forwarded domain that has no page any more, because the two servers would pass its queries back
+//! and forth. If the machine itself asks djdns, forwarding is optional, and is checked only once the user has added some of the lines.
+//!
+//! AdGuard Home refuses a top-level name with `_`, or with `-` at an end. Its line leaves such a domain out.
 
 use std::{
     io::ErrorKind,

@@ -2,6 +2,8 @@
 //!
 //! Debian's has a `head` file for its output, openresolv a setting (resolvconf(8), resolvconf.conf(5)).
 //! Tested with running versions 1.94 and 3.13.
+//!
+//! Debian's lists the network's servers after djdns, so a program that starts before djdns can send a page name to these servers.
 
 use super::{
     detect::OriginalFiles,

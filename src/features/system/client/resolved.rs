@@ -2,6 +2,9 @@
 //!
 //! Formats: resolved.conf(5), systemd.dns-delegate(5), dnssec-trust-anchors.d(5). Tested with running
 //! versions 257 and 262.
+//!
+//! Before version 258, `--split` works fully only with the link `djdns0`. Without that link, other names go to djdns too, so a machine
+//! with `DNSOverTLS=yes` is refused.
 
 use std::net::SocketAddr;
 

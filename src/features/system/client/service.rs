@@ -2,6 +2,10 @@
 //!
 //! The daemon serves the user's own data directory without privileges. It lists its suffixes in a file, and a second, privileged
 //! service keeps the machine's routes equal to that list. This file has the actions.
+//!
+//! A machine can have one such service, and a failed `enable` undoes its changes. While the service is installed, `djdns serve` refuses
+//! its data directory, and the start at login does nothing. A pause removes the routes, and leaves the service running. While a crashed
+//! daemon restarts, the routed names do not resolve.
 
 use std::path::{Path, PathBuf};
 

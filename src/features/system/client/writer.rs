@@ -2,6 +2,10 @@
 //!
 //! A DHCP client's file describes the network, and becomes the original. Any other program, such as a VPN client, has saved the file
 //! of djdns and will put it back. Its own file is dead by then, so that file never becomes the original by itself.
+//!
+//! A DHCP client's file is recognised if its first line names the client, or if its server is in dhclient's newest lease. A VPN's file
+//! is recognised only by vpnc's comment, or by a private server behind a TUN, WireGuard or PPP device. Repeating `enable` makes the
+//! file of an unknown writer the original. For a VPN's file that needs `--force`.
 
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 

@@ -6,6 +6,9 @@
 //!
 //! The router as a second `nameserver` would not do this job. musl asks all servers at once, so page names would fail at random. glibc asks
 //! the next server after SERVFAIL, which defeats validation.
+//!
+//! An upstream that is down causes no fallback. At boot, services that wait for `nss-lookup.target` start once page names work, or else
+//! after `BOOT_TIMEOUT` with the fallback. In a new network, the guard updates the search domains.
 
 use std::{fs, net::SocketAddr, time::SystemTime};
 

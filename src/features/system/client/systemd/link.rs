@@ -1,6 +1,13 @@
 //! Routes the pages' domains to the daemon through a network link of its own, as a split VPN does.
 //!
 //! systemd-resolved then handles all other names as before, and needs no changed file and no restart. The link carries no packets.
+//!
+//! The link is `djdns0`. It needs the program `ip`, D-Bus, and a daemon on port 53. djdns takes all names instead if the user has set
+//! `upstreams`, `[rules]`, `[overrides]`, `allow-tld`, `hosts = true`, `query-log` or `dnssec`, or if the pages have about 256 domains
+//! or more. `--split` and `--all` override that until `djdns system disable`.
+//!
+//! If a page name does not exist, a program may try it again with a search domain appended. That query goes to the network's resolver,
+//! and djdns cannot stop it.
 
 use anyhow::Context;
 

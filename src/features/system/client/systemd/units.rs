@@ -1,4 +1,7 @@
 //! The units of the service on Linux, as text. Reads and writes nothing.
+//!
+//! The daemon keeps access to its user's home directory, `/tmp` and devices, because sites and agents need them. Agents' programs
+//! cannot create namespaces. A daemon whose data is in an encrypted home directory keeps that directory in use after a logout.
 
 use super::{
     fallback::SCRIPT,

@@ -5,6 +5,9 @@
 //! | has replaced resolv.conf | changes nothing until it has put the file back |
 //! | was there first | waits for its end, because only that program has the original |
 //! | has a resolver that forwards to djdns | stays behind it, and takes the file back before the daemon goes |
+//!
+//! If the user has refused the fallback, the other program's file is overwritten, unless it is a link to the file of a resolver
+//! manager. A VPN that forwards to djdns loses its entry when the fallback applies, and has to be restarted after `disable`.
 
 use super::{commands::systemctl, fallback, record::ServiceRecord, units};
 use crate::{
