@@ -6,7 +6,6 @@ import runpy
 import shlex
 import shutil
 import subprocess
-import textwrap
 import tomllib
 
 import household
@@ -18,8 +17,8 @@ PAGE = (ROOT / "docs/reference/container.md").read_text()
 
 def commands(heading):
     """The commands of the first block below a heading."""
-    block = re.search(r"(^    .*\n)+", PAGE.split(f"## {heading}\n")[1], re.MULTILINE)[0]
-    return textwrap.dedent(block).replace("\\\n", "").splitlines()
+    block = re.search(r"(?s)```sh\n(.*?)```", PAGE.split(f"## {heading}\n")[1])[1]
+    return block.replace("\\\n", "").splitlines()
 
 
 def pack_image():
@@ -48,7 +47,7 @@ class Image(household.Test):
         def in_folder(line, **options):
             return self.server.sh(f"cd {self.server.folder} && {line}", **options)
 
-        start, join = commands("With Compose")
+        start, join = commands("Run djdns with Compose")
         in_folder(start, timeout=3 * PATIENCE)
         self.addCleanup(in_folder, "docker compose down")
         self.eventually(lambda: self.server.sh("dig +short -p 5300 @127.0.0.1 printer.lan", check=False), PRINTER)
@@ -64,7 +63,7 @@ class Image(household.Test):
         self.eventually(lambda: self.server.sh("dig +short -p 5300 @127.0.0.1 nas.ourclub"), NAS)
 
     def test_without_compose_as_the_nameserver_of_its_host(self):
-        start, found = commands("Without Compose")
+        start, found = commands("Run djdns without Compose")
         self.server.sh(start)
         self.eventually(lambda: self.server.sh("dig +short @127.0.0.1 printer.lan", check=False), PRINTER)
         # At a terminal, the command would ask for a name, and wait for the friends.

@@ -2,6 +2,11 @@
 //!
 //! djdns edits no engine's settings, and advises no setting for a whole engine. That would also give the relay to containers that
 //! cannot reach it, and to a DNS server that the relay asks.
+//!
+//! An engine chooses a container's nameservers when it starts that container. So a container that was started before `enable`, or while
+//! the daemon was stopped, gets page names only at its next start. The same holds for the names of a VPN that has replaced resolv.conf.
+//! During a pause, containers in the host's network or a named network may keep asking the daemon. Without the service, resolv.conf
+//! names only djdns, and Docker gives Google's servers to the containers of its default network.
 
 use std::net::IpAddr;
 

@@ -2,6 +2,11 @@
 //!
 //! djdns cannot prevent that: an engine gives all networks the same nameservers, and a further server in resolv.conf would get page
 //! names too. So `enable` names these networks, and `status` warns of each network that `enable` has not named.
+//!
+//! In a named network of Docker 27 or older, such a container loses its names only while the daemon is stopped. Docker 28 and later ask
+//! the host's nameservers from the host's network. Their named networks are listed only if `daemon.json` has the relay, because `--dns`
+//! would otherwise take the page names away. `status` asks no engine, so it learns only of Podman's new networks, and of the networks
+//! that the last update has found.
 
 use std::net::IpAddr;
 

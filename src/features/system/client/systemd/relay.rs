@@ -6,6 +6,9 @@
 //! The address is in a network namespace of its own, behind a veth pair. For the machine a container's query is therefore forwarded
 //! traffic, which every engine allows. A local address would need a rule in ufw, and would keep other servers from opening port 53
 //! on all addresses. No firewall rule is involved, so none can be lost, and the namespace ends with the process.
+//!
+//! The relay answers only this machine, its containers and its virtual machines, unless the machine masquerades other clients towards
+//! the link. If the user has refused the fallback, containers have no names while the daemon is stopped.
 
 use std::{
     convert::Infallible,
