@@ -1,6 +1,9 @@
 //! The only writer of the configuration file.
 //!
 //! Commands take turns, so that no command loses the settings of another. A change is checked before it is saved.
+//!
+//! The file keeps its owner, group, permissions and links, and on Linux its access control list. A file that is mounted into a
+//! container cannot be replaced, so it is written in place.
 
 mod checks;
 

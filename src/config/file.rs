@@ -1,6 +1,8 @@
 //! Reads configuration files: only regular ones, and only up to a limit.
 //!
 //! A named pipe could block forever, and a device could be read without end.
+//!
+//! A text file may be in UTF-8 or UTF-16. On Windows, the machine's file has to belong to Administrators, SYSTEM or the user.
 
 use std::{
     io::{self, Read},

@@ -1,6 +1,10 @@
 //! The copy of the last configuration that worked, with which a service starts if its file has become unreadable or wrong.
 //!
 //! Relative paths in the copy still lead beside the original, and variables still apply.
+//!
+//! The copy is also used if the file has an address for other machines but no `allow`, or names a secret, certificate or trust anchor
+//! that cannot be used. It does not help against a mistake in a variable. If the file was deleted from its default place, the defaults
+//! apply instead of the copy.
 
 use std::path::Path;
 

@@ -2,6 +2,9 @@
 //!
 //! A shell leaves them in `--data-dir=~/djdns`, and configuration files, systemd units and Docker have no shell. Older
 //! versions of djdns created directories with these names, so a path that exists as it is written stays in use.
+//!
+//! A variable that is not set stays as it is. On Windows, `~` and `$HOME` mean `%USERPROFILE%`. A relative path in an option or a
+//! variable starts at the working directory.
 
 use std::{
     ffi::OsString,

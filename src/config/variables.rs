@@ -2,6 +2,8 @@
 //!
 //! The variable of `dht-bootstrap` in `[peers]` is `DJDNS_PEERS_DHT_BOOTSTRAP`. Its value is written as in the file, but text needs
 //! no quotes and a list no brackets.
+//!
+//! A variable replaces the file's whole value, also a list. A reload keeps the variables with which the daemon was started.
 
 use std::ffi::OsString;
 

@@ -2,6 +2,8 @@
 //!
 //! hickory compresses only the first 120 names of a message, because each takes a search. A large record set would then
 //! fit into no message. An owner that equals the one before needs no search.
+//!
+//! Names in the data of later records stay uncompressed, so a response with thousands of PTR records may be truncated even over TCP.
 
 use std::cell::Cell;
 
