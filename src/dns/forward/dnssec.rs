@@ -3,6 +3,11 @@
 //! `steps` takes a response apart at its aliases, `chain` walks from a trust anchor to the zone of each step and caches its keys, and
 //! `answer` has each step verified by its `zone`. hickory verifies the signatures (`keys`). Their dates are checked here, and so
 //! are the proofs of NSEC and NSEC3 records (`absence`).
+//!
+//! A query with CD gets the unchecked answer, without AD. If an alias leads out of an exempt domain, its target is validated. A private
+//! top-level domain that is not customary is accepted only with the root's signed proof that it does not exist. The names of time
+//! servers resolve without AD even if a signature has the wrong dates, or their keys cannot be fetched. A zone below a page gets no AD
+//! if the query has reached it through an alias in a page.
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 

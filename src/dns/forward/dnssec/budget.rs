@@ -1,4 +1,6 @@
 //! Bounds the processor time for one question. The limits on sets, signatures, keys and labels would multiply.
+//!
+//! A question that needs more fails. The zones that it has verified stay in the cache, so a retry needs fewer checks.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 

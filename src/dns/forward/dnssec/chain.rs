@@ -2,6 +2,9 @@
 //!
 //! The queries for several labels are sent at once, and their responses are verified from the top down. Each name has a lock,
 //! so that the answers that need one zone share its queries. A walk that holds a lock waits only for names above it.
+//!
+//! With an empty cache, a signed name behind up to three aliases takes two round trips, and an unsigned zone below a signed domain up
+//! to two more.
 
 use std::{ops::RangeInclusive, pin::pin, sync::Arc, time::Duration};
 

@@ -1,4 +1,6 @@
 //! The keys of a zone, the DS records that prove them, and the verification of signatures with them.
+//!
+//! A DS record with SHA-1 is ignored if the zone also has a stronger DS record. Ed448 is not supported, so its zones count as unsigned.
 
 use hickory_proto::{
     dnssec::{

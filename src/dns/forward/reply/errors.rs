@@ -1,6 +1,9 @@
 //! The extended errors in an upstream's response (RFC 8914).
 //!
 //! The released [`Kept`] has no field for them, so they stay in their OPT record, at the end of its authority section.
+//!
+//! An upstream's SERVFAIL that names a DNSSEC error is passed to the client. No other upstream is asked, and no expired answer is
+//! served. Unbound names such errors only with the setting `ede: yes`.
 
 use std::{iter, mem};
 
