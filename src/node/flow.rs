@@ -1,6 +1,9 @@
 //! The log by which an operator follows a change from node to node. `djdns -v serve` shows it.
 //!
 //! Spans name the peer and the page. Statements and seals have the same ids on every node.
+//!
+//! `djdns logs` does not keep these lines. A line `next seal` has the round and its step, the power that has signed, the awaited nodes,
+//! and why this node waits. Nodes have the same short keys as in `djdns peers`.
 
 use tracing::{Span, debug, debug_span};
 

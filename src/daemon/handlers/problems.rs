@@ -1,4 +1,7 @@
 //! Collects the problems of a node from all its parts.
+//!
+//! No problem names a queried domain. Missing music files are found at the daemon's start. A damaged music file is noticed only when it
+//! is played, or by `djdns track verify`.
 
 use super::{
     Api, after_restore, attestations, beacon, clock,

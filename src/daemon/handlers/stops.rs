@@ -1,6 +1,9 @@
 //! Finds the pages that do not catch up or do not seal, whatever the cause (N3, S8).
 //!
 //! All other problems are known causes. Without this check, a fault that has no problem of its own would read as health.
+//!
+//! Machines that are off raise no such problem. But a fetch that had stalled before its machine left is still reported, for up to an
+//! hour or until another peer delivers, because such faults also end connections.
 
 use std::time::Duration;
 
