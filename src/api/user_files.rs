@@ -1,4 +1,7 @@
 //! Names the user's files in the key directory, beside the keys. The store's table declares them.
+//!
+//! Damage to these files is noticed, but a deletion only for `retired`. A restore adds the backup's names for people to the existing names,
+//! and replaces no intact file. Restored options for notices take effect at the next `djdns autostart`.
 
 use crate::{
     limits::TEXT_FILE_BYTES_MAX,

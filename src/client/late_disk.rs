@@ -1,4 +1,21 @@
 //! Tells a data directory whose disk is not mounted from one that was never set up, by a [`DataDirMarker`].
+//!
+//! The disk is checked if the directory is missing or empty, or has another node with only the demonstration. A directory with pages of
+//! its own is never refused, and `djdns restore` may fill a refused one.
+//!
+//! A deleted node is set up again only if its disk is known to be there:
+//!
+//! | the directory was on | the disk is there if |
+//! |---|---|
+//! | the marker's file system | the path still leads to that file system |
+//! | another local file system | the path leads to a file system with the same identity, and to the same place in it |
+//! | FUSE, such as mergerfs, or a network share | never, because these can look the same without their content |
+//!
+//! So another disk or btrfs subvolume at the mount point, another drive with the same letter, and a newly mounted tmpfs do not count.
+//! The check takes a clone of a disk for that disk, and misses the absent disk of a pool that also has the marker. Without `/proc`, it
+//! misses an absent bind mount within one disk.
+//!
+//! There is no marker if neither the daemon nor a command may write beside the configuration file.
 
 use std::{path::Path, sync::Arc};
 

@@ -6,6 +6,8 @@
 //! 2. the user's own node, if it exists;
 //! 3. the system's service on Linux, if it is installed or running;
 //! 4. a new node of the user.
+//!
+//! `djdns serve` and `djdns uninstall` skip step 3.
 
 use std::path::{Path, PathBuf};
 

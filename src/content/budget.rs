@@ -2,6 +2,10 @@
 //!
 //! Every download leaves a reserve for votes and seals. To make space, the lowest priority goes first, and within a priority
 //! the item that was used longest ago. A download displaces nothing above its own priority, and never a stored page.
+//!
+//! Cached items give way to any download, and to the reserve. Released music gives way to a song of which the club has fewer than two
+//! copies. Spare copies give way only to hosted sites, pinned music, the files of tasks, followed trees, kept subpages and a page's
+//! history.
 
 use crate::{
     id::Id,

@@ -1,4 +1,11 @@
 //! Limits of the memory for pages, which only a 32-bit process has.
+//!
+//! Music and sites do not count. One page can have about 1,700,000 names with one address each, or 450,000 members, or 130 MiB of large
+//! records, or a log of 330 MiB. A machine with 512 MiB runs out of memory earlier.
+//!
+//! A larger page cannot be founded, imported or fetched, and its names get SERVFAIL if its log was copied from a 64-bit machine. A page
+//! that grows beyond the limit still resolves, but takes no further changes. Forgetting another page frees memory at the next start. If
+//! only the history is too long, the user can forget the page and join it again, because it then arrives as a snapshot.
 
 use super::MIB;
 

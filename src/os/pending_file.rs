@@ -2,6 +2,18 @@
 //!
 //! The bytes go to `NAME.PROCESS-COUNT.djdns-partial`, which gets its name when it is complete. The writer locks that file, so
 //! the next writer of `NAME` can tell what an interrupted command has left, and removes it.
+//!
+//! A command replaces a file of the user only if she has named that file:
+//!
+//! | command | if the file exists |
+//! |---|---|
+//! | `page export -o FILE`, `agent ask -o FILE`, `agent result -o FILE` | it is replaced, and keeps its permissions |
+//! | `track get -o FILE` | the same, but a terminal asks first, unless `--yes` is given |
+//! | `track get -o FOLDER` | an equal file is skipped. If another file has a track's name, nothing is written |
+//! | `site get` | the folder has to be new or empty |
+//! | `backup` | it is replaced only with `--force`. A symbolic link stays, and its target is replaced |
+//! | `key export -o FILE` | the command fails |
+//! | `man --dir`, `menu`, `autostart` | only a file that djdns wrote is replaced. On Windows, `menu` replaces the shortcut named djdns |
 
 use std::{
     fs::{self, File, Metadata, OpenOptions, TryLockError},

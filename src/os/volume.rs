@@ -1,4 +1,7 @@
 //! Tells the file systems of a machine apart. Each function takes the real path of a directory that exists.
+//!
+//! A file system's identity is its id on Linux, or the UUID in `/dev/disk/by-uuid` for XFS, F2FS and FAT. It is the volume's UUID on
+//! macOS, and its serial number on Windows.
 
 #[cfg(target_os = "linux")]
 mod linux;

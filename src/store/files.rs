@@ -2,6 +2,9 @@
 //!
 //! [`table`] and the features declare them. [`ledger`] reads, writes and checks the small files beside the logs, and [`inventory`] remembers
 //! which of them exist. Their contents are opaque here.
+//!
+//! A lost secret is never replaced by an older copy unasked, because that copy could have a secret that the user has revoked. The deletion
+//! of a stored request or of the vote journal is not noticed.
 
 pub(super) mod inventory;
 pub(crate) mod ledger;

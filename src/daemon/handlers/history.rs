@@ -1,4 +1,7 @@
 //! The answers to `djdns page history` and `djdns audit`.
+//!
+//! A part of the history usually needs only the end of the log. The whole log is read if the part has a fork, a snapshot, a seal with more
+//! than 1000 seats, or changes that were imported from a bundle.
 
 use std::collections::BTreeSet;
 

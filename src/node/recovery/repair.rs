@@ -4,6 +4,9 @@
 //! stale, and the node neither votes nor attests. Later seals come from the damaged log, with the
 //! statements that peers supply, or from peers like the seals of any page that is behind. At the
 //! highest height of the damaged log its open statements are admitted again, and the repair ends.
+//!
+//! Damage to the genesis, to the first snapshot or below the known seal leaves nothing to serve. If only the votes for a final change
+//! are damaged, the page works, but `djdns page verify --full` fails and other nodes reject its bundles until a peer supplies the votes.
 
 use std::{collections::HashSet, mem::take, sync::Arc};
 

@@ -3,6 +3,8 @@
 //! The socket is the file `control.sock` in the data directory, protected by its mode. FAT, exFAT, SMB and many FUSE file
 //! systems cannot hold a socket. There it gets a public address: an abstract address on Linux, and a file in `/tmp` elsewhere.
 //! Every user may bind or connect to such an address, so both ends check the user of the other end.
+//!
+//! Commands then reach the daemon only if they run as its user or as root, and on Linux only in its network namespace.
 
 use std::{
     fs,

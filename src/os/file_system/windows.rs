@@ -2,6 +2,9 @@
 //!
 //! The standard library opens every file with `FILE_SHARE_DELETE`, so an open file can be renamed and removed. It also
 //! replaces and removes files with POSIX semantics where NTFS has them. A directory that holds an open file is never renamed.
+//!
+//! Other programs can keep a file in use. A change is rejected if that lasts for 2 s, and `djdns page forget` fails while a backup
+//! program reads the page.
 
 use std::{
     fs::{self, File, Metadata, OpenOptions, TryLockError},
