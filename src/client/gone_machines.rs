@@ -2,6 +2,12 @@
 //!
 //! The user says so once, about one page. Her other pages may arrive only later, so the file `retired` keeps her answer, and
 //! each command looks for pages that still list the machine.
+//!
+//! `djdns host --node` limits the take-over to one page. A new machine takes over in its club and the subpages while it joins, and in a
+//! later page at the next command, or while `djdns watch` runs. It first waits until a peer confirms that its copy is current. Without
+//! such a peer, or if the key has a passphrase, `djdns status` shows the command instead.
+//!
+//! The take-over ends if the old machine connects again, or the user adds it again. That machine keeps the pages that it still signs for.
 
 use std::time::Duration;
 

@@ -2,6 +2,8 @@
 //!
 //! Nothing is used before the whole file was read and checked. Then the user's files come first and the pages last, so
 //! that an interrupted restore can run again.
+//!
+//! All systems use the same format. A key gets another name if this file system cannot store its name, such as `con` on Windows.
 
 mod settings;
 

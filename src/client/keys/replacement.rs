@@ -1,4 +1,8 @@
 //! Replaces the user's own key with a new key, in every club of the user (G4).
+//!
+//! The file `recovery` records a replacement that is under way. Without it no command switches to the new key, and the user runs
+//! `djdns host CLUB --as NAME-new`. The old key's file is kept with the ending `.replaced`, to propose the replacement in a club that
+//! arrives later.
 
 use super::{
     actions::Identity,

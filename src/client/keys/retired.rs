@@ -2,6 +2,11 @@
 //!
 //! What an old key can still do is not stored: [`review`] derives it from the list of grants. A thief has the old key too, so
 //! only the user's own answers decide which machines the new key keeps.
+//!
+//! A machine that was removed with `--lost` counts as stolen without a question. A machine without an answer is not listed for the new key,
+//! but its names stay, and `djdns status` asks about it until `djdns key replace --resume` has `--keep` or `--stolen`.
+//!
+//! A light copy cannot be searched for the old key's names. The user fetches the whole page, or clears it with `--keep PAGE`.
 
 pub(crate) mod actions;
 pub(crate) mod review;

@@ -1,4 +1,11 @@
 //! Finds what worked on the machine of a restored backup, and does not work here yet, and what the backup has opened again.
+//!
+//! A backup does not know what was closed after it was made. So everything that is open to other people is listed: public services,
+//! gateways, secrets for updates, passes, the password for music players, and agents. The command that moves a claimed name is safe only
+//! if the old machine never runs again.
+//!
+//! A backup from before a switch to a successor opens the services to the members who were left out. They close when this node gets the
+//! old page from a member who knows of the switch.
 
 use super::{Api, grants, hooks::HandlerHooks, survey::NodeSurvey};
 use crate::{

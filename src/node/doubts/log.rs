@@ -4,6 +4,9 @@
 //! the vote journal. A new seal would fork the page, and a new change would be dropped. The page is still served.
 //!
 //! The node still takes presences, so that participants can name a node.
+//!
+//! A change of the owner or the permissions of `node.key` looks like a copy. While the node waits, a dynamic update gets SERVFAIL, or `911`
+//! in dyndns2, so that its sender tries again.
 
 use crate::{
     api::{

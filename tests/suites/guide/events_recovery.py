@@ -4,6 +4,8 @@ import re
 
 from friends import ANSWERS, event
 
+ANSWERS[r"Replace your key\? .*\[y/N\]"] = "y"
+
 
 @event("max has an identity key")
 def create_key(friends):
