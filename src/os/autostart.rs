@@ -1,4 +1,14 @@
 //! Starts the daemon and `djdns watch` at each login of the user.
+//!
+//! | system | directory | daemon | watcher |
+//! |---|---|---|---|
+//! | Linux with systemd | `~/.config/systemd/user` | `djdns.service` | `djdns-watch.service` |
+//! | other Linux | `~/.config/autostart` | `djdns.desktop` | `djdns-watch.desktop` |
+//! | macOS | `~/Library/LaunchAgents` | `djdns.login.plist` | `djdns.watch.plist` |
+//! | Windows | `HKCU\Software\Microsoft\Windows\CurrentVersion\Run` | `djdns` | `djdns-watch` |
+//!
+//! If the daemon is a system service, only the watcher is started. On macOS without a desktop session, as over SSH, the daemon is started
+//! directly instead of through launchd.
 
 use std::{
     fs, io,

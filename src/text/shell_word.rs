@@ -1,6 +1,8 @@
 //! Names in the commands that messages suggest, quoted for a shell.
 //!
 //! A name may have any octet, which it shows as `\032`. A shell would take the backslash away.
+//!
+//! In PowerShell 7, a suggested word with double quotes needs `$PSNativeCommandArgumentPassing = 'Legacy'`.
 
 use crate::{os::platform::Platform, text::display_domain};
 

@@ -5,6 +5,8 @@
 //! no impersonation. The other part of the name stands for the directory, so that a copy of the directory leads to no daemon.
 //!
 //! The pipe admits the daemon's user, the system, administrators, and the users who may write the data directory at the start.
+//!
+//! After a crash, another user can create a pipe with the daemon's name. Commands then fail until the daemon is restarted.
 
 #![expect(unsafe_code, reason = "std has no named pipes and no access tokens")]
 

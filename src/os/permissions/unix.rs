@@ -1,6 +1,8 @@
 //! Permissions as Unix modes and owners.
 //!
 //! Only its owner can use a private file (mode 0600) or directory (0700). Every user can read a public one (0644, 0755).
+//!
+//! The access control lists of macOS are not checked.
 
 use std::{
     fs::{self, DirBuilder, File, Metadata, OpenOptions, Permissions},

@@ -1,4 +1,6 @@
 //! The console of Windows. std writes text to it as UTF-16, so its code page does not matter.
+//!
+//! Only `djdns pipe` uses the code page, because it passes bytes on unchanged.
 
 #![expect(unsafe_code, reason = "std has no access to the modes and the size of a console")]
 
