@@ -57,7 +57,9 @@ class Text(lab.Test):
             commands = re.findall(r"`djdns ([^`]+)`", page.read_text())
             for passage in passages(page):
                 if passage.kind == "not run":
-                    commands += re.findall(r'djdns(?:\)")? (.*)', passage.block)
+                    # In a command of Docker, the first `djdns` is the container's name.
+                    block = re.sub(r"(?m)^docker .*?(?:djdns (?=djdns )|$)", "", passage.block)
+                    commands += re.findall(r'djdns(?:\)")? (.*)', block)
             for command in commands:
                 self.assertEqual(unknown_words(command), [], f"{page}: djdns {command}")
 
