@@ -1,6 +1,19 @@
 //! Reads parts of a page's timeline, whose rows say who changed what, and why.
 //!
 //! These parts are remarks beside another result. A light copy and a daemon before 0.7 have none of them.
+//!
+//! | where | which changes |
+//! |---|---|
+//! | `explain`, the console's "Why?", an assistant's `explain_name` | the last final change of a name, however old, even a removal |
+//! | `page history` | every proposal, also if it is open or has failed |
+//! | `inbox` on a terminal | up to 100 unseen changes of other members, and the user's own changes that had an objection |
+//! | the console's "Votes" | up to 30 of these changes, until the user marks them as seen |
+//!
+//! The unseen changes leave out the time before the user's admission, rejected proposals, and the updates that owners have requested.
+//! None are listed while her vote is lent. Her machines do not share what she has seen, so each machine lists the same changes.
+//!
+//! Of a batch with more than ten changes, `explain` shows only the change of its name, and the batch's id. What a replaced key has signed
+//! appears under a name such as `dan (old key)`.
 
 pub(crate) mod seen;
 

@@ -1,4 +1,10 @@
 //! Changes a page to agree with a zone file, or adds the names of a hosts file.
+//!
+//! If a file has more changes than its author has free slots, additions are proposed first, then changes, then deletions. A name comes
+//! before the aliases that point to it.
+//!
+//! Voters are warned if a name or a target probably lacks its final dot, and if a nameserver loses its last address. In a page of more
+//! than 20,000 names, the second warning appears only for a nameserver whose own name lies in the zone that is delegated to it.
 
 use std::path::Path;
 

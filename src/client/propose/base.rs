@@ -1,4 +1,7 @@
 //! Causes a seal before a proposal, so that the proposal gets its 30 days or a free slot (S6, P5).
+//!
+//! The command waits up to 5 s for that seal. If a correction needs a slot and no seal can be made yet, the earlier proposal is withdrawn
+//! anyway, and the command lists the changes that have to be repeated after the next seal.
 
 use crate::{
     api::{plan::NextSealEffects, request::Draft},

@@ -2,6 +2,8 @@
 //!
 //! A caller says how the records of each name should change. The plan applies that to the ratified records with the author's own
 //! open changes (`steps`). It then writes with this machine's name key, proposes (`proposal`), or sends a request (`request`).
+//!
+//! If a command names a page, only that page is changed. An assistant can only propose: it casts no vote, and never uses the name key.
 
 mod dead_targets;
 mod order;

@@ -1,4 +1,23 @@
 //! Lists the user's failed proposals, and proposes one of them again.
+//!
+//! A retry applies the change to the present records. Here A, B and C are addresses of one name:
+//!
+//! | the name had | she proposed | the winner set | the retry proposes |
+//! |---|---|---|---|
+//! | nothing | to set A | C | A, with a warning about C |
+//! | nothing | to add A | C | A and C |
+//! | A | B in its place | C | B, with a warning about C |
+//! | A | to add B | C | B and C |
+//! | A and B | to delete B | A, B and C | A and C |
+//! | A | to delete the name | C | nothing, so C stays |
+//!
+//! An operation has only its result, so the author's vote marks that she has added the first record of a type (G5). Without that mark,
+//! the record counts as a replacement. The mark is missing for an alias, after `--no-vote` or another vote of hers, for a name in a
+//! batch, and in a proposal of a version before 0.9.
+//!
+//! A correction can lose to its author's earlier proposal, if a member approved that proposal before the correction reached her. The
+//! retry then replaces those records. While a rejected proposal is open, a retry and an equal new proposal both lead back to it, so its
+//! rejections still count.
 
 use std::{
     cell::RefCell,

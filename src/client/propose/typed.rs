@@ -1,4 +1,19 @@
 //! Reads the records that people type, in the terminal and in the console.
+//!
+//! The target of a record is read as follows, here in the page `mylab`:
+//!
+//! | typed | by `set`, `add` and the console | by `propose` and `request` in a script |
+//! |---|---|---|
+//! | `nas` or `nas.mylab` | `nas.mylab.` | `nas.mylab.` |
+//! | `www.example.com` | `www.example.com.` | `www.example.com.mylab.`, as in a zone file, with a note |
+//! | a URL | an error | an error |
+//! | an IP address | an error | a name such as `192.0.2.1.mylab.`, with a note |
+//!
+//! A target with other letters than ASCII is stored in its `xn--` form.
+//!
+//! A record that could never be answered is refused: a record below a link, a record that a delegation (NS) or a DNAME hides, and an
+//! alias that points to itself. In a script, only the record below a link is refused, and the others cause a warning. Addresses below a
+//! delegation are accepted, because resolvers need them as glue.
 
 pub(super) mod text;
 

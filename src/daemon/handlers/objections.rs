@@ -1,4 +1,10 @@
 //! Finds the rejections of a member's proposals, whether she can still correct them or they have passed.
+//!
+//! `status`, the inbox and the console show the objections to an open proposal until it is corrected, withdrawn or decided. Each
+//! objection is one notice. On a large page they become one summary, which is sent again when 10, 100 and 1,000 members object.
+//!
+//! If the proposal passes, its author gets one notice of an objection, unless she had one while the vote was open. Once the change is
+//! final, the inbox and the console list it once, with the reasons and the way to undo it.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,10 @@
 //! Finds the changes that became final by an approval that its voter had taken back (S4).
 //!
 //! The voter's machine has both ballots and the seal, so nothing is stored for this news.
+//!
+//! A withdrawal comes too late if enough machines have already agreed to seal the change. The inbox, `status`, the console and a notice
+//! then show the command that undoes it. They do so only on the machine on which the vote was taken back, for 30 days or until the name
+//! changes again.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -1,4 +1,17 @@
 //! Handles the requests of a vote: prepares a ballot, submits it, and reports the new tally.
+//!
+//! People pass on a `vote` command, and run it days later. Its effect depends on what has happened since:
+//!
+//! | meanwhile | the approval |
+//! |---|---|
+//! | the author has corrected the proposal | is not cast, with a warning |
+//! | a batch has lost some changes, or shares only some with its correction | counts for the rest, and the command exits with 1 |
+//! | the same, but the rest removes a name, changes an owner, or may be half of a rename | is not cast, with a warning |
+//! | the author has taken the proposal back | reopens it, after a question or a warning |
+//! | the proposal is final, has lost or has expired | is not cast, and the command exits with 1 |
+//!
+//! Once its author has taken a proposal back, cards and the history say so, and present the change as the wish of a member who has
+//! approved it. The console refuses an approval from a card that did not show the withdrawal yet.
 
 mod coverage;
 

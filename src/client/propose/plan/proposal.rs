@@ -2,6 +2,11 @@
 //!
 //! Each operation has the whole result, and builds on the ratified version. If it built on her earlier operation, a vote for a
 //! correction could ratify only the mistake.
+//!
+//! If a name cannot have both results, such as an address and an alias, the later change counts. A change that leads back to the served
+//! records only withdraws the earlier proposal, so the command prints no id. With `--no-vote`, the earlier proposal stays open. `undo`
+//! withdraws the new proposal, and with it both changes. Members who voted on the earlier proposal are asked again, and see how they
+//! voted.
 
 use std::collections::BTreeSet;
 

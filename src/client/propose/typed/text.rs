@@ -2,6 +2,10 @@
 //!
 //! An argument is the text itself, unless it begins with a quote: then it has strings as in a zone file. Released scripts rely
 //! on escapes such as `\;` and `\065`, so these count in both forms. Any other backslash is a backslash.
+//!
+//! Quoted strings in parentheses are read as in a zone file too. `set` and `add` join several words with spaces, and read escapes in them
+//! only if they have a quote. `propose` and `request` make a string of each word, and say so, because readers join strings without
+//! spaces. The console's form for a text has no escapes.
 
 use crate::{
     page::{

@@ -1,6 +1,9 @@
 //! Finds one proposal by its id, and reads from the log how its vote ended.
 //!
 //! A page forgets the ballots of an ended proposal, and a page that came as a snapshot never knew the outcome.
+//!
+//! Without a page, a command searches the pages that the user has chosen, their subpages, and the pages that this machine seals. A word
+//! that is a page's name, or the beginning of a page's id, means that page.
 
 use std::collections::{BTreeMap, BTreeSet};
 
