@@ -1,4 +1,7 @@
 //! Lists what people and machines hold, and ends it.
+//!
+//! The grants of a removed member end only once her removal is final. The next command, the watcher or the console then proposes that, if
+//! the user's key has no passphrase. A member who is left out of a page's successor counts as removed.
 
 pub(crate) mod pending;
 

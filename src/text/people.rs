@@ -1,4 +1,8 @@
 //! The names by which all faces show keys.
+//!
+//! A person is shown by the name that she has chosen, unless the user has given her key a name. The first letters of the key are added
+//! where keys have to be compared, and if the name is missing, is not in Latin letters, or looks like another name. If several keys on
+//! this machine are members, each has the name of its key file.
 
 use std::{
     borrow::Cow,

@@ -3,6 +3,16 @@
 //! The daemon has no identity key. So a waiting `join`, the watcher, the console or the next command signs. Only the machine
 //! that made the request or the acceptance does that, and only while it is in sync, because two machines of one key must not
 //! both take the seat (S2).
+//!
+//! To let another machine sign, a newcomer runs `djdns host PAGE --node KEY` before her admission finishes. Afterwards that command is
+//! refused until the next seal.
+//!
+//! Commands with `--json` or `--quiet` finish no admission. The newcomer also has to run `djdns host` in these cases:
+//!
+//! - Her key has a passphrase. Her next vote or proposal finishes the admission too, because she enters the passphrase for it.
+//! - She asked to join on another machine, and has restored that machine's backup here.
+//! - She ran `djdns page accept` before djdns had ever run on this machine.
+//! - A founder listed her key in `djdns page create`, so she has never agreed to join. `djdns join` on a terminal works too.
 
 use std::collections::BTreeSet;
 

@@ -3,6 +3,8 @@
 //! Only the newest presence counts, and only the user's key can sign a merged presence. So the file `presences` in the key
 //! directory has the settings that this machine knows, for each page and key. It is a cache of signed statements: without the
 //! file, the newest presence stays as it is.
+//!
+//! A key with a passphrase signs no merge by itself. Its user runs `djdns machines` on the machine with the earlier change.
 
 use std::collections::BTreeSet;
 

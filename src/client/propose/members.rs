@@ -1,6 +1,11 @@
 //! Proposes to add or remove many people as one batch, so that one vote approves them all (G4, G5b).
 //!
 //! A seal applies one change of the roster, so each operation builds on the operation before it.
+//!
+//! Removals begin with the members who are offline, so that enough machines remain to sign the following seals. A removal that lacks its
+//! votes holds up the removals behind it. Once it is rejected, `people prune` proposes the rest again.
+//!
+//! If any name, key or code in a list is wrong, nothing is proposed. In a file, lines that begin with `#` are skipped.
 
 use std::collections::{BTreeMap, BTreeSet};
 

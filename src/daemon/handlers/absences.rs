@@ -1,6 +1,15 @@
 //! Finds the members who are away for long, and warns before a page can no longer change its members (G12, S2).
 //!
 //! A change of members needs votes and seats. A member who is away costs neither if both are lent to a delegate who is present.
+//!
+//! A lender is absent if she has not been seen for a week, and her loan has stopped working: the delegate's machine has not been seen for
+//! a week either, or less than half of her vote reaches members who are present.
+//!
+//! All members get a notice at each of these stages, and again every 30 days:
+//!
+//! - Members with about 20 % of the power have been absent for 30 days, or a machine with lent seats has not been seen for 30 days.
+//! - One more absent member can lock the page. The votes and seats that are lent to her count too.
+//! - The page is locked, and needs a successor.
 
 use std::{
     cmp::Reverse,

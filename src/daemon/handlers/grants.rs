@@ -1,4 +1,23 @@
 //! Derives the list of grants. The core reports votes, machines and names, and each feature reports its own grants.
+//!
+//! | `kind` in JSON | the grant | it ends |
+//! |---|---|---|
+//! | `vote` | a member's vote and seat | with her removal |
+//! | `machine` | a machine on her list | with her removal, unless another member lists it too |
+//! | `pass` | a pass that she has used at this gateway | with her removal |
+//! | `gateway` | the access of her gateway to a service of this machine | with her removal, if she listed the gateway when it was
+//! admitted |
+//! | `claimed_name` | a claimed name, or another linked page whose only member she is | by a vote that removes the link |
+//! | `owned_name` | a name that she owns | by a vote that deletes it, and the names below it |
+//! | `service`, `agent` | a name that leads to her machine | by a vote that deletes the record |
+//! | `borrowed_seats` | the seats that are lent to her | when the lenders move them, or are removed |
+//! | `agent_tasks`, `public_service`, `secret`, `player_password` | a setting of this machine | when this machine's user ends it |
+//!
+//! The name of a service or an agent leads to a machine, and a member can list any machine, even another member's. So such a name is
+//! surely hers only if she proposed it, and no other member lists its machine. Otherwise `is_sure` is false in JSON.
+//!
+//! A service refuses a gateway that was a member's machine as soon as no member lists it. To admit it anyway, the user runs `djdns share`
+//! once without that `--gateway`, and then again with it. No removal closes a gateway that was on no list when it was admitted.
 
 use std::collections::{BTreeMap, BTreeSet};
 

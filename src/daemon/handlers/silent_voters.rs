@@ -1,4 +1,10 @@
 //! Warns of members who keep their machines on, but whose votes a page lacks (G12).
+//!
+//! Not voting may be a member's way to say no, so `people prune` never removes her for it, and any vote takes her off the list. The
+//! warning lasts only while the expired change is in this machine's history.
+//!
+//! If the others have less than 70 %, a removal passes only after some of these members, or of their lenders, vote. The page can then be
+//! renewed. Removing a delegate strands her lenders: their votes abstain, and their seats stay on her machine, until they lend again.
 
 use super::{absences::Absences, survey::NodeSurvey};
 use crate::{

@@ -1,4 +1,8 @@
 //! Lists every person of a batch that only admits people, or only removes them (G4).
+//!
+//! For more than ten people, voters also read how long the batch takes. If a long list of removals has members who have not vanished, a
+//! warning counts them, and names the members who carry the most votes. A batch that mixes other changes with its people shows these
+//! changes first, and warns that it does not list the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 
