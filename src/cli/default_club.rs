@@ -1,6 +1,8 @@
 //! Makes the user's only club the default page of commands.
 //!
 //! Finding that club needs the global options, so a command line without a page is parsed twice.
+//!
+//! The subpages of a club do not count as further clubs.
 
 use clap::{Arg, ArgMatches, Command, parser::ValueSource};
 

@@ -1,4 +1,6 @@
 //! Prints data as the released reports, whose fields scripts read.
+//!
+//! JSON always has whole keys and ids, and names with their final dot.
 
 use std::net::SocketAddr;
 

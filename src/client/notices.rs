@@ -1,4 +1,9 @@
 //! Notices about the user's clubs: reads the news, and sends each item once through each channel.
+//!
+//! Several clubs can share one ntfy topic. A notice that cannot be sent is tried again. The variable `DJDNS_LINK` of a user's program is
+//! the start page of the club's public gateway if this machine is that gateway, and is otherwise empty.
+//!
+//! Desktop notices use `notify-send` or `gdbus` on Linux, `osascript` on macOS, and PowerShell on Windows.
 
 pub(crate) mod approver;
 pub(crate) mod channel;

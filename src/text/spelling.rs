@@ -1,4 +1,6 @@
 //! Shows international names as people spell them, unless that spelling could be mistaken for another name.
+//!
+//! Commands also accept the DNS form, which begins with `xn--`. Proposals and JSON always have that form.
 
 /// Latin letters that are easily taken for letters of ASCII.
 const LATIN_LOOK_ALIKES: &str = "ıĸŀŉſĳ";

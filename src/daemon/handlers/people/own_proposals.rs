@@ -1,4 +1,6 @@
 //! Finds the proposals of a participant that have failed or are held up, and the reasons (G10).
+//!
+//! A setback is reported until its author retries or withdraws her vote, and for at most eight days after the proposal has ended.
 
 mod batches;
 mod settled;
