@@ -1,4 +1,7 @@
 //! `djdns requests PAGE --approve` and `--refuse`: decides many requests with one command.
+//!
+//! Several requests of one key are applied in the order of their dates. In JSON, `batch` has the id of the new batch, and `proposals` the
+//! changes that had to be proposed separately.
 
 use serde::Serialize;
 

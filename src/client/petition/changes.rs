@@ -1,4 +1,6 @@
 //! Turns the changes that a person requests into one edit for each name (G13).
+//!
+//! Several `set` for the same name and type give the name all these records.
 
 use std::{
     collections::{BTreeSet, HashMap},

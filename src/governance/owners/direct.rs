@@ -1,4 +1,8 @@
 //! What becomes of owners when participants change a page without a request (G15).
+//!
+//! If a zone file has no `_owners` line at all, the names that remain keep their owners, even with `--prune`. An old file or a revert
+//! never moves a record's date back, so an owner's old requests stay unusable. A moderator's vote on a name also covers the change of its
+//! owner's record.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,7 @@
 //! Finds the names that the moderators of a page have taken from their owner (G15).
+//!
+//! An owner is told for 30 days, if she requested the name on this machine, or if the change is among the page's latest 256 changes. A
+//! light copy notices only that a name which she requested on this machine was removed.
 
 use std::collections::BTreeSet;
 
