@@ -5,6 +5,9 @@
 //! characters that steer the text around them.
 //!
 //! All addresses are relative and lie in one folder, so that the console works below any path.
+//!
+//! Only the music player, live updates, the buttons that copy, and uploads need JavaScript. The console works in a narrow window, and
+//! with the keyboard alone. It calls every page a club that the user belongs to, or has chosen to follow.
 
 mod absences;
 mod applicants;

@@ -1,4 +1,6 @@
 //! Charts of the last day: queries by source, response times, the cache, and traffic with peers.
+//!
+//! The daemon keeps these counts only in memory, and records no names or client addresses for them.
 
 pub(super) mod carriers;
 mod plot;

@@ -1,4 +1,6 @@
 //! People with their machines: on or last seen, direct or relayed, and how far the next seal is.
+//!
+//! A machine is "On" while it is connected to this machine, or while its signatures arrive through other machines.
 
 use std::{cmp::Reverse, time::Duration};
 

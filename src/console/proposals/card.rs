@@ -1,4 +1,8 @@
 //! The card of one proposal, batch or request.
+//!
+//! Of a batch it shows ten changes, beginning with the changes of members and of who controls a name. If members have unequal or lent
+//! votes, the missing votes depend on who votes, so the card has a range or an estimate. A requested album or site can be previewed only
+//! once a member has proposed it.
 
 use maud::{Markup, html};
 

@@ -2,6 +2,8 @@
 //!
 //! The file `dismissed` in the key directory has one id on each line, newest first. It is a cache: without it, the notices
 //! appear again.
+//!
+//! A notice stays hidden in all browsers until it changes. A hidden problem is still listed under "This machine", and by `djdns status`.
 
 use std::{io, path::Path};
 

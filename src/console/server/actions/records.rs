@@ -1,4 +1,7 @@
 //! Actions that add, change and remove the records of a name, as a proposal or as a request.
+//!
+//! A form proposes nothing if another member has changed its record meanwhile, so that no change is overwritten unseen. Removing the name
+//! of a service that this machine shares stops the sharing at once, without waiting for the vote.
 
 use super::record_fields;
 use crate::{

@@ -3,6 +3,9 @@
 //! A request's body is a sequence of pieces. A piece has the length of its path (2 bytes), the length of its data (4 bytes)
 //! and its offset in the file (8 bytes), all big-endian, followed by the path and the data. A piece at offset 0 creates a
 //! file, and other pieces continue the last file. The folder only ever has plain files and folders.
+//!
+//! The folder lies in `TMPDIR`, which needs free space for the whole upload. If a console ends without deleting it, the next
+//! `djdns open` does.
 
 use std::{
     fs::{self, File},
