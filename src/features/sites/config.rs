@@ -1,6 +1,9 @@
 //! The settings of `[content]` for sites: their disk space (W1), and whether they may load from other hosts (W2).
 //!
 //! They are read separately from `Config`, whose fields are part of the library's released interface.
+//!
+//! `sites-host-size` is allowed three times: for the served sites of a page, for its proposed versions, and for the sites of all kept
+//! subpages together. The subpages get at most a quarter of `sites-max-size`.
 
 use serde::Deserialize;
 

@@ -1,4 +1,7 @@
 //! Checks the files of a site before it is published: its rules, its links, and the hosts that it mentions.
+//!
+//! Links are checked in HTML, SVG and CSS. Links to other hosts, and links that scripts make, are not checked. A finding never refuses
+//! a site. `site publish --json` lists them in `findings`.
 
 mod base_path;
 #[cfg(any(test, feature = "fuzzing"))]

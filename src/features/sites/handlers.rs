@@ -1,4 +1,7 @@
 //! Responds to requests about sites, and adds the changed files to reports of proposals (W1).
+//!
+//! Each voter's machine computes the preview and the list of changed files itself, so a publisher cannot hide a change. Both need a
+//! running daemon, and a peer that has the files.
 
 pub(crate) mod undone_files;
 pub(crate) mod versions;

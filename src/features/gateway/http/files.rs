@@ -1,4 +1,10 @@
 //! Serves the files of a site, with conditional requests and ranges as in RFC 9110 (W2).
+//!
+//! Only a single byte range is served. A download that has begun finishes with its version of the site, even if a vote replaces that
+//! version. Browsers must not remember a redirect, even with status 301, because the next version may change it.
+//!
+//! A site may have `app.js.gz` without `app.js`. A request that names `app.js.gz` itself gets the file without `Content-Encoding`,
+//! unless `_headers` sets that header.
 
 use std::{ops::Range, sync::Arc};
 

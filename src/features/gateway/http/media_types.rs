@@ -1,4 +1,6 @@
 //! The media types of a site's files. They depend only on the extension, so that every node sends the same type.
+//!
+//! Text is served as UTF-8. A file with an unknown extension gets a type that makes the browser download it.
 
 /// The media type of the file at this path.
 pub(super) fn for_path(path: &str) -> &'static str {

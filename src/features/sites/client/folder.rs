@@ -1,4 +1,6 @@
 //! Finds and reads the files of a folder that is to be published (W1).
+//!
+//! A site has only the paths and the bytes of files. Empty folders, dates and permissions are not published.
 
 use std::{
     collections::HashSet,

@@ -1,6 +1,9 @@
 //! Recognises a site that was built for a base path such as `/chess/`, as project sites on the common hosts are.
 //!
 //! Its links begin with that path, but its files lie at the top of the folder.
+//!
+//! The rule `/chess/* /:splat 200` repairs the links. An application whose router insists on the base path also needs `/ /chess/ 302!`.
+//! Links straight to its inner pages work only if it is built for `/`.
 
 use std::collections::BTreeMap;
 

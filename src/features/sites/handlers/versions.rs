@@ -1,4 +1,7 @@
 //! Lists the versions of a site that can be copied, and reads their parts (W1).
+//!
+//! The two previous versions are found in this machine's history of the page. An older version is listed only while this machine keeps
+//! it.
 
 use super::locate_site;
 use crate::{

@@ -1,4 +1,6 @@
 //! One line of `_redirects`: `/from /to [STATUS[!]]`, as Netlify and IPFS gateways read it.
+//!
+//! A final slash in `/from` makes no difference.
 
 use super::{IgnoredRuleReason, pattern::PathPattern};
 use crate::features::sites::{limits::SITE_RULE_BYTES_MAX, paths};
