@@ -1,4 +1,8 @@
 //! Opens streams to shared services for the programs of this machine: for the gateway, and for `djdns pipe` (W4).
+//!
+//! A caller whose user cannot be found out is a guest, and reaches only public services. On macOS 27 and later that includes root. On
+//! Windows, the service gives a program that was started with "Run as different user" the rights of the signed-in user. For the system
+//! service on Linux, only the members of the group `djdns` in `/etc/group` count.
 
 use std::{
     io,

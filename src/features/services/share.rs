@@ -2,6 +2,8 @@
 //!
 //! [`Share`] is the only declaration of a share. Requests, the file, remedies and the client all carry it. A new option is a
 //! field with `#[serde(default, skip_serializing_if = …)]`, so that a share without it keeps the bytes of version 0.3.
+//!
+//! A change of the URL, of its pin or of the options for its headers ends the open connections.
 
 use std::{collections::BTreeMap, fmt};
 

@@ -1,4 +1,6 @@
 //! The URL of a shared service, and the addresses to which it may lead (W4).
+//!
+//! A URL has no path, user name or password. Visitors do not learn it from error pages or redirects.
 
 use std::{
     fmt::{self, Display, Formatter},

@@ -2,6 +2,9 @@
 //!
 //! Each connection of a visitor keeps a few connections to servers. They are never used for another visitor, and only while
 //! the page still has the records for which they were opened. They end with the visitor's connection.
+//!
+//! Bodies are never changed or buffered. Like Caddy 2.6, the proxy corrects the untidy responses of printers and cameras. If a server
+//! refuses an upload early, as with 401 or 413, the visitor gets that response, and the rest of the upload is discarded.
 
 mod allowed;
 mod guard;

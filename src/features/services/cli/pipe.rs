@@ -1,4 +1,6 @@
 //! `djdns pipe`: connects standard input and output to a shared service.
+//!
+//! It exits with 1 if this machine is not admitted, and with 4 if the connection fails or breaks.
 
 use std::{
     io::{self, IsTerminal, Read, Write},

@@ -1,4 +1,7 @@
 //! Offers a shared service on a loopback port, to this user's programs other than browsers. Each connection gets a pipe.
+//!
+//! Root is refused like any other user. A program that closes its connection immediately may be refused too, because its user can no
+//! longer be found out. A protocol that switches to TLS later, such as PostgreSQL's, works.
 
 use std::{
     io::{self, Read, Write},

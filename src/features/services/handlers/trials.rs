@@ -1,4 +1,10 @@
 //! Tries the shares of this machine: for a command, and in the daemon for the list of problems (W4).
+//!
+//! The daemon tries each share when it starts, and reports a failure as a problem until a later trial succeeds. A login (401) and a
+//! missing front page (404) count as success. A trial cannot see whether the application gives visitors from 127.0.0.1 special rights.
+//!
+//! In JSON, a web application that was tried has the field `works`, and `problem` if that is false. A shared URL has the fields `url`,
+//! `host`, `omits_forwarding` and `pin`, and its `port` is 0.
 
 use std::{sync::Arc, thread};
 

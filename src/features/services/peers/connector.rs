@@ -1,4 +1,7 @@
 //! Connects to the port or the URL of a share, and checks each connection's address (W4).
+//!
+//! Every user who may run commands on the daemon may share a URL. The daemon makes the connection, so a firewall sees the daemon's
+//! user.
 
 use std::{
     io,

@@ -2,6 +2,16 @@
 //!
 //! The sharing node is asked each time, so a change takes effect at the next request. It is asked only for a window, and for
 //! a request that another name of the same page has caused.
+//!
+//! As on the web, the application's CORS headers decide what a script may read. These restrictions remain:
+//!
+//! - `Origin` or `Referer` tells where a request comes from. So the service's `Referrer-Policy` is loosened, and the hosts that it
+//!   links to learn its name. The forms of a document that suppresses these headers with `<meta name="referrer">` are refused.
+//! - Over https, a cookie that a `fetch` should send to the other name needs `SameSite=None`, and the browser may still block it.
+//! - Below `.localhost`, one name cannot embed the other's frames, pictures or scripts, and a popup cannot talk to the window that
+//!   opened it.
+//! - An allowed name that is a site, and not a service, can send requests only when it is opened with https.
+//! - The permission ends if the allowed name becomes an alias, or is linked to another page.
 
 use std::pin::pin;
 

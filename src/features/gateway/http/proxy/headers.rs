@@ -2,6 +2,11 @@
 //!
 //! A service sees the address that the visitor used, so its absolute links and its checks of `Origin` work. An origin has
 //! virtual hosts and a certificate for its name, so it sees `https://NAME` whatever the visitor used.
+//!
+//! - A service gets a client address that is derived from the visitor's node key, and an origin gets `for=unknown`. Both come from the
+//!   visitor's machine, so they prove nothing to a shared port.
+//! - In redirects, an origin's own name or a service's `localhost` becomes the address that the browser used.
+//! - `Strict-Transport-Security`, `Alt-Svc`, `Clear-Site-Data`, trailers and the `Domain` of cookies are removed.
 
 use std::net::Ipv6Addr;
 
