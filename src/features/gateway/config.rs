@@ -1,6 +1,8 @@
 //! The setting `web`: the address at which the gateway serves `NAME.localhost` (W2).
 //!
 //! It is read separately from `Config`, whose fields are part of the library's released interface.
+//!
+//! If another program has that port, the daemon starts without it. The setting does not affect https.
 
 pub(crate) mod public;
 

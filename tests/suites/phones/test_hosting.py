@@ -140,7 +140,7 @@ class Hosting(lab.Test):
         browser.open("about:blank")
         before = received()
         self.assertEqual(browser.open(address).status, 200)
-        self.assertIn("web.md", browser.js("return Object.keys(index)"))
+        self.assertIn("https.md", browser.js("return Object.keys(index)"))
         return received() - before
 
     def test_a_page_costs_about_as_much_as_from_caddy(self):

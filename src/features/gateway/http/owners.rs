@@ -1,5 +1,8 @@
 //! Remembers which page served each visited host, so that a page that takes a name does not get the data that browsers
 //! have stored for the previous page (W2).
+//!
+//! Browsers accept `Clear-Site-Data` only over https and below `.localhost`. The profiles of one browser look the same, so only the
+//! first profile that opens the host is cleared.
 
 use std::collections::{BTreeMap, HashMap};
 

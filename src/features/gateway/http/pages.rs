@@ -1,4 +1,14 @@
 //! The look of the gateway's own pages, and its error pages. They load nothing, and run only a script that is allowed by its hash.
+//!
+//! | status | cause |
+//! |---|---|
+//! | 400, 405 | a path with `..`, an encoded slash or an invalid escape; a request to a site other than GET or HEAD |
+//! | 403 | another site's request, a service worker, or a visitor who is not admitted |
+//! | 404 | a name without a site or service, or a missing file |
+//! | 421 | a host that is neither below `.localhost` nor the name of the https connection |
+//! | 502 | an invalid site or response, a refused connection, a failed TLSA check, or an outdated sharing machine |
+//! | 503 | a service that is not shared, or a limit |
+//! | 504 | no peer has sent the site yet, or a server is unreachable or stalls |
 
 use data_encoding::BASE64;
 use hyper::{

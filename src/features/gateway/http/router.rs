@@ -1,4 +1,7 @@
 //! Answers one request. Its host is looked up in the pages every time, so a vote takes effect on open connections too (W2).
+//!
+//! A request for which a page has to be fetched first may not see the changes that are not final yet. An alias of a service redirects
+//! to the service's own name, and plain http below an enabled label redirects a service's visitor to https.
 
 use std::sync::{
     Arc, Mutex,

@@ -2,6 +2,8 @@
 //!
 //! Firefox has one policy file for the administrator's policies, the roots of `system https` and these entries. The entries are
 //! the top layer: `system https` reads and writes the file without them, so each part can be undone alone.
+//!
+//! A new file begins with a copy of the distribution's policies. If the administrator has set one of the preferences, that value wins.
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;

@@ -2,6 +2,13 @@
 //!
 //! This file has the actions. Its submodules find the daemon, and plan and apply the changes on Linux. For Windows and
 //! macOS, [`service::https`] does that.
+//!
+//! A root is made only while the daemon runs, and has a page whose name ends in the label. The keys are in
+//! `/var/lib/djdns-system/https/` on Linux, and in `https` in the service's folder elsewhere. No backup has them.
+//!
+//! `--off`, `system disable` and removing the Debian package undo the setup, but `system pause` does not. Undoing closes all
+//! connections other than WebSockets over HTTP/1.1. It keeps the administrator's edits of Firefox's `policies.json`, and needs
+//! `--force` if another file was edited.
 
 use std::{net::Ipv4Addr, path::Path};
 

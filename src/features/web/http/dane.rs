@@ -1,4 +1,8 @@
 //! Checks a server's certificate against TLSA records (W5, RFC 7671). No certificate authority is trusted otherwise.
+//!
+//! One record that matches is enough, with any selector and matching type. Usage 3 names the server's own key or certificate, whose
+//! names and dates are ignored. Usage 2 names the issuer, and the names and dates are checked. The server then has to send the issuer's
+//! certificate, unless the record contains it in full. A certificate of X.509 version 1 needs TLS 1.3.
 
 use std::sync::Arc;
 

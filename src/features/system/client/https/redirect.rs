@@ -1,4 +1,10 @@
 //! The nftables table that leaves ports 80 and 443 to a web server on all addresses (W3).
+//!
+//! `djdns-https-rules.service` loads the table at boot, and again when a firewall's reload has flushed it. Without systemd the port
+//! helper does that. Like every NAT rule, the redirect turns on the kernel's connection tracking.
+//!
+//! If `nft` is missing or the kernel refuses the rule, the gateway needs ports 80 and 443 itself. `system https` then changes nothing
+//! while a web server has one of them, and otherwise warns and asks. Running it again frees the ports once `nft` works.
 
 use std::net::Ipv4Addr;
 
