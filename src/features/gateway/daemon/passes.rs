@@ -1,4 +1,8 @@
 //! Finds the pass of a request to the public gateway, and notices when that pass ends (W7).
+//!
+//! A pass that has not expired works again if its key leaves the club and joins it again. The header `Authorization` is not used, so an
+//! application's own login keeps working. A service's responses to a member get `Cache-Control: private`, so that no cache in front of
+//! the gateway stores them.
 
 use std::sync::{Arc, Mutex};
 

@@ -1,4 +1,6 @@
 //! The Subsonic API at the public gateway's own domain (W7). A player signs in with the password of a pass, never with a cookie.
+//!
+//! That password also ends when the gateway gets a new node key. The password of `djdns track player` does not work here.
 
 use std::{
     net::IpAddr,

@@ -2,6 +2,9 @@
 //!
 //! The proxy forwards any `Host`, may run as root, and sends the requests of many visitors on one connection. So each request is
 //! judged by itself, and its rights come only from its pass.
+//!
+//! At the start page and for music, a member is recognised by her IP address, once she has opened a site or service with her pass from
+//! there. The Caddyfile compresses a site's text, scripts, WebAssembly and fonts, and a service's HTML of known length.
 
 mod expiring;
 pub(super) mod links;

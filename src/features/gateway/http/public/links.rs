@@ -1,6 +1,9 @@
 //! Points links and redirects to the club's names at the public gateway, since a phone cannot resolve these names (W6).
 //!
 //! Only headers and the attributes of HTML tags change. Text, scripts and style sheets stay as they are.
+//!
+//! A precompressed HTML file also stays as it is, if the site has no uncompressed form of it, or if it is too large to be read twice. A
+//! rewritten file has no byte ranges.
 
 use std::{mem, sync::Arc};
 

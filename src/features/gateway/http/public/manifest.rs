@@ -1,6 +1,8 @@
 //! Makes a browser send the pass when it fetches the web app manifest of a service (W6).
 //!
 //! A browser sends cookies for a manifest only if its link has `crossorigin="use-credentials"`.
+//!
+//! An application that adds the link by a script has to set that attribute itself.
 
 const LINK_TAG_START: &[u8] = b"<link";
 

@@ -1,4 +1,7 @@
 //! Lets the requests of the public gateway wait until the [`RequestScheduler`] begins them (W6).
+//!
+//! A request gets status 503 if the queue is full, or after a minute without progress. A response that its client stops reading is
+//! ended after 30 minutes, or after one minute if another client waits for its place.
 
 use std::{
     collections::HashMap,
