@@ -1,4 +1,12 @@
 //! Sorts the files of folders into albums, and derives an album's title, artist and date from its tracks.
+//!
+//! | the files have | the page lists |
+//! |---|---|
+//! | track numbers `A1`, `B2`, or folders `Side A`, `Side B` | the sides in order, numbered through for players |
+//! | no album artist | the artist who leads every track, or else `Various Artists` |
+//! | the artist `Various`, `VA` or `V.A.` | `Various Artists` |
+//! | no track numbers | the order of the file names |
+//! | no album title | the folder's name, or a single track for a file that the user names by itself |
 
 use std::{
     cmp::Reverse,

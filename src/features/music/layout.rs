@@ -1,4 +1,7 @@
 //! Writes an album as TRACK, ALBUM and TAGS records, in as many entries as it needs (C4).
+//!
+//! An entry holds about 150 tracks, and takes one of the author's slots until it is final. The ALBUM and TAGS records are rewritten,
+//! without the TAGS keys that this version does not know. Other records stay.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,6 @@
 //! Keeps enough copies of the content of chosen pages (C2).
+//!
+//! When a machine has been offline for five minutes, the other keepers make new copies of its files.
 
 mod share;
 

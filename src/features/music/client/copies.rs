@@ -1,4 +1,6 @@
 //! Removes and limits the music on this machine, and asks before a last copy is deleted.
+//!
+//! A last copy that stays after `track keep --copies 0` no longer counts as a copy, and may be deleted for a more important download.
 
 use super::{Track, TrackState, not_stored_error};
 use crate::{

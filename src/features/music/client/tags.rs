@@ -1,4 +1,8 @@
 //! Reads the format, the playing time and the tags of music files.
+//!
+//! Ogg may hold Vorbis, Opus, FLAC or Speex, WAV may be RF64, and Musepack needs SV7 or later. A file with damaged tags is added under
+//! its file name, and copy-protected M4A is left out with a warning. Artists are split at `;`, ` / `, `feat.`, `ft.` and `featuring`,
+//! and genres at `;`. A cover in a folder is a JPEG, PNG, GIF or WebP.
 
 mod audio;
 mod chapters;

@@ -4,6 +4,8 @@
 //! being fetched is sent as it comes. Only requests that name this machine are answered, and none that a web site makes:
 //! it could read through a browser here what is listed. Players sign in by [`super::subsonic`], from anywhere that the
 //! access list has.
+//!
+//! Conditional requests and ranges work. A file's entity tag is its hash, and HEAD fetches nothing from peers.
 
 use std::{
     convert::Infallible,

@@ -10,6 +10,10 @@
 //! | `browse`, `lists`, `search`, `media`, `system` | the calls that read |
 //! | `stars`, `playlists`, `queue` | the calls that save, and the calls that read it back |
 //! | `read_only` | the API for a server with passwords of its own |
+//!
+//! A call is `/rest/NAME` or `/rest/NAME.view`, by GET or POST, with at most 48 KiB in its address and headers. The response is XML,
+//! JSON or JSONP. The extensions are `apiKeyAuthentication`, `formPost`, `indexBasedQueue` and `topSongsByArtistId`. `maxBitRate`,
+//! `format` and `size` are ignored. Lists of artists have the album artists, and a search also finds the other artists.
 
 mod auth;
 mod browse;

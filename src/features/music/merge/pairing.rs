@@ -1,4 +1,13 @@
 //! Decides whether files belong to a listed album, and which of its tracks each file is.
+//!
+//! Files join a listed album of the same title if their folder also has some of its tracks. From any other folder they join it if all
+//! of these hold:
+//!
+//! - The artist and the date agree. If both have a MusicBrainz release id, the id decides instead.
+//! - Where the album has a track with a file's disc and number, the two are the same recording, judged by title and duration.
+//! - No disc has a different number of tracks in the files than in the album. That keeps a single apart from the album of its name.
+//!
+//! After the number in a file's tags was corrected, a track of under 30 seconds may be listed twice.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 

@@ -1,4 +1,7 @@
 //! The calls that list albums and songs in some order: newest, random, by year, by genre, most played.
+//!
+//! A random list of albums is shuffled again whenever a player requests it from offset 0. Requests with a higher offset from the same
+//! player (the parameter `c`) continue that order, so no album appears twice.
 
 use std::{cmp::Reverse, ops::RangeInclusive};
 
