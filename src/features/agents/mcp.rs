@@ -1,6 +1,9 @@
 //! Tools that find agents, exchange messages with them, and give them tasks.
 //!
 //! No tool reads or writes a file: inputs and results are part of the messages.
+//!
+//! Messages and results come in parts of about 20 kB, because common assistants refuse a result of more than 25,000 tokens. Text from
+//! other people is in fields named `untrusted`.
 
 use std::{
     io::{self, Write},

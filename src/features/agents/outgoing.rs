@@ -2,6 +2,8 @@
 //!
 //! A message goes to the receiver's own node. While that does not answer, the other nodes of the receiver's card get copies. They
 //! are never believed to have delivered it: the receiver's node is tried until the message expires.
+//!
+//! A sent message stays on the disk for a day after its delivery.
 
 use std::{
     cmp::Reverse,

@@ -1,4 +1,6 @@
 //! The nodes of the agents whose messages and tasks are here (A8). They outlast the senders' cards.
+//!
+//! A sender is shown by its name in a page, or else as the member on whose machine it runs. In JSON that is `sender_name`.
 
 use std::{collections::BTreeSet, sync::Arc};
 

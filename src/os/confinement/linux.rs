@@ -7,6 +7,13 @@
 //! - The filter hands this process the calls that depend on a path, an address or a process id ([`supervisor`]).
 //!
 //! So the first version of Landlock gives the same guarantees as the newest. [`ConfinementSupport`] reports what a kernel cannot do.
+//!
+//! The program can connect to a Unix socket only where it may write, and never to an abstract socket. It cannot use namespaces,
+//! io_uring, System V IPC, extended attributes, fanotify, Unix datagram sockets or 32-bit programs. In a container that does not allow
+//! the supervisor, it cannot use Unix sockets or named semaphores either.
+//!
+//! Some things cannot be hidden: the mounted file systems, the command lines and sockets of other processes, and the size, owner, times
+//! and link target of a path that the program guesses.
 
 use std::{
     fs,

@@ -3,6 +3,10 @@
 //! The daemon starts itself once more for each task: that process starts the program in the task's folder, and measures it with
 //! all its children. It ends them when a limit is reached, when the program has ended, or when its standard input is closed:
 //! then the task was canceled, or the daemon has ended.
+//!
+//! The program runs at a low priority, and can exceed a limit for a moment. The memory limit counts the memory and swap that all its
+//! processes use, without reserved memory and cached files. The size limit applies to each of these: the input, the output together
+//! with the task's folder, and any single file that the task writes in an allowed folder.
 
 use std::{
     fs::{self, File},

@@ -1,4 +1,11 @@
 //! Finds the keys and data of djdns on this machine, which no task may reach (A7) and no site may have (W1).
+//!
+//! These paths are hidden from a task, even inside a folder that its owner has allowed:
+//!
+//! - the data directory, the configuration file, and the files that the settings `tls-key` and `secret-file` name;
+//! - the key directories of the daemon and of the agent's creator, and the default directories of every user and of the system service;
+//! - other data directories, exported keys and backups among the first 20,000 entries of an allowed folder. A file is examined only if
+//!   its name contains `key`, `backup`, `djdns` or `.tar`.
 
 use std::{
     collections::VecDeque,

@@ -3,6 +3,8 @@
 //! A Landlock rule covers everything below a folder, and has no exceptions. So a permitted folder with a hidden path below it
 //! is *split*: its other entries get rules, and the folder itself gets none. The supervisor then lists such a folder and
 //! changes its entries for the program.
+//!
+//! The program cannot rename a split folder, create pipes or sockets directly in it, or run a program that it has just written there.
 
 use std::{
     collections::BTreeSet,
