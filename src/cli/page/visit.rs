@@ -1,4 +1,8 @@
 //! Prints the result of reading or writing an incremental bundle, for `djdns page carry` and `djdns page export --since` (S10).
+//!
+//! With `--json`, `page carry` prints `page`, `page_id`, `height`, the numbers of new `seals`, `statements` and `signatures`, `signed`,
+//! the `since` for the next file, and `next`. That list has the members to visit, best first. Each has a `participant`, a `name` and a
+//! `purpose`: `vote`, `propose`, `sign`, `catch-up`, `host` or `pass-on`.
 
 use std::path::Path;
 

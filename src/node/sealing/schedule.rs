@@ -1,4 +1,7 @@
 //! Seals the pages whose seats name this node, when that is due (S6, S7).
+//!
+//! A node that holds a quorum alone also seals without a daemon, whenever a command signs something. A change within `seal_interval` of
+//! the last seal then waits for a later command, or for the daemon.
 
 use super::{carrying::store_all_round_messages, decision::decide_next_action, sealer::Sealer};
 use crate::{
