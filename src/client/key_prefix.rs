@@ -2,6 +2,8 @@
 //!
 //! Only known keys are found: those of this user, of the demonstration, and of the node. Any other key
 //! has to be typed in full.
+//!
+//! A name such as `alice` means the user's own key with that name, and the demonstration's key only if she has none.
 
 use super::{
     Client, ClientError, Result,

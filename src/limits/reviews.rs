@@ -1,4 +1,12 @@
 //! Limits of the sentences that describe proposals. Whatever a limit leaves out is counted in the sentence.
+//!
+//! On a page with more than [`LARGE_PAGE_MEMBERS`] members, a terminal and the console show short lists, which say how much they leave
+//! out. JSON keeps all rows and their order, and a pipe gets all members.
+//!
+//! - The members who carry the most votes come first, with their lent votes.
+//! - The voters on a proposal are its author, the user, objectors with a reason, and then the voters who carry the most votes. The
+//!   proposal shows the share of all votes that still has to agree.
+//! - An inbox with more than [`SHORT_LIST_ROWS`] proposals shows the most approved first, and each author in turn.
 
 use super::KIB;
 

@@ -1,4 +1,9 @@
 //! Limits for seals whose signers are not online together (S3, S8, S9).
+//!
+//! [`LADDER_MEMORY_MAX`] is where the growth of a page ends. A new reader needs the seats of all members once, and the seats of the
+//! former members in her proof. A proof shows all seats again whenever about 30 % of the power has changed, and each member who joins or
+//! changes her settings adds about one seat. Beyond the limit, `status` reports that the page does not catch up, and the log has the
+//! reason.
 
 use std::time::Duration;
 

@@ -1,4 +1,12 @@
 //! Decides whether a name has a meaning outside the pages, so that no page takes it over unnoticed (T2).
+//!
+//! Such a page hides the real names on this machine, and on every device that uses it as a nameserver. An invitation could do that
+//! unnoticed, so `join` and the console ask. Commands in which the user types the name only warn, and nothing is said below a page that
+//! is already trusted for such a name. `connect` and `mcp` never make a machine trust a page. `status` marks these pages, in JSON with
+//! `replaced_names`.
+//!
+//! Sites below such a name can never have https, and renaming a page needs every member. So `found` and the console say that before they
+//! found the page.
 
 use super::{icann, name::Name};
 

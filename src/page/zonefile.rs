@@ -2,6 +2,12 @@
 //!
 //! Reading skips and counts the records that a page generates (the SOA and NS at its apex, P8) or
 //! does not use (DNSSEC). Writing a page and reading it again gives the same entries.
+//!
+//! A file may use `$GENERATE`, and every record type that BIND 9.18 knows by name. `$INCLUDE` and the special types of some providers,
+//! such as ALIAS, are not supported. The exports of Windows DNS and of DNS providers are accepted.
+//!
+//! Records outside the zone are skipped, and a TTL of more than a week is lowered to a week. If a file begins with an SOA record without
+//! an owner, that record and the indented records after it belong to the apex.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,9 @@
 //! Trusts a page for a name, and guards the page that the name came from.
+//!
+//! The user sees which members of the present page have signed anything on the new page (T2). A page that arrived as a snapshot lacks its
+//! older votes, so she may see fewer signatures than there are.
+//!
+//! `--replace` trusts the new page even if it has not arrived. Its names then do not resolve until it arrives.
 
 mod question;
 

@@ -1,4 +1,7 @@
 //! Founds a page.
+//!
+//! The daemon founds and imports pages at a low priority, so that DNS responses stay fast. While other programs keep all processors busy,
+//! even a small page can take many seconds.
 
 use crate::{
     api::error::note::ActionNote,

@@ -1,4 +1,14 @@
 //! Reads the founders of a page from a list of keys, or from a table as a spreadsheet saves it.
+//!
+//! A list has one `KEY` or `KEY=POWER` on each line. In a table, commas, semicolons or tabs separate the columns, and the key can be in
+//! any column. The column of powers is named by one of [`POWER_HEADERS`]. Without a header, the power is the number right after the key.
+//! The text is UTF-8 or UTF-16. Empty lines and `#` comments are skipped, but a failed formula such as `#N/A` begins no comment.
+//!
+//! A page is founded only once, so doubt is reported by line. A missing, damaged or repeated key and an invalid power are errors. So is
+//! another number or a percentage in a file that names no column of powers, because it may be meant as the power.
+//!
+//! These cause a warning: a key in a comment, a first line that may be a founder without a key, and a second column of powers. If no
+//! column of powers is named, so do a cell such as `50 shares` or `1/3`, and a gap among the powers.
 
 use std::collections::HashMap;
 

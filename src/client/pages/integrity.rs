@@ -1,4 +1,7 @@
 //! Checks that the stored copy of a page is correct and current, and resolves forks (T4, T6).
+//!
+//! A reader's machine normally has the history only from the seal at which the page arrived. `page verify`, `audit` and
+//! `page export --height` cannot go back further than that seal.
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,6 @@
 //! Finds pages by their id, or by its first digits or their name if the page is on this machine.
+//!
+//! If a real page has the name of a demonstration page, the name means the real page. The demonstration page is then found by its id.
 
 use crate::{
     api::{

@@ -1,4 +1,6 @@
 //! Chooses the people for one vote when a command means "all": as many as the author has free slots (G4, P5).
+//!
+//! The size of a batch is also limited because each seal counts the votes on the rest of the batch again.
 
 use super::members::{roster_fingerprint, slots_for_batch};
 use crate::{
