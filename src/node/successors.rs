@@ -1,4 +1,10 @@
 //! Tracks the endorsed successors of the user's pages, and the user's decisions about them (G16).
+//!
+//! A member endorses one successor at a time, and can switch again to a rival. Until the members agree, the members of rival pages can
+//! still open each other's services. A user who has declined a successor is asked once more if most of the power endorses it. After
+//! `--back`, this machine still signs for her on the successor until she runs `unhost` there.
+//!
+//! A switch accepts a successor of 256 MiB, or more if G16 allows that. `page join` accepts any size.
 
 use std::{
     cmp::Reverse,

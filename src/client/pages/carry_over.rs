@@ -1,4 +1,16 @@
 //! Moves this machine's services, agents and settings from a page to the page that takes its place.
+//!
+//! A switch does this, also on a gateway and on a machine that feeds secondaries. So do `join --replace` and `page join --replace`, if
+//! members of the old page founded the new page. Nothing moves by itself if only the parent's link has changed, or if the user returns to
+//! the old page by its id. `status` then shows the command `page carry-over`.
+//!
+//! - Another machine that signs for the member signs on the successor too, if it has fetched that page. Otherwise this machine signs.
+//! - Services and passes work for the successor's members, once both the visitor and the sharing machine have switched. On a machine that
+//!   has not switched, they close as soon as it gets the old page from a member who knows of the user's switch.
+//! - Agents keep their keys, messages and permissions. A permission for the members then means the successor's members.
+//! - Sites and music stay on this machine and in its backups. Browsers keep the sites' data, unless the page is renamed.
+//! - The settings of `page follow` are copied once. Notices and `watch --approve-owners` continue without a restart.
+//! - The keys of claimed names and the secrets for updates stay valid. Secondaries need no change, because the serial keeps rising.
 
 use std::time::Duration;
 

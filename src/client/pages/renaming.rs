@@ -1,4 +1,7 @@
 //! The steps of a renewal that gives the page another name.
+//!
+//! If a renaming changes the records of an owned name, the owner's next request is not approved by rule (G15). Members are still asked to
+//! vote on the old page's proposals until the new page has its first seal.
 
 use crate::{
     client::{

@@ -1,4 +1,8 @@
 //! Handles the requests about successors for a page of which this node has only a light copy (G17, N12).
+//!
+//! The records of the two pages are not compared, and with more than 1,024 members nothing is. After a switch, the node has a light copy
+//! of the successor. While nodes with over 30 % of the power still attest the old page, a light copy reports a split where a whole copy
+//! offers the switch.
 
 use super::{
     Api, petitions,

@@ -1,4 +1,11 @@
 //! Handles the requests about the successors of pages (G16).
+//!
+//! If another member's renewal with the same name, records, members and parameters has reached this machine, the user joins that page. Of
+//! two equal renewals that were founded without knowledge of each other, all machines offer the same one.
+//!
+//! `status` advises `--only-active` if the new page would need absent lenders, or if more than three members are gone. The option keeps
+//! the user, and the members who sign with a machine of their own, were heard in the last week, and have not stopped voting. It is
+//! refused on a page that needs no renewal, and while this machine may have missed the other members because it was off.
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
