@@ -1,4 +1,10 @@
 //! Makes links to subpages, and refuses links that cannot work (P6).
+//!
+//! A page works only under the name with which it was founded. To check that name, the node asks its peers for the subpage. If none
+//! responds within 5 s, the user gets a warning. Each voter's node makes the same check.
+//!
+//! A new link has the subpage's known seal, from the invitation or from the stored copy, and the beacons of up to three of its hosts. A
+//! `relink` writes neither.
 
 use super::{
     Client, ClientError, Petition, Proposal, ProposeOptions, Result, dht_entry,

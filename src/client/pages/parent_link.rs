@@ -1,4 +1,11 @@
 //! Asks the parent of a page to link its successor (G17), or to name a newer known seal (T9).
+//!
+//! A host of the subpage requests a newer seal with the member's next command other than `vote`, from the console, or from `watch`. It
+//! has to see the link, which it does if it or another member's machine trusts the parent or a page above it. No request is sent while
+//! one is open, or while the parent votes on the link. After a refusal, or the user's no, only `page ask-parent` asks again.
+//!
+//! The request to link a successor is also sent if the name's owner is among the lost members. The parent's moderators then approve it in
+//! their inbox, because `requests --approve` skips it. The name keeps its owner. The new link has no known seal, so one is requested.
 
 use crate::{
     api::{

@@ -1,4 +1,6 @@
 //! The names of the root page below public top-level domains: allowed domains, and private reverse names (T2).
+//!
+//! A root page answers reverse lookups only for the addresses that it has records for, and never for loopback addresses.
 
 use std::{collections::HashSet, sync::Arc};
 

@@ -1,6 +1,9 @@
 //! Keeps every page below a name, within a size that the user sets (N14).
 //!
 //! A tree is followed by its name, so it also covers a page that is linked later, or in place of another page.
+//!
+//! The pages are served to any peer that asks, and announced in the DHT only with `--announce`. While downloads run, a tree can exceed
+//! its size for a moment.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

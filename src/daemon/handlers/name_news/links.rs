@@ -1,4 +1,7 @@
 //! Finds out whether a parent page has granted the link to a page, removed it, or given it to another page.
+//!
+//! The page's members learn of that if one of their machines trusts the parent or a page above it. The inbox shows a granted link for 8
+//! days, and a lost link for 30 days, in JSON under `notices`.
 
 use super::{NameDecision, decision_time, find_entry_in_light_copy};
 use crate::{
