@@ -5,10 +5,25 @@
     verify_history.py ourclub.bundle --page PAGE-ID
 
 This is a second implementation of src/protocol.md, whose rule ids it cites. It shares no code with djdns.
-docs/reference/verifier.md says what a result proves. The exit code is 1 if the history is refused.
+docs/reference/trust.md says what a result proves. The exit code is 1 if the history is refused.
 
 Needs Python 3.11, and Debian's python3-cryptography, python3-dnspython and python3-msgpack.
 """
+
+# The verifier checks that the file is intact and canonically encoded, that each seal follows the previous seal and has enough
+# signers, that each sealed change is valid and has enough votes, and that these changes give the state that was signed. It needs every
+# vote, so it refuses a snapshot, and a bundle with skipped seals or a shortened history. It also refuses the file of a tree, and the
+# demonstration pages. The printed zone has no SOA or NS record for the page's own name.
+#
+# djdns checks a little more, and so can refuse a bundle that the verifier accepts. The verifier:
+#
+# - checks a proposal or a vote that no seal includes only for its form, and for a member's signature;
+# - ignores a listed vote or batch that has no effect on any change of its seal;
+# - has no limits on the size of a seal or a founding, or on the number of members;
+# - checks the first records of a page that was fetched before its first seal, but not that their proof is empty;
+# - does not parse the key in an AGENT record.
+#
+# dnspython parses the data of standard record types. For unusual data it can be stricter or more lenient than djdns.
 
 import argparse
 import bisect

@@ -1,4 +1,7 @@
 //! Verifies a page from its log: checksums, state roots and certificates (T1).
+//!
+//! A hole at the start of the history only means that the node got the page later, and is no fault. A hole that follows stored seals
+//! fails a full check of a chosen page, unless a peer fills it. The JSON of `page verify` lists both kinds under `skipped`.
 
 use super::{
     Node, Progress, Reopening,

@@ -2,6 +2,9 @@
 //!
 //! The fetched seals and statements take the place of the snapshot's row, so all later rows get other numbers and hashes. Each row
 //! of the file is therefore compared with the log by its contents, and the file's hashes are computed again.
+//!
+//! The text of the snapshot's own row cannot be checked. In rare cases the new log drops a statement that had ended inside the hole, and
+//! an earlier export with that statement is reported as altered.
 
 use std::collections::HashMap;
 
