@@ -2,9 +2,8 @@
 //!
 //! They prove nothing, and only save traffic. So they may be older than the copy's seal, or missing.
 //!
-//! A light copy stores the seats of its page, so that a seal does not repeat them. If the seats of all light copies exceed
-//! `LIGHT_SEATS_MEMORY_MAX`, the log names the least used copy, which then fetches its seats with each seal. Unlike a whole copy, a light
-//! copy fetches no ballots.
+//! If the seats of all light copies exceed `LIGHT_SEATS_MEMORY_MAX`, the log names the least used copy, which then fetches its seats
+//! with each seal. Unlike a whole copy, a light copy fetches no ballots.
 
 use std::sync::Arc;
 
