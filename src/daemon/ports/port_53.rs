@@ -1,7 +1,8 @@
 //! Remembers the loopback addresses whose port 53 another server had.
 //!
 //! Such a server may start later than djdns after a reboot. It would then fail, and with it the names of all its clients. So the
-//! daemon never takes these addresses by default. `djdns.socket` does not start while the file exists.
+//! daemon never takes these addresses by default. `djdns.socket` does not start while the file exists. A user who wants djdns at
+//! such an address lists it in the setting `dns`.
 
 use std::{
     collections::BTreeSet,

@@ -1,6 +1,7 @@
 //! Decides which suffixes are sent to the service, and by which rules. Reads and writes nothing.
 //!
-//! The daemon's list is not trusted: its user needs no privileges to change it, and the routes apply to all users.
+//! The daemon's list is not trusted: its user needs no privileges to change it, and the routes apply to all users. Another program's route
+//! is never replaced.
 
 use std::net::SocketAddr;
 
