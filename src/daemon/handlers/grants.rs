@@ -5,8 +5,7 @@
 //! | `vote` | a member's vote and seat | with her removal |
 //! | `machine` | a machine on her list | with her removal, unless another member lists it too |
 //! | `pass` | a pass that she has used at this gateway | with her removal |
-//! | `gateway` | the access of her gateway to a service of this machine | with her removal, if she listed the gateway when it was
-//! admitted |
+//! | `gateway` | her gateway's access to a service of this machine | with her removal, if she listed the gateway when it was admitted |
 //! | `claimed_name` | a claimed name, or another linked page whose only member she is | by a vote that removes the link |
 //! | `owned_name` | a name that she owns | by a vote that deletes it, and the names below it |
 //! | `service`, `agent` | a name that leads to her machine | by a vote that deletes the record |

@@ -2,8 +2,8 @@
 //!
 //! A request is withdrawn only as a whole. So the new request also takes over the other names of a replaced request.
 //!
-//! A change that she has already requested yields the id of that request. A change that leads back to the served records only withdraws
-//! the request. In JSON, a replaced request keeps its former state, and has the `reason` `replaced by a later change`.
+//! A change that the author has already requested yields the id of that request. A change that leads back to the served records only
+//! withdraws the request. In JSON, a replaced request keeps its former state, and has the `reason` `replaced by a later change`.
 //!
 //! If a member has already proposed the earlier request, it can still pass by votes that were cast before the withdrawal arrived. The new
 //! request then corrects the name afterwards.

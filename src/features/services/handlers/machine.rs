@@ -1,7 +1,7 @@
 //! Finds out whose machine shares a service, and whether that machine is away (W4).
 //!
-//! A visitor then learns of it after 2 s, without the usual long search. The members' machines stay connected, so they know when one of
-//! them is off. A reader's machine knows that only for a minute after a call to that machine has failed.
+//! If it is away, a visitor is told after 2 s, without the usual long search. The members' machines stay connected, so they know when one
+//! of them is off. A reader's machine knows that only for a minute after a call to that machine has failed.
 
 use std::time::Duration;
 
