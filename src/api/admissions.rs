@@ -2,9 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::report::PageReport;
 use crate::{
-    governance::founding,
     id::Id,
     key::{PublicKey, RawKey},
     page::name::Name,
@@ -38,9 +36,4 @@ pub(crate) struct DelayedAdmissions {
     /// The first newcomers without a node, and the number of the rest.
     pub newcomers: Vec<PublicKey>,
     pub more: usize,
-}
-
-/// The founder's key and the number of expected friends, while a page is being founded.
-pub(crate) fn find_founder(page: &PageReport) -> Option<(&str, u32)> {
-    founding::find_founder(page.roster.iter().map(|seat| (seat.key.as_str(), seat.power)))
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{draft::PageSelector, report::Participant};
+use super::draft::PageSelector;
 use crate::{
     api::subject::OperationSubject,
     governance::lent_seats::SingleNodeRisk,
@@ -114,19 +114,17 @@ pub struct SeatOverview {
 
 impl SeatOverview {
     /// When a participant's own machine was last seen. The node that signs for her may be another, or new to this node.
-    pub(crate) fn last_seen(&self, participant: &Participant) -> Option<Timestamp> {
-        let key = PublicKey::parse(&participant.key).ok()?.raw();
+    pub(crate) fn last_seen(&self, participant: &PublicKey) -> Option<Timestamp> {
+        let key = participant.raw();
         let index = self.heard.binary_search_by_key(&key, |(member, _)| *member).ok()?;
         Some(self.heard[index].1)
     }
 
-    /// Whether a participant has lent her seat in this page.
-    pub(crate) fn is_lender(&self, participant: &Participant) -> bool {
-        let raw = |key: &str| PublicKey::parse(key).ok().map(|key| key.raw());
-        let seat = || raw(&participant.key).zip(raw(participant.node.as_deref()?));
-
-        !self.lenders.is_empty()
-            && seat().is_some_and(|seat| self.lenders.binary_search(&seat).is_ok())
+    /// Whether a participant, who has named `node`, has lent her seat in this page.
+    pub(crate) fn is_lender(&self, participant: &PublicKey, node: Option<PublicKey>) -> bool {
+        node.is_some_and(|node| {
+            self.lenders.binary_search(&(participant.raw(), node.raw())).is_ok()
+        })
     }
 }
 

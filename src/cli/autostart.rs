@@ -44,7 +44,7 @@ impl AutostartCommand {
         if !self.off {
             // With a mistyped club, the watcher would send nothing.
             if let Some(club) = settings.club.as_ref().filter(|_| settings.club != before.club) {
-                context.page_report(club)?;
+                context.page_summary(club)?;
                 context.disconnect();
             }
             context.save_notice_settings(&before, &settings)?;

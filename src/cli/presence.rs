@@ -214,9 +214,11 @@ impl DelegateCommand {
 }
 
 fn warn_if_all_must_vote(context: &mut CommandContext, page: &str) {
-    let Ok(report) = context.page_report(page) else { return };
+    let Ok(info) = context.page_info(page) else { return };
+    let members = info.summary.participants;
+    let min_voters = info.parameters.min_voters;
 
-    if let Some(warning) = absence::warn_if_all_must_vote(&report) {
+    if let Some(warning) = absence::warn_if_all_must_vote(&info.name, members, min_voters) {
         context.warn(warning);
     }
 }

@@ -102,10 +102,9 @@ fn steps_for_member(
             }
             continue;
         }
-        let report = context.page_report(&page.page_id)?;
-        let is_own =
-            |key: &str| members.iter().any(|member| member.file.public().to_string() == key);
-        if report.roster.iter().any(|seat| is_own(&seat.key) && seat.node.is_none()) {
+        let info = context.page_info(&page.page_id)?;
+        let is_own = |key| members.iter().any(|member| member.file.public() == key);
+        if info.roster.iter().any(|seat| is_own(seat.key) && seat.node.is_none()) {
             steps.push(suggest_command(
                 format!("djdns host {name}"),
                 "let this machine make changes final for you",

@@ -1,17 +1,23 @@
 //! The participants of the user's pages, and who is online.
 
 use super::{
-    error::Result, keys::ring::Keyring, report_fields as field, session::Client, signing::KeyNames,
+    error::Result,
+    keys::ring::Keyring,
+    pages::info::{Member, PageInfo},
+    session::Client,
+    signing::KeyNames,
 };
 use crate::{
     api::{
         excerpt::{ExcerptQuery, ExcerptSubject},
-        report::{self, Kept, PageReport, PageSummary, connections::ConnectionsReport},
+        report::{Kept, PageReport, PageSummary, connections::ConnectionsReport},
     },
+    control::calls,
     id::Id,
     key::PublicKey,
     limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
     page::name::Name,
+    text::founding::founding_notice,
     util::sort::CompactSort as _,
 };
 
@@ -122,7 +128,8 @@ impl Client {
             for page in chosen {
                 // The page may have been removed meanwhile.
                 if let Ok(report) = self.page_report_with_members(&page.page_id, listing) {
-                    pages.push(observer.build_page_attendance(self, &report)?);
+                    let info = PageInfo::from_report(report)?;
+                    pages.push(observer.build_page_attendance(self, &info)?);
                 }
             }
         }
@@ -135,9 +142,9 @@ impl Client {
         page: &str,
         listing: MemberListLength,
     ) -> Result<PageAttendance> {
-        let report = self.page_report_with_members(page, listing)?;
+        let info = PageInfo::from_report(self.page_report_with_members(page, listing)?)?;
         let known = KeyNames::load(self);
-        AttendanceBuilder::new(self, &known)?.build_page_attendance(self, &report)
+        AttendanceBuilder::new(self, &known)?.build_page_attendance(self, &info)
     }
 
     /// The report on a page, with all its participants or with a short list.
@@ -158,7 +165,7 @@ impl Client {
                 return Ok(report);
             }
         }
-        self.page_report(page)
+        self.call(calls::page(page))
     }
 }
 
@@ -177,7 +184,7 @@ pub(super) fn is_users_page(page: &PageSummary) -> bool {
 
 /// This machine's view of keys and nodes.
 struct AttendanceBuilder<'k> {
-    node: Option<String>,
+    node: Option<PublicKey>,
     own_keys: Vec<PublicKey>,
     known: &'k KeyNames,
     connections: ConnectionsReport,
@@ -198,39 +205,38 @@ impl<'k> AttendanceBuilder<'k> {
     fn build_page_attendance(
         &self,
         client: &mut Client,
-        report: &PageReport,
+        info: &PageInfo,
     ) -> Result<PageAttendance> {
-        let is_ending = client.is_founding_ending(report)?;
-        let seats = client.seat_overview(&report.summary.page_id)?;
+        let is_ending = client.is_founding_ending(info)?;
+        let seats = client.seat_overview(&info.summary.page_id)?;
 
-        let attendee = |participant: &report::Participant| {
-            let key = field::parse_key(&participant.key)?;
-            let name = self.known.name_or_abbreviation(&participant.key);
+        let attendee = |participant: &Member| {
+            let key = participant.key;
+            let name = self.known.display_name(&key);
             let is_own = self.own_keys.contains(&key);
-            let is_lender = seats.is_lender(participant);
-            let contact = match (self.node_contact(participant), seats.last_seen(participant)) {
+            let is_lender = seats.is_lender(&key, participant.node);
+            let contact = match (self.node_contact(participant), seats.last_seen(&key)) {
                 _ if is_lender => NodeContact::SeatLent,
                 (NodeContact::LastHeard(_) | NodeContact::NotHeard, Some(time)) => {
                     NodeContact::LastHeard(time.0)
                 }
                 (contact, _) => contact,
             };
-            Ok(Attendee { key, name, is_own, contact })
+            Attendee { key, name, is_own, contact }
         };
-        let mut participants: Vec<Attendee> =
-            report.roster.iter().map(attendee).collect::<Result<_>>()?;
-        let page = &report.summary;
+        let mut participants: Vec<Attendee> = info.roster.iter().map(attendee).collect();
+        let page = &info.summary;
         if participants.len() == page.participants {
             participants.order_by(|a, b| (!a.is_own, &a.name).cmp(&(!b.is_own, &b.name)));
         }
 
         Ok(PageAttendance {
-            founding: crate::text::founding::founding_notice(report, is_ending, |key| {
-                self.known.name_or_abbreviation(key)
-            }),
+            founding: info
+                .founding_progress()
+                .map(|progress| founding_notice(&progress, is_ending, self.known.people())),
             seats: crate::text::seats::status_lines(&seats, self.known.people()),
-            name: field::parse_name(&page.name)?,
-            id: field::parse_id(&page.page_id)?,
+            name: info.name.clone(),
+            id: info.id,
             is_linked: page.linked,
             entries: page.entries,
             members: page.participants,
@@ -241,14 +247,14 @@ impl<'k> AttendanceBuilder<'k> {
         })
     }
 
-    fn node_contact(&self, participant: &report::Participant) -> NodeContact {
+    fn node_contact(&self, participant: &Member) -> NodeContact {
         // While a seat moves, the node that still signs may be a lost machine, or a delegate's.
-        let Some(node) = participant.node.as_ref().or(participant.voting_node.as_ref()) else {
+        let Some(node) = participant.node.or(participant.sealing_node) else {
             return NodeContact::NoNode;
         };
-        match (participant.last_met, participant.there) {
-            _ if self.node.as_ref() == Some(node) => NodeContact::ThisNode,
-            _ if self.connections.route(node).is_some() => NodeContact::Online,
+        match (participant.last_met, participant.is_node_present) {
+            _ if self.node == Some(node) => NodeContact::ThisNode,
+            _ if self.connections.route(&node.to_string()).is_some() => NodeContact::Online,
             (Some(time), _) => NodeContact::LastHeard(time),
             (None, Some(false)) => NodeContact::NotHeard,
             (None, _) => NodeContact::Unknown,
@@ -263,34 +269,28 @@ mod tests {
 
     #[test]
     fn only_a_connected_node_is_online() {
-        let key = SecretKey::from_seed(&[1; 32]).public();
-        let routes = vec![PeerRoute { key: "near".to_owned(), ..PeerRoute::default() }];
+        let [key, here, near, far] =
+            [1, 2, 3, 4].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
+        let routes = vec![PeerRoute { key: near.to_string(), ..PeerRoute::default() }];
         let observer = AttendanceBuilder {
-            node: Some("here".to_owned()),
+            node: Some(here),
             own_keys: Vec::new(),
             known: &KeyNames::just(key, "ann"),
             connections: ConnectionsReport { routes, ..ConnectionsReport::default() },
         };
-        let contact = |node: Option<&str>, there, last_met| {
-            observer.node_contact(&report::Participant {
-                key: key.to_string(),
-                name: None,
-                power: 1,
-                share_bp: 2000,
-                node: node.map(str::to_owned),
-                voting_node: None,
-                there,
+        let contact = |node, is_node_present, last_met| {
+            observer.node_contact(&Member {
+                node,
+                is_node_present,
                 last_met,
-                away: Vec::new(),
-                until: None,
-                contradiction: None,
+                ..Member::example(key)
             })
         };
-        assert_eq!(contact(Some("here"), Some(true), None), NodeContact::ThisNode);
-        assert_eq!(contact(Some("near"), Some(true), Some(7)), NodeContact::Online);
-        assert_eq!(contact(Some("far"), Some(true), Some(7)), NodeContact::LastHeard(7));
-        assert_eq!(contact(Some("far"), Some(false), None), NodeContact::NotHeard);
-        assert_eq!(contact(Some("far"), None, None), NodeContact::Unknown);
+        assert_eq!(contact(Some(here), Some(true), None), NodeContact::ThisNode);
+        assert_eq!(contact(Some(near), Some(true), Some(7)), NodeContact::Online);
+        assert_eq!(contact(Some(far), Some(true), Some(7)), NodeContact::LastHeard(7));
+        assert_eq!(contact(Some(far), Some(false), None), NodeContact::NotHeard);
+        assert_eq!(contact(Some(far), None, None), NodeContact::Unknown);
         assert_eq!(contact(None, None, None), NodeContact::NoNode);
     }
 

@@ -148,7 +148,7 @@ pub(crate) fn import_incremental_bundle(
     // A damaged file is refused before the data directory is opened.
     let found = read_page_id(file)?;
     if let Some(page) = page {
-        check_page_id(file, field::parse_id(&client.page_report(page)?.summary.page_id)?)?;
+        check_page_id(file, client.resolve_page_id(page)?)?;
     }
     client.check_data_dir_mounted(&client.data_dir()?)?;
     if !client.daemon_runs()? && crate::node::is_new(&client.data_dir()?) {

@@ -7,7 +7,7 @@ pub(crate) mod reminders;
 
 use super::{
     Client, ClientError, HostOptions, Invitation, NewPage, Result, ZoneFile,
-    pages::{anchor::check_name, join},
+    pages::{anchor::check_name, info::PageInfo, join},
     participant,
     propose::hosts::{self, SuffixPolicy},
     report_fields as field,
@@ -15,11 +15,10 @@ use super::{
 };
 use crate::{
     api::{
-        admissions::{self, OpenAdmissions},
+        admissions::OpenAdmissions,
         error::{action::ActionError, link::LinkError},
         excerpt::{ExcerptQuery, ExcerptSubject},
         links::ParentPage,
-        report::PageReport,
     },
     control::calls,
     governance::founding::{self, FRIENDS_MAX},
@@ -127,7 +126,7 @@ impl Client {
             (self.create_and_trust(founding, &key)?, friends)
         };
 
-        if self.page_report(&page)?.roster.iter().all(|seat| seat.node.is_none()) {
+        if !self.page_info(&page)?.has_host() {
             let host = HostOptions { name: options.name.clone(), ..HostOptions::default() };
             self.host_with_key(&page, &host, &key)?;
         }
@@ -167,7 +166,7 @@ impl Client {
             self.warn(format!("{name} exists already, so the zone file is not read"));
         }
 
-        if !self.page_report(page)?.summary.linked {
+        if !self.page_summary(page)?.linked {
             self.trust_page(&founding.name, field::parse_id(page)?, founding.replace)?;
         }
         Ok(())
@@ -183,21 +182,22 @@ impl Client {
             Err(error) if error.is_refusal() => return Ok(None),
             excerpt => excerpt?,
         };
-        if excerpt.page.as_ref().and_then(admissions::find_founder).is_none() {
+        let overview = excerpt.page.map(PageInfo::from_report).transpose()?;
+        if overview.as_ref().and_then(PageInfo::find_founder).is_none() {
             return Ok(None);
         }
 
-        let report = self.page_report(page)?;
-        let is_ending = self.is_founding_ending(&report)?;
+        let info = self.page_info(page)?;
+        let is_ending = self.is_founding_ending(&info)?;
         let known = KeyNames::load(self);
-        Ok(crate::text::founding::founding_notice(&report, is_ending, |key| {
-            known.name_or_abbreviation(key)
+        Ok(info.founding_progress().map(|progress| {
+            crate::text::founding::founding_notice(&progress, is_ending, known.people())
         }))
     }
 
     /// Whether the founder has proposed the end of the founding.
-    pub(super) fn is_founding_ending(&mut self, page: &PageReport) -> Result<bool> {
-        if admissions::find_founder(page).is_none() {
+    pub(super) fn is_founding_ending(&mut self, page: &PageInfo) -> Result<bool> {
+        if page.find_founder().is_none() {
             return Ok(false);
         }
         Ok(self.open_admissions(&page.summary.page_id)?.handover.is_some())
@@ -227,15 +227,15 @@ impl Client {
         for page in
             pages.into_iter().filter(|page| page.name == name.to_string() && !page.demonstration)
         {
-            let report = self.page_report(&page.page_id)?;
-            let alone = match &report.roster[..] {
-                [only] if founding.friends.is_none() && page.linked => Some((only.key.as_str(), 0)),
+            let info = self.page_info(&page.page_id)?;
+            let alone = match &info.roster[..] {
+                [only] if founding.friends.is_none() && page.linked => Some((only.key, 0)),
                 _ => None,
             };
-            if let Some((founder, friends)) = admissions::find_founder(&report).or(alone) {
+            if let Some((founder, friends)) = info.find_founder().or(alone) {
                 let own = participant::own_participant_keys(self, &page.page_id)?;
-                if own.iter().any(|key| key.file.public().to_string() == founder) {
-                    return Ok(Some((page.page_id, founder.to_owned(), friends)));
+                if own.iter().any(|key| key.file.public() == founder) {
+                    return Ok(Some((page.page_id, founder.to_string(), friends)));
                 }
             }
             in_use = in_use.or(page.linked.then(|| quote_page_name(name)));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Client, ClientError, ResponseCode, Result};
+use super::{Client, ClientError, ResponseCode, Result, pages::info::PageInfo};
 use crate::{
     api::{
         excerpt::{ExcerptQuery, ExcerptSubject, NameRow},
@@ -110,7 +110,7 @@ impl Client {
 
         // A large page needs several responses.
         let mut served: Vec<NameRow> = Vec::new();
-        let (summary, more) = loop {
+        let (overview, more) = loop {
             let excerpt = *self.fetch_page_excerpt(ExcerptQuery {
                 find: find.clone(),
                 after: served.last().map(|row| row.owner.clone()),
@@ -120,11 +120,11 @@ impl Client {
             let is_last = excerpt.more == 0 || excerpt.names.is_empty();
             served.extend(excerpt.names);
             if is_last || served.len() >= limit {
-                break (excerpt.page.ok_or(ClientError::UnexpectedResponse)?.summary, excerpt.more);
+                break (excerpt.page.ok_or(ClientError::UnexpectedResponse)?, excerpt.more);
             }
         };
 
-        let page = Name::parse(&summary.name).map_err(ClientError::refused)?;
+        let PageInfo { name: page, summary, .. } = PageInfo::from_report(overview)?;
         let names = self.describe_names(&summary, &served, find.is_empty() && more == 0);
         Ok(NameList { page, names, more, page_id: summary.page_id })
     }

@@ -211,11 +211,11 @@ impl Client {
     fn parent_page_id(&mut self, name: &Name) -> Result<String> {
         let parent =
             name.parent().ok_or_else(|| ClientError::invalid("the root cannot be claimed"))?;
-        match self.page_report(&parent.to_string()) {
-            Ok(report) if parent.is_root() && report.summary.demonstration => {
+        match self.page_summary(&parent.to_string()) {
+            Ok(summary) if parent.is_root() && summary.demonstration => {
                 Err(ActionError::ClaimBelowDemonstration { name: name.clone() }.into())
             }
-            Ok(report) => Ok(report.summary.page_id),
+            Ok(summary) => Ok(summary.page_id),
             Err(error) if error.kind() == super::ErrorKind::NotFound => {
                 Err(ActionError::ClaimWithoutParent {
                     name: name.clone(),

@@ -4,15 +4,13 @@ use std::cell::LazyCell;
 
 use super::{
     Client, MemberMachines,
+    pages::info::PageInfo,
     signing::{self, KeyNames},
 };
 use crate::{
-    api::{
-        error::{
-            note::{ActionNote, NodeOwnership},
-            owner::OwnerNote,
-        },
-        report::PageReport,
+    api::error::{
+        note::{ActionNote, NodeOwnership},
+        owner::OwnerNote,
     },
     key::PublicKey,
     text::{error::note::describe, people::DisplayWithNames},
@@ -41,11 +39,11 @@ impl Client {
     /// Finds out whose machine a node is. `own` is the user's key in the page.
     pub(super) fn identify_node(
         &mut self,
-        page: &PageReport,
+        page: &PageInfo,
         own: PublicKey,
         node: PublicKey,
     ) -> NodeOwnership {
-        let members = page.roster.iter().filter_map(|seat| PublicKey::parse(&seat.key).ok());
+        let members = page.roster.iter().map(|seat| seat.key);
         let others = members.filter(|member| *member != own).take(MEMBERS_SEARCHED_MAX);
         for member in [own].into_iter().chain(others) {
             let Ok(draft) =
@@ -91,17 +89,17 @@ mod tests {
         laptop.create_page(&page).unwrap();
         let options = AddMachineOptions { key: Some("ann".into()), name: Some("laptop".into()) };
         let node = laptop.add_this_machine("club", &options).unwrap().machines[0].node;
-        let report = laptop.page_report("club").unwrap();
-        assert_eq!(laptop.identify_node(&report, ann, node), NodeOwnership::This);
+        let info = laptop.page_info("club").unwrap();
+        assert_eq!(laptop.identify_node(&info, ann, node), NodeOwnership::This);
 
         let mut bundle = Vec::new();
         let export = ExportOptions { format: ExportFormat::Bundle, height: None };
         laptop.export_page("club", &export, &mut bundle).unwrap();
         other.import_bundle(&bundle, None).unwrap();
-        assert_eq!(other.identify_node(&report, ann, node), NodeOwnership::Own("laptop".into()));
-        let old = other.identify_node(&report, ben, node);
+        assert_eq!(other.identify_node(&info, ann, node), NodeOwnership::Own("laptop".into()));
+        let old = other.identify_node(&info, ben, node);
         let new = SecretKey::from_seed(&[1; 32]).public();
-        assert_eq!(other.identify_node(&report, ben, new), NodeOwnership::Unknown(new));
+        assert_eq!(other.identify_node(&info, ben, new), NodeOwnership::Unknown(new));
 
         let known = KeyNames::load(&mut other);
         let note = ActionNote::Handover { page: "club".into(), old, new };

@@ -11,6 +11,7 @@ pub(crate) mod follow;
 pub(crate) mod forget;
 pub(crate) mod founders;
 pub(crate) mod history;
+pub(crate) mod info;
 pub(crate) mod integrity;
 pub(crate) mod invite;
 pub(crate) mod join;

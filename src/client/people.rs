@@ -9,7 +9,7 @@ use super::{
     keys::{people::AddressBook, ring::Keyring, spelling::find_chosen_spelling},
     participant,
     propose::batch::format_first_names,
-    report_fields as field, signing,
+    signing,
 };
 use crate::{
     api::{error::action::ActionError, report::PageSummary},
@@ -146,7 +146,7 @@ impl Client {
 
     /// The members of a page, and the page's name for messages.
     fn list_named_members(&mut self, page: &str) -> Result<(Vec<NamedMember>, String)> {
-        let report = self.page_report(page)?;
+        let info = self.page_info(page)?;
         let chosen = signing::fetch_self_chosen_names(self);
 
         // Messages show a member's first name in this list, so "Ann Lee" comes before her key's name "ann-lee".
@@ -158,8 +158,9 @@ impl Client {
         }
 
         let shown = AddressBook::open(self)?.display_names(self, &chosen);
-        let chosen =
-            chosen.into_iter().filter_map(|(key, name)| Some((field::parse_key(&key).ok()?, name)));
+        let chosen = chosen
+            .into_iter()
+            .filter_map(|(key, name)| Some((PublicKey::parse_prevalidated(&key)?, name)));
         let mut known: HashMap<PublicKey, Vec<String>> = HashMap::new();
         for (key, name) in
             own.into_iter().chain(shown).chain(chosen).chain(AddressBook::open(self)?.rows)
@@ -168,11 +169,10 @@ impl Client {
         }
 
         let mut members = Vec::new();
-        for seat in &report.roster {
-            let key = field::parse_key(&seat.key)?;
-            members.push(NamedMember::new(key, known.remove(&key).unwrap_or_default()));
+        for seat in &info.roster {
+            members.push(NamedMember::new(seat.key, known.remove(&seat.key).unwrap_or_default()));
         }
-        Ok((members, quote_page_name(&report.summary.name)))
+        Ok((members, quote_page_name(&info.name)))
     }
 }
 

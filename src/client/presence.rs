@@ -8,6 +8,7 @@ use super::{
     Client, ClientError, KeyRef, Result, dht_entry, gone_machines,
     keys::ring::Keyring,
     machine_list::{add_this_machine, own_node_key, remove_machine},
+    pages::info::PageInfo,
     participant,
     signing::{self, KeyNames},
 };
@@ -17,7 +18,6 @@ use crate::{
             action::ActionError,
             note::{ActionNote, HostingRemedy},
         },
-        report::PageReport,
         request::Draft,
         shares::PowerShares,
     },
@@ -118,8 +118,8 @@ impl Client {
         key: &SecretKey,
     ) -> Result<PresenceUpdate> {
         let named = resolve_node_option(self, page, options)?;
-        let (updated, report) = self.set_sealing_node(page, options, named, key)?;
-        self.show_hosting_advice(&report, updated.participant, named);
+        let (updated, info) = self.set_sealing_node(page, options, named, key)?;
+        self.show_hosting_advice(&info, updated.participant, named);
         Ok(updated)
     }
 
@@ -130,7 +130,7 @@ impl Client {
         options: &HostOptions,
         named: Option<PublicKey>,
         key: &SecretKey,
-    ) -> Result<(PresenceUpdate, PageReport)> {
+    ) -> Result<(PresenceUpdate, PageInfo)> {
         let name = match options.name.as_deref() {
             Some("") => Some(String::new()),
             name => name.map(parse_person_name).transpose().map_err(ClientError::invalid)?,
@@ -207,8 +207,8 @@ impl Client {
         if let Some(previous) = previous_node.filter(|node| Some(*node) != updated.node) {
             self.warn_of_borrowed_seats(page, previous, options.old_node_lost);
         }
-        let report = self.call(calls::page(page))?;
-        dht_entry::permit_dht(self, Id::from_hex(&report.summary.page_id), false);
+        let info = self.page_info(page)?;
+        dht_entry::permit_dht(self, Some(info.id), false);
         if options.old_node_lost {
             self.warn("if the old node still runs, both may vote, and the page can fork");
         }
@@ -218,39 +218,34 @@ impl Client {
                 self.warn(format!("the admissions after yours lack your vote: {error}"));
             }
         }
-        self.approve_founder_handover(&report, key)?;
-        Ok((updated, report))
+        self.approve_founder_handover(&info, key)?;
+        Ok((updated, info))
     }
 
     /// Says what else is needed before changes become final. `named` is the node that the user gave by its key.
-    fn show_hosting_advice(
-        &mut self,
-        report: &PageReport,
-        own: PublicKey,
-        named: Option<PublicKey>,
-    ) {
-        let Some(seat) = report.roster.iter().find(|seat| seat.key == own.to_string()) else {
+    fn show_hosting_advice(&mut self, info: &PageInfo, own: PublicKey, named: Option<PublicKey>) {
+        let Some(seat) = info.find_member(&own) else {
             return;
         };
-        let key = |node: &Option<String>| PublicKey::parse(node.as_deref()?).ok();
-        let voting = key(&seat.voting_node);
-        let page = || report.summary.name.clone();
-        if let Some(node) = named.filter(|_| named == voting && seat.there == Some(false)) {
-            let node = self.identify_node(report, own, node);
+        let voting = seat.sealing_node;
+        let page = || info.summary.name.clone();
+        if let Some(node) = named.filter(|_| named == voting && seat.is_node_present == Some(false))
+        {
+            let node = self.identify_node(info, own, node);
             self.show_action_note(&ActionNote::NodeNotMet { page: page(), node });
         }
-        if let Some(node) = named.filter(|_| !report.summary.demonstration)
-            && self.node_key().is_some_and(|own| own != node.to_string())
+        if let Some(node) = named.filter(|_| !info.summary.demonstration)
+            && self.node_key().is_some_and(|own| own != node)
         {
             self.show_action_note(&ActionNote::HostedElsewhere { page: page() });
         }
-        if let Some((old, new)) = voting.zip(key(&seat.node)).filter(|(old, new)| old != new) {
-            let old = self.identify_node(report, own, old);
+        if let Some((old, new)) = voting.zip(seat.node).filter(|(old, new)| old != new) {
+            let old = self.identify_node(info, own, old);
             self.show_action_note(&ActionNote::Handover { page: page(), old, new });
         }
-        if let Some(step) = find_hosting_remedy(report) {
-            let shares = power_shares(report);
-            let quorum = report.quorum;
+        if let Some(step) = find_hosting_remedy(info) {
+            let shares = power_shares(info);
+            let quorum = info.quorum;
             self.show_action_note(&ActionNote::Outlook { page: page(), shares, quorum, step });
         }
     }
@@ -376,14 +371,14 @@ impl Client {
             (None, None) => {}
         }
         if updated.until.is_some() {
-            let report = self.call(calls::page(page))?;
-            if report.hosted < report.quorum {
+            let info = self.page_info(page)?;
+            if info.hosted_power < info.quorum {
                 let name = updated.page.clone();
-                let shares = power_shares(&report);
+                let shares = power_shares(&info);
                 self.show_action_note(&ActionNote::DelegationOutlasts {
                     name,
                     shares,
-                    quorum: report.quorum,
+                    quorum: info.quorum,
                 });
             }
         }
@@ -502,11 +497,11 @@ pub(super) fn assign_sealing_node(
 
 /// Refuses the key of a person as a node: it would never sign.
 fn check_is_node_key(client: &mut Client, page: &str, named: &PublicKey) -> Result<()> {
-    let report = client.call(calls::page(page))?;
+    let info = client.page_info(page)?;
     let key = named.to_string();
-    let is_person = report.roster.iter().any(|seat| seat.key == key)
+    let is_person = info.find_member(named).is_some()
         || signing::fetch_self_chosen_names(client).iter().any(|(person, _)| *person == key);
-    if is_person && report.roster.iter().all(|seat| seat.voting_node.as_ref() != Some(&key)) {
+    if is_person && info.roster.iter().all(|seat| seat.sealing_node != Some(*named)) {
         return Err(ActionError::PersonAsNode { key: *named }.into());
     }
     Ok(())
@@ -519,20 +514,20 @@ fn already_voted_error(draft: &Draft, node: &RawKey) -> ClientError {
 }
 
 /// The power of the participants of a page, for messages.
-fn power_shares(report: &PageReport) -> PowerShares {
-    PowerShares::of(report.roster.iter().map(|seat| seat.power))
+fn power_shares(info: &PageInfo) -> PowerShares {
+    PowerShares::of(info.roster.iter().map(|seat| seat.power))
 }
 
 /// The remedy by which changes of a page become final. `None` if all is well.
-fn find_hosting_remedy(report: &PageReport) -> Option<HostingRemedy> {
-    let with_node = report.roster.iter().filter(|seat| seat.node.is_some());
+fn find_hosting_remedy(info: &PageInfo) -> Option<HostingRemedy> {
+    let with_node = info.roster.iter().filter(|seat| seat.node.is_some());
     let power: u64 = with_node.clone().map(|seat| u64::from(seat.power)).sum();
     let chosen = with_node.count();
-    let is_short = report.hosted < report.quorum;
-    if report.summary.demonstration {
+    let is_short = info.hosted_power < info.quorum;
+    if info.summary.demonstration {
         return is_short.then_some(HostingRemedy::HostAsOthers { chosen });
     }
-    is_short.then_some(if power < report.quorum {
+    is_short.then_some(if power < info.quorum {
         HostingRemedy::OthersHost { chosen }
     } else {
         HostingRemedy::Wait
@@ -683,7 +678,7 @@ pub(crate) fn parse_person_name(text: &str) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::report::Participant;
+    use crate::client::pages::info::Member;
 
     #[test]
     fn delegates_who_left_are_dropped() {
@@ -707,23 +702,23 @@ mod tests {
     #[test]
     fn the_next_step_follows_from_the_chosen_nodes() {
         let node = |n: u8| SecretKey::from_seed(&[n; 32]).public();
-        let check = |seats: &[(Option<u8>, u32, Option<bool>)], hosted, expect| {
-            let example = signing::tests::report(0);
-            let seat = |&(n, power, there): &(Option<u8>, u32, Option<bool>)| {
-                let node = n.map(|n| node(n).to_string());
-                Participant {
+        let check = |seats: &[(Option<u8>, u32, Option<bool>)], hosted_power, expect| {
+            let example = PageInfo::example();
+            let seat = |&(n, power, is_node_present): &(Option<u8>, u32, Option<bool>)| {
+                let node = n.map(node);
+                Member {
                     power,
-                    voting_node: node.clone(),
+                    sealing_node: node,
                     node,
-                    there,
+                    is_node_present,
                     ..example.roster[0].clone()
                 }
             };
-            let roster: Vec<Participant> = seats.iter().map(seat).collect();
+            let roster: Vec<Member> = seats.iter().map(seat).collect();
             let total_power = seats.iter().map(|(_, power, _)| u64::from(*power)).sum();
             let quorum = crate::governance::seal::quorum(7000, total_power);
-            let report = PageReport { roster, total_power, quorum, hosted, ..example };
-            assert_eq!(find_hosting_remedy(&report), expect, "{seats:?}");
+            let info = PageInfo { roster, total_power, quorum, hosted_power, ..example };
+            assert_eq!(find_hosting_remedy(&info), expect, "{seats:?}");
         };
         let a = (Some(1), 1, Some(true));
         let b = (Some(2), 1, Some(true));

@@ -26,14 +26,16 @@ use self::{
     plan::EditPlan,
     proposer::Proposer,
 };
-use super::{Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, participant};
+use super::{
+    Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, pages::info::PageInfo,
+    participant,
+};
 use crate::{
     api::{
         error::action::ActionError,
         excerpt::{ExcerptQuery, ExcerptSubject},
         links::NewLink,
     },
-    control::calls,
     governance::operation::{NewParticipant, Power, Replacement, RosterChange},
     id::Id,
     key::SecretKey,
@@ -131,7 +133,7 @@ impl Client {
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let proposer =
             Proposer::new(self, page, key, Some(options.reason.clone().unwrap_or_default()))?;
-        if self.page_report(&proposer.page)?.roster.len() == 1 {
+        if self.page_summary(&proposer.page)?.participants == 1 {
             return Err(
                 ActionError::OnlyParticipant { name: proposer.name, page: proposer.page }.into()
             );
@@ -155,11 +157,10 @@ impl Client {
 
     /// The name of a page, in a time that does not grow with the page.
     pub(crate) fn page_name(&mut self, page: &str) -> Result<Name> {
-        let report =
-            self.call(calls::excerpt(ExcerptQuery::only(page, ExcerptSubject::Overview)))?.page;
-        report
-            .and_then(|report| Name::parse(&report.summary.name).ok())
-            .ok_or(ClientError::UnexpectedResponse)
+        let excerpt =
+            self.fetch_page_excerpt(ExcerptQuery::only(page, ExcerptSubject::Overview))?;
+        let overview = excerpt.page.ok_or(ClientError::UnexpectedResponse)?;
+        Ok(PageInfo::from_report(overview)?.name)
     }
 }
 

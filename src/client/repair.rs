@@ -112,7 +112,7 @@ impl Client {
         from: impl Read,
     ) -> Result<RepairReport> {
         let wanted = self.find_lost_files()?.wanted;
-        let node = self.node_key();
+        let node = self.node_key().map(|key| key.to_string());
         let known = self.key_dir().map(|dir| KnownKeys::load_and_update(&dir)).unwrap_or_default();
         let missing = known.missing();
         let has_no_keys = self.keys().is_ok_and(|keys| keys.is_empty());

@@ -507,7 +507,7 @@ fn write_settings(
 fn open_and_check_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
     let rows = lookup::list_page_rows(client)?;
     for row in rows.iter().filter(|row| row.is_too_large()) {
-        if let Err(refusal) = client.call(calls::page(&row.summary.page_id)) {
+        if let Err(refusal) = client.page_summary(&row.summary.page_id) {
             client.warn(refusal);
         }
     }
@@ -525,9 +525,7 @@ fn find_hosting_changes(
     let new =
         node::key::read_existing_public_key(dir).map(|key| key.to_string()).unwrap_or_default();
     let own = Keyring::open(client)?.load_all()?.0;
-    let named = |key: &str| -> Option<String> {
-        let key = PublicKey::parse(key).ok()?;
-
+    let named = |key: PublicKey| -> Option<String> {
         let stored = own.iter().find(|own| own.file.public() == key).map(|own| own.name.clone());
         stored.or_else(|| {
             Some(format!("demo:{}", demo::participants().find(|(_, demo)| *demo == key)?.0))
@@ -545,23 +543,24 @@ fn find_hosting_changes(
             continue;
         }
 
-        let report = client.call(calls::page(&page.page_id))?;
+        let info = client.page_info(&page.page_id)?;
         let seats = client.seat_overview(&page.page_id)?;
-        let old_node = field::parse_key(old)?.raw();
-        if let lent @ 1.. = seats.lenders.iter().filter(|(_, node)| *node == old_node).count() {
+        let old_node = field::parse_key(old)?;
+        if let lent @ 1.. = seats.lenders.iter().filter(|(_, node)| *node == old_node.raw()).count()
+        {
             client.warn(warn_of_seats_on_old_node(lent, &seats.page, has_node_key.then_some(dir)));
         }
 
-        let chosen = report.roster.into_iter().filter(|seat| {
-            [&seat.node, &seat.voting_node].into_iter().flatten().any(|node| node == old)
-                && !seats.is_lender(seat)
-        });
+        let chosen = info
+            .roster
+            .iter()
+            .filter(|seat| seat.uses_node(old_node) && !seats.is_lender(&seat.key, seat.node));
         for seat in chosen {
-            let own = named(&seat.key);
+            let own = named(seat.key);
             found.push(HostingChange {
-                page: field::parse_name(&page.name)?,
-                name: known.name_or_abbreviation(&seat.key),
-                participant: field::parse_key(&seat.key)?,
+                page: info.name.clone(),
+                name: known.display_name(&seat.key),
+                participant: seat.key,
                 command: host_command(&page.name, own.as_deref(), &new),
                 is_own: own.is_some(),
             });

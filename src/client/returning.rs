@@ -13,11 +13,10 @@ use super::{
         ring::Keyring,
         standing::{is_in_sync, is_indispensable},
     },
-    pages::join::new_key_name,
-    report_fields as field,
+    pages::{info::PageInfo, join::new_key_name},
 };
 use crate::{
-    api::{error::action::ActionError, report::PageReport},
+    api::error::action::ActionError,
     clock,
     control::calls,
     governance::petition::is_namesake,
@@ -39,15 +38,15 @@ impl Client {
         let secret = code::parse_recovery_code(recovery_code).map_err(ClientError::refused)?;
         let key = secret.public();
         let mut person = None;
-        if self.page_report(&page.to_string()).is_ok() {
-            let report = self.wait_for_synced_report(page)?;
-            let seat = report.roster.iter().find(|seat| seat.key == key.to_string());
+        if self.page_summary(&page.to_string()).is_ok() {
+            let info = self.wait_for_synced_page(page)?;
+            let seat = info.find_member(&key);
             let seat = seat.ok_or_else(|| {
                 ClientError::refused(format!(
                     "this recovery code belongs to no member of {}\n\
                      It may be for another club, or its key was replaced or removed\n\
                      Without a code, join under your old name, and the other members vote on a new key",
-                    display_domain(&report.summary.name)
+                    display_domain(&info.name)
                 ))
             })?;
             person.clone_from(&seat.name);
@@ -90,7 +89,7 @@ impl Client {
         member: PublicKey,
         lost: &[PublicKey],
     ) -> Result<MemberMachines> {
-        self.wait_for_synced_report(page)?;
+        self.wait_for_synced_page(page)?;
         let page = page.to_string();
         let key = Some(member.to_string());
         for node in lost {
@@ -125,18 +124,18 @@ impl Client {
     /// The report of a page, once the page is in sync with a peer.
     ///
     /// A key that has signed elsewhere must first see those statements, or it would reuse their slots and sequences (P5, G11).
-    pub(crate) fn wait_for_synced_report(&mut self, page: Id) -> Result<PageReport> {
+    pub(crate) fn wait_for_synced_page(&mut self, page: Id) -> Result<PageInfo> {
         let gives_up_at = clock::monotonic_now() + SYNC_TIMEOUT;
         loop {
-            let report = self.page_report(&page.to_string())?;
-            if report.summary.alongside.as_ref().is_some_and(is_in_sync) {
-                return Ok(report);
+            let info = self.page_info(&page.to_string())?;
+            if info.summary.alongside.as_ref().is_some_and(is_in_sync) {
+                return Ok(info);
             }
             if clock::monotonic_now() >= gives_up_at {
                 return Err(ClientError::refused(format!(
                     "this machine may lack the newest changes of {}, so nothing was changed\n\
                      Try again while the machine of another member is on",
-                    display_domain(&report.summary.name)
+                    display_domain(&info.name)
                 )));
             }
             clock::pause(POLL_INTERVAL);
@@ -145,12 +144,11 @@ impl Client {
 
     /// The members of a page who have this name. Empty if the page has not arrived.
     pub fn namesakes(&mut self, page: Id, name: &str) -> Vec<PublicKey> {
-        let roster =
-            self.page_report(&page.to_string()).map(|page| page.roster).unwrap_or_default();
+        let roster = self.page_info(&page.to_string()).map(|page| page.roster).unwrap_or_default();
         let named = roster
             .iter()
             .filter(|seat| seat.name.as_deref().is_some_and(|own| is_namesake(own, name)));
-        named.filter_map(|seat| PublicKey::parse(&seat.key).ok()).collect()
+        named.map(|seat| seat.key).collect()
     }
 
     /// Asks the members to replace the lost key of a member with the key named `key`. Default: the user's only key, or a new key.
@@ -165,28 +163,20 @@ impl Client {
         lost: PublicKey,
         key: Option<&str>,
     ) -> Result<JoinRequest> {
-        let report = self.page_report(&page.to_string())?;
-        let club = quote_page_name(&report.summary.name);
-        let seat = report.roster.iter().find(|seat| seat.key == lost.to_string());
+        let info = self.page_info(&page.to_string())?;
+        let club = quote_page_name(&info.name);
+        let seat = info.find_member(&lost);
         let seat =
             seat.ok_or_else(|| ClientError::not_found(format!("{club} has no such member")))?;
-        if seat.away.is_empty() && is_indispensable(&report, &lost) {
-            return Err(
-                ActionError::LostKeyNeeded { page: report.summary.name.clone(), lost }.into()
-            );
+        if seat.delegates.is_empty() && is_indispensable(&info, &lost) {
+            return Err(ActionError::LostKeyNeeded { page: info.summary.name.clone(), lost }.into());
         }
         let options = JoinOptions {
             name: seat.name.clone(),
             key: key.map(str::to_owned),
             ..JoinOptions::default()
         };
-        self.send_join_request(
-            &field::parse_name(&report.summary.name)?,
-            page,
-            true,
-            &options,
-            Some(lost),
-        )
+        self.send_join_request(&info.name, page, true, &options, Some(lost))
     }
 
     /// The key and the name of a request to join that the daemon has not sent, because a member turned out to have that name.
@@ -210,7 +200,7 @@ impl Client {
 
     /// Waits until a page has arrived. Returns whether the request to join it is [not sent](Client::find_unsent_join_request).
     pub(crate) fn wait_and_check_name_clash(&mut self, page: Id) -> Result<bool> {
-        while self.page_report(&page.to_string()).is_err() {
+        while self.page_summary(&page.to_string()).is_err() {
             self.require_daemon()?;
             clock::pause(POLL_INTERVAL);
         }

@@ -34,6 +34,7 @@ use crate::{
         socket_path,
     },
     daemon::handlers::session::NodeSession,
+    key::PublicKey,
     limits::{BEACON_RECORD_LETTERS, CONTROL_SILENCE, PEERS_PORT},
     node::{
         self, Node,
@@ -449,9 +450,10 @@ impl Client {
         Ok(connection)
     }
 
-    /// The node key as reports write it. `None` if the node has no usable key or cannot be reached.
-    pub(crate) fn node_key(&mut self) -> Option<String> {
-        Some(self.call(calls::beacon(PEERS_PORT, BEACON_RECORD_LETTERS)).ok()?.key)
+    /// The key of the node. `None` if the node has no usable key or cannot be reached.
+    pub(crate) fn node_key(&mut self) -> Option<PublicKey> {
+        let beacon = self.call(calls::beacon(PEERS_PORT, BEACON_RECORD_LETTERS)).ok()?;
+        PublicKey::parse(&beacon.key).ok()
     }
 
     /// Allows this command to create the data directory.

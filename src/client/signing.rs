@@ -12,6 +12,7 @@ use super::{
         ring::{Keyring, StoredKey},
         spelling,
     },
+    pages::info::PageInfo,
     pending_join,
 };
 use crate::{
@@ -22,7 +23,6 @@ use crate::{
         },
         excerpt::{ExcerptQuery, ExcerptSubject},
         proposal::ProposalState,
-        report::PageReport,
         request::{Draft, Failure, FailureKind},
         review::ReplacedKey,
         shares::PowerShares,
@@ -413,20 +413,20 @@ pub(super) fn no_free_slot_error(
     page: &str,
     draft: &Draft,
 ) -> Result<ClientError> {
-    let full = describe_exhausted_slots(page, draft, &client.call(calls::page(page))?);
+    let full = describe_exhausted_slots(page, draft, &client.page_info(page)?);
     Ok(ClientError::NoFreeSlot { slots: full.slots, message: full.to_string() })
 }
 
-fn describe_exhausted_slots(page: &str, draft: &Draft, report: &PageReport) -> ExhaustedSlots {
+fn describe_exhausted_slots(page: &str, draft: &Draft, info: &PageInfo) -> ExhaustedSlots {
     let holds =
         |state: ProposalState| draft.occupied.iter().any(|(word, _)| state.as_str() == word);
     let slots = page_parameter(draft, "open_operations_max");
     let seconds = page_parameter(draft, "seal_interval");
-    let shares = PowerShares::of(report.roster.iter().map(|seat| seat.power));
-    let quorum = report.quorum;
-    let sealing = if report.own_seats >= quorum {
+    let shares = PowerShares::of(info.roster.iter().map(|seat| seat.power));
+    let quorum = info.quorum;
+    let sealing = if info.own_power >= quorum {
         FinalityEstimate::Alone { seconds }
-    } else if report.hosted >= quorum {
+    } else if info.hosted_power >= quorum {
         FinalityEstimate::WhileOnline { seconds, shares, quorum }
     } else {
         FinalityEstimate::AfterSignatures { shares, quorum }
@@ -669,50 +669,6 @@ pub(crate) mod tests {
         check(BALLOT_ROWS_MAX + 1, &[(7, BALLOT_ROWS_MAX), (8, 1)]);
     }
 
-    /// A page with five participants, for which no node was named.
-    pub(crate) fn report(own_seats: u64) -> PageReport {
-        let participant = crate::api::report::Participant {
-            name: None,
-            key: String::new(),
-            power: 1,
-            share_bp: 2000,
-            node: None,
-            voting_node: None,
-            there: None,
-            last_met: None,
-            away: Vec::new(),
-            until: None,
-            contradiction: None,
-        };
-        PageReport {
-            summary: crate::api::report::PageSummary::example("ct."),
-            seal: String::new(),
-            sealed: 0,
-            strength_bp: 0,
-            coherence_bp: 0,
-            fresh: true,
-            freshness: String::new(),
-            state_root: String::new(),
-            created: 0,
-            total_power: 5,
-            own_seats,
-            hosted: 0,
-            quorum: 4,
-            parameters: Vec::new(),
-            following: crate::api::report::Following {
-                name: None,
-                page_id: String::new(),
-                pace: "live".into(),
-                every_seconds: None,
-                bytes_max: None,
-                bytes_per_second_max: None,
-                announced: false,
-            },
-            decided: Vec::new(),
-            roster: vec![participant; 5],
-        }
-    }
-
     #[test]
     fn a_refusal_without_free_slots_names_the_ways_out() {
         let draft = |states: &[(&str, usize)], slots: &[u32]| Draft {
@@ -724,7 +680,8 @@ pub(crate) mod tests {
             ..draft(1)
         };
         let check = |draft: Draft, own: u64, expect: &[&str], never: &str| {
-            let said = describe_exhausted_slots("ct", &draft, &report(own)).to_string();
+            let page = PageInfo { own_power: own, ..PageInfo::example() };
+            let said = describe_exhausted_slots("ct", &draft, &page).to_string();
             assert!(expect.iter().all(|words| said.contains(words)), "{said}");
             assert!(!said.contains(never), "{said}");
         };

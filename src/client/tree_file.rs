@@ -46,7 +46,7 @@ pub(crate) fn export(
     options: &ExportOptions,
     out: &mut dyn Write,
 ) -> Result<()> {
-    let top = client.page_report(top)?.summary;
+    let top = client.page_summary(top)?;
     let mut queue = VecDeque::from([report_fields::parse_id(&top.page_id)?]);
     let mut attestations = Vec::new();
     let mut missing = 0;

@@ -9,12 +9,11 @@ use super::{
     ui::{self, Icon, equivalent_command},
 };
 use crate::{
-    api::{
-        admissions,
-        petition::PetitionOrigin,
-        report::{PageSummary, Participant},
+    api::{petition::PetitionOrigin, report::PageSummary},
+    client::{
+        Petition, Result,
+        pages::info::{Member, PageInfo},
     },
-    client::{Petition, Result},
     governance::petition::is_namesake,
     key::PublicKey,
     limits::{REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
@@ -41,25 +40,24 @@ pub(crate) fn render_applicants_card(
     let id = &page.page_id;
     let mut asking = console.client.petitions(id, false)?.petitions;
     let open = console.client.open_admissions(id)?;
-    let report = founding::load_page_if_small(console, page);
+    let info = founding::load_page_if_small(console, page);
     let seats = console.own_participant_keys(id);
-    let founder = report.as_ref().and_then(admissions::find_founder);
-    let roster = report.as_ref().map_or(&[][..], |report| &report.roster);
-    let is_new = |key: &str| roster.iter().all(|seat| seat.key != key);
+    let founder = info.as_ref().and_then(PageInfo::find_founder);
+    let roster = info.as_ref().map_or(&[][..], |info| &info.roster);
+    let is_new = |key: &PublicKey| roster.iter().all(|seat| seat.key != *key);
     let coming = open.additions.iter().filter_map(|addition| PublicKey::admit(addition.key).ok());
-    let coming: Vec<String> = coming.map(|key| key.to_string()).filter(|key| is_new(key)).collect();
+    let coming: Vec<PublicKey> = coming.filter(is_new).collect();
     asking.retain(|petition| {
-        let author = petition.author.to_string();
         petition.joins_as.is_some()
             && petition.origin != PetitionOrigin::Sent
-            && is_new(&author)
-            && !coming.contains(&author)
+            && is_new(&petition.author)
+            && !coming.contains(&petition.author)
     });
     // During a founding, only the founder admits people, and only until its end is proposed.
     let is_closing = founder.is_some() && open.handover.is_some();
-    let deciders = match &report {
+    let deciders = match &info {
         _ if is_closing => Vec::new(),
-        Some(report) if founder.is_some() => founding::founder_keys(report, &seats),
+        Some(info) if founder.is_some() => founding::founder_keys(info, &seats),
         _ => seats,
     };
     let friends: Vec<_> =
@@ -69,8 +67,8 @@ pub(crate) fn render_applicants_card(
         .filter(|_| !is_closing)
         .map_or(0, |(_, expected)| (expected as usize).saturating_sub(admitted));
     let people = console.people;
-    let person = |key: &str, details: &str, end: Markup| {
-        let name = people.name(key);
+    let person = |key: &PublicKey, details: &str, end: Markup| {
+        let name = people.person(key);
         ui::row(ui::avatar(&name), render_untrusted_text(&name), html! { (details) }, end)
     };
     let is_empty = admitted == 0 && asking.is_empty();
@@ -100,8 +98,8 @@ pub(crate) fn render_applicants_card(
         }
         @if is_closing {
             div .buttons { a .button href="./" { "Go to Home" (ui::icon(Icon::Forward)) } }
-        } @else if let Some(report) = &report {
-            (founding::render_end_founding_form(report, &deciders))
+        } @else if let Some(info) = &info {
+            (founding::render_end_founding_form(info, &deciders))
         }
         @if !is_empty { (equivalent_command(&["admit", strip_root_dot(&page.name)])) }
     };
@@ -131,7 +129,7 @@ fn render_admit_all_button(
     page: &str,
     asking: &[Petition],
     deciders: &[OwnKey],
-    roster: &[Participant],
+    roster: &[Member],
 ) -> Markup {
     let shown = asking.iter().take(ROSTER_BATCH_MAX);
     let ordinary: Vec<&Petition> = shown
@@ -155,13 +153,13 @@ fn render_admit_all_button(
     }
 }
 
-fn has_taken_name(request: &Petition, roster: &[Participant]) -> bool {
+fn has_taken_name(request: &Petition, roster: &[Member]) -> bool {
     let name = request.joins_as.as_deref().unwrap_or_default();
     roster.iter().filter_map(|seat| seat.name.as_deref()).any(|own| is_namesake(own, name))
 }
 
 /// A request with its buttons. The name is the person's own choice, so the beginning of the key is always shown.
-fn render_join_request(request: &Petition, deciders: &[OwnKey], roster: &[Participant]) -> Markup {
+fn render_join_request(request: &Petition, deciders: &[OwnKey], roster: &[Member]) -> Markup {
     let name = request.joins_as.as_deref().unwrap_or_default();
     if request.replaces_key() {
         // Its card has the warning that a voter must read.

@@ -11,11 +11,8 @@ use super::{
     welcome,
 };
 use crate::{
-    api::{
-        admissions,
-        report::{PageReport, PageSummary, connections::abbreviate_key},
-    },
-    client::pages::lookup,
+    api::report::{PageSummary, connections::abbreviate_key},
+    client::pages::{info::PageInfo, lookup},
     governance::founding::FRIENDS_MAX,
     limits::PERSON_NAME_CHARS_MAX,
 };
@@ -146,17 +143,17 @@ pub(crate) fn key_comparison_code(key: &impl ToString) -> Markup {
 }
 
 /// Who decides while a page is being founded, and what has to happen next. `None` if the page is not being founded.
-pub(crate) fn describe_founding_state(page: &PageReport, people: &DisplayNames) -> Option<String> {
-    let (founder, friends) = admissions::find_founder(page)?;
-    let founder = people.name(founder);
-    let admitted = page.summary.participants - 1;
-    let without_node = page.roster.iter().filter(|seat| seat.node.is_none());
-    let without_node: Vec<String> = without_node.map(|seat| seat.key.clone()).collect();
-    let is_open = page.parameters.iter().any(|(name, value)| name == "min_voters" && *value == 1);
-    Some(if is_open {
+pub(crate) fn describe_founding_state(page: &PageInfo, people: &DisplayNames) -> Option<String> {
+    let progress = page.founding_progress()?;
+    let founder = people.person(&progress.founder);
+    let admitted = progress.admitted;
+    let without_node: Vec<String> =
+        progress.without_node.iter().map(|key| people.person(key)).collect();
+
+    Some(if progress.is_open {
         format!(
             "{founder} decides alone. {admitted} of {} admitted so far.",
-            format_count(friends as usize, "friend")
+            format_count(progress.friends as usize, "friend")
         )
     } else if without_node.is_empty() {
         format!(
@@ -167,22 +164,22 @@ pub(crate) fn describe_founding_state(page: &PageReport, people: &DisplayNames) 
         format!(
             "{founder} still has the deciding vote. All votes become equal when these people have opened their console \
              and finished joining: {}.",
-            people.names(&without_node)
+            without_node.join(", ")
         )
     })
 }
 
 /// The [`describe_founding_state`] in a box. Empty if the page is not being founded.
-pub(crate) fn render_founding_notice(page: &PageReport, people: &DisplayNames) -> Markup {
+pub(crate) fn render_founding_notice(page: &PageInfo, people: &DisplayNames) -> Markup {
     html! {
         @if let Some(state) = describe_founding_state(page, people) {
-            (ui::notice(StatusTone::Dim, &format!("{} is being founded", crate::text::display_domain(&page.summary.name)), html! { p { (render_untrusted_text(&state)) } }))
+            (ui::notice(StatusTone::Dim, &format!("{} is being founded", crate::text::display_domain(&page.name)), html! { p { (render_untrusted_text(&state)) } }))
         }
     }
 }
 
 /// The [`render_founding_notice`], which the user can dismiss until the founding takes its next step.
-pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageReport) -> Markup {
+pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageInfo) -> Markup {
     let state = describe_founding_state(page, console.people).unwrap_or_default();
     console.render_dismissible(
         &format!("founding {} {state}", page.summary.page_id),
@@ -194,23 +191,23 @@ pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageReport) -> Ma
 pub(crate) fn load_page_if_small(
     console: &mut Console<'_>,
     page: &PageSummary,
-) -> Option<PageReport> {
+) -> Option<PageInfo> {
     if page.demonstration || page.participants > PARTICIPANTS_MAX {
         return None;
     }
-    console.client.page_report(&page.page_id).ok()
+    console.client.page_info(&page.page_id).ok()
 }
 
 /// The user's key that founded the page. Empty if there is none, or the founding has ended.
-pub(crate) fn founder_keys(page: &PageReport, seats: &[OwnKey]) -> Vec<OwnKey> {
-    let founder = admissions::find_founder(page).map(|(key, _)| key);
-    seats.iter().filter(|own| founder == Some(own.key.as_str())).cloned().collect()
+pub(crate) fn founder_keys(page: &PageInfo, seats: &[OwnKey]) -> Vec<OwnKey> {
+    let founder = page.find_founder().map(|(key, _)| key);
+    seats.iter().filter(|own| founder == Some(own.public)).cloned().collect()
 }
 
 /// The form with which the founder stops waiting for more friends. Empty for other users, and until a friend is admitted.
-pub(crate) fn render_end_founding_form(report: &PageReport, seats: &[OwnKey]) -> Markup {
-    let page = &report.summary;
-    let founder = &founder_keys(report, seats);
+pub(crate) fn render_end_founding_form(info: &PageInfo, seats: &[OwnKey]) -> Markup {
+    let page = &info.summary;
+    let founder = &founder_keys(info, seats);
     if founder.is_empty() || page.participants < 2 {
         return html! {};
     }

@@ -9,11 +9,8 @@ use super::{
     ui::{card, equivalent_command},
 };
 use crate::{
-    api::{
-        grants::{AccessGrant, RemovedMemberGrants},
-        report::PageReport,
-    },
-    client::Result,
+    api::grants::{AccessGrant, RemovedMemberGrants},
+    client::{Result, pages::info::PageInfo},
     key::PublicKey,
     text::grants::describe_member_grant,
 };
@@ -21,7 +18,7 @@ use crate::{
 /// The list of `holder` if one is chosen, and what removed members have kept. Only the user sees this machine's settings.
 pub(super) fn render_grants(
     console: &mut Console<'_>,
-    page: &PageReport,
+    page: &PageInfo,
     seats: &[OwnKey],
     holder: &str,
 ) -> Result<Markup> {
@@ -56,7 +53,7 @@ pub(super) fn render_grants(
 
 fn render_leftover_grants(
     console: &Console<'_>,
-    page: &PageReport,
+    page: &PageInfo,
     seats: &[OwnKey],
     left: &RemovedMemberGrants,
 ) -> Markup {

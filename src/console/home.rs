@@ -13,8 +13,15 @@ use super::{
     welcome,
 };
 use crate::{
-    api::report::{PageReport, PageSummary, Participant, machines::MachinesQuery},
-    client::{Result, hooks::ClientHooks, pages::lookup},
+    api::report::{PageSummary, machines::MachinesQuery},
+    client::{
+        Result,
+        hooks::ClientHooks,
+        pages::{
+            info::{Member, PageInfo},
+            lookup,
+        },
+    },
     hooks::Features,
 };
 
@@ -107,7 +114,7 @@ fn render_club_card(
     is_only: bool,
 ) -> Markup {
     let tab = |show: &str| build_url("page", &[("id", &page.page_id), ("show", show)]);
-    let report = founding::load_page_if_small(console, page);
+    let info = founding::load_page_if_small(console, page);
     let heading = format!("page-{}", page.page_id);
     let part = |title: &str, more: Markup, body: Markup| html! { div .card { header { h3 { (title) } (more) } (body) } };
     html! {
@@ -120,15 +127,15 @@ fn render_club_card(
                     @if !seats.is_empty() { a .button .secondary .small href=(tab("invite")) { (icon(Icon::Invite)) "Invite" } }
                 }
             }
-            @if let Some(report) = &report { (founding::dismissible_notice(console, report)) }
+            @if let Some(info) = &info { (founding::dismissible_notice(console, info)) }
             @if !page.linked {
                 (console.render_dismissible(&format!("not trusted {}", page.page_id), ui::notice(StatusTone::Notice, "", html! {
                     p { "These names do not work on this machine yet. " a href=(tab("")) { "Make them work" } }
                 })))
             }
             div .club-parts {
-                (part("People", html! { a href=(tab("people")) { "Show all" } }, match &report {
-                    Some(report) => render_participants(console, report, seats),
+                (part("People", html! { a href=(tab("people")) { "Show all" } }, match &info {
+                    Some(info) => render_participants(console, info, seats),
                     None => html! { p .dim { (format_count(page.participants, "member")) } },
                 }))
                 (part("Changed lately", html! { a href=(tab("history")) { "History" } }, render_recent_changes(console, page)))
@@ -138,13 +145,13 @@ fn render_club_card(
 }
 
 /// The participants, first the user and then the people who are on.
-fn render_participants(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+fn render_participants(console: &mut Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Markup {
     let network = MachineOverview::load(console, MachinesQuery::Nothing)
         .with_seats(console, &page.summary.page_id);
-    let is_user = |seat: &Participant| seats.iter().any(|own| own.key == seat.key);
-    let mut roster: Vec<&Participant> = page.roster.iter().collect();
+    let is_user = |seat: &Member| seats.iter().any(|own| own.public == seat.key);
+    let mut roster: Vec<&Member> = page.roster.iter().collect();
     roster.sort_by_cached_key(|seat| {
-        (!is_user(seat), seat.there != Some(true), console.people.name(&seat.key))
+        (!is_user(seat), seat.is_node_present != Some(true), console.people.person(&seat.key))
     });
     html! {
         ul .rows { @for seat in roster.iter().take(PEOPLE_SHOWN) { (network.render_participant_row(console, seat)) } }

@@ -13,13 +13,12 @@ use super::{
     welcome,
 };
 use crate::{
-    api::{
-        admissions,
-        excerpt::{ExcerptQuery, ExcerptSubject},
-        report::PageReport,
-    },
+    api::excerpt::{ExcerptQuery, ExcerptSubject},
     beacon::Invitation,
-    client::{Petition, PetitionState, ProposalState, Result, signing::fetch_draft_unchecked},
+    client::{
+        Petition, PetitionState, ProposalState, Result, pages::info::PageInfo,
+        signing::fetch_draft_unchecked,
+    },
     key::PublicKey,
 };
 
@@ -158,7 +157,7 @@ impl JoinStepProgress {
 
 /// A request to join, as the daemon knows it now.
 struct JoinRequestState {
-    page: Option<PageReport>,
+    page: Option<PageInfo>,
     progress: JoinStepProgress,
 }
 
@@ -215,10 +214,11 @@ impl JoinRequestState {
 }
 
 /// A page with enough of its roster to show a founding. `None` if the page is not on this machine.
-fn load_stored_page(console: &mut Console<'_>, page: &str) -> Option<PageReport> {
+fn load_stored_page(console: &mut Console<'_>, page: &str) -> Option<PageInfo> {
     let participants = founding::PARTICIPANTS_MAX;
     let of = ExcerptQuery { participants, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
-    console.client.fetch_page_excerpt(of).ok()?.page
+    let overview = console.client.fetch_page_excerpt(of).ok()?.page?;
+    PageInfo::from_report(overview).ok()
 }
 
 /// The request for a page. A completed request is no longer pending, and is found by the user's seat.
@@ -251,7 +251,7 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &FormFields) -> Resul
     let is_done = progress.step == JoinStep::Done;
     let title = if is_done { format!("Welcome to {name}") } else { format!("Joining {name}") };
     let founder =
-        page.as_ref().and_then(admissions::find_founder).map(|(key, _)| console.people.name(key));
+        page.as_ref().and_then(PageInfo::find_founder).map(|(key, _)| console.people.person(&key));
     let decide = match &founder {
         Some(founder) => format!("{founder} admits you"),
         None => "The members admit you".to_owned(),
@@ -297,7 +297,7 @@ fn render_next_actions(
     console: &Console<'_>,
     join: &PendingJoin,
     progress: &JoinStepProgress,
-    page: Option<&PageReport>,
+    page: Option<&PageInfo>,
 ) -> Markup {
     // A page that is here needs no new invitation.
     let line = page

@@ -14,10 +14,8 @@ use super::{
     ui::{self, card, equivalent_command, labelled_field},
 };
 use crate::{
-    api::{
-        report::{PageReport, Participant},
-        vote_flow::{LoanFault, LoanSummary},
-    },
+    api::vote_flow::{LoanFault, LoanSummary},
+    client::pages::info::{Member, PageInfo},
     key::PublicKey,
     limits::{BASIS_POINTS, LENDING_ROWS_MAX},
     text::{
@@ -116,13 +114,11 @@ pub(crate) struct LendingSections {
 
 pub(crate) fn render_sections(
     console: &mut Console<'_>,
-    page: &PageReport,
+    page: &PageInfo,
     seats: &[OwnKey],
 ) -> LendingSections {
     let page_id = &page.summary.page_id;
-    let standing = load_standings(console)
-        .into_iter()
-        .find(|standing| standing.page_id.to_string() == *page_id);
+    let standing = load_standings(console).into_iter().find(|standing| standing.page_id == page.id);
     let carriers = console.load_or_default(|client| client.fetch_vote_distribution(page_id));
     let console = &*console;
 
@@ -154,20 +150,20 @@ fn render_loan_faults(console: &Console<'_>, faults: &[LoanFault]) -> Markup {
 }
 
 /// To whom a participant lends: "60 % of the vote to ben and 40 % of the vote to cleo".
-pub(crate) fn describe_loans(console: &Console<'_>, one: &Participant) -> Markup {
+pub(crate) fn describe_loans(console: &Console<'_>, one: &Member) -> Markup {
     html! {
-        @for (n, (to, share)) in one.away.iter().enumerate() {
+        @for (n, (to, share)) in one.delegates.iter().enumerate() {
             @if n > 0 { " and " }
             @if *share < BASIS_POINTS { (format_percent(*share)) " of " }
-            "the vote to " (render_untrusted_text(&console.people.name(to)))
+            "the vote to " (render_untrusted_text(&to.map(|to| console.people.person(&to)).unwrap_or_default()))
         }
-        @if let Some(until) = one.until { ", ending " (render_timestamp(Timestamp(until), console.now)) }
+        @if let Some(until) = one.away_until { ", ending " (render_timestamp(Timestamp(until), console.now)) }
     }
 }
 
 fn render_own_vote_status(
     console: &Console<'_>,
-    page: &PageReport,
+    page: &PageInfo,
     seats: &[OwnKey],
     standing: Option<&LoanSummary>,
 ) -> Markup {
@@ -178,10 +174,7 @@ fn render_own_vote_status(
     // A large page lists only some participants, so the standing knows of more loans than the roster.
     let is_lender = |own: &&OwnKey| {
         is_summarized(own)
-            || page
-                .roster
-                .iter()
-                .any(|participant| participant.key == own.key && !participant.away.is_empty())
+            || page.find_member(&own.public).is_some_and(|member| !member.delegates.is_empty())
     };
 
     html! {
@@ -190,7 +183,7 @@ fn render_own_vote_status(
         @for own in seats.iter().filter(is_lender) {
             form .cluster method="post" action="do" {
                 (hidden_field("page", &page.summary.page_id)) (render_signing_fields(std::slice::from_ref(own)))
-                @if let Some(one) = page.roster.iter().find(|member| member.key == own.key && !is_summarized(own)) {
+                @if let Some(one) = page.find_member(&own.public).filter(|_| !is_summarized(own)) {
                     p { @if seats.len() == 1 { "You lend " } @else { (render_untrusted_text(&own.name)) " lends " } (describe_loans(console, one)) "." }
                 }
                 button .secondary name="act" value="take-back" { "Take my vote back" }
@@ -201,7 +194,7 @@ fn render_own_vote_status(
 
 struct LoanForm<'f, 's> {
     console: &'f Console<'s>,
-    page: &'f PageReport,
+    page: &'f PageInfo,
     seats: &'f [OwnKey],
     form: FormState,
 }
@@ -220,11 +213,11 @@ impl LoanForm<'_, '_> {
     }
 
     /// The members, without the user if she has only one key here.
-    fn delegate_candidates(&self) -> impl Iterator<Item = &Participant> {
+    fn delegate_candidates(&self) -> impl Iterator<Item = &Member> {
         self.page
             .roster
             .iter()
-            .filter(|participant| !matches!(self.seats, [only] if only.key == participant.key))
+            .filter(|participant| !matches!(self.seats, [only] if only.public == participant.key))
     }
 
     fn render_collapsible(&self) -> Markup {
@@ -256,16 +249,19 @@ impl LoanForm<'_, '_> {
     }
 
     fn render_all_must_vote_warning(&self) -> Markup {
-        let Some(warning) = warn_if_all_must_vote(self.page) else { return html! {} };
+        let PageInfo { name, summary, parameters, .. } = self.page;
+        let Some(warning) =
+            warn_if_all_must_vote(name, summary.participants, parameters.min_voters)
+        else {
+            return html! {};
+        };
         let lines = html! { @for line in warning.lines() { p { (render_sentence(&sentence_case(line))) "." } } };
 
         ui::notice(StatusTone::Notice, "", lines)
     }
 
     fn render_delegate_datalist(&self) -> Markup {
-        let keys = self
-            .delegate_candidates()
-            .filter_map(|participant| PublicKey::parse(&participant.key).ok());
+        let keys = self.delegate_candidates().map(|participant| participant.key);
         html! {
             datalist #delegates { @for key in keys { option value=(sanitize(&member_command_argument(&key, self.console.people))) {} } }
         }
@@ -299,7 +295,7 @@ impl LoanForm<'_, '_> {
                 select name=(to) required[n == 0] aria-invalid=[self.aria_invalid(to)] {
                     option value="" { "Choose a member" }
                     @for one in self.delegate_candidates() {
-                        option value=(one.key) selected[one.key == chosen] { (sanitize(&self.console.people.name(&one.key))) }
+                        option value=(one.key) selected[one.key.to_string() == chosen] { (sanitize(&self.console.people.person(&one.key))) }
                     }
                 }
             }

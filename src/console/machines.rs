@@ -15,13 +15,13 @@ use super::{
 use crate::{
     api::{
         report::{
-            Participant,
             connections::{ConnectionsReport, PeerRoute},
             machines::{MachinesQuery, MachinesReport, NextSealStatus},
         },
         seats::SeatOverview,
         sentence::{RichText, SentencePart},
     },
+    client::pages::info::Member,
     text::{advice::Advice, sentence::words},
     time::Timestamp,
     util::sort::CompactSort as _,
@@ -72,20 +72,16 @@ impl MachineOverview {
     pub(crate) fn render_participant_list(
         &self,
         console: &Console<'_>,
-        roster: &[Participant],
+        roster: &[Member],
     ) -> Markup {
         html! { ul .rows .people { @for member in sort_participants(console, roster) { (self.render_participant_row(console, member)) } } }
     }
 
     /// A participant as an item of a `ul.rows`.
-    pub(crate) fn render_participant_row(
-        &self,
-        console: &Console<'_>,
-        member: &Participant,
-    ) -> Markup {
+    pub(crate) fn render_participant_row(&self, console: &Console<'_>, member: &Member) -> Markup {
         let (state, about) = self.render_machine_status(member, console.now);
         row(
-            avatar(&console.people.name(&member.key)),
+            avatar(&console.people.person(&member.key)),
             render_participant_name(console, member),
             about,
             state,
@@ -93,24 +89,21 @@ impl MachineOverview {
     }
 
     /// Whether a participant's machine is on, and how it is connected or when it was last seen.
-    pub(crate) fn render_machine_status(
-        &self,
-        one: &Participant,
-        now: Timestamp,
-    ) -> (Markup, Markup) {
-        let Some(node) = one.node.as_ref().or(one.voting_node.as_ref()) else {
+    pub(crate) fn render_machine_status(&self, one: &Member, now: Timestamp) -> (Markup, Markup) {
+        let Some(node) = one.node.or(one.sealing_node) else {
             return (
                 status_dot(StatusTone::Dim, "No machine"),
                 html! { "Has not chosen a machine for this club yet" },
             );
         };
-        if self.seats.iter().any(|seats| seats.is_lender(one)) {
+        if self.seats.iter().any(|seats| seats.is_lender(&one.key, one.node)) {
             return (
                 status_dot(StatusTone::Dim, "Seat lent"),
                 html! { "A delegate's machine signs" },
             );
         }
-        if *node == self.machines.node {
+        let node = node.to_string();
+        if node == self.machines.node {
             return (status_dot(StatusTone::Good, "On"), html! { "This machine" });
         }
         let Some(connections) = &self.connections else {
@@ -119,14 +112,14 @@ impl MachineOverview {
                 html! { "This machine does not look for other machines" },
             );
         };
-        let heard = self.seats.iter().find_map(|seats| seats.last_seen(one));
+        let heard = self.seats.iter().find_map(|seats| seats.last_seen(&one.key));
         let last_met = heard.or(one.last_met.map(Timestamp));
         let has_just_left = last_met.is_some_and(|met| now.since(met) < JUST_LEFT_SECONDS);
-        match (connections.route(node), last_met) {
+        match (connections.route(&node), last_met) {
             (Some(route), _) => {
                 (status_dot(StatusTone::Good, "On"), self.render_connection_route(route))
             }
-            (None, _) if one.there == Some(true) && !has_just_left => {
+            (None, _) if one.is_node_present == Some(true) && !has_just_left => {
                 (status_dot(StatusTone::Good, "On"), html! { "Heard through other machines" })
             }
             (None, Some(met)) => (
@@ -141,31 +134,31 @@ impl MachineOverview {
     }
 }
 
-fn is_user(console: &Console<'_>, member: &Participant) -> bool {
-    console.keys.unwrap_or_default().iter().any(|own| own.key == member.key)
+fn is_user(console: &Console<'_>, member: &Member) -> bool {
+    console.keys.unwrap_or_default().iter().any(|own| own.public == member.key)
 }
 
 /// The user, and then the other participants by power and name.
 pub(crate) fn sort_participants<'r>(
     console: &Console<'_>,
-    roster: &'r [Participant],
-) -> Vec<&'r Participant> {
-    let mut roster: Vec<&Participant> = roster.iter().collect();
+    roster: &'r [Member],
+) -> Vec<&'r Member> {
+    let mut roster: Vec<&Member> = roster.iter().collect();
     roster.order_by_key(|member| {
         (
             !is_user(console, member),
             Reverse(member.power),
-            console.people.name(&member.key).to_lowercase(),
+            console.people.person(&member.key).to_lowercase(),
         )
     });
     roster
 }
 
-pub(crate) fn render_participant_name(console: &Console<'_>, member: &Participant) -> Markup {
+pub(crate) fn render_participant_name(console: &Console<'_>, member: &Member) -> Markup {
     html! {
-        (render_untrusted_text(&console.people.name(&member.key)))
+        (render_untrusted_text(&console.people.person(&member.key)))
         @if is_user(console, member) { " " (badge(StatusTone::Dim, "you")) }
-        @if member.contradiction.is_some() { " " (badge(StatusTone::Bad, "signed conflicting statements")) }
+        @if member.has_contradiction { " " (badge(StatusTone::Bad, "signed conflicting statements")) }
     }
 }
 

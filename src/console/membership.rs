@@ -9,23 +9,23 @@ use super::{
     proposals::hidden_field,
     ui::{equivalent_command, labelled_field},
 };
-use crate::api::report::{PageReport, Participant};
+use crate::client::pages::info::{Member, PageInfo};
 
 const REASON_HINT: &str = "Optional. The members can read it.";
 
 pub(crate) fn render_remove_member_form(
     console: &Console<'_>,
-    page: &PageReport,
-    member: &Participant,
+    page: &PageInfo,
+    member: &Member,
     seats: &[OwnKey],
 ) -> Markup {
     let form = console.form_state(&format!("remove-member-{}", member.key));
     html! {
         details .fold open[form.is_refused()] {
-            summary { span { "Remove " (render_untrusted_text(&console.people.name(&member.key))) } }
+            summary { span { "Remove " (render_untrusted_text(&console.people.person(&member.key))) } }
             div {
                 form method="post" action="do" {
-                    (hidden_field("page", &page.summary.page_id)) (hidden_field("member", &member.key)) (form.render_form_name_field())
+                    (hidden_field("page", &page.summary.page_id)) (hidden_field("member", &member.key.to_string())) (form.render_form_name_field())
                     @if let Some(error) = form.show_field_error("member") { p role="alert" { (render_untrusted_text(error)) } }
                     (form.render_text_input(TextInput::new("reason", "Reason").with_hint(REASON_HINT)))
                     label .check {
@@ -45,7 +45,7 @@ pub(crate) fn render_remove_member_form(
 /// Empty unless the user is one of several members.
 pub(crate) fn render_leave_form(
     console: &Console<'_>,
-    page: &PageReport,
+    page: &PageInfo,
     seats: &[OwnKey],
 ) -> Markup {
     if seats.is_empty() || page.summary.participants < 2 {
@@ -75,7 +75,7 @@ pub(crate) fn render_leave_form(
 /// The form that removes many members with one vote.
 pub(crate) fn render_bulk_removal_form(
     console: &Console<'_>,
-    page: &PageReport,
+    page: &PageInfo,
     seats: &[OwnKey],
 ) -> Markup {
     if seats.is_empty() || page.summary.participants <= 3 {
@@ -87,7 +87,7 @@ pub(crate) fn render_bulk_removal_form(
     let others = page
         .roster
         .iter()
-        .filter(|participant| !matches!(seats, [only] if only.key == participant.key));
+        .filter(|participant| !matches!(seats, [only] if only.public == participant.key));
     let names = html! { textarea name="names" rows="5" spellcheck="false" { (form.value_or("names", "")) } };
 
     html! {
@@ -102,8 +102,8 @@ pub(crate) fn render_bulk_removal_form(
                     } @else {
                         @for one in others {
                             label .check {
-                                input type="checkbox" name="member" value=(one.key) checked[form.has_value("member", &one.key)];
-                                " " (render_untrusted_text(&console.people.name(&one.key)))
+                                input type="checkbox" name="member" value=(one.key) checked[form.has_value("member", &one.key.to_string())];
+                                " " (render_untrusted_text(&console.people.person(&one.key)))
                             }
                         }
                     }

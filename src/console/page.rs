@@ -18,11 +18,8 @@ use super::{
     ui::{self, Icon, icon},
 };
 use crate::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject, PageExcerpt},
-        report::PageReport,
-    },
-    client::{ClientError, Result, propose::plan::is_claimed_page},
+    api::excerpt::{ExcerptQuery, ExcerptSubject, PageExcerpt},
+    client::{ClientError, Result, pages::info::PageInfo, propose::plan::is_claimed_page},
     page::name::{Name, Owner},
     text::{people::DisplayWithNames, spelling::to_unicode_name},
 };
@@ -38,8 +35,7 @@ const VIEWS_WITHOUT_NAME_TABLE: [&str; 8] =
 
 /// The page that is shown, and the user's part in it.
 struct DisplayedPage {
-    report: PageReport,
-    name: Name,
+    info: PageInfo,
     /// The user's keys that are participants.
     seats: Vec<OwnKey>,
     /// The keys that sign changes: the seats, or else the user's keys, which can only request.
@@ -50,15 +46,15 @@ struct DisplayedPage {
 
 impl DisplayedPage {
     fn id(&self) -> &str {
-        &self.report.summary.page_id
+        &self.info.summary.page_id
     }
 
     fn title(&self) -> &str {
-        strip_root_dot(&self.report.summary.name)
+        strip_root_dot(&self.info.summary.name)
     }
 
     fn page_kind_noun(&self) -> &'static str {
-        if self.is_claimed { "name" } else { pages::page_kind_noun(&self.report.summary) }
+        if self.is_claimed { "name" } else { pages::page_kind_noun(&self.info.summary) }
     }
 
     /// The address of one of the page's views.
@@ -91,7 +87,7 @@ impl DisplayedPage {
 
     /// The ending of a name in this page, such as `.ourclub`.
     fn domain_suffix(&self) -> String {
-        if self.name.is_root() {
+        if self.info.name.is_root() {
             String::new()
         } else {
             format!(".{}", to_unicode_name(self.title()))
@@ -112,21 +108,21 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     };
     let excerpt = console.client.fetch_page_excerpt(of)?;
     let PageExcerpt { page, freshness, names, more, sealed_by, sealed_by_count, .. } = *excerpt;
-    let mut report =
+    let overview =
         page.ok_or_else(|| ClientError::refused("the daemon sent no overview: restart it"))?;
+    let mut info = PageInfo::from_report(overview)?;
     if let Some(freshness) = freshness {
-        report.freshness = freshness.to_string_with_names(console.people);
+        info.freshness = freshness.to_string_with_names(console.people);
     }
-    let name = Name::parse(&report.summary.name).map_err(ClientError::refused)?;
-    let seats = console.own_participant_keys_on(&report.summary);
+    let seats = console.own_participant_keys_on(&info.summary);
     let signers =
         if seats.is_empty() { console.keys.unwrap_or_default().to_vec() } else { seats.clone() };
     let is_claimed = seats.is_empty()
         && console.keys.is_some()
-        && is_claimed_page(console.client, &report.summary.page_id);
-    let page = DisplayedPage { report, name, seats, signers, is_claimed };
-    let report = &page.report;
-    let summary = &page.report.summary;
+        && is_claimed_page(console.client, &info.summary.page_id);
+    let page = DisplayedPage { info, seats, signers, is_claimed };
+    let info = &page.info;
+    let summary = &page.info.summary;
     let seats = &page.seats;
     let content = match show {
         "add" => return Ok(editor::render_add_name_view(console, &page, query)),
@@ -134,8 +130,8 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
         "site" => return Ok(upload::site_view(console, &page, query)),
         "music" => return Ok(upload::music_view(console, &page)),
         "people" => html! {
-            (super::grants::render_grants(console, report, seats, query.get("holder"))?)
-            (participants::render_member_list(console, report, seats))
+            (super::grants::render_grants(console, info, seats, query.get("holder"))?)
+            (participants::render_member_list(console, info, seats))
         },
         "history" => html! {
             (super::successors::history_link(console, page.id()))
@@ -143,20 +139,20 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
         },
         "settings" => html! {
             (settings::render_settings_section(console, &page, &sealed_by, sealed_by_count))
-            (super::successors::render_settings_section(console, report, seats))
+            (super::successors::render_settings_section(console, info, seats))
         },
         "invite" => html! {
-            @if report.roster.iter().all(|seat| seat.node.is_none()) {
+            @if !info.has_host() {
                 (ui::notice(StatusTone::Notice, "Requests to join cannot arrive yet", html! {
                     p { "A member has to choose a machine for this " (page.page_kind_noun()) " first." }
                 }))
-                (next_steps::host_form(report, seats))
+                (next_steps::host_form(info, seats))
             }
             (invite::render_invite_section(console, summary)?)
         },
         _ => html! {
-            (founding::dismissible_notice(console, report))
-            @if !page.is_claimed { (next_steps::render_missing_steps(report, console, seats)) }
+            (founding::dismissible_notice(console, info))
+            @if !page.is_claimed { (next_steps::render_missing_steps(info, console, seats)) }
             (table::render_name_table(console, &page, &names, more, query))
             @if query.get("find").is_empty() && query.get("after").is_empty() {
                 (proposals::render_open_proposals(console, summary, seats)?)
@@ -170,7 +166,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
 }
 
 fn render_page_header(console: &Console<'_>, page: &DisplayedPage, show: &str) -> Markup {
-    let summary = &page.report.summary;
+    let summary = &page.info.summary;
     let lead = html! {
         @if summary.demonstration { "A demonstration that anyone can change. " }
         (format_count(summary.participants, "member")) " decide" @if summary.participants == 1 { "s" }
@@ -207,7 +203,7 @@ fn render_page_header(console: &Console<'_>, page: &DisplayedPage, show: &str) -
     html! {
         (ui::page_header(&to_unicode_name(page.title()), lead, actions))
         (ui::tabs(&to_unicode_name(page.title()), &tabs))
-        @if !page.report.fresh { (notice("This machine may not have the newest changes", &page.report.freshness)) }
+        @if !page.info.is_fresh { (notice("This machine may not have the newest changes", &page.info.freshness)) }
         @if let Some((state, details)) = pages::describe_copy_state(summary) { (notice(state, &details)) }
     }
 }

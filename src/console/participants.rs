@@ -11,11 +11,11 @@ use super::{
     ui::{Icon, card, copy_box, equivalent_command, icon},
 };
 use crate::{
-    api::{
-        admissions,
-        report::{PageReport, Participant, machines::MachinesQuery},
+    api::report::machines::MachinesQuery,
+    client::{
+        machine_states::MemberMachineStatus,
+        pages::info::{Member, PageInfo},
     },
-    client::machine_states::MemberMachineStatus,
     console::{form::TextInput, membership, ui::avatar},
     key::PublicKey,
     limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
@@ -24,19 +24,18 @@ use crate::{
 
 pub(crate) fn render_member_list(
     console: &mut Console<'_>,
-    page: &PageReport,
+    page: &PageInfo,
     seats: &[OwnKey],
 ) -> Markup {
-    let PageReport { summary, roster, .. } = page;
+    let PageInfo { summary, roster, .. } = page;
     let network = MachineOverview::load(console, MachinesQuery::Page(summary.page_id.clone()));
     let mut members = machines::sort_participants(console, roster);
     if summary.participants > LARGE_PAGE_MEMBERS {
         // The node has ordered them by the power that they carry.
         members = roster.iter().take(SHORT_LIST_ROWS).collect();
-        members.order_by_key(|member| seats.iter().all(|own| own.key != member.key));
+        members.order_by_key(|member| seats.iter().all(|own| own.public != member.key));
     }
-    let keys: Vec<PublicKey> =
-        members.iter().filter_map(|member| PublicKey::parse(&member.key).ok()).collect();
+    let keys: Vec<PublicKey> = members.iter().map(|member| member.key).collect();
     let states = console.client.machine_states(&summary.page_id, &keys);
     let user_machines = own_machines::render_sections(console, summary, seats);
     let super::seats::SeatSections { warnings, own_seat, before_leaving } =
@@ -46,7 +45,7 @@ pub(crate) fn render_member_list(
     let console = &*console;
     // A founder's large power is only a means of the founding, which has its own notice.
     let is_equal = roster.iter().all(|participant| participant.power == roster[0].power)
-        || admissions::find_founder(page).is_some();
+        || page.find_founder().is_some();
     let is_long = roster.len() > lending::DROPDOWN_MEMBERS_MAX;
     let invite = html! {
         @if !seats.is_empty() && !summary.demonstration {
@@ -66,7 +65,7 @@ pub(crate) fn render_member_list(
         (membership::render_leave_form(console, page, seats))
     };
     let own_loans = html! { @if !own_vote.0.is_empty() || !own_seat.0.is_empty() { div .member-loans { (own_vote) (own_seat) } } };
-    let is_own = |member: &Participant| seats.iter().any(|own| own.key == member.key);
+    let is_own = |member: &Member| seats.iter().any(|own| own.public == member.key);
     let people = html! {
         ul .rows .members {
             // A large page may not list the user.
@@ -79,9 +78,9 @@ pub(crate) fn render_member_list(
             }
             @for (n, member) in members.iter().enumerate() {
                 @let (state, connection) = network.render_machine_status(member, console.now);
-                @let name = console.people.name(&member.key);
+                @let name = console.people.person(&member.key);
                 @let member_actions = render_member_actions(console, page, member, seats);
-                @let is_open = refused.ends_with(member.key.as_str());
+                @let is_open = refused.ends_with(&member.key.to_string());
                 li .member id={ "member-" (member.key) } {
                     div .member-head {
                         (avatar(&name))
@@ -133,9 +132,9 @@ fn render_action_menu(person: &str, is_open: bool, actions: &Markup) -> Markup {
     }
 }
 
-fn machine_lines(states: &[MemberMachineStatus], member: &Participant) -> Markup {
+fn machine_lines(states: &[MemberMachineStatus], member: &Member) -> Markup {
     html! {
-        @for status in states.iter().filter(|status| status.member.to_string() == member.key) {
+        @for status in states.iter().filter(|status| status.member == member.key) {
             p { (icon(Icon::Machine)) " " (render_untrusted_text(&status.machine.name)) @if let Some(state) = status.describe_state() { ": " (state) } }
         }
     }
@@ -149,46 +148,38 @@ fn format_vote_share(basis_points: u32) -> String {
 }
 
 /// A participant's share if the shares differ, and to whom the vote is lent. The user's own loans stand beside their buttons.
-fn render_vote_share(
-    console: &Console<'_>,
-    one: &Participant,
-    is_equal: bool,
-    is_own: bool,
-) -> Markup {
+fn render_vote_share(console: &Console<'_>, one: &Member, is_equal: bool, is_own: bool) -> Markup {
     html! {
         @if !is_equal { " · " (format_vote_share(one.share_bp)) " of the votes" }
-        @if !is_own && !one.away.is_empty() { p { "Lends " (lending::describe_loans(console, one)) } }
+        @if !is_own && !one.delegates.is_empty() { p { "Lends " (lending::describe_loans(console, one)) } }
     }
 }
 
 /// What the user can do about a member.
 fn render_member_actions(
     console: &Console<'_>,
-    page: &PageReport,
-    member: &Participant,
+    page: &PageInfo,
+    member: &Member,
     seats: &[OwnKey],
 ) -> Markup {
     let Some(keys) = console.keys else { return html! {} };
-    let name = console.people.name(&member.key);
+    let name = console.people.person(&member.key);
     let holdings = build_url(
         "page",
-        &[("id", &page.summary.page_id), ("show", "people"), ("holder", &member.key)],
+        &[("id", &page.summary.page_id), ("show", "people"), ("holder", &member.key.to_string())],
     );
     html! {
-        @if keys.iter().all(|own| own.key != member.key) { (render_name_member_form(console, page, member)) }
-        @if seats.iter().any(|own| own.key != member.key) { (membership::render_remove_member_form(console, page, member, seats)) }
+        @if keys.iter().all(|own| own.public != member.key) { (render_name_member_form(console, page, member)) }
+        @if seats.iter().any(|own| own.public != member.key) { (membership::render_remove_member_form(console, page, member, seats)) }
         @if !page.summary.demonstration { a .small href=(holdings) { "What " (render_untrusted_text(&name)) " holds" } }
     }
 }
 
 /// The form that gives a member a name, and the key to compare.
-fn render_name_member_form(
-    console: &Console<'_>,
-    page: &PageReport,
-    member: &Participant,
-) -> Markup {
-    let form = console.form_state(&format!("name-key-{}", member.key));
-    let name = console.people.name(&member.key);
+fn render_name_member_form(console: &Console<'_>, page: &PageInfo, member: &Member) -> Markup {
+    let key = member.key.to_string();
+    let form = console.form_state(&format!("name-key-{key}"));
+    let name = console.people.person(&member.key);
     let input = TextInput::new("name", "Name").with_hint(
         "People can call themselves anything. Your name for this key stays, and only you see it.",
     );
@@ -197,12 +188,12 @@ fn render_name_member_form(
             summary { span { "Rename " (render_untrusted_text(&name)) } }
             div {
                 form method="post" action="do" {
-                    (hidden_field("page", &page.summary.page_id)) (hidden_field("key", &member.key)) (form.render_form_name_field())
+                    (hidden_field("page", &page.summary.page_id)) (hidden_field("key", &key)) (form.render_form_name_field())
                     (form.render_text_input(input))
                     button name="act" value="name-key" { "Save the name" }
                 }
-                (copy_box(&format!("the key of {name}"), &member.key))
-                (equivalent_command(&["key", "name", "NAME", &member.key]))
+                (copy_box(&format!("the key of {name}"), &key))
+                (equivalent_command(&["key", "name", "NAME", &key]))
             }
         }
     }

@@ -23,7 +23,7 @@ use crate::{
             peers::Peer,
         },
     },
-    client::Result,
+    client::{Result, pages::info::convert_roster},
     sync::How,
     text::advice::Advice,
     time::lasted,
@@ -57,7 +57,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let main = html! {
         (header)
         (render_own_reachability(console, &peers))
-        @for page in &network.machines.pages { (render_page_members(console, page, &network)) }
+        @for page in &network.machines.pages { (render_page_members(console, page, &network)?) }
         (render_connection_list(console, &peers, &network))
         (equivalent_command(&["peers"]))
     };
@@ -115,15 +115,16 @@ fn render_page_members(
     console: &Console<'_>,
     page: &PageMachines,
     network: &MachineOverview,
-) -> Markup {
+) -> Result<Markup> {
+    let roster = convert_roster(page.roster.clone())?;
     let all = html! { a href=(build_url("page", &[("id", &page.page_id), ("show", "people")])) { "People and lending" } };
     let more = page.participants.saturating_sub(page.roster.len());
     let body = html! {
-        (network.render_participant_list(console, &page.roster))
+        (network.render_participant_list(console, &roster))
         @if more > 0 { p .dim .small { "and " (format_number(more)) " more" } }
         (machines::render_seal_progress(console, &page.seal))
     };
-    card(&crate::text::display_domain(&page.page), all, body)
+    Ok(card(&crate::text::display_domain(&page.page), all, body))
 }
 
 fn render_connection_list(

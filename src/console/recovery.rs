@@ -15,6 +15,7 @@ use crate::{
     api::{machines::MemberMachines, old_key::OldKeyProblem},
     client::{Result, signing::fetch_draft_unchecked},
     governance::petition::is_namesake,
+    key::PublicKey,
     text::capitalize,
     util::collect::CollectTree as _,
 };
@@ -200,7 +201,7 @@ pub(crate) fn render_lost_machines_view(
     query: &FormFields,
 ) -> Result<ConsoleView> {
     let id = query.get("id");
-    let body = if console.client.page_report(id).is_err() {
+    let body = if console.client.page_summary(id).is_err() {
         html! { p data-live="1000" { (ui::spinner()) " Looking for the club. The machine of another member has to be on." } }
     } else if let Some(own) = console.own_participant_keys(id).into_iter().next() {
         let member = own.public;
@@ -245,13 +246,13 @@ pub(crate) fn render_name_clash_view(
     page: &str,
     name: &str,
 ) -> Result<ConsoleView> {
-    let page = console.client.page_report(page)?;
+    let page = console.client.page_info(page)?;
     let line = invite::build_invitation_line(&page.summary, None).unwrap_or_default();
     let members = page
         .roster
         .iter()
         .filter(|seat| seat.name.as_deref().is_some_and(|own| is_namesake(own, name)));
-    let members: Vec<&str> = members.map(|seat| seat.key.as_str()).collect();
+    let members: Vec<PublicKey> = members.map(|seat| seat.key).collect();
     let form = console.form_state("lost-key");
     let lead = html! { (render_domain_name(&page.summary.name)) " already has a member called " (render_untrusted_text(name)) "." };
     let main = html! {

@@ -13,11 +13,11 @@ use super::{
     ui::{self, equivalent_command},
 };
 use crate::{
-    api::{
-        report::{PageReport, Participant},
-        successors::{Succession, Successor, SuccessorDetailLevel},
+    api::successors::{Succession, Successor, SuccessorDetailLevel},
+    client::{
+        Client,
+        pages::info::{Member, PageInfo},
     },
-    client::Client,
     page::outside_use::OutsideUse,
     text::successors::{CardLine, CardWriter, SuccessorCard},
     time::Timestamp,
@@ -53,16 +53,16 @@ pub(super) fn render_undecided_cards(console: &mut Console<'_>) -> Markup {
 /// The part of a page's settings about its successors, or about the page that it has replaced.
 pub(super) fn render_settings_section(
     console: &mut Console<'_>,
-    page: &PageReport,
+    page: &PageInfo,
     seats: &[OwnKey],
 ) -> Markup {
     let id = &page.summary.page_id;
     let succession = console.load_or_default(|client| {
         client.fetch_succession(id, SuccessorDetailLevel::Card).map(Some)
     });
-    let is_replaced = succession.as_ref().is_some_and(|succession| {
-        succession.switched_to.is_some() && succession.page.to_string() == *id
-    });
+    let is_replaced = succession
+        .as_ref()
+        .is_some_and(|succession| succession.switched_to.is_some() && succession.page == page.id);
 
     html! {
         @if let Some(succession) = &succession {
@@ -260,10 +260,10 @@ fn render_missed_removals(console: &Console<'_>, succession: &Succession) -> Mar
     render_successor_card(&new_card_writer(console).build_missed_removals_card(succession), buttons)
 }
 
-fn renew_form(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Markup {
+fn renew_form(console: &Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Markup {
     let form = console.form_state("renew");
     let club = strip_root_dot(&page.summary.name);
-    let is_other = |member: &&Participant| !matches!(seats, [only] if only.key == member.key);
+    let is_other = |member: &&Member| !matches!(seats, [only] if only.public == member.key);
 
     let body = html! {
         p {
@@ -286,9 +286,9 @@ fn renew_form(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Mar
                         legend { "Members to leave out" }
                         @for member in page.roster.iter().filter(is_other) {
                             label .check {
-                                input type="checkbox" name="without" value=(member.key) checked[form.has_value("without", &member.key)];
+                                input type="checkbox" name="without" value=(member.key) checked[form.has_value("without", &member.key.to_string())];
                                 span {
-                                    (sanitize(&console.people.name(&member.key)))
+                                    (sanitize(&console.people.person(&member.key)))
                                     @if let Some(seen) = member.last_met { span .dim { ", last seen " (render_timestamp(Timestamp(seen), console.now)) } }
                                 }
                             }

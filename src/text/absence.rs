@@ -10,10 +10,7 @@ use super::{
     shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
-    api::{
-        absence::{LockRemedy, LockRisk, LockWarning, SilentVoter, SilentVoters},
-        report::PageReport,
-    },
+    api::absence::{LockRemedy, LockRisk, LockWarning, SilentVoter, SilentVoters},
     key::PublicKey,
     limits::LOAN_NAMES_MAX,
     page::name::Name,
@@ -237,18 +234,19 @@ pub(crate) const UNLENT_SEATS_NOTE: &str =
     "A member who has lent only the vote, and not the seat, is still needed to make changes final";
 
 /// Warns a lender if `min_voters` needs every participant. A lent vote adds power but no voter (G1).
-pub(crate) fn warn_if_all_must_vote(page: &PageReport) -> Option<String> {
-    let members = page.summary.participants;
-    let needs_all =
-        |(name, value): &(String, u32)| name == "min_voters" && *value as usize >= members;
-    if !page.parameters.iter().any(needs_all) {
+pub(crate) fn warn_if_all_must_vote(
+    page: &Name,
+    members: usize,
+    min_voters: u32,
+) -> Option<String> {
+    if (min_voters as usize) < members {
         return None;
     }
 
     Some(format!(
         "every proposal on {} still needs your own vote\n\
          A proposal needs {members} members who vote themselves. Add a member before you go away",
-        display_page_name(&page.summary.name)
+        display_page_name(page)
     ))
 }
 

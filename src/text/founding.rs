@@ -1,8 +1,11 @@
 //! The notices before and during the founding of a page.
 
-use super::{advice::Advice, display_domain, display_page_name, shell_word::quote_page_name};
+use super::{
+    advice::Advice, display_domain, display_page_name, people::DisplayNames,
+    shell_word::quote_page_name,
+};
 use crate::{
-    api::{admissions::find_founder, report::PageReport},
+    key::PublicKey,
     page::{
         name::Name,
         outside_use::{OutsideUse, allows_https},
@@ -10,21 +13,33 @@ use crate::{
     util::plural::format_count,
 };
 
-/// Says who decides alone while a page is being founded, and what has to happen next. `name` names a key.
+/// How far the founding of a page has come (G14).
+pub(crate) struct FoundingProgress<'p> {
+    pub page: &'p Name,
+    pub founder: PublicKey,
+    /// The number of expected friends, and of admitted friends.
+    pub friends: u32,
+    pub admitted: usize,
+    /// The members who have not named a node yet.
+    pub without_node: Vec<PublicKey>,
+    /// Whether the founder still decides alone.
+    pub is_open: bool,
+}
+
+/// Says who decides alone while a page is being founded, and what has to happen next.
 ///
 /// `is_ending`: the founder has proposed the end of the founding.
 pub(crate) fn founding_notice(
-    page: &PageReport,
+    progress: &FoundingProgress<'_>,
     is_ending: bool,
-    name: impl Fn(&str) -> String,
-) -> Option<String> {
-    let (founder, friends) = find_founder(page)?;
-    let founder = name(founder);
-    let page_name = quote_page_name(&page.summary.name);
-    let admitted = page.summary.participants - 1;
-    let without_node = page.roster.iter().filter(|seat| seat.node.is_none());
-    let without_node: Vec<String> = without_node.map(|seat| name(&seat.key)).collect();
-    let is_open = page.parameters.iter().any(|(name, value)| name == "min_voters" && *value == 1);
+    people: &DisplayNames,
+) -> String {
+    let FoundingProgress { page, friends, admitted, is_open, .. } = *progress;
+    let founder = people.person(&progress.founder);
+    let page_name = quote_page_name(page);
+    let without_node: Vec<String> =
+        progress.without_node.iter().map(|key| people.person(key)).collect();
+
     let next = if !is_ending && is_open && admitted < friends as usize {
         format!("{admitted} of {} admitted so far", format_count(friends, "friend"))
     } else if !is_ending {
@@ -38,10 +53,7 @@ pub(crate) fn founding_notice(
         )
     };
     let rule = if is_open { "decides alone" } else { "still has the deciding vote" };
-    Some(format!(
-        "{} is being founded, and {founder} {rule}. {next}",
-        display_page_name(&page.summary.name)
-    ))
+    format!("{} is being founded, and {founder} {rule}. {next}", display_page_name(page))
 }
 
 /// The warning before a page is founded whose sites can have no https. `None` for other names, and for reverse zones.

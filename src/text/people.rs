@@ -148,7 +148,12 @@ impl DisplayNames {
 
     /// [`DisplayNames::name`] of a checked key.
     pub fn person(&self, key: &PublicKey) -> String {
-        self.name(&key.to_string())
+        let text = key.to_string();
+        match self.known(&text) {
+            Some(name) => name.to_owned(),
+            None if self.has_whole_keys => text,
+            None => key.stub(),
+        }
     }
 
     /// The name of a key, if it has one.

@@ -93,7 +93,7 @@ impl RejoinArgs {
                 "your old key is a member of {}",
                 display_domain(&trusted.name)
             ));
-            context.wait_for_synced_report(trusted.page)?;
+            context.wait_for_synced_page(trusted.page)?;
             let answers = TheftAnswers {
                 asks: context.may_ask(QuestionKind::Dialogue),
                 ..TheftAnswers::default()

@@ -77,7 +77,7 @@ pub(crate) fn replace_key(
 /// Whether there are proposals, and the user is the only member of all their pages.
 fn is_only_member(context: &mut CommandContext, proposals: &[KeyProposal]) -> bool {
     let has_one_member = |proposal: &KeyProposal| {
-        context.page_report(&proposal.page.to_string()).is_ok_and(|page| page.roster.len() == 1)
+        context.page_summary(&proposal.page.to_string()).is_ok_and(|page| page.participants == 1)
     };
 
     !proposals.is_empty() && proposals.iter().all(has_one_member)

@@ -84,7 +84,7 @@ impl ImportBundleCommand {
         let (name, page) = parse_name_and_id(&carried.page)?;
         let anchor = NewAnchor { name: &name, page, replaces: true };
         let trusted = anchor.trust(context)?;
-        carried.page = context.page_report(&page.to_string())?.summary;
+        carried.page = context.page_summary(&page.to_string())?;
         print_import_result(context, &carried)?;
         if context.json { Ok(()) } else { anchor::print_trusted_page(context, &trusted) }
     }

@@ -122,7 +122,7 @@ impl FollowPageCommand {
         }
         // A light copy and a page that is not here yet have no report, and no seats.
         let is_signer = following.pace() != Pace::Live
-            && context.page_report(&following.page_id).is_ok_and(|report| report.own_seats > 0);
+            && context.page_info(&following.page_id).is_ok_and(|info| info.own_power > 0);
         if context.json {
             if is_signer {
                 context.warn(format!("the pace is {SETTING_IGNORED_NOTE}"));

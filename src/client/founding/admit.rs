@@ -3,12 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    api::{
-        admissions::{self, OpenAdmissions},
-        error::action::ActionError,
-        petition::PetitionOrigin,
-        report::PageReport,
-    },
+    api::{admissions::OpenAdmissions, error::action::ActionError, petition::PetitionOrigin},
     client::{
         Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
         keys::{
@@ -16,9 +11,10 @@ use crate::{
             people::AddressBook,
             ring::{Keyring, StoredKey},
         },
+        pages::info::PageInfo,
         participant,
         propose::members::MemberChange,
-        report_fields as field, signing,
+        signing,
     },
     governance::{
         ballot::Choice,
@@ -133,9 +129,9 @@ impl Client {
         if petitions.is_empty() {
             return Ok(Vec::new());
         }
-        let roster = self.page_report(page)?.roster;
+        let roster = self.page_info(page)?.roster;
         let own = participant::own_participant_keys(self, page)?;
-        let members: BTreeSet<&str> = roster.iter().map(|seat| seat.key.as_str()).collect_tree();
+        let members: BTreeSet<PublicKey> = roster.iter().map(|seat| seat.key).collect_tree();
         let names = roster.iter().filter_map(|seat| seat.name.as_deref());
         let taken_names: BTreeSet<String> = names.map(fold_lookalikes).collect_tree();
 
@@ -147,7 +143,7 @@ impl Client {
             if petition.replaces_key() {
                 lost_key = self.fetch_verified_petition(&petition.id.to_string())?.1.lost_key();
             }
-            let is_member = |key: PublicKey| members.contains(key.to_string().as_str());
+            let is_member = |key: PublicKey| members.contains(&key);
             let is_done = is_member(key)
                 || lost_key.is_some_and(|lost| !is_member(lost))
                 || applicants.iter().any(|other| other.key == key);
@@ -208,7 +204,7 @@ impl Client {
     pub fn founding_state(&mut self, page: &str) -> Result<FoundingState> {
         // In this order, an addition that is sealed in between is seen twice rather than not at all.
         let admissions = self.open_admissions(page)?;
-        Ok(founding_state(&self.page_report(page)?, &admissions))
+        Ok(founding_state(&self.page_info(page)?, &admissions))
     }
 
     /// Removes the applicants who do not fit into one vote. Returns a warning about them.
@@ -252,31 +248,24 @@ impl Client {
     ) -> Result<Admitted> {
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let before = self.founding_state(page)?;
-        let report = self.page_report(page)?;
-        let is_founder = admissions::find_founder(&report)
-            .is_some_and(|(founder, _)| field::parse_key(founder).ok() == Some(key.public()));
+        let info = self.page_info(page)?;
+        let is_founder = info.find_founder().is_some_and(|(founder, _)| founder == key.public());
         let new = applicants.iter().filter(|applicant| applicant.lost_key.is_none()).count();
-        check_admission_allowed(
-            report.summary.name.clone(),
-            before,
-            is_founder,
-            new,
-            options.done,
-        )?;
+        check_admission_allowed(info.summary.name.clone(), before, is_founder, new, options.done)?;
         if options.done
             && applicants.is_empty()
             && before
                 == (FoundingState::Open {
-                    places: admissions::find_founder(&report).map_or(0, |(_, friends)| friends),
+                    places: info.find_founder().map_or(0, |(_, friends)| friends),
                 })
         {
-            return Err(ActionError::NoFriendAdmitted { page: report.summary.name }.into());
+            return Err(ActionError::NoFriendAdmitted { page: info.summary.name }.into());
         }
-        let id = &report.summary.page_id;
+        let id = &info.summary.page_id;
         let mut together = BatchedAdmissions::default();
         if before == FoundingState::Ended && new > 1 {
             together = self.admit_as_batch(id, applicants, &key)?;
-            self.remember_names(applicants, &report);
+            self.remember_names(applicants, &info);
         }
 
         let mut proposals = Vec::new();
@@ -295,7 +284,7 @@ impl Client {
                 }
             });
             if !together.proposals.contains_key(&applicant.key) {
-                self.remember_names(std::slice::from_ref(applicant), &report);
+                self.remember_names(std::slice::from_ref(applicant), &info);
             }
         }
         let founding = match self.founding_state(id)? {
@@ -305,8 +294,7 @@ impl Client {
             }
             state => state,
         };
-        let page = field::parse_name(&report.summary.name)?;
-        Ok(Admitted { page, proposals, batch: together.batch, founding })
+        Ok(Admitted { page: info.name, proposals, batch: together.batch, founding })
     }
 
     /// Approves the open additions of the applicants with one ballot, and proposes the other additions as one batch.
@@ -355,9 +343,8 @@ impl Client {
 
     /// Ends the founding if this key is the founder's, and has just approved the last expected friend.
     pub(crate) fn close_founding_if_full(&mut self, page: &str, key: &SecretKey) -> Result<()> {
-        let report = self.page_report(page)?;
-        let is_founder = admissions::find_founder(&report)
-            .is_some_and(|(founder, _)| founder == key.public().to_string());
+        let info = self.page_info(page)?;
+        let is_founder = info.find_founder().is_some_and(|(founder, _)| founder == key.public());
         match is_founder && self.founding_state(page)? == (FoundingState::Open { places: 0 }) {
             true => self.close_founding(page, key),
             false => Ok(()),
@@ -366,16 +353,15 @@ impl Client {
 
     /// Refuses to take up a request to join for a friend while the page is being founded. Only the founder's vote counts then.
     pub(crate) fn check_may_admit(&mut self, page: &str, key: &PublicKey) -> Result<()> {
-        let report = self.page_report(page)?;
-        if admissions::find_founder(&report).is_some_and(|(founder, _)| founder != key.to_string())
-        {
-            return Err(ActionError::NotFounder { page: report.summary.name }.into());
+        let info = self.page_info(page)?;
+        if info.find_founder().is_some_and(|(founder, _)| founder != *key) {
+            return Err(ActionError::NotFounder { page: info.summary.name }.into());
         }
         Ok(())
     }
 
     /// Lets the name of each newcomer stand for her key in later commands, unless the name or the key is already in use.
-    fn remember_names(&self, applicants: &[Applicant], page: &PageReport) {
+    fn remember_names(&self, applicants: &[Applicant], page: &PageInfo) {
         let own = Keyring::open(self).and_then(|ring| ring.names()).unwrap_or_default();
         let taken = own.iter().chain(page.roster.iter().filter_map(|seat| seat.name.as_ref()));
         let taken: BTreeSet<String> = taken.map(|name| name.to_lowercase()).collect_tree();
@@ -411,7 +397,7 @@ impl Client {
     /// Proposes the default parameters, and then the founder's power 1. Both build on the open additions.
     fn close_founding(&mut self, page: &str, key: &SecretKey) -> Result<()> {
         if let FoundingState::Open { places } = self.founding_state(page)?
-            && let Some((_, friends)) = admissions::find_founder(&self.page_report(page)?)
+            && let Some((_, friends)) = self.page_info(page)?.find_founder()
             && places > 0
         {
             self.warn_of_few_friends(friends - places);
@@ -460,15 +446,12 @@ impl Client {
     }
 }
 
-fn founding_state(page: &PageReport, admissions: &OpenAdmissions) -> FoundingState {
-    let Some((_, friends)) = admissions::find_founder(page) else { return FoundingState::Ended };
+fn founding_state(page: &PageInfo, admissions: &OpenAdmissions) -> FoundingState {
+    let Some((_, friends)) = page.find_founder() else { return FoundingState::Ended };
     if admissions.handover.is_some() {
         return FoundingState::Closing;
     }
-    let is_new = |key: &_| {
-        PublicKey::admit(*key)
-            .is_ok_and(|key| page.roster.iter().all(|seat| seat.key != key.to_string()))
-    };
+    let is_new = |key: &_| PublicKey::admit(*key).is_ok_and(|key| page.find_member(&key).is_none());
     let coming = admissions.additions.iter().filter(|addition| is_new(&addition.key));
     let admitted = page.roster.len() - 1 + coming.count();
     FoundingState::Open { places: friends.saturating_sub(admitted as u32) }

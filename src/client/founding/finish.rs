@@ -18,10 +18,7 @@ use std::collections::BTreeSet;
 
 use super::{newcomer::POLL_INTERVAL, reminders::UnfinishedAdmission};
 use crate::{
-    api::{
-        admissions,
-        news::{ClubNews, NewsKind},
-    },
+    api::news::{ClubNews, NewsKind},
     client::{
         Client, FoundingState, HostOptions, PresenceUpdate, Result,
         keys::{ring::Keyring, standing::is_in_sync},
@@ -107,9 +104,9 @@ impl Client {
     /// Whether this machine has the newest statements of a page. Waits only while a peer is connected.
     pub(crate) fn wait_for_sync(&mut self, page: Id) -> bool {
         for _ in 0..SYNC_POLLS {
-            let Ok(report) = self.page_report(&page.to_string()) else { return false };
-            let others = report.summary.alongside.as_ref();
-            if report.own_seats >= report.quorum || others.is_some_and(is_in_sync) {
+            let Ok(info) = self.page_info(&page.to_string()) else { return false };
+            let others = info.summary.alongside.as_ref();
+            if info.own_power >= info.quorum || others.is_some_and(is_in_sync) {
                 return true;
             }
             if others.is_none_or(|others| others.peers <= others.silent + others.elsewhere) {
@@ -169,7 +166,7 @@ impl Client {
     /// Lets the founder propose the end of a full founding, so that the last friend can approve it (G14).
     fn wait_for_handover(&mut self, page: &str) -> Result<()> {
         for _ in 0..HANDOVER_POLLS {
-            let is_founding = admissions::find_founder(&self.page_report(page)?).is_some();
+            let is_founding = self.page_info(page)?.find_founder().is_some();
             if !is_founding || self.founding_state(page)? != (FoundingState::Open { places: 0 }) {
                 break;
             }

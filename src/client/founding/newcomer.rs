@@ -3,14 +3,10 @@
 use std::time::Duration;
 
 use crate::{
-    api::{
-        admissions::{self, OpenAdmissions},
-        error::action::ActionError,
-        report::PageReport,
-    },
+    api::{admissions::OpenAdmissions, error::action::ActionError},
     client::{
         Client, ClientError, ErrorKind, JoinRequest, PetitionState, PresenceUpdate, ProposalState,
-        Result, keys::copies, participant, signing,
+        Result, keys::copies, pages::info::PageInfo, participant, signing,
     },
     clock,
     governance::{ballot::Choice, presence::is_name},
@@ -131,12 +127,10 @@ impl Client {
     /// change needs a second vote, and can only raise the friend's share.
     pub(crate) fn approve_founder_handover(
         &mut self,
-        page: &PageReport,
+        page: &PageInfo,
         key: &SecretKey,
     ) -> Result<()> {
-        if admissions::find_founder(page)
-            .is_none_or(|(founder, _)| founder == key.public().to_string())
-        {
+        if page.find_founder().is_none_or(|(founder, _)| founder == key.public()) {
             return Ok(());
         }
         let id = &page.summary.page_id;
@@ -147,7 +141,7 @@ impl Client {
             self.vote_with_key(id, &[handover.to_string()], Choice::Approve, "", key)?;
             self.show_note(format!(
                 "you approved the end of the founding of {}: every member gets one vote",
-                display_domain(&page.summary.name)
+                display_domain(&page.name)
             ));
         }
         if page.roster.iter().any(|seat| seat.node.is_none()) {

@@ -142,7 +142,7 @@ impl Client {
     /// The key of this machine's node, if it has one. This opens no data directory.
     pub(crate) fn existing_node_key(&mut self) -> Option<RawKey> {
         let key = if self.daemon_runs().ok()? {
-            PublicKey::parse(&self.node_key()?).ok()?
+            self.node_key()?
         } else {
             node::key::read_existing_public_key(&self.location().ok()?.data_dir)?
         };

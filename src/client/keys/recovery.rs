@@ -3,8 +3,8 @@
 use std::{fs::File, path::Path};
 
 use crate::{
-    api::report::{Kept, PageSummary, Participant},
-    client::{Client, ClientError, Result},
+    api::report::{Kept, PageSummary},
+    client::{Client, ClientError, Result, pages::info::Member},
     control::calls,
     demo,
     key::PublicKey,
@@ -44,13 +44,11 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
     let Some(node) = pages.first().and_then(|_| client.node_key()) else { return false };
     let kept = pages.into_iter().filter(|page| page.kept.is_none_or(Kept::is_users_choice));
     kept.take(PAGES_MAX).any(|page| {
-        let Ok(report) = client.call(calls::page(&page.page_id)) else { return false };
+        let Ok(info) = client.page_info(&page.page_id) else { return false };
         let Ok(seats) = client.seat_overview(&page.page_id) else { return false };
-        let mut hosted = report
-            .roster
-            .iter()
-            .filter(|participant| is_hosted_without_key(participant, &node, own));
-        hosted.any(|participant| !seats.is_lender(participant))
+        let mut hosted =
+            info.roster.iter().filter(|participant| is_hosted_without_key(participant, node, own));
+        hosted.any(|participant| !seats.is_lender(&participant.key, participant.node))
     })
 }
 
@@ -60,14 +58,10 @@ fn list_non_demo_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
     Ok(pages.into_iter().filter(|page| !page.demonstration).collect())
 }
 
-fn is_hosted_without_key(participant: &Participant, node: &str, own: &[PublicKey]) -> bool {
-    let is_hosted = [&participant.node, &participant.voting_node]
-        .into_iter()
-        .flatten()
-        .any(|candidate| candidate == node);
+fn is_hosted_without_key(participant: &Member, node: PublicKey, own: &[PublicKey]) -> bool {
     // Demonstration keys need no file.
     let demo = demo::participants().map(|(_, key)| key);
-    is_hosted && own.iter().copied().chain(demo).all(|key| key.to_string() != participant.key)
+    participant.uses_node(node) && own.iter().copied().chain(demo).all(|key| key != participant.key)
 }
 
 #[cfg(test)]
@@ -106,16 +100,13 @@ mod tests {
 
     #[test]
     fn a_hosted_participant_has_a_key_somewhere() {
-        let ann = SecretKey::from_seed(&[77; 32]).public();
-        let participant = |key: PublicKey, node: &str| Participant {
-            key: key.to_string(),
-            node: Some(node.to_owned()),
-            ..crate::client::signing::tests::report(0).roster.remove(0)
-        };
-        assert!(is_hosted_without_key(&participant(ann, "here"), "here", &[]));
-        assert!(!is_hosted_without_key(&participant(ann, "here"), "here", &[ann]));
-        assert!(!is_hosted_without_key(&participant(ann, "there"), "here", &[]));
+        let [ann, here, there] =
+            [77, 78, 79].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
+        let participant = |key, node| Member { node: Some(node), ..Member::example(key) };
+        assert!(is_hosted_without_key(&participant(ann, here), here, &[]));
+        assert!(!is_hosted_without_key(&participant(ann, here), here, &[ann]));
+        assert!(!is_hosted_without_key(&participant(ann, there), here, &[]));
         let alice = demo::key("alice").unwrap().public();
-        assert!(!is_hosted_without_key(&participant(alice, "here"), "here", &[]));
+        assert!(!is_hosted_without_key(&participant(alice, here), here, &[]));
     }
 }

@@ -136,8 +136,8 @@ impl Client {
     ) -> Result<KeyProposal> {
         let page = id.to_string();
         let old_key = old.public();
-        let report = self.page_report(&page)?;
-        let seat = report.roster.iter().find(|seat| seat.key == old_key.to_string());
+        let info = self.page_info(&page)?;
+        let seat = info.find_member(&old_key);
         let name = seat.and_then(|seat| seat.name.clone());
         copies::update_recovery_state(self, |state| {
             state.replacements.retain(|row| (row.page, row.old) != (id, old_key));
@@ -151,12 +151,12 @@ impl Client {
         };
         let proposal = self.propose_without_vote(&page, &change, old)?.id;
         self.vote_with_key(&page, &[proposal.to_string()], Choice::Approve, "", old)?;
-        let sealing = seat.and_then(|seat| seat.voting_node.clone());
+        let sealing = seat.and_then(|seat| seat.sealing_node);
         let is_elsewhere = sealing.is_some() && sealing != self.node_key();
         Ok(KeyProposal {
-            page: field::parse_name(&report.summary.name)?,
+            page: info.name.clone(),
             id: proposal,
-            needs_other_machine: is_elsewhere && is_indispensable(&report, &old_key),
+            needs_other_machine: is_elsewhere && is_indispensable(&info, &old_key),
         })
     }
 

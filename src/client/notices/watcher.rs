@@ -241,8 +241,7 @@ impl<'c> NoticeWatcher<'c> {
             clubs.extend(self.client.renewal_news()?);
         }
         if let Some(club) = club {
-            let id = self.client.call(calls::page(club))?.summary.page_id;
-            let id = crate::client::report_fields::parse_id(&id)?;
+            let id = self.client.resolve_page_id(club)?;
             let successor = self.client.call(calls::carry_over::neighbors(id))?.successor;
             let id = successor.map_or(id, |successor| successor.id);
             clubs.retain(|news| news.page_id == id);
@@ -273,8 +272,8 @@ fn create_channel_senders(
     settings: &NoticeSettings,
     mut channels: Vec<NoticeChannel>,
 ) -> Result<Vec<ChannelSender>> {
-    let club = settings.club.as_deref().map(|club| client.call(calls::page(club))).transpose()?;
-    let club_id = club.map(|club| club.summary.page_id);
+    let club = settings.club.as_deref().map(|club| client.page_summary(club)).transpose()?;
+    let club_id = club.map(|club| club.page_id);
 
     channels.extend(settings.ntfy_channel()?);
     channels.extend(settings.command.clone().map(NoticeChannel::Command));

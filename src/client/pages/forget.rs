@@ -86,8 +86,8 @@ fn confirm_data_loss(client: &mut Client, page: &str) -> Result<()> {
 
 /// The data that would be lost with a page, and how to make a copy; `None` if other nodes have all of it.
 fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
-    let report = match client.call(calls::page(page)) {
-        Ok(report) => report.summary,
+    let report = match client.page_summary(page) {
+        Ok(report) => report,
         Err(ClientError::Failed(_)) => {
             let rows = lookup::list_page_rows(client)?;
             return Ok(rows.iter().find_map(|row| {

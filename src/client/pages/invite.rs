@@ -30,12 +30,12 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine or is a demonstration page, or if no node hosts it and the user is no participant.
     pub fn invite(&mut self, page: &str) -> Result<Invitation> {
-        let report = self.page_report(page)?;
-        let page = &report.summary;
+        let info = self.page_info(page)?;
+        let page = &info.summary;
         if page.demonstration {
             return Err(ActionError::InvitationToDemonstration { page: page.name.clone() }.into());
         }
-        if report.roster.iter().all(|seat| seat.node.is_none()) {
+        if !info.has_host() {
             let Some(own) =
                 participant::own_participant_keys(self, &page.page_id)?.into_iter().next()
             else {

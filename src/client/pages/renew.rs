@@ -6,7 +6,6 @@ use crate::{
     api::{
         absence::LockRemedy,
         error::{action::ActionError, successor::SuccessorError},
-        report::PageReport,
         shares::PowerShares,
         successors::{SuccessorDetailLevel, TruncatedList},
     },
@@ -14,8 +13,8 @@ use crate::{
         Client, ClientError, Page, QuestionKind, Result,
         links::LinkSubmission,
         pages::{
-            anchor::NewAnchor, create, parent_link::SuccessorToLink, renaming::check_new_name,
-            stage,
+            anchor::NewAnchor, create, info::PageInfo, parent_link::SuccessorToLink,
+            renaming::check_new_name, stage,
         },
         report_fields as field,
         signing::{self, KeyNames},
@@ -77,19 +76,19 @@ impl Client {
     /// # Errors
     /// If the page needs no renewal, no participant would be left, or another page would be replaced without consent.
     pub fn renew_page(&mut self, page: &str, options: &RenewOptions) -> Result<RenewedPage> {
-        let old = self.page_report(page)?;
+        let old = self.page_info(page)?;
         let left = match remaining_participants(&old, options, clock::now(), false) {
             // The daemon is asked only now, so that a daemon of 0.7 still renews for the other reasons.
-            Err(_) if self.has_stopped(&old) => {
+            Err(_) if self.has_stopped(old.id) => {
                 remaining_participants(&old, options, clock::now(), true)?
             }
             left => left?,
         };
         let parameters = read_page_parameters(&old)?;
-        let old_name = Name::parse(&old.summary.name).map_err(ClientError::refused)?;
+        let old_name = old.name.clone();
         let name = options.rename.clone().unwrap_or_else(|| old_name.clone());
         // The renewed page takes the name, also from a page other than the old one.
-        let page = field::parse_id(&old.summary.page_id)?;
+        let page = old.id;
         let anchor = NewAnchor { name: &name, page, replaces: options.replace };
         if options.rename.is_some() {
             check_new_name(&old_name, &name)?;
@@ -113,7 +112,7 @@ impl Client {
         {
             self.forget_page_unchecked(&renewed.page_id, false)?;
             self.show_note("another member has founded the same renewal, so you join that page");
-            renewed = self.page_report(&equal.to_string())?.summary;
+            renewed = self.page_summary(&equal.to_string())?;
         }
         let id = field::parse_id(&renewed.page_id)?;
         if options.rename.is_some() {
@@ -131,9 +130,7 @@ impl Client {
     }
 
     /// Whether a seal is overdue, or the page lacks the votes of silent members. False if the daemon is too old to tell.
-    fn has_stopped(&mut self, page: &PageReport) -> bool {
-        let Ok(id) = field::parse_id(&page.summary.page_id) else { return false };
-
+    fn has_stopped(&mut self, id: Id) -> bool {
         self.call(calls::successors::is_seal_overdue(id)).unwrap_or(false)
             || self.call_if_possible(calls::successors::is_locked_by_silence(id)).unwrap_or(false)
     }
@@ -147,8 +144,8 @@ impl Client {
         page: &str,
         options: &mut RenewOptions,
     ) -> Result<()> {
-        let old = self.page_report(page)?;
-        let id = field::parse_id(&old.summary.page_id)?;
+        let old = self.page_info(page)?;
+        let id = old.id;
         let Some(mut inactive) = self.call(calls::successors::inactive_members(id))? else {
             return Err(ClientError::refused(
                 "this machine cannot tell yet which members are active, so nothing was changed\n\
@@ -157,7 +154,7 @@ impl Client {
         };
 
         // A healthy page has lenders too, so leaving them out is no reason for a renewal.
-        if !self.is_renewal_advised(id)? && !self.has_stopped(&old) {
+        if !self.is_renewal_advised(id)? && !self.has_stopped(id) {
             remaining_participants(&old, options, clock::now(), false)?;
         }
 
@@ -324,7 +321,7 @@ impl Client {
 
 /// The participants without the lost ones, with their power.
 fn remaining_participants(
-    old: &PageReport,
+    old: &PageInfo,
     options: &RenewOptions,
     now: u64,
     has_stopped: bool,
@@ -347,10 +344,8 @@ fn remaining_participants(
             page.name
         )));
     }
-    let mut left = Vec::new();
-    for seat in &old.roster {
-        left.push((PublicKey::parse(&seat.key).map_err(ClientError::refused)?, seat.power));
-    }
+    let mut left: Vec<(PublicKey, u32)> =
+        old.roster.iter().map(|seat| (seat.key, seat.power)).collect();
     let members: BTreeSet<PublicKey> = left.iter().map(|(key, _)| *key).collect_tree();
     if let Some(stranger) = lost.iter().find(|lost| !members.contains(*lost)) {
         return Err(
@@ -371,10 +366,9 @@ fn remaining_participants(
     }
 }
 
-fn read_page_parameters(old: &PageReport) -> Result<Parameters> {
-    let mut parameters = Parameters::default();
-    for (name, value) in &old.parameters {
-        parameters.set(name, &value.to_string()).map_err(ClientError::refused)?;
+fn read_page_parameters(old: &PageInfo) -> Result<Parameters> {
+    match &old.unknown_parameter {
+        Some(refusal) => Err(ClientError::refused(refusal)),
+        None => Ok(old.parameters.clone()),
     }
-    Ok(parameters)
 }

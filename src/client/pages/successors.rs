@@ -153,9 +153,8 @@ impl Client {
         let key =
             participant::unlock_participant_key(self, &old.to_string(), options.key.as_deref())?
                 .public();
-        let roster = self.page_report(&old.to_string())?.roster;
-        let name =
-            roster.into_iter().find(|seat| seat.key == key.to_string()).and_then(|seat| seat.name);
+        let info = self.page_info(&old.to_string())?;
+        let name = info.find_member(&key).and_then(|seat| seat.name.clone());
 
         let succession = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
         let accept_split = options.accept_split

@@ -3,9 +3,13 @@
 use crate::{
     api::{
         excerpt::{ExcerptQuery, PageExcerpt},
-        report::{self, PageReport, PageSummary},
+        report::PageSummary,
     },
-    client::{Client, Result, report_fields as field},
+    client::{
+        Client, ClientError, Result,
+        pages::info::{Member, PageInfo},
+        report_fields as field,
+    },
     control::calls,
     id::Id,
     key::PublicKey,
@@ -89,27 +93,22 @@ pub struct PageDetails {
 }
 
 impl PageDetails {
-    pub(crate) fn from_report(report: PageReport) -> Result<PageDetails> {
-        let mut parameters = Parameters::default();
-        for (name, value) in &report.parameters {
-            // A newer daemon may report a parameter that this version does not know.
-            let _ = parameters.set(name, &value.to_string());
-        }
+    fn from_info(info: PageInfo) -> Result<PageDetails> {
         Ok(PageDetails {
-            summary: Page::from_summary(report.summary)?,
-            created: report.created,
-            seal: field::parse_id(&report.seal)?,
-            sealed: report.sealed,
-            parameters,
-            participants: report
+            summary: Page::from_summary(info.summary)?,
+            created: info.created,
+            seal: info.seal,
+            sealed: info.sealed,
+            parameters: info.parameters,
+            participants: info
                 .roster
-                .iter()
-                .map(Participant::from_report)
+                .into_iter()
+                .map(Participant::from_member)
                 .collect::<Result<_>>()?,
-            total_power: report.total_power,
-            quorum: report.quorum,
-            own_power: report.own_seats,
-            hosted_power: report.hosted,
+            total_power: info.total_power,
+            quorum: info.quorum,
+            own_power: info.own_power,
+            hosted_power: info.hosted_power,
         })
     }
 }
@@ -137,18 +136,17 @@ pub struct Participant {
 }
 
 impl Participant {
-    fn from_report(report: &report::Participant) -> Result<Participant> {
-        let node = |key: &Option<String>| key.as_deref().and_then(|key| field::parse_key(key).ok());
-        let delegates = report.away.iter().map(|(key, share)| Ok((field::parse_key(key)?, *share)));
+    fn from_member(member: Member) -> Result<Participant> {
+        let delegates = member.delegates.into_iter().map(|(key, share)| Some((key?, share)));
         Ok(Participant {
-            key: field::parse_key(&report.key)?,
-            name: report.name.clone(),
-            power: report.power,
-            node: node(&report.node),
-            sealing_node: node(&report.voting_node),
-            is_node_present: report.there,
-            delegates: delegates.collect::<Result<_>>()?,
-            away_until: report.until,
+            key: member.key,
+            name: member.name,
+            power: member.power,
+            node: member.node,
+            sealing_node: member.sealing_node,
+            is_node_present: member.is_node_present,
+            delegates: delegates.collect::<Option<_>>().ok_or(ClientError::UnexpectedResponse)?,
+            away_until: member.away_until,
         })
     }
 }
@@ -167,7 +165,7 @@ impl Client {
     /// # Errors
     /// If no page on this machine matches, or several do.
     pub fn page(&mut self, page: &str) -> Result<PageDetails> {
-        PageDetails::from_report(self.page_report(page)?)
+        PageDetails::from_info(self.page_info(page)?)
     }
 
     /// A part of a page, whose size does not depend on the size of the page.
@@ -177,12 +175,7 @@ impl Client {
 
     /// The row of a page that was just founded, which no peer follows yet.
     pub(crate) fn new_page_summary(&mut self, page: &Page) -> Result<PageSummary> {
-        Ok(PageSummary { alongside: None, ..self.page_report(&page.id.to_string())?.summary })
-    }
-
-    /// The node's report, which spares the check of every participant's key.
-    pub(crate) fn page_report(&mut self, page: &str) -> Result<PageReport> {
-        self.call(calls::page(page))
+        Ok(PageSummary { alongside: None, ..self.page_summary(&page.id.to_string())? })
     }
 }
 

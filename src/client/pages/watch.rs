@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
 use crate::{
     api::{excerpt::HistoryQuery, report::history::RowKind},
-    client::{Client, Proposal, ProposalState, Result, report_fields as field},
+    client::{Client, Proposal, ProposalState, Result},
     clock,
     control::calls,
     id::Id,
@@ -119,7 +119,7 @@ impl Client {
         mut report: impl FnMut(PageChange) -> ControlFlow<()>,
     ) -> Result<()> {
         // The name may later resolve to another page.
-        let page = self.page_report(page)?.summary.page_id;
+        let page = self.page_summary(page)?.page_id;
         let mut newest = newest_event(self, &page)?;
         let mut known = WatchedPageState::read(self, &page)?;
         let mut changes = Vec::new();
@@ -168,7 +168,7 @@ struct ProposalStatus {
 
 impl WatchedPageState {
     fn read(client: &mut Client, page: &str) -> Result<WatchedPageState> {
-        let report = client.page_report(page)?;
+        let info = client.page_info(page)?;
         let mut proposals = BTreeMap::new();
         let mut after = 0;
         loop {
@@ -189,8 +189,8 @@ impl WatchedPageState {
             }
             if is_last {
                 return Ok(WatchedPageState {
-                    seal: field::parse_id(&report.seal)?,
-                    height: report.summary.height,
+                    seal: info.seal,
+                    height: info.summary.height,
                     proposals,
                 });
             }

@@ -62,23 +62,24 @@ impl Client {
     ) -> Result<ProposedMembers> {
         check_batch_size(members.len())?;
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
-        let report = self.page_report(page)?;
-        let name = display_domain(&report.summary.name);
+        let info = self.page_info(page)?;
+        let name = display_domain(&info.name);
 
         // The page has to keep its quorum at each step. A proposer's operations end with her removal (G10).
-        let seats: BTreeMap<&str, _> =
-            report.roster.iter().map(|seat| (seat.key.as_str(), seat)).collect_tree();
+        let seats: BTreeMap<PublicKey, _> =
+            info.roster.iter().map(|seat| (seat.key, seat)).collect_tree();
         let mut ranked = Vec::new();
         for member in members {
-            let seat = seats.get(member.to_string().as_str()).ok_or_else(|| {
+            let seat = seats.get(member).ok_or_else(|| {
                 ClientError::not_found(format!("{} is not a member of {name}", member.stub()))
             })?;
-            let rank = (*member == key.public(), seat.node.is_some(), seat.there != Some(false));
+            let rank =
+                (*member == key.public(), seat.node.is_some(), seat.is_node_present != Some(false));
             ranked.push((rank, *member));
         }
         ranked.order_by_key(|(rank, _)| *rank);
 
-        if members.len() >= report.roster.len() {
+        if members.len() >= info.roster.len() {
             return Err(ClientError::refused(format!(
                 "this would remove every member of {name}\nLeave out at least one member"
             )));
@@ -104,22 +105,20 @@ impl Client {
         check_batch_size(people.len())?;
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let id = signing::fetch_participant_draft(self, page, &key.public(), Vec::new(), 0)?.page;
-        let report = self.page_report(page)?;
+        let info = self.page_info(page)?;
 
-        let members: BTreeSet<&str> =
-            report.roster.iter().map(|seat| seat.key.as_str()).collect_tree();
+        let members: BTreeSet<PublicKey> = info.roster.iter().map(|seat| seat.key).collect_tree();
 
         // An impossible operation would hold up all operations after it.
         let mut seen = BTreeSet::new();
         let mut changes = Vec::new();
         for new in people {
             let person = PublicKey::admit(new.key).map_err(ClientError::invalid)?;
-            let text = person.to_string();
             let change = RosterChange::Add(new);
 
             let fault = if !seen.insert(person) {
                 "is listed twice"
-            } else if members.contains(text.as_str()) {
+            } else if members.contains(&person) {
                 "is already a member"
             } else if change.check_acceptance(&id).is_err() {
                 "has an acceptance code of another key or page"

@@ -186,11 +186,8 @@ fn unapplied_member_changes(
     page: &str,
     changes: &[ProposedChange],
 ) -> Result<Vec<MemberChange>> {
-    let roster = client.page_report(page)?.roster;
-    let is_member = |key| {
-        let key = format_key(key);
-        roster.iter().any(|seat| seat.key == key)
-    };
+    let roster = client.page_info(page)?.roster;
+    let is_member = |key| roster.iter().any(|seat| seat.key.raw() == key);
 
     let mut remaining = Vec::new();
     for proposed in changes {

@@ -5,8 +5,7 @@ use maud::{Markup, html};
 use super::DisplayedPage;
 use crate::{
     client::{
-        ClientError, Result, propose::batch::format_first_names, report_fields as field,
-        signing::fetch_draft_unchecked,
+        ClientError, Result, propose::batch::format_first_names, signing::fetch_draft_unchecked,
     },
     console::{
         Console, ConsoleView, FormFields,
@@ -62,9 +61,10 @@ pub(super) fn render_add_name_view(
         .clone()
         .find(|kind| kind.as_str() == query.get("kind"))
         .unwrap_or(RecordFormKind::Address);
-    let to = Owner::parse(query.get("to"), &page.name).ok().filter(|_| !query.get("to").is_empty());
+    let to =
+        Owner::parse(query.get("to"), &page.info.name).ok().filter(|_| !query.get("to").is_empty());
     let title = match &to {
-        Some(owner) => format!("Add to {}", full_name(&page.name, owner)),
+        Some(owner) => format!("Add to {}", full_name(&page.info.name, owner)),
         None => "Add a name".to_owned(),
     };
     let lead = match page.seats.is_empty() {
@@ -236,10 +236,10 @@ pub(super) fn render_edit_name_view(
     page: &DisplayedPage,
     query: &FormFields,
 ) -> Result<ConsoleView> {
-    let owner = Owner::parse(query.get("name"), &page.name).map_err(ClientError::refused)?;
+    let owner = Owner::parse(query.get("name"), &page.info.name).map_err(ClientError::refused)?;
     let (sets, is_proposed) = records_to_edit(console, page, &owner)?;
     let buttons = Features::name_buttons(console);
-    let title = full_name(&page.name, &owner);
+    let title = full_name(&page.info.name, &owner);
     let word = owner.to_string();
     let has = |rtype| sets.iter().any(|set| set.rtype == rtype);
     let all = sets.iter().flat_map(|set| set.rdata.iter().map(move |data| (set, &*data.0)));
@@ -249,7 +249,7 @@ pub(super) fn render_edit_name_view(
     let can_edit = !page.signers.is_empty() && !has(RecordType::PAGE);
     let add = build_url("page", &[("id", page.id()), ("show", "add"), ("to", &word)]);
     let actions = html! {
-        @if let Ok(name) = owner.at(&page.name) { (buttons.render_all(&name, &has)) }
+        @if let Ok(name) = owner.at(&page.info.name) { (buttons.render_all(&name, &has)) }
         a .button .quiet .small href=(build_url("why", &[("name", &title)])) { (icon(Icon::Search)) "Look it up" }
         @if can_edit && !has(RecordType::CNAME) { a .button .secondary href=(add) { (icon(Icon::Plus)) "Add a record" } }
     };
@@ -308,9 +308,8 @@ fn records_to_edit(
     page: &DisplayedPage,
     owner: &Owner,
 ) -> Result<(Vec<RecordSet>, bool)> {
-    let id = field::parse_id(page.id())?;
     for seat in &page.seats {
-        let call = calls::plan::entries(id, Some(seat.public), vec![owner.clone()]);
+        let call = calls::plan::entries(page.info.id, Some(seat.public), vec![owner.clone()]);
         let pending = console.client.call(call)?.pop().and_then(|draft| draft.pending);
         if let Some(sets) = pending.filter(|sets| !sets.is_empty()) {
             return Ok((sets, true));

@@ -3,7 +3,8 @@
 use maud::{Markup, html};
 
 use crate::{
-    api::report::{PageReport, PageSummary},
+    api::report::PageSummary,
+    client::pages::info::PageInfo,
     console::{
         Console, OwnKey, founding, invite,
         markup::{StatusTone, abbreviate_id, build_url, strip_root_dot},
@@ -15,7 +16,7 @@ use crate::{
 
 /// The steps that the page still needs from this user: trust on this machine, and a node that signs for the user's seat.
 pub(crate) fn render_missing_steps(
-    page: &PageReport,
+    page: &PageInfo,
     console: &Console<'_>,
     seats: &[OwnKey],
 ) -> Markup {
@@ -43,13 +44,10 @@ pub(crate) fn render_missing_steps(
 }
 
 /// The form that hosts the page, if one of the user's keys has no node yet.
-pub(crate) fn host_form(page: &PageReport, seats: &[OwnKey]) -> Markup {
+pub(crate) fn host_form(page: &PageInfo, seats: &[OwnKey]) -> Markup {
     let summary = &page.summary;
-    let is_unnamed = |own: &&OwnKey| {
-        page.roster
-            .iter()
-            .any(|participant| participant.key == own.key && participant.node.is_none())
-    };
+    let is_unnamed =
+        |own: &&OwnKey| page.find_member(&own.public).is_some_and(|member| member.node.is_none());
     let unnamed: Vec<OwnKey> = seats.iter().filter(is_unnamed).cloned().collect();
     let name = strip_root_dot(&summary.name);
     html! {

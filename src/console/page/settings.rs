@@ -24,25 +24,25 @@ pub(super) fn render_settings_section(
     signers: &[String],
     count: usize,
 ) -> Markup {
-    let report = &page.report;
+    let info = &page.info;
     let facts = html! {
         dl .facts {
-            dt { "Founded" } dd { (render_timestamp(Timestamp(report.created), console.now)) }
+            dt { "Founded" } dd { (render_timestamp(Timestamp(info.created), console.now)) }
             dt { "Last made final" }
             dd {
-                (render_timestamp(Timestamp(report.sealed), console.now))
+                (render_timestamp(Timestamp(info.sealed), console.now))
                 @if !signers.is_empty() { " by " (render_untrusted_text(&console.people.names(signers))) }
                 @if count > signers.len() { " and " (format_number(count - signers.len())) " more" }
             }
             dt { "On this machine" }
-            dd { @if report.summary.linked { "Trusted: its names work here" } @else { "Not trusted: its names do not work here" } }
+            dd { @if info.summary.linked { "Trusted: its names work here" } @else { "Not trusted: its names do not work here" } }
         }
         (ui::collapsible("Details", html! { p { "The id of this " (page.page_kind_noun()) ":" } (ui::copy_box("the id", page.id())) }))
         (equivalent_command(&["page", "show", page.title()]))
     };
     html! {
         (ui::card(&format!("About this {}", page.page_kind_noun()), html! {}, facts))
-        @if !page.seats.is_empty() && !report.summary.demonstration { (render_leave_form(console, page)) }
+        @if !page.seats.is_empty() && !info.summary.demonstration { (render_leave_form(console, page)) }
         @if console.keys.is_some() { (render_forget_page_form(console, page)) }
     }
 }
@@ -50,7 +50,7 @@ pub(super) fn render_settings_section(
 fn render_leave_form(console: &Console<'_>, page: &DisplayedPage) -> Markup {
     let form = console.form_state("leave");
     let body = html! {
-        @if page.report.summary.participants == 1 {
+        @if page.info.summary.participants == 1 {
             p { "You are the only member, so you cannot leave. Invite another person first, or remove the club from this machine." }
         } @else {
             p { "You give up your vote, and the names keep working for you. Leaving is a proposal, and takes effect when enough members agree." }
@@ -72,7 +72,7 @@ fn render_leave_form(console: &Console<'_>, page: &DisplayedPage) -> Markup {
 
 fn render_forget_page_form(console: &Console<'_>, page: &DisplayedPage) -> Markup {
     let form = console.form_state("forget");
-    let summary = &page.report.summary;
+    let summary = &page.info.summary;
     let is_trusted =
         summary.linked && (summary.kept == Some(Kept::Trusted) || summary.demonstration);
     let verb = if is_trusted { "Stop trusting" } else { "Remove" };

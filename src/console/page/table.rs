@@ -37,7 +37,7 @@ pub(super) fn render_name_table(
     let find = query.get("find");
     let is_first = query.get("after").is_empty();
     let is_whole = find.is_empty() && is_first && more == 0;
-    let listed = console.client.describe_names(&page.report.summary, names, is_whole);
+    let listed = console.client.describe_names(&page.info.summary, names, is_whole);
     let (new, names) = listed.split_at(listed.partition_point(|name| name.records.is_empty()));
     let buttons = Features::name_buttons(console);
     let can_edit = console.keys.is_some();
@@ -163,7 +163,7 @@ fn table_row(
                 @if !row.is_final { (badge(StatusTone::Dim, "In use, not final yet")) }
             }
             td .actions {
-                @if let Ok(name) = row.owner.at(&page.name) { (buttons.main(&name, &has)) }
+                @if let Ok(name) = row.owner.at(&page.info.name) { (buttons.main(&name, &has)) }
                 (edit_link(page, &row.owner, can_edit))
             }
         }
@@ -177,7 +177,7 @@ fn edit_link(page: &DisplayedPage, owner: &Owner, can_edit: bool) -> Markup {
     html! {
         a .button .quiet .small href=(view) {
             @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }
-            span .visually-hidden { " " (sanitize(&full_name(&page.name, owner))) }
+            span .visually-hidden { " " (sanitize(&full_name(&page.info.name, owner))) }
         }
     }
 }

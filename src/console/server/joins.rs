@@ -170,8 +170,8 @@ fn trust_while_requested(client: &mut Client, page: Id, line: &str) -> Result<()
 /// Hosts the page, unless the user has chosen a machine for it in the meantime, which may be another machine.
 fn host_unless_hosted(client: &mut Client, page: Id, request: &JoinRequest) -> Result<()> {
     // Without a peer, a later view finishes the admission.
-    let report = client.page_report(&page.to_string())?;
-    if report.own_seats < report.quorum && client.wait_for_synced_report(page).is_err() {
+    let info = client.page_info(&page.to_string())?;
+    if info.own_power < info.quorum && client.wait_for_synced_page(page).is_err() {
         return Ok(());
     }
 
@@ -192,7 +192,7 @@ fn host_unless_hosted(client: &mut Client, page: Id, request: &JoinRequest) -> R
 /// Withdraws the trust in a page that has not arrived. Returns false if the page is here.
 pub(crate) fn untrust_if_missing(client: &mut Client, page: Id) -> Result<bool> {
     let is_missing = |error: &ClientError| error.kind() == ErrorKind::NotFound;
-    match client.page_report(&page.to_string()) {
+    match client.page_summary(&page.to_string()) {
         Err(error) if is_missing(&error) => {}
         found => return found.map(|_| false),
     }

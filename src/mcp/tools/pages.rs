@@ -18,7 +18,11 @@ use crate::{
     },
     client::{
         Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
-        pages::export, parse, review::ReviewsById, signing::KeyNames, timeline,
+        pages::{export, info::Member},
+        parse,
+        review::ReviewsById,
+        signing::KeyNames,
+        timeline,
     },
     limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
     text::proposal::choice_label,
@@ -244,17 +248,19 @@ fn list_pages(call: &mut ToolCall) -> Result<Value> {
 fn read_page(call: &mut ToolCall) -> Result<Value> {
     let selector = call.page_argument()?;
     let after = call.text_argument("after");
-    let report = call.client.page_report(&selector)?;
-    let page = Page::from_summary(report.summary.clone())?;
+    let info = call.client.page_info(&selector)?;
+    let page = Page::from_summary(info.summary.clone())?;
     let start = after.map(Cursor::parse).unwrap_or_default();
     let (records, last_name) =
         export::fetch_records_after(&mut call.client, &page, start.after.as_deref(), MCP_ROWS_MAX)?;
 
     let people = KeyNames::load_with_key_suffixes(&mut call.client);
-    let participants = report.roster.iter().take(if after.is_none() { MCP_ROWS_MAX } else { 0 });
-    let participants: Vec<Value> = participants
-        .map(|participant| json!({ "key": participant.key, "name": people.name(&participant.key), "power": participant.power }))
-        .collect();
+    let participants = info.roster.iter().take(if after.is_none() { MCP_ROWS_MAX } else { 0 });
+    let to_json = |participant: &Member| {
+        let key = participant.key.to_string();
+        json!({ "key": key, "name": people.name(&key), "power": participant.power })
+    };
+    let participants: Vec<Value> = participants.map(to_json).collect();
 
     let free = MCP_RESULT_BYTES_MAX.saturating_sub(json!(participants).to_string().len());
     let part = first_part(&records, &start, free);

@@ -378,7 +378,7 @@ impl Client {
         node: PublicKey,
         key: &SecretKey,
     ) -> Result<()> {
-        let is_needed = is_indispensable(&self.page_report(page)?, &key.public());
+        let is_needed = is_indispensable(&self.page_info(page)?, &key.public());
         if is_needed && self.remove_machine_with_key(page, node, true, key).is_ok() {
             return Ok(());
         }
