@@ -248,7 +248,7 @@ mod tests {
     }
 
     /// The names of one key, and the message about it.
-    fn of(section: &str, key: &str) -> (String, Option<String>) {
+    fn resolve_key(section: &str, key: &str) -> (String, Option<String>) {
         let mut read = resolved(&format!("[{section}]\n'{key}' = ['192.0.2.1']"));
         let names = read
             .rules
@@ -262,7 +262,8 @@ mod tests {
 
     #[test]
     fn rules_of_other_resolvers_are_read_as_meant() {
-        let check = |key: &str, expect: &str| assert_eq!(of("rules", key), (expect.into(), None));
+        let check =
+            |key: &str, expect: &str| assert_eq!(resolve_key("rules", key), (expect.into(), None));
         for key in ["a.b", "*.a.b", "~a.b", ".a.b", "+.a.b", "/a.b/", "[/A.b/]", "||a.b^", "a.b,"] {
             check(key, "a.b.");
         }
@@ -279,7 +280,7 @@ mod tests {
         check("192.0.2.7, lan", "7.2.0.192.in-addr.arpa. lan.");
         check("fc00::/7", "c.f.ip6.arpa. d.f.ip6.arpa.");
         check("::/0", "ip6.arpa.");
-        assert_eq!(of("rules", "172.16.0.0/12").0.split(' ').count(), 16);
+        assert_eq!(resolve_key("rules", "172.16.0.0/12").0.split(' ').count(), 16);
     }
 
     #[test]
@@ -291,14 +292,14 @@ mod tests {
             ("a.lan, *.b.lan", "*.b.lan. a.lan."),
             ("my\\032printer.lan", "my\\032printer.lan."),
         ] {
-            assert_eq!(of("overrides", key), (expect.to_owned(), None));
+            assert_eq!(resolve_key("overrides", key), (expect.to_owned(), None));
         }
     }
 
     #[test]
     fn unclear_keys_are_reported_with_the_right_form() {
         let check = |section: &str, key: &str, expect: &str| {
-            assert!(of(section, key).1.is_some_and(|said| said.contains(expect)), "{key}");
+            assert!(resolve_key(section, key).1.is_some_and(|said| said.contains(expect)), "{key}");
         };
         for key in ["a.*", "*a.b", "a.b:53", "10.*", "192.168.1", "10.0.0.0/33", "/a.b/10.0.0.1"] {
             check("rules", key, "Write \"corp.example\"");

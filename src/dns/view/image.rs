@@ -227,7 +227,7 @@ mod tests {
     type Entries = BTreeMap<Vec<u8>, (Owner, RecordSets, Option<u32>)>;
 
     /// A page that is built by inserting these entries one by one.
-    fn of(changes: &[(Owner, RecordSets, Option<u32>)]) -> (PageView, Entries) {
+    fn build_page(changes: &[(Owner, RecordSets, Option<u32>)]) -> (PageView, Entries) {
         let mut view = View::new().with_page(meta(), []);
         let mut entries = Entries::new();
         for (owner, sets, cap) in changes {
@@ -246,7 +246,7 @@ mod tests {
             changes in prop::collection::vec((owners(), values(), prop::option::of(1u32..99)), 0..300),
             later in prop::collection::vec((owners(), values()), 0..40),
         ) {
-            let (page, entries) = of(&changes);
+            let (page, entries) = build_page(&changes);
             let read = PageView::of_image(&octets(&page)).unwrap();
             prop_assert_eq!(read.meta(), page.meta());
             prop_assert_eq!(octets(&read), octets(&page));
@@ -270,7 +270,7 @@ mod tests {
             changes in prop::collection::vec((owners(), values(), prop::option::of(1u32..99)), 1..60),
             at in any::<prop::sample::Index>(),
         ) {
-            let (page, entries) = of(&changes);
+            let (page, entries) = build_page(&changes);
             let owner = at.get(&changes).0.wire();
             let (_, sets, cap) = &entries[owner];
             let check = |sets: RecordSets, cap: Option<u32>, is_same: bool| {
@@ -296,7 +296,7 @@ mod tests {
             flips in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..4),
             cut in prop::option::of(any::<prop::sample::Index>()),
         ) {
-            let mut read = octets(&of(&changes).0).to_vec();
+            let mut read = octets(&build_page(&changes).0).to_vec();
             if let Some(cut) = cut {
                 read.truncate(cut.index(read.len()));
             }

@@ -37,7 +37,7 @@ pub(crate) fn run(bytes: &[u8]) {
 #[cfg(test)]
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let seed = |files: &[(&str, &[u8])]| {
-        let built = tests::Built::of(files);
+        let built = tests::Built::from_files(files);
         let manifest = codec::encode(&built.manifest());
         let index = &built.parts[&built.manifest().index[0]];
         [&[files.len() as u8, manifest.len() as u8][..], &manifest, index].concat()

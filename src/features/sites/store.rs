@@ -377,7 +377,7 @@ mod tests {
 
     /// Three parts, which count for 4 KiB each.
     fn site(text: &str) -> Built {
-        Built::of(&[("index.html", text.as_bytes())])
+        Built::from_files(&[("index.html", text.as_bytes())])
     }
 
     #[test]

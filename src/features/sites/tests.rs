@@ -16,7 +16,7 @@ pub(crate) struct Built {
 }
 
 impl Built {
-    pub(crate) fn of(files: &[(&str, &[u8])]) -> Built {
+    pub(crate) fn from_files(files: &[(&str, &[u8])]) -> Built {
         let bytes: BTreeMap<&str, &[u8]> = files.iter().copied().collect();
         let source = |(path, bytes): (&&str, &&[u8])| SourceFile {
             path: (*path).to_owned(),
@@ -92,7 +92,7 @@ fn every_file_of_a_site_is_read_back() {
         ("index.html", b"hello"),
         ("\u{fc} ?#.txt", b""),
     ];
-    let site = Built::of(&files);
+    let site = Built::from_files(&files);
     let index = site.index();
     for (path, bytes) in files {
         assert!(site.read(&index, path) == bytes, "{path}");
@@ -101,7 +101,7 @@ fn every_file_of_a_site_is_read_back() {
     assert_eq!(index.find("index.html").unwrap().hash, Id::hash(&[b"hello"]));
     assert_eq!(["b", "Index.html", "b/../a"].map(|path| index.find(path)), [None; 3]);
     assert_eq!(["b", "a", "b/l"].map(|path| index.is_folder(path)), [true, false, false]);
-    assert_eq!(Built::of(&[("empty", b"")]).index().files().count(), 1);
+    assert_eq!(Built::from_files(&[("empty", b"")]).index().files().count(), 1);
 }
 
 /// W1 refuses: forbidden paths, wrong totals, false hashes, and files that do not lie in their parts.
@@ -155,10 +155,13 @@ fn a_false_site_index_is_refused() {
 #[test]
 fn an_insertion_into_a_large_site_file_moves_little() {
     let mut bytes = noise(3, 3 << 20);
-    let before = Built::of(&[("film", &bytes)]);
-    assert!(Built::of(&[("renamed", &bytes)]).moved_since(&before) < 2000);
+    let before = Built::from_files(&[("film", &bytes)]);
+    assert!(Built::from_files(&[("renamed", &bytes)]).moved_since(&before) < 2000);
     bytes.insert(100, 7);
-    assert!(Built::of(&[("film", &bytes)]).moved_since(&before) < 2 * SITE_PART_BYTES_MAX as u32);
+    assert!(
+        Built::from_files(&[("film", &bytes)]).moved_since(&before)
+            < 2 * SITE_PART_BYTES_MAX as u32
+    );
 }
 
 #[test]
@@ -167,10 +170,10 @@ fn a_change_among_many_site_files_moves_little() {
     let bytes = noise(4, 20_000);
     let mut files: Vec<(&str, &[u8])> =
         paths.iter().enumerate().map(|(n, path)| (&**path, &bytes[n..n + 10_000])).collect();
-    let before = Built::of(&files);
+    let before = Built::from_files(&files);
     files[1].1 = &bytes;
     files[0].0 = "page-000-new";
-    let after = Built::of(&files);
+    let after = Built::from_files(&files);
     assert!(after.moved_since(&before) < 2 * SITE_PART_BYTES_MAX as u32);
     let before = before.index();
     let after = after.index();

@@ -61,7 +61,7 @@ fn presence(page: &Page, n: u16, sequence: u64, node: &SecretKey) -> Statement {
 
 impl Story {
     /// Founds a page; its first seal contains the presences of all participants.
-    fn of(people: u16) -> Story {
+    fn with_people(people: u16) -> Story {
         let people: Vec<u16> = (0..people).collect();
         let name = Name::parse("ff.ct").unwrap();
         let rows = roster(&people).rows();
@@ -166,7 +166,7 @@ fn certificate(below: &Page, seal: &Seal, signers: &[u16]) -> Certificate {
 /// T1 accepts: one step over any distance while enough of the signers took part before.
 #[test]
 fn one_step_reaches_far_while_few_participants_change() {
-    let mut story = Story::of(5);
+    let mut story = Story::with_people(5);
     story.turn_over(1);
     (1..64).for_each(|_| story.seal_time());
     for from in [0, 1, 40, 63] {
@@ -181,7 +181,7 @@ fn one_step_reaches_far_while_few_participants_change() {
 /// T1 accepts: a seal whose signers are all new, through the seals in between.
 #[test]
 fn a_turnover_takes_a_few_steps_more_and_never_all() {
-    let mut story = Story::of(10);
+    let mut story = Story::with_people(10);
     // All ten are replaced once, three at a time, at distant heights.
     for height in 1..=64u64 {
         if height.is_multiple_of(16) { story.turn_over(3) } else { story.seal_time() }
@@ -196,7 +196,7 @@ fn a_turnover_takes_a_few_steps_more_and_never_all() {
 /// T1 accepts: a chain whose participants are all replaced at every seal, step by step.
 #[test]
 fn each_seal_is_a_step_when_all_participants_change() {
-    let mut story = Story::of(3);
+    let mut story = Story::with_people(3);
     (0..16).for_each(|_| story.turn_over(3));
     let chain = story.verify(0).unwrap();
     assert_eq!(chain.certificates, 16);
@@ -208,7 +208,7 @@ fn each_seal_is_a_step_when_all_participants_change() {
 #[test]
 fn every_forgery_is_refused_by_its_name() {
     use ChainRefusal::{Certificate, Height, NotAfter, OtherPage, OtherPrevious, Roll};
-    let mut story = Story::of(5);
+    let mut story = Story::with_people(5);
     story.turn_over(1);
     (1..8).for_each(|_| story.seal_time());
     let known = story.known(2);
@@ -268,7 +268,7 @@ fn every_forgery_is_refused_by_its_name() {
 /// that now belong to other owners.
 #[test]
 fn old_nodes_cannot_sign_for_their_participants() {
-    let mut story = Story::of(5);
+    let mut story = Story::with_people(5);
     story.seal_time();
     let people = 0..5u16;
     let old: Vec<_> = people
@@ -306,7 +306,7 @@ fn old_nodes_cannot_sign_for_their_participants() {
 #[test]
 fn a_presence_signed_by_another_key_is_refused() {
     let story = {
-        let mut story = Story::of(4);
+        let mut story = Story::with_people(4);
         (0..3).for_each(|_| story.seal_time());
         story
     };
@@ -327,13 +327,13 @@ fn a_presence_signed_by_another_key_is_refused() {
     check(&unsigned, &|r| matches!(r, ChainRefusal::Presence { .. }));
     let others = presence(&story.pages[0], 1, 1, &node(0));
     check(others.bytes(), &|r| *r == ChainRefusal::NoPresence(key(0).public()));
-    let elsewhere = presence(&Story::of(3).pages[0], 0, 1, &node(0));
+    let elsewhere = presence(&Story::with_people(3).pages[0], 0, 1, &node(0));
     check(elsewhere.bytes(), &|r| *r == ChainRefusal::NoPresence(key(0).public()));
 }
 
 #[test]
 fn missing_proofs_and_wrong_heights_are_refused() {
-    let mut story = Story::of(4);
+    let mut story = Story::with_people(4);
     (0..4).for_each(|_| story.seal_time());
     let mut nothing = |_: &Known, _| None;
     let refused = verify_chain(story.known(0), 4, &mut nothing);
@@ -346,7 +346,7 @@ fn missing_proofs_and_wrong_heights_are_refused() {
 /// P9 refuses: a leaf that is not a participant or the parameters, and more power than the total.
 #[test]
 fn a_roll_holds_participants_and_parameters_only() {
-    let page = Story::of(3).pages.remove(0);
+    let page = Story::with_people(3).pages.remove(0);
     let all: Vec<PublicKey> = page.roster().iter().map(|(key, _)| *key).collect();
     let excerpt = page.roll(&all);
     let roll = Roll::read(&excerpt, &page.state_root()).unwrap();
@@ -383,7 +383,7 @@ proptest! {
     /// of the known power.
     #[test]
     fn any_chain_is_verified_by_skipping(changes in prop::collection::vec(0usize..5, 1..14)) {
-        let mut story = Story::of(6);
+        let mut story = Story::with_people(6);
         for change in changes {
             match change {
                 0 | 1 => story.seal_time(),

@@ -23,10 +23,10 @@ fn address(n: usize) -> SocketAddr {
 impl World {
     /// So many servers that have joined, and then one client.
     fn new(servers: usize) -> World {
-        World::of(servers, DhtRole::ServerForDjdns)
+        World::with_role(servers, DhtRole::ServerForDjdns)
     }
 
-    fn of(servers: usize, role: DhtRole) -> World {
+    fn with_role(servers: usize, role: DhtRole) -> World {
         let mut world = World { engines: Vec::new(), now: 0, sent: Vec::new() };
         for n in 0..=servers {
             let role = if n < servers { role } else { DhtRole::Client };
@@ -117,7 +117,7 @@ fn a_repeated_lookup_queries_only_the_closest() {
 
 #[test]
 fn servers_take_bep_42_ids_and_list_no_client() {
-    let world = World::of(30, DhtRole::Server);
+    let world = World::with_role(30, DhtRole::Server);
     let last = world.engines[29].routing_table();
     assert_eq!(derive_bep42_id(ip(29), last.own_id()), last.own_id());
     assert!(last.responsive_nodes().count() >= DHT_BUCKET_SIZE);

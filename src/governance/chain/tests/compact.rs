@@ -16,7 +16,7 @@ pub(super) fn transferred(proof: &ChainProof) -> ChainProof {
 
 /// The genesis of a page in which a fifth of the participants is replaced at each seal, and its ladder at each height.
 pub(crate) fn ladders_with_churn(people: u16, seals: usize) -> (Known, Vec<Vec<CompactProof>>) {
-    let mut story = Story::of(people);
+    let mut story = Story::with_people(people);
     for _ in 0..seals {
         story.turn_over(usize::from(people) / 5);
     }
@@ -27,7 +27,7 @@ pub(crate) fn ladders_with_churn(people: u16, seals: usize) -> (Known, Vec<Vec<C
 
 #[test]
 fn a_head_has_neither_presences_nor_seats() {
-    let mut story = Story::of(40);
+    let mut story = Story::with_people(40);
     story.turn_over(1);
     let proof = story.proof(0, 1);
     assert_eq!(proof.certificate.presences.len(), 40);
@@ -41,7 +41,7 @@ fn a_head_has_neither_presences_nor_seats() {
 /// N20 refuses: a false certificate whose seats and presences are left out, for the same reason as the whole certificate.
 #[test]
 fn a_large_false_certificate_stays_false() {
-    let mut story = Story::of(40);
+    let mut story = Story::with_people(40);
     story.turn_over(1);
     let known = story.known(0);
     let stranger = presence(&story.pages[0], 77, 1, &node(0));

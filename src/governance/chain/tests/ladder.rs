@@ -23,7 +23,7 @@ impl Story {
 /// same.
 #[test]
 fn a_steady_page_has_a_ladder_of_one_rung() {
-    let mut story = Story::of(5);
+    let mut story = Story::with_people(5);
     (0..40).for_each(|_| story.seal_time());
     let ladders = story.ladders();
     assert!(ladders.iter().skip(1).all(|ladder| ladder.len() == 1));
@@ -38,7 +38,7 @@ fn a_steady_page_has_a_ladder_of_one_rung() {
 /// T1 accepts: a peer that stopped in the middle of a change of participants.
 #[test]
 fn a_rung_is_kept_for_who_stands_between() {
-    let mut story = Story::of(3);
+    let mut story = Story::with_people(3);
     let few = story.people.clone();
     let many: Vec<u16> = few.iter().copied().chain(10..16).collect();
     let ordered = |people: &[u16], n: u8| Changes {
@@ -58,7 +58,7 @@ fn a_rung_is_kept_for_who_stands_between() {
 /// T1 refuses: a chain without a certificate that it needs, and one of another page.
 #[test]
 fn a_broken_ladder_is_not_climbed() {
-    let mut story = Story::of(6);
+    let mut story = Story::with_people(6);
     (0..12).for_each(|n| if n % 3 == 2 { story.turn_over(3) } else { story.seal_time() });
     let ladder = story.ladders().pop().unwrap();
     let proofs = ladder.above(0);
@@ -69,7 +69,7 @@ fn a_broken_ladder_is_not_climbed() {
         broken.remove(without);
         assert!(climb(genesis, &broken).is_err(), "{without}");
     }
-    let other = Story::of(5);
+    let other = Story::with_people(5);
     let other = Standpoint::Page(&other.pages[0]);
     assert!(matches!(climb(other, &proofs), Err(ChainRefusal::OtherPage(_))));
     let mut signed_by_few = proofs.clone();
@@ -80,7 +80,7 @@ fn a_broken_ladder_is_not_climbed() {
 /// T1: a copy that took over a snapshot has a chain that others can check too.
 #[test]
 fn a_ladder_goes_on_after_a_jump() {
-    let mut story = Story::of(6);
+    let mut story = Story::with_people(6);
     (0..8).for_each(|n| if n % 3 == 2 { story.turn_over(2) } else { story.seal_time() });
     let ladders = story.ladders();
     let own = &story.pages[2];
@@ -109,7 +109,7 @@ proptest! {
         changes in prop::collection::vec(0usize..5, 1..12),
         at in any::<prop::sample::Index>(),
     ) {
-        let mut story = Story::of(5);
+        let mut story = Story::with_people(5);
         for change in changes {
             match change {
                 0 | 1 => story.seal_time(),
