@@ -189,7 +189,8 @@ mod tests {
             let mut table = AddressTable::default();
             let mut map: BTreeMap<Vec<u8>, Vec<IpAddr>> = BTreeMap::new();
             for (name, address, kind) in steps {
-                let (name, address) = (vec![1, name, 0], ip(address));
+                let name = vec![1, name, 0];
+                let address = ip(address);
                 let list = map.entry(name.clone()).or_default();
                 if kind == 0 {
                     table.set(&name, &[address]);

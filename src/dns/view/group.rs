@@ -190,7 +190,8 @@ mod tests {
                 queries.iter().enumerate().for_each(|(n, query)| group.start_lookup(n, &path(query)));
                 group.prefetch_names();
                 for (n, query) in queries.iter().enumerate() {
-                    let (path, qtype) = (path(query), query.3);
+                    let path = path(query);
+                    let qtype = query.3;
                     prop_assert_eq!(shown(group.finish_lookup(n, &path, qtype)), shown(view.find_authority(&path, qtype)));
                 }
             }

@@ -348,7 +348,8 @@ proptest! {
         let now = SEALED + 1000;
         let before = heard(&page, &attestations(&page, &said), now);
         // This seat did not attest before: strength refers to the same T.
-        let (one, best) = (powers.len() as u8, before.picture(&page, now));
+        let one = powers.len() as u8;
+        let best = before.picture(&page, now);
         prop_assume!(best.attested > 0);
         let mut powers = powers;
         powers.push(1);

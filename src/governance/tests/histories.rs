@@ -551,7 +551,8 @@ proptest! {
     ) {
         let mut history = History::new(is_honest);
         deeds.iter().for_each(|deed| history.act(deed));
-        let (mut page, find) = (founded(), |id: &Id| history.find(id));
+        let mut page = founded();
+        let find = |id: &Id| history.find(id);
         let mut chains = [(); 2].map(|()| CertificateChain::new(page.page()));
         for event in &history.events {
             let record = match event {

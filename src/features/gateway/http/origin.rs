@@ -73,7 +73,8 @@ async fn connect_to_any(
     if origin.tlsa.iter().all(|record| record.usage().is_none()) {
         return Err(OriginError::NoUsableRecord);
     }
-    let (server_name, base) = (server_name(host)?, server_name(base)?);
+    let base = server_name(base)?;
+    let server_name = server_name(host)?;
     let config =
         dane::client_config(&origin.tlsa, base).map_err(|_| OriginError::NoUsableRecord)?;
     let connector = TlsConnector::from(config);

@@ -384,8 +384,10 @@ proptest! {
     /// P5 accepts: any events in any order, within the bounds.
     #[test]
     fn an_inbox_stays_within_its_bounds(steps in prop::collection::vec(step(), 1..40)) {
-        let (mut inbox, mut now) = (Inbox::default(), START);
-        let (mut again, mut then) = (Inbox::default(), START);
+        let mut inbox = Inbox::default();
+        let mut now = START;
+        let mut again = Inbox::default();
+        let mut then = START;
         for step in &steps {
             let before = inbox.clone();
             take(&mut inbox, step, &mut now);

@@ -128,7 +128,8 @@ proptest! {
         most in 0usize..9,
         seed in 1u64..,
     ) {
-        let (peers, draws) = (trie(&theirs), &mut Draws(seed));
+        let peers = trie(&theirs);
+        let draws = &mut Draws(seed);
         let mut fetch = Fetch::new(peers.root(), trie(&mine));
         let kept = run(&mut fetch, &peers, 200, most, draws).leaves;
         let mut newer = newer;
