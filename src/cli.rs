@@ -343,7 +343,7 @@ fn print_usage(error: &clap::Error) {
 /// clap wraps descriptions, but not usage lines, errors or our lists of commands.
 fn print_fitted(error: &clap::Error) -> std::io::Result<()> {
     let style =
-        if error.use_stderr() { TerminalStyle::of_stderr() } else { TerminalStyle::for_stdout() };
+        if error.use_stderr() { TerminalStyle::for_stderr() } else { TerminalStyle::for_stdout() };
     match style.fit_help(&error.render()) {
         Some(text) if error.use_stderr() => std::io::stderr().write_all(text.as_bytes()),
         Some(text) => std::io::stdout().write_all(text.as_bytes()),

@@ -50,7 +50,7 @@ impl TerminalStyle {
     }
 
     /// The style of standard error.
-    pub(super) fn of_stderr() -> TerminalStyle {
+    pub(super) fn for_stderr() -> TerminalStyle {
         TerminalStyle::for_stream(&io::stderr())
     }
 

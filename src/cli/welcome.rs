@@ -40,7 +40,7 @@ pub(crate) fn print_next_steps(context: &mut CommandContext) {
     ));
     let longest = steps.iter().map(|(_, purpose)| display_width(purpose)).max().unwrap_or(0);
     let fits =
-        TerminalStyle::of_stderr().width.is_none_or(|columns| width + longest + 4 <= columns);
+        TerminalStyle::for_stderr().width.is_none_or(|columns| width + longest + 4 <= columns);
     for (command, purpose) in steps {
         if fits {
             output::print_command(&format!("  {command:width$}  {purpose}"));

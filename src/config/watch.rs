@@ -89,7 +89,8 @@ impl Watch {
                 .collect();
             entries.order();
             seen.extend(entries.into_iter().chain([at]).map(|path| {
-                let version = fs::metadata(&path).ok().map(|file| FileVersion::of(&file));
+                let version =
+                    fs::metadata(&path).ok().map(|file| FileVersion::from_metadata(&file));
                 (path, version)
             }));
         }

@@ -453,7 +453,7 @@ mod tests {
             |stream| admit_client(stream, &Arc::default()).err().map(|error| error.to_string());
         let (_client, own) = control_socket::pair();
         assert_eq!(refusal(own), None);
-        let unknown = control_socket::of_unknown_user();
+        let unknown = control_socket::unknown_user_stream();
         assert_eq!(refusal(unknown).as_deref(), Some(control_socket::OTHER_USER));
     }
 }

@@ -201,7 +201,7 @@ fn find_send_refusal(
     if sends.iter().any(|(_, result)| result.is_ok()) {
         return None;
     }
-    sends.iter().find_map(|(to, result)| SendRefusal::of(result.as_ref().err()?, *to))
+    sends.iter().find_map(|(to, result)| SendRefusal::from_error(result.as_ref().err()?, *to))
 }
 
 /// Larger than any valid datagram, so that longer ones are detected.

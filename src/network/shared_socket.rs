@@ -149,7 +149,8 @@ impl SharedSocket {
             SocketAddr::V4(to) => udp::send_with_ttl(&self.quic.raw(), to, 1),
             SocketAddr::V6(_) => self.quic.raw().send_to(&[0], &to.into()).map(drop),
         };
-        let refusal = result.as_ref().err().and_then(|error| SendRefusal::of(error, to.ip()));
+        let refusal =
+            result.as_ref().err().and_then(|error| SendRefusal::from_error(error, to.ip()));
         // A refusal is not noted again, so that an address that is no longer called is forgotten.
         if refusal.is_none() {
             lock(&self.suspects).forget(to, self.clock.now());

@@ -21,14 +21,14 @@ pub(crate) struct SendRefusal {
 
 impl SendRefusal {
     /// The refusal that the error of a send shows, if any.
-    pub(crate) fn of(error: &io::Error, to: IpAddr) -> Option<SendRefusal> {
+    pub(crate) fn from_error(error: &io::Error, to: IpAddr) -> Option<SendRefusal> {
         let is_on_link = may_be_refusal(error).then(|| is_on_link(to))?;
         let refusal = || SendRefusal { to, is_on_link, cause: error.to_string() };
         is_refusal(Platform::CURRENT, error.kind(), is_on_link).then(refusal)
     }
 }
 
-/// Whether the error is a refusal for some destination. Unlike [`SendRefusal::of`], this makes no system call.
+/// Whether the error is a refusal for some destination. Unlike [`SendRefusal::from_error`], this makes no system call.
 pub(crate) fn may_be_refusal(error: &io::Error) -> bool {
     is_refusal(Platform::CURRENT, error.kind(), true)
 }

@@ -119,7 +119,7 @@ pub(crate) fn start(
     };
     // SAFETY: this process has one thread, so the child inherits no lock that is held, and may allocate.
     let child = unsafe { command.pre_exec(confine) }.spawn()?;
-    let processes = ConfinedProcesses::of(&child);
+    let processes = ConfinedProcesses::for_program(&child);
     if support.can_supervise {
         let ConfinementRules { files, open_ports, file_bytes, .. } = rules;
         let listener = receive_descriptor(&receiver)?;

@@ -264,7 +264,7 @@ fn none_if_absent<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 /// A socket without a file, whose other end is neither this user nor root. It is unconnected, because only root could connect as
 /// another user.
 #[cfg(test)]
-pub(crate) fn of_unknown_user() -> Stream {
+pub(crate) fn unknown_user_stream() -> Stream {
     Stream(OwnedFd::from(Socket::new(Domain::UNIX, Type::STREAM, None).unwrap()).into())
 }
 

@@ -86,7 +86,7 @@ impl Stream {
     /// after data was read.
     pub(crate) fn peer_user(&self) -> io::Result<u32> {
         let token = self.0.with_handle(client_token)?;
-        let user = Sid::of_token(token.as_handle())?;
+        let user = Sid::from_token(token.as_handle())?;
         let group = Sid::ADMINISTRATORS;
         let mut is_admin = 0;
         // SAFETY: the token is an open impersonation token, and both pointers outlive the call.
@@ -256,7 +256,9 @@ pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Strea
     let Some(pipe) = open_pipe(&pipe_name(&daemon_name(path, &token)?), timeout)? else {
         return Ok(None);
     };
-    let Some(owner) = SecurityDescriptor::of(pipe.as_handle())?.owner() else { return Ok(None) };
+    let Some(owner) = SecurityDescriptor::from_handle(pipe.as_handle())?.owner() else {
+        return Ok(None);
+    };
     if Some(owner) != author && owner != Sid::current()? && !clients(path).contains(&owner) {
         return Ok(None);
     }
@@ -289,7 +291,8 @@ fn read_token(path: &Path) -> io::Result<Option<(String, Option<Sid>)>> {
     let is_token = (&file).take(TOKEN_DIGITS as u64 + 1).read_to_string(&mut token).is_ok()
         && token.len() == TOKEN_DIGITS
         && token.bytes().all(|digit| digit.is_ascii_hexdigit());
-    let author = SecurityDescriptor::of(file.as_handle()).ok().and_then(|file| file.owner());
+    let author =
+        SecurityDescriptor::from_handle(file.as_handle()).ok().and_then(|file| file.owner());
     Ok(is_token.then_some((token, author)))
 }
 

@@ -90,7 +90,7 @@ pub(crate) struct FileVersion {
 }
 
 impl FileVersion {
-    pub(crate) fn of(file: &Metadata) -> FileVersion {
+    pub(crate) fn from_metadata(file: &Metadata) -> FileVersion {
         let modified = (file.mtime(), file.mtime_nsec());
         FileVersion { device: file.dev(), inode: file.ino(), length: file.len(), modified }
     }
@@ -98,7 +98,8 @@ impl FileVersion {
 
 /// The version of an open file, and its [`changed_at`].
 pub(crate) fn stamp(file: &File) -> io::Result<(FileVersion, (i64, i64))> {
-    file.metadata().map(|file| (FileVersion::of(&file), (file.ctime(), file.ctime_nsec())))
+    file.metadata()
+        .map(|file| (FileVersion::from_metadata(&file), (file.ctime(), file.ctime_nsec())))
 }
 
 /// When the content or the metadata of a file last changed, in seconds and nanoseconds since 1970. Unlike the modification

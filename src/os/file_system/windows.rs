@@ -233,7 +233,7 @@ pub(crate) struct FileVersion {
 }
 
 impl FileVersion {
-    pub(crate) fn of(file: &Metadata) -> FileVersion {
+    pub(crate) fn from_metadata(file: &Metadata) -> FileVersion {
         let created = file.creation_time();
         let modified = file.last_write_time();
         FileVersion { created, length: file.len(), modified }
@@ -242,7 +242,7 @@ impl FileVersion {
 
 /// The version of an open file, and its [`changed_at`].
 pub(crate) fn stamp(file: &File) -> io::Result<(FileVersion, (i64, i64))> {
-    Ok((FileVersion::of(&file.metadata()?), last_change(file)?))
+    Ok((FileVersion::from_metadata(&file.metadata()?), last_change(file)?))
 }
 
 /// When a file was created, or its content or metadata last changed, in seconds and nanoseconds since 1970.

@@ -143,7 +143,7 @@ pub(super) struct FileSecurity(SecurityDescriptor);
 
 impl FileSecurity {
     pub(super) fn read(path: &Path) -> io::Result<FileSecurity> {
-        SecurityDescriptor::of(open(path, READ_CONTROL)?.as_handle()).map(FileSecurity)
+        SecurityDescriptor::from_handle(open(path, READ_CONTROL)?.as_handle()).map(FileSecurity)
     }
 
     pub(super) fn owner(&self) -> Option<Sid> {
@@ -225,7 +225,7 @@ pub(super) fn set_grant(path: &Path, account: Sid, grant: Option<AclGrant>) -> i
         .access_mode(READ_CONTROL | WRITE_DAC)
         .custom_flags(FILE_FLAG_BACKUP_SEMANTICS | FILE_FLAG_OPEN_REPARSE_POINT)
         .open(path)?;
-    let old = FileSecurity(SecurityDescriptor::of(file.as_handle())?);
+    let old = FileSecurity(SecurityDescriptor::from_handle(file.as_handle())?);
     let list = old.list()?;
     let is_protected = old.is_protected()?;
     let mut present = old.entries()?.into_iter().filter(|entry| entry.0 == account);

@@ -353,7 +353,7 @@ fn list(accounts: &[&str], flags: &str) -> String {
 
 fn process() -> io::Result<ProcessIdentity> {
     let user = Sid::current()?;
-    let service = Sid::of_service("djdns");
+    let service = Sid::for_service("djdns");
     let acts_for_others = user == service || is_elevated();
     Ok(ProcessIdentity { user: user.to_string(), service: service.to_string(), acts_for_others })
 }
@@ -383,7 +383,7 @@ mod tests {
     #[test]
     fn the_service_gets_old_and_new_files_but_no_key() {
         let root = tempfile::tempdir().unwrap();
-        let service = Sid::of_service("djdns");
+        let service = Sid::for_service("djdns");
         let data = root.path().join("data");
         let [old, new, key] = ["pages/old", "pages/new", "key"].map(|name| data.join(name));
         create_private_dirs(&data.join("pages")).unwrap();

@@ -75,5 +75,5 @@ fn query_user(session: u32) -> io::Result<Sid> {
         check(WTSQueryUserToken(session, &mut token))?;
         owned(token)?
     };
-    Sid::of_token(token.as_handle())
+    Sid::from_token(token.as_handle())
 }

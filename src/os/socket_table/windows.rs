@@ -120,7 +120,7 @@ impl SocketEntry {
     /// the user who is signed in to the session of that process, as the privileged service has listed that user.
     pub(in crate::os) fn user(&self) -> Option<Sid> {
         let id = self.process?;
-        let user = Sid::of_process(id);
+        let user = Sid::for_process(id);
         let processes = processes::all().ok()?;
         let find = |id: u32| processes.iter().find(|process| process.id == id);
         let process = find(id)?;

@@ -48,7 +48,7 @@ impl SecurityDescriptor {
     }
 
     /// The owner and the access control list of a pipe or a file. The handle needs `READ_CONTROL`, which `GENERIC_READ` includes.
-    pub(crate) fn of(object: BorrowedHandle<'_>) -> io::Result<SecurityDescriptor> {
+    pub(crate) fn from_handle(object: BorrowedHandle<'_>) -> io::Result<SecurityDescriptor> {
         let wanted = OWNER_SECURITY_INFORMATION | DACL_SECURITY_INFORMATION;
         let mut descriptor = ptr::null_mut();
         // SAFETY: the handle is open, and the pointers to the single parts may be null.

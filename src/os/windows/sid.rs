@@ -55,7 +55,7 @@ impl Sid {
     }
 
     /// The account `NT SERVICE\<name>`. Windows derives it from the name, so the service need not exist yet.
-    pub(crate) fn of_service(name: &str) -> Sid {
+    pub(crate) fn for_service(name: &str) -> Sid {
         let name: Vec<u8> = name.to_uppercase().encode_utf16().flat_map(u16::to_le_bytes).collect();
         let digest = sha1_smol::Sha1::from(name).digest().bytes();
         let words = digest.as_chunks::<4>().0.iter().map(|word| u32::from_le_bytes(*word));
@@ -70,19 +70,19 @@ impl Sid {
         }
         // SAFETY: the function has no preconditions, and its pseudo handle needs no closing.
         let token = token_of(unsafe { GetCurrentProcess() })?;
-        let user = Sid::of_token(token.as_handle())?;
+        let user = Sid::from_token(token.as_handle())?;
         Ok(*CURRENT.get_or_init(|| user))
     }
 
     /// The user of a process. Without administrator rights, Windows refuses this for processes of other accounts.
-    pub(crate) fn of_process(id: u32) -> io::Result<Sid> {
+    pub(crate) fn for_process(id: u32) -> io::Result<Sid> {
         // SAFETY: the function takes no pointer, and returns null or a new handle.
         let process = unsafe { owned(OpenProcess(PROCESS_QUERY_LIMITED_INFORMATION, 0, id)) }?;
-        Sid::of_token(token_of(process.as_raw_handle())?.as_handle())
+        Sid::from_token(token_of(process.as_raw_handle())?.as_handle())
     }
 
     /// The user of an access token that was opened with `TOKEN_QUERY`.
-    pub(crate) fn of_token(token: BorrowedHandle<'_>) -> io::Result<Sid> {
+    pub(crate) fn from_token(token: BorrowedHandle<'_>) -> io::Result<Sid> {
         // Aligned for `TOKEN_USER`, and large enough for it and the longest SID.
         let mut buffer = [0_u64; 16];
         let size = size_of_val(&buffer) as u32;
@@ -200,8 +200,8 @@ mod tests {
     #[test]
     fn a_service_has_the_sid_that_windows_derives() {
         let installer = "S-1-5-80-956008885-3418522649-1831038044-1853292631-2271478464";
-        assert_eq!(Sid::of_service("TrustedInstaller").to_string(), installer);
-        assert_eq!(installer.parse::<Sid>().unwrap(), Sid::of_service("trustedinstaller"));
+        assert_eq!(Sid::for_service("TrustedInstaller").to_string(), installer);
+        assert_eq!(installer.parse::<Sid>().unwrap(), Sid::for_service("trustedinstaller"));
     }
 
     #[test]
@@ -215,7 +215,7 @@ mod tests {
     #[test]
     fn this_process_belongs_to_the_current_user() {
         let user = Sid::current().unwrap();
-        assert_eq!(Sid::of_process(std::process::id()).unwrap(), user);
+        assert_eq!(Sid::for_process(std::process::id()).unwrap(), user);
         assert!(user.name().is_some());
     }
 }

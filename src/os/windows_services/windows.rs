@@ -128,7 +128,7 @@ fn limit_privileges(service: &Service) -> io::Result<()> {
 pub(crate) fn uninstall(name: &str) -> io::Result<()> {
     let Some(service) = open(name, ServiceAccess::DELETE)? else { return Ok(()) };
     // This fails if there is no profile, or Windows has not unloaded it yet. djdns stores nothing there.
-    let _ = delete_profile(Sid::of_service(name));
+    let _ = delete_profile(Sid::for_service(name));
     ignoring(ERROR_SERVICE_MARKED_FOR_DELETE, service.delete().map_err(cause))
 }
 
@@ -158,7 +158,7 @@ pub(crate) fn set_access(
     path: &Path,
     access: Option<ServicePathAccess>,
 ) -> io::Result<()> {
-    let account = Sid::of_service(name);
+    let account = Sid::for_service(name);
     match access {
         Some(ServicePathAccess::Full) => permissions::share_dir(path, account),
         Some(ServicePathAccess::ReadFiles) => permissions::share_files_in(path, account),

@@ -25,7 +25,7 @@ pub(crate) struct ConfinedProcesses {
 }
 
 impl ConfinedProcesses {
-    pub(super) fn of(program: &Child) -> ConfinedProcesses {
+    pub(super) fn for_program(program: &Child) -> ConfinedProcesses {
         ConfinedProcesses { program: program.id().cast_signed(), ending: None }
     }
 
