@@ -381,12 +381,12 @@ pub struct RosterForecast {
     pub(crate) seal_interval: u32,
     /// For a batch of removals that is too long to check name by name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) not_vanished: Option<NotVanished>,
+    pub(crate) not_vanished: Option<ActiveRemovedMembers>,
 }
 
 /// The members whom a batch removes although they have not vanished.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct NotVanished {
+pub(crate) struct ActiveRemovedMembers {
     /// The members who carry the most votes.
     pub named: Vec<PublicKey>,
     pub count: usize,

@@ -370,7 +370,7 @@ pub enum Answer {
     /// Whether the page keeps its whole history.
     KeepsHistory(bool),
     Trace(Option<crate::api::trace::WebTarget>),
-    Undo(Option<Box<crate::api::undo::Undo>>),
+    Undo(Option<Box<crate::api::undo::UndoCandidate>>),
     Problems(Box<NodeStatus>),
     PeerList(Box<PeerList>),
     Lookup(Box<LookupResult>),

@@ -10,7 +10,7 @@ pub(crate) const UNDO_BALLOT_REASON: &str = "This undoes my earlier proposal";
 
 /// A proposal or batch, and the step that undoes it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Undo {
+pub struct UndoCandidate {
     pub page: Id,
     pub proposal: ChangeDetails,
     pub step: UndoStep,

@@ -9,7 +9,7 @@ use crate::{
     api::{
         review::VoteSummary,
         timeline::ProposalPlace,
-        undo::{UNDO_BALLOT_REASON, Undo, UndoStep},
+        undo::{UNDO_BALLOT_REASON, UndoCandidate, UndoStep},
     },
     control::calls,
     id::Id,
@@ -43,7 +43,7 @@ pub(crate) struct UndoRequest<'a> {
 
 /// The step that undoes a proposal.
 pub(crate) struct UndoPlan {
-    pub undo: Undo,
+    pub undo: UndoCandidate,
     /// Whether the user is the proposal's author.
     pub is_own: bool,
 }
@@ -70,7 +70,7 @@ impl Client {
         &mut self,
         page: Option<&str>,
         authors: Vec<RawKey>,
-    ) -> Result<Option<Undo>> {
+    ) -> Result<Option<UndoCandidate>> {
         let call = calls::undo(page.map(str::to_owned), authors);
         Ok(self.call(call)?.map(|undo| *undo))
     }

@@ -234,9 +234,9 @@ declare_calls! {
     effect(page: &str, prefix: &str, after: usize) -> AppliedChanges
         = Request::Effect { page: page.into(), prefix: prefix.into(), after }, Answer::EffectData(effect) => *effect;
     /// Replies with `None` if these keys have no proposal to undo.
-    undo(page: Option<String>, authors: Vec<RawKey>) -> Option<Box<crate::api::undo::Undo>>
+    undo(page: Option<String>, authors: Vec<RawKey>) -> Option<Box<crate::api::undo::UndoCandidate>>
         = Request::Undo { page, authors }, Answer::Undo(undo) => undo;
-    undo_proposal(page: Id, id: Id) -> Option<Box<crate::api::undo::Undo>>
+    undo_proposal(page: Id, id: Id) -> Option<Box<crate::api::undo::UndoCandidate>>
         = Request::Internal(InternalRequest::UndoProposal { page, id }), Answer::Undo(undo) => undo;
     open_already(page: &str, changes: Vec<Id>) -> OpenAlready
         = Request::OpenAlready { page: page.into(), changes }, Answer::OpenAlready(open) => open;

@@ -14,12 +14,12 @@ pub(super) struct OperationTree {
     preorder: Vec<Id>,
     /// Each operation follows the operations that build on it.
     postorder: Vec<Id>,
-    places: BTreeMap<Id, Place>,
+    places: BTreeMap<Id, TreePosition>,
 }
 
 /// Where an operation is in the tree.
 #[derive(Clone, Copy)]
-struct Place {
+struct TreePosition {
     /// The operations before this position of the postorder are on other branches.
     earlier_branches: usize,
     /// The operations from this position of the preorder on are on other branches.
@@ -28,7 +28,7 @@ struct Place {
 }
 
 /// A step of the walk that orders the operations. A stack of steps replaces recursion, because chains are long.
-enum Visit {
+enum WalkStep {
     Enter { id: Id, depth: usize, is_rooted: bool },
     Leave(Id),
 }
@@ -45,29 +45,32 @@ impl OperationTree {
             children.entry(parent).or_default().push(id);
 
             if page.proposal(&parent).is_none_or(|parent| parent.register() != *register) {
-                visits.push(Visit::Enter { id, depth: 0, is_rooted: parent == sealed });
+                visits.push(WalkStep::Enter { id, depth: 0, is_rooted: parent == sealed });
             }
         }
         visits.reverse();
 
         let mut preorder = Vec::new();
         let mut postorder = Vec::new();
-        let mut places: BTreeMap<Id, Place> = BTreeMap::new();
+        let mut places: BTreeMap<Id, TreePosition> = BTreeMap::new();
         while let Some(visit) = visits.pop() {
             match visit {
-                Visit::Enter { id, depth, is_rooted } => {
+                WalkStep::Enter { id, depth, is_rooted } => {
                     let earlier_branches = postorder.len();
-                    places.insert(id, Place { earlier_branches, later_branches: 0, is_rooted });
+                    places.insert(
+                        id,
+                        TreePosition { earlier_branches, later_branches: 0, is_rooted },
+                    );
                     preorder.push(id);
-                    visits.push(Visit::Leave(id));
+                    visits.push(WalkStep::Leave(id));
 
                     let holds_slot = page.proposal(&id).is_some_and(|open| page.holds_slot(open));
                     let is_rooted = is_rooted && holds_slot && depth < chain_max(register);
                     for child in children.get(&id).into_iter().flatten().rev() {
-                        visits.push(Visit::Enter { id: *child, depth: depth + 1, is_rooted });
+                        visits.push(WalkStep::Enter { id: *child, depth: depth + 1, is_rooted });
                     }
                 }
-                Visit::Leave(id) => {
+                WalkStep::Leave(id) => {
                     postorder.push(id);
                     places.entry(id).and_modify(|place| place.later_branches = preorder.len());
                 }

@@ -8,7 +8,7 @@ use crate::{
     api::{
         change::WithdrawalKind,
         sentence::{ChangeReview, RichText, SentencePart},
-        undo::{Undo, UndoBlocker, UndoStep},
+        undo::{UndoBlocker, UndoCandidate, UndoStep},
     },
     key::{PublicKey, RawKey},
     util::plural::singular_or_plural,
@@ -21,7 +21,7 @@ fn person_part(key: RawKey) -> SentencePart {
     SentencePart::Person(PublicKey::admit(key).map(|key| key.to_string()).unwrap_or_default())
 }
 
-impl Undo {
+impl UndoCandidate {
     /// "Your latest proposal in ourclub is to …".
     pub fn subject(&self) -> RichText {
         self.subject_after("Your latest proposal".into())

@@ -7,7 +7,7 @@ use crate::{
     api::{
         report::effect::{ChangedEntry, undo_entry_change},
         request::Failure,
-        undo::{UNDO_BALLOT_REASON, Undo, UndoBlocker, UndoStep},
+        undo::{UNDO_BALLOT_REASON, UndoBlocker, UndoCandidate, UndoStep},
     },
     governance::{
         Governance, Proposal, State,
@@ -37,7 +37,7 @@ pub(super) fn find_latest_undoable(
     page: Option<&str>,
     authors: &[RawKey],
     progress: Progress,
-) -> Result<Option<Box<Undo>>, Failure> {
+) -> Result<Option<Box<UndoCandidate>>, Failure> {
     let node = api.node;
     let pages = match page {
         Some(page) => vec![node.select(&page.to_owned())?],
@@ -71,7 +71,7 @@ pub(super) fn by_id(
     page: &Governance,
     id: Id,
     progress: Progress,
-) -> Result<Option<Box<Undo>>, Failure> {
+) -> Result<Option<Box<UndoCandidate>>, Failure> {
     match api.node.stored_statement(&page.page().id(), &id) {
         Some(statement) => plan(api, page, &statement, progress),
         None => Ok(None),
@@ -83,13 +83,13 @@ fn plan(
     page: &Governance,
     statement: &Statement,
     progress: Progress,
-) -> Result<Option<Box<Undo>>, Failure> {
+) -> Result<Option<Box<UndoCandidate>>, Failure> {
     let Some(proposal) = review::describe_changes(api, page, vec![statement.id()], &[])?.pop()
     else {
         return Ok(None);
     };
     let step = plan_undo_step(api.node, page, statement, progress)?;
-    Ok(Some(Box::new(Undo { page: page.page().id(), proposal, step })))
+    Ok(Some(Box::new(UndoCandidate { page: page.page().id(), proposal, step })))
 }
 
 /// The newest operation or batch of these members that is not taken back, with the time at which this node stored it.

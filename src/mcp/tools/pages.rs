@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{
     Tool, ToolCall, ToolEffect, ToolParameter, ToolParameterType, optional_parameter,
-    records::{Cursor, first_part},
+    records::{RecordCursor, first_part},
     required_parameter,
 };
 use crate::{
@@ -250,7 +250,7 @@ fn read_page(call: &mut ToolCall) -> Result<Value> {
     let after = call.text_argument("after");
     let info = call.client.page_info(&selector)?;
     let page = Page::from_summary(info.summary.clone())?;
-    let start = after.map(Cursor::parse).unwrap_or_default();
+    let start = after.map(RecordCursor::parse).unwrap_or_default();
     let (records, last_name) =
         export::fetch_records_after(&mut call.client, &page, start.after.as_deref(), MCP_ROWS_MAX)?;
 

@@ -13,27 +13,27 @@ const DATA_BYTES_MAX: usize = 5000;
 
 /// Where a part begins. As text it is `NAME`, `+ROWS NAME` or `+ROWS`.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Cursor {
+pub(super) struct RecordCursor {
     /// The last name that earlier parts have completed.
     pub after: Option<String>,
     /// The rows of the next name that earlier parts have had.
     skipped_rows: usize,
 }
 
-impl Cursor {
-    pub(crate) fn parse(text: &str) -> Cursor {
+impl RecordCursor {
+    pub(crate) fn parse(text: &str) -> RecordCursor {
         let (first, name) = text.split_once(' ').unwrap_or((text, ""));
         let rows = first.strip_prefix('+').and_then(|digits| digits.parse().ok());
         let name = if rows.is_some() { name } else { text };
 
-        Cursor {
+        RecordCursor {
             after: (!name.is_empty()).then(|| name.to_owned()),
             skipped_rows: rows.unwrap_or(0),
         }
     }
 }
 
-impl fmt::Display for Cursor {
+impl fmt::Display for RecordCursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.skipped_rows, &self.after) {
             (0, Some(name)) => f.write_str(name),
@@ -44,14 +44,18 @@ impl fmt::Display for Cursor {
 }
 
 /// The rows of one result.
-pub(super) struct Part {
+pub(super) struct RecordChunk {
     pub rows: Vec<Value>,
     /// `None` if all rows have fitted.
-    pub rest: Option<Cursor>,
+    pub rest: Option<RecordCursor>,
 }
 
 /// The rows that fit into `bytes_max`, and at least one. `records` begins after `start.after`.
-pub(super) fn first_part(records: &[AnswerRow], start: &Cursor, bytes_max: usize) -> Part {
+pub(super) fn first_part(
+    records: &[AnswerRow],
+    start: &RecordCursor,
+    bytes_max: usize,
+) -> RecordChunk {
     let mut rows = Vec::new();
     let mut bytes = 0;
     let mut after = start.after.clone();
@@ -61,14 +65,17 @@ pub(super) fn first_part(records: &[AnswerRow], start: &Cursor, bytes_max: usize
         for (position, row) in of_name.iter().flat_map(rows_of_record).enumerate().skip(to_skip) {
             bytes += row.to_string().len() + 1;
             if bytes > bytes_max && !rows.is_empty() {
-                return Part { rows, rest: Some(Cursor { after, skipped_rows: position }) };
+                return RecordChunk {
+                    rows,
+                    rest: Some(RecordCursor { after, skipped_rows: position }),
+                };
             }
             rows.push(row);
         }
         after = Some(of_name[0].name.clone());
         to_skip = 0;
     }
-    Part { rows, rest: None }
+    RecordChunk { rows, rest: None }
 }
 
 fn rows_of_record(record: &AnswerRow) -> Vec<Value> {
@@ -106,9 +113,9 @@ mod tests {
         records.extend((0..500).map(|n| record(&format!("c{n}.ct."), format!("[{n}]"))));
 
         let mut read = String::new();
-        let mut next = Some(Cursor::default());
+        let mut next = Some(RecordCursor::default());
         while let Some(cursor) = next {
-            assert_eq!(Cursor::parse(&cursor.to_string()), cursor);
+            assert_eq!(RecordCursor::parse(&cursor.to_string()), cursor);
             let last = records.iter().rposition(|row| Some(&row.name) == cursor.after.as_ref());
             let part = first_part(&records[last.map_or(0, |at| at + 1)..], &cursor, 12_000);
 

@@ -26,7 +26,7 @@ const PAUSE_FACTOR: u32 = 4;
 
 /// The result of one selection.
 #[derive(Default)]
-struct Pass {
+struct SelectionOutcome {
     /// Whether missing subpages wait for their turn.
     has_queue: bool,
     successors: Vec<Id>,
@@ -46,7 +46,7 @@ pub(in crate::peers) async fn run_selection_loop(shared: Arc<PeersContext>) {
                 FetchReason::Parent,
                 selecting.report_parents_and_list_missing(),
             );
-            Pass {
+            SelectionOutcome {
                 has_queue,
                 successors: select_successors(&selecting, &successors),
                 is_tree_growing: select_trees(&selecting),

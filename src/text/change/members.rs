@@ -3,7 +3,7 @@
 use super::{domain_name_part, format_key, roster::add_forecast_notes};
 use crate::{
     api::{
-        change::{ChangeDetails, NotVanished, OperationEffect},
+        change::{ActiveRemovedMembers, ChangeDetails, OperationEffect},
         sentence::{ChangeDescription, Clause, RichText, SentencePart},
     },
     governance::operation::RosterChange,
@@ -78,7 +78,7 @@ pub(super) fn describe(
 }
 
 fn note_not_vanished(
-    NotVanished { named, count }: &NotVanished,
+    ActiveRemovedMembers { named, count }: &ActiveRemovedMembers,
     description: &mut ChangeDescription,
 ) {
     if *count == 0 {

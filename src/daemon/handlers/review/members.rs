@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{ChangeDescriber, KnownOperation, roster};
 use crate::{
-    api::change::{NotVanished, OperationEffect, RosterEffect, RosterForecast},
+    api::change::{ActiveRemovedMembers, OperationEffect, RosterEffect, RosterForecast},
     daemon::handlers::member_grants,
     governance::operation::{Change, RosterChange, SetRoster},
     id::Id,
@@ -84,7 +84,10 @@ fn removed_member(change: &RosterChange) -> Option<RawKey> {
 }
 
 /// Finds the members who could be hidden in a long list of vanished members. `None` for a short list.
-fn not_vanished(reviewer: &ChangeDescriber<'_>, removed: &[RawKey]) -> Option<NotVanished> {
+fn not_vanished(
+    reviewer: &ChangeDescriber<'_>,
+    removed: &[RawKey],
+) -> Option<ActiveRemovedMembers> {
     if removed.len() <= REVIEW_PARTS_MAX {
         return None;
     }
@@ -96,7 +99,7 @@ fn not_vanished(reviewer: &ChangeDescriber<'_>, removed: &[RawKey]) -> Option<No
         removed.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
     others.retain(|key| !vanished.contains(key));
 
-    Some(NotVanished {
+    Some(ActiveRemovedMembers {
         count: others.len(),
         named: page.strongest_participants(others.into_iter(), REVIEW_PEOPLE_MAX),
     })
