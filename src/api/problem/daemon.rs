@@ -16,28 +16,52 @@ use crate::{
 #[non_exhaustive]
 pub enum DaemonProblem {
     /// The address for the console, `/health` and metrics cannot be bound.
+    ///
+    /// Remedy: Choose another address in the setting `http`, or `off`.
     NoHttp(BindFailure),
     /// An address for peers cannot be bound.
+    ///
+    /// Remedy: Stop the program that has the port, or choose another port in `peers.listen`.
     NoPeerSocket(BindFailure),
     /// The connections to peers could not be started.
+    ///
+    /// Remedy: Fix the error in the message, and restart djdns.
     NoPeers { cause: String },
-    /// A rule of Windows Firewall with this name blocks the datagrams of peers.
+    /// A rule of Windows Firewall blocks the packets of peers.
+    ///
+    /// Remedy: Allow djdns in Windows Security, or change the rule in `wf.msc`.
     FirewallBlocks { rule: String, is_outbound: bool },
-    /// The configuration was refused at this date, so the previous configuration stays in force.
+    /// A reload has refused the configuration, so the previous configuration stays in force.
+    ///
+    /// Remedy: Correct the file, and run `djdns config reload`.
     NotReloaded { at: Timestamp, cause: ConfigFault },
-    /// The certificate of encrypted DNS could not be renewed at this date.
+    /// The certificate of encrypted DNS could not be renewed.
+    ///
+    /// Remedy: Fix the error in the message, and run `djdns config reload`.
     CertificateNotRenewed { at: Timestamp, cause: String },
     /// The certificate of encrypted DNS is not valid yet.
+    ///
+    /// Remedy: Check the clock.
     CertificateEarly { file: String, begins: Timestamp },
     /// The certificate of encrypted DNS expires soon, or has expired.
+    ///
+    /// Remedy: Renew it, and run `djdns config reload`.
     CertificateExpiring { file: String, ends: Timestamp, is_expired: bool },
     /// A secondary does not accept NOTIFY or the newest serial, or its request was refused.
+    ///
+    /// Remedy: Check the secondary's key and zones against `[transfer]`.
     Secondary(SecondaryProblem),
     /// Pages with the name of a public domain are stored, but the user has not chosen exactly one of them.
+    ///
+    /// Remedy: Choose the page with `djdns page join DOMAIN PAGE-ID`.
     DomainAmbiguous { domain: Name },
     /// The page of a public domain is missing or may be out of date, so secondaries get no changes.
+    ///
+    /// Remedy: Connect to a peer of the page before the secondaries' copies expire.
     DomainHeldBack { domain: Name },
-    /// Secondaries get no changes of `subpage` and of `more` other subpages of a public domain.
+    /// Secondaries get no changes of a subpage of a public domain. `more` counts further such subpages.
+    ///
+    /// Remedy: Wait for a node that has the subpage. If the subpages are too large, unlink a large one.
     SubpageNotTransferred { subpage: Name, more: usize, is_too_large: bool },
 }
 
@@ -119,29 +143,55 @@ pub enum ConfigFault {
 #[non_exhaustive]
 pub enum SettingProblem {
     /// The configuration is invalid, or a line of it has no effect. `djdns config check` prints the same error.
+    ///
+    /// Remedy: Correct the line that `djdns config check` names.
     InFile(ConfigFault),
-    /// The argument `--peer` has this name, which is no host name.
+    /// A value of `--peer` is neither an address nor a host name.
+    ///
+    /// Remedy: Give each peer in its own `--peer`.
     PeerArgument { name: Name },
-    /// The data directory, or the key directory if `is_for_keys`, has a `~` or a variable that is taken literally.
+    /// The path of the data directory or the key directory has a `~` or a variable that is taken literally.
+    ///
+    /// Remedy: Write the full path, or move the directory as the message says.
     LiteralDirectory { is_for_keys: bool, path: LiteralPath },
-    /// These settings have changed, and a reload does not apply them.
+    /// Settings have changed that a reload does not apply.
+    ///
+    /// Remedy: Restart djdns.
     RestartNeeded { settings: Vec<String> },
     /// `allow` is set, but djdns listens only on localhost.
+    ///
+    /// Remedy: Add an address of this machine to `dns`.
     AllowUnused,
-    /// `allow` has this prefix, so much of the internet may send queries to this address.
+    /// `allow` has so wide a prefix that much of the internet may send queries to djdns.
+    ///
+    /// Remedy: List only your own networks.
     OpenResolver { prefix: String, address: SocketAddr },
     /// `tls-cert` is set, but encrypted DNS is off.
+    ///
+    /// Remedy: Set `dot`, `doh` or `doq`.
     CertificateUnused,
-    /// A page answers the domain of a rule.
+    /// A rule has no effect, because a page answers its domain.
+    ///
+    /// Remedy: Remove the rule from `[rules]`.
     RuleUnused { domain: Name },
-    /// No page has a name of the section `[public]`.
+    /// A name in `[public]` has no effect, because no page has that name.
+    ///
+    /// Remedy: Correct the name, or join the page.
     PublicPageMissing { page: Name },
-    /// A file of this machine would count, and cannot be read.
+    /// A file that djdns would use, such as the hosts file, cannot be read.
+    ///
+    /// Remedy: Let the user of djdns read the file.
     FileUnreadable { file: String, cause: String },
-    /// A user who is not an administrator can change the system's configuration file.
+    /// The system's configuration file is not read, because a user who is not an administrator can change it.
+    ///
+    /// Remedy: Let only administrators change the file.
     FileUntrusted { file: String },
     /// The configuration file is a link to nothing.
+    ///
+    /// Remedy: Correct the link, or remove it.
     BrokenLink { file: String, target: String },
     /// No configuration exists, but a file with a similar name does.
+    ///
+    /// Remedy: Rename the file as the message says.
     FileMisnamed { file: String, expected: String },
 }

@@ -5,10 +5,16 @@ use serde::{Deserialize, Serialize};
 /// Why the network's resolvers do not do their part.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum HomeNetworkProblem {
-    /// They may know a name, but upstreams are encrypted and the user has not agreed.
+    /// The network's resolver may know a name, but is not asked, because the upstreams are encrypted.
+    ///
+    /// Remedy: To allow that, set `network-resolver = true`.
     NameNeedsConsent { resolvers: Vec<String> },
-    /// The same for the prefix of DNS64.
+    /// The network has no IPv4, and its resolver is not asked for the DNS64 prefix, because the upstreams are encrypted.
+    ///
+    /// Remedy: Set `network-resolver` to `true` to allow that, or to `false` to end the warning.
     Dns64NeedsConsent { resolvers: Vec<String> },
-    /// They do not respond.
+    /// The network's resolver does not respond, so the home's names do not resolve.
+    ///
+    /// Remedy: Check that resolver, or set `network-resolver = false`.
     Silent { resolvers: Vec<String> },
 }

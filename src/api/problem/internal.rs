@@ -24,63 +24,112 @@ pub struct OtherRemedy(pub(crate) InternalRemedy);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum InternalProblem {
-    /// A replaced key or a stolen machine needs attention.
+    /// A replaced key or a stolen machine still has rights, or the replacement is not finished.
+    ///
+    /// Remedy: Run the command in the message, which is usually `djdns key replace --resume`.
     OldKey(crate::api::old_key::OldKeyProblem),
-    /// An addition waits for the nodes of earlier newcomers (G4).
+    /// An admission waits until earlier newcomers have finished joining (G4).
+    ///
+    /// Remedy: Have these newcomers run djdns, or remove a newcomer who is gone with `djdns people remove`.
     AdmissionsHeld(crate::api::admissions::DelayedAdmissions),
-    /// Absences endanger a page, in a way that [`ParticipantsAway`](super::ProblemKind::ParticipantsAway) cannot express.
+    /// Absent members may soon lock a page, or have locked it. [`ParticipantsAway`](super::ProblemKind::ParticipantsAway) has the simple
+    /// cases.
+    ///
+    /// Remedy: Have them come back or lend their votes, or run the command in the message.
     Absences { page: Name, warning: crate::api::absence::LockWarning },
     /// The user's lent vote may not be cast.
+    ///
+    /// Remedy: Vote yourself, or lend to another member with `djdns delegate`.
     LoanFault { page: Name, fault: crate::api::vote_flow::LoanFault },
     /// A linked page is not stored here. `progress` is `None` without peers.
+    ///
+    /// Remedy: Try again when one of its hosts is on. `djdns peers` shows the connections.
     LinkedPageMissing { page: Id, name: Name, progress: Option<FetchProgress> },
-    /// A grant has not followed a change of person or machine.
+    /// A removed member or an old machine still has access, or a service no longer admits a gateway.
+    ///
+    /// Remedy: Run the command in the message, such as `djdns people end`.
     Grants(GrantProblem),
-    /// A lent seat needs attention.
+    /// A lent seat does not work, or gives one machine too much power.
+    ///
+    /// Remedy: Follow the message, which names the seat and the machine.
     Seats(Box<crate::api::seats::SeatProblem>),
     /// Services or agents of this machine still belong to a replaced page.
+    ///
+    /// Remedy: Run `djdns page carry-over`.
     NotCarriedOver(Box<crate::api::carry_over::CarryOverLeftovers>),
     /// A trusted page has a successor (G17).
+    ///
+    /// Remedy: Compare the pages with `djdns page successors`, and follow with `djdns page switch`.
     ReaderNews(Box<crate::api::reader_news::SuccessorNews>),
-    /// The parent still links the page that the user has left.
+    /// The parent page still links the page that the user has left.
+    ///
+    /// Remedy: Run `djdns page ask-parent`.
     OutdatedLink(crate::api::reader_news::OutdatedLink),
-    /// The root page has records at or below these domains, for which the public DNS or this network answers.
+    /// Names of the root page are not served, because the public DNS or this network answers for their domains.
+    ///
+    /// Remedy: To serve them instead, list the domains in `allow-tld`.
     RootNamesHidden { names: Vec<Name> },
-    /// The root page has these private reverse names, and the user has not said whether to use them.
+    /// The root page has names for private addresses, and the user has not said whether to use them.
+    ///
+    /// Remedy: Run `djdns page follow .` with `--reverse-names` or `--no-reverse-names`.
     ReverseNamesOffered { names: Vec<Name> },
-    /// So many pages that only a followed tree keeps are stale.
+    /// Pages that only a followed tree keeps may be out of date. The value is their number.
+    ///
+    /// Remedy: `djdns page list --tree` shows them. Their names still resolve.
     TreePagesStale(usize),
     /// The data directory is a copy, and the old machine may have the same node key (S5).
+    ///
+    /// Remedy: Keep djdns off on the old machine, and run `djdns machines --old-machine` with `gone` or `stays`.
     CopiedHome(crate::api::copied_home::CopiedHomeStage),
     /// The file of an identity key is missing or damaged.
+    ///
+    /// Remedy: Run `djdns repair --from BACKUP` with a backup that has keys.
     KeyMissing(crate::api::missing_key::MissingKey),
     /// Pages of a followed tree are missing or do not fit, or the tree has no page (N14).
+    ///
+    /// Remedy: Wait for their hosts, or allow more space with `djdns page follow NAME --tree --max-size SIZE`.
     TreeIncomplete(TreeSummary),
     /// The configuration file is refused, so the service runs with its copy of the last good file.
+    ///
+    /// Remedy: Correct the file, and run `djdns config reload`.
     LastGoodSettings { cause: ConfigFault },
     /// Members seem to be away, but this node has not yet listened for them since it started or woke up.
+    ///
+    /// Remedy: Look again in a few minutes.
     AwaitingNews { page: Name },
-    /// Different keys are proposed in place of this member's key.
+    /// Different keys are proposed in place of one member's key.
+    ///
+    /// Remedy: Ask the member in person which key is right, and reject the other key.
     ContestedKey { page: Name, member: PublicKey },
-    /// Programs of this machine cannot use djdns, or depend on it too much.
+    /// This machine's nameserver. Programs cannot use djdns, or depend on it too much.
     Nameserver(NameserverProblem),
-    /// No phone can open a page of the public gateway (W6).
+    /// No phone can open a page of the public gateway, because its host name cannot have a certificate (W6).
+    ///
+    /// Remedy: Use a name of letters, digits and inner hyphens.
     Uncertifiable(crate::features::gateway::api::public::UncertifiableHost),
-    /// Public names do not resolve, or are not protected.
+    /// Public names. They do not resolve, or are not protected.
     PublicNames(crate::api::public_names::PublicNamesProblem),
-    /// The network's own resolver is not asked, or does not respond.
+    /// The network's own resolver. It is not asked, or does not respond.
     HomeNetwork(super::home_network::HomeNetworkProblem),
-    /// The user may miss notices.
+    /// Notices that the user may miss.
     Notices(super::notices::NoticeProblem),
-    /// A successor of a member's page needs her attention (G16).
+    /// A page has a successor, and one of its members has to decide or act (G16).
+    ///
+    /// Remedy: `djdns page successors PAGE` compares the pages, and the message names the next step.
     Renewal(super::renewal::RenewalProblem),
-    /// Something weakens the proof of a page (T4, T9, N18).
+    /// A page's history is not fully proved, or has a false seal, which is an error (T4, T9, N18).
+    ///
+    /// Remedy: Follow the message. Do not rely on the names of a page with a false seal.
     Trust(Box<crate::api::trust::TrustProblem>),
-    /// A page does not catch up or does not seal, and no other problem says why.
+    /// A page that has stopped. It does not catch up or does not seal, and no other problem says why.
     Stop(Box<super::stop::PageStall>),
     /// A page lacks the votes of members whose machines are on.
+    ///
+    /// Remedy: Ask them to vote or to lend their votes, before you propose to remove them.
     SilentVoters { page: Name, voters: crate::api::absence::SilentVoters },
-    /// This host has no space to keep so many subpages of a page (U1). `first` are some of them.
+    /// This host has no space to keep some subpages of a page (U1). `first` are some of them.
+    ///
+    /// Remedy: To keep all of them, run `djdns page follow PAGE --tree`.
     SubpagesLeftOut { page: Name, count: usize, first: Vec<Name> },
 }
 

@@ -9,22 +9,31 @@ use crate::{api::quorum::SealProgress, id::Id, key::PublicKey, page::name::Name}
 /// How a page has stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum PageStall {
-    /// A node with a seat has shown a newer seal or statement, and fetching it makes no progress (N3). `peer` is the key of
-    /// the member whose machine that is.
+    /// A member's machine has shown newer changes, and fetching them makes no progress (N3). `peer` is that member's key.
+    ///
+    /// Remedy: Try another network, because a VPN or a router may drop large packets.
     NotCatchingUp { page: Name, peer: PublicKey, duration: Duration },
-    /// A seal has been due for long, with a quorum online (S8). `selector` names the page in the command that renews it.
+    /// A seal has been due for long, although enough machines are online (S8). `selector` names the page in the command that renews it.
     /// It is `None` if members have proposed a successor already.
+    ///
+    /// Remedy: Have each member update djdns and run `djdns status`. If nothing helps, run `djdns page renew`.
     SealOverdue {
         page: Name,
         selector: Option<String>,
         duration: Duration,
         progress: Option<SealProgress>,
     },
-    /// A change has passed, and the ballots that it needs do not fit into one seal (S4). Other changes go on.
+    /// A change has passed, but the votes that it needs do not fit into one seal (S4). Other changes still become final.
+    ///
+    /// Remedy: Have members vote again without long reasons, or lend their votes before the change is proposed again.
     TooManyBallots { page: Name, operation: Id },
-    /// This node replaces a lost node that could complete two seals, and signs only after the machines of more of these members have
-    /// shown their votes (S5). The list is empty if no machine can help.
+    /// This node replaces a lost node with many seats, and signs only after it has met more members' machines (S5). The lost node could
+    /// complete two seals, so these machines must show their votes. `members` is empty if no machine can help.
+    ///
+    /// Remedy: Connect to the machines that the message names, together or one by one.
     AwaitsWitnesses { page: Name, members: Vec<PublicKey> },
-    /// A node without a seat claims a newer seal or statement, and fetching it makes no progress (N3). Nothing proves the claim.
+    /// A peer that signs no seals claims newer changes, and fetching them makes no progress (N3). Nothing proves the claim.
+    ///
+    /// Remedy: Try another network, or be online together with a member's machine.
     ChangesClaimed { page: Name, node: PublicKey, duration: Duration },
 }

@@ -27,18 +27,32 @@ pub struct HttpsReport {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum HttpsProblem {
-    /// The file of settings cannot be read.
+    /// The file with the settings of https cannot be read.
+    ///
+    /// Remedy: Run `djdns system https LABEL --force`.
     SettingsUnreadable { file: String, cause: String },
-    /// The label can no longer have a root, for example because ICANN has delegated it.
+    /// A label can no longer have a root certificate, for example because ICANN has delegated it.
+    ///
+    /// Remedy: Run `djdns system https --off LABEL`.
     LabelRefused { label: String, cause: String },
-    /// The key of a root cannot be read (with a `cause`), or does not match its certificate.
+    /// The key of a root certificate cannot be read, or does not match the certificate. The first case has a `cause`.
+    ///
+    /// Remedy: Run `djdns system https --off LABEL`, and then `djdns system https LABEL`.
     KeyUnusable { label: String, file: String, cause: Option<String> },
     /// The helper that opens the ports 80 and 443 does not respond.
+    ///
+    /// Remedy: Start it with `djdns system https LABEL`.
     HelperSilent { label: String, cause: String },
-    /// The helper cannot open the ports.
+    /// The helper cannot open the ports 80 and 443.
+    ///
+    /// Remedy: Fix the error in the message, and run `djdns system https LABEL`.
     PortsUnavailable { label: String, cause: String },
-    /// The ports cannot be served.
+    /// The daemon cannot serve the ports 80 and 443.
+    ///
+    /// Remedy: Follow the message, which has the error.
     NotServed { cause: String },
-    /// The root expires soon, or is not valid by this machine's clock.
+    /// A root certificate expires soon, or is not valid by this machine's clock.
+    ///
+    /// Remedy: Check the clock, and run `djdns system https LABEL`.
     RootExpiring { label: String, expires: u64 },
 }

@@ -34,8 +34,12 @@ pub(crate) struct PublicPageStatus {
 #[non_exhaustive]
 pub enum GatewayProblem {
     /// The address for the reverse proxy cannot be bound.
+    ///
+    /// Remedy: Choose another address in `gateway.listen`, and restart djdns.
     NotBound(BindFailure),
-    /// This machine does not have the whole page of this name.
+    /// This machine does not have the whole of a page that the gateway should serve.
+    ///
+    /// Remedy: Check `gateway.pages`, or fetch the page with `djdns join INVITATION --only-follow`.
     PageMissing(Name),
 }
 
