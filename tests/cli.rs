@@ -22,6 +22,7 @@ use rustix::process::Signal;
 mod cli {
     pub mod differences;
     pub mod links;
+    pub mod reference;
 }
 mod support;
 
