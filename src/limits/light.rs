@@ -42,8 +42,6 @@ pub(crate) const LIGHT_STALE_AFTER: Duration = Duration::from_secs(60);
 pub(crate) const LIGHT_ATTEST_RENEW_MARGIN: Duration = Duration::from_secs(12 * 3600);
 /// The pause after such a request (choice: the response may have a megabyte).
 pub(crate) const LIGHT_ATTEST_PAUSE: Duration = Duration::from_secs(3600);
-/// The pause after a request for which the peer had no capacity (choice: about a round trip).
-pub(crate) const LIGHT_BUSY_RETRY_DELAY: Duration = Duration::from_millis(200);
 /// Participants whose seats are fetched under a seal (choice: at some 3 KB each, less than a megabyte).
 pub(crate) const LIGHT_SEATS_MAX: usize = 256;
 /// The age of a seal at which these seats are fetched (choice: two checks, so a page that seals every minute never pays).

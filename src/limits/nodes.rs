@@ -333,8 +333,8 @@ pub const ROOM_WAIT_MAX: Duration = Duration::from_secs(3600);
 pub const WANTS_MAX: usize = 256;
 /// How long a page is searched for a query alone (choice: no client waits longer for an answer).
 pub const WANT_RESOLVE_TIME: Duration = Duration::from_secs(60);
-/// The pause before a missing page tries again while its peers have no free request (choice: a few round trips).
-pub(crate) const BUSY_PEER_RETRY: Duration = Duration::from_millis(500);
+/// The pause before a page tries again, after its peers had no capacity for a request (choice: about a round trip).
+pub(crate) const BUSY_PEER_RETRY: Duration = Duration::from_millis(200);
 /// The first pause before all peers are asked again for a missing page (choice).
 pub const WANT_ASK_FIRST: Duration = Duration::from_secs(5);
 /// Duration of each sync of a page that is followed at intervals (choice).

@@ -556,7 +556,14 @@ impl SyncEngine {
     fn update_page(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
         long_responses::end_expired_waits(&mut page.context, &self.manager);
+
+        self.manager.were_peers_busy = false;
         page.advance(&mut self.manager, replica);
+        // Other pages may have taken all requests to the peers, and their responses wake only these pages.
+        if self.manager.were_peers_busy {
+            page.context.schedule_wakeup(self.manager.now.tick() + BUSY_PEER_RETRY);
+        }
+
         page.update_stall_watches(&self.manager);
         page.offer_when_complete(&self.handed, &mut self.manager);
 

@@ -28,9 +28,7 @@ use super::{
 use crate::{
     governance::chain::ChainProof,
     key::PublicKey,
-    limits::{
-        ANSWER_BYTES_MAX, ASK_PATIENCE, LADDER_MEMORY_MAX, LIGHT_BUSY_RETRY_DELAY, PAUSE_MAX,
-    },
+    limits::{ANSWER_BYTES_MAX, ASK_PATIENCE, BUSY_PEER_RETRY, LADDER_MEMORY_MAX, PAUSE_MAX},
     page::trie::Excerpt,
     time::Tick,
 };
@@ -124,7 +122,7 @@ impl LadderSync {
         transfer.is_asked =
             page.request_ladder_parts(&transfer.peer, transfer.above, form, request, manager);
         if !transfer.is_asked {
-            page.schedule_wakeup(manager.now.tick() + LIGHT_BUSY_RETRY_DELAY);
+            page.schedule_wakeup(manager.now.tick() + BUSY_PEER_RETRY);
         }
     }
 

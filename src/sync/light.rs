@@ -446,13 +446,7 @@ impl LightSync {
         };
         let ahead: Vec<PublicKey> = available.iter().copied().filter(is_ahead).collect();
         let peers = if ahead.is_empty() && self.checks_seal { available } else { ahead };
-        let Some(peer) = manager.choose_best_peer(peers.iter().copied()) else {
-            // Busy peers may become free by responses for other pages, which do not wake this page.
-            if !peers.is_empty() {
-                page.schedule_wakeup(now + LIGHT_BUSY_RETRY_DELAY);
-            }
-            return;
-        };
+        let Some(peer) = manager.choose_best_peer(peers.iter().copied()) else { return };
         let height = if self.from_genesis.contains(&peer) { 0 } else { held };
         if self.send_request(
             peer,
@@ -487,11 +481,7 @@ impl LightSync {
         if is_sent {
             self.pending.push(PendingLightRequest { peer, request, late_at });
         }
-        page.schedule_wakeup(if is_sent {
-            late_at
-        } else {
-            manager.now.tick() + LIGHT_BUSY_RETRY_DELAY
-        });
+        page.schedule_wakeup(if is_sent { late_at } else { manager.now.tick() + BUSY_PEER_RETRY });
         is_sent
     }
 

@@ -158,6 +158,8 @@ pub(crate) struct PeerManager {
     pub has_ladder_parts: bool,
     /// The transfers of ladders so far, of all pages.
     pub ladder_transfers: u64,
+    /// Whether a request has found no peer with capacity, since the engine has last cleared this.
+    pub were_peers_busy: bool,
 }
 
 impl Penalty {
@@ -248,6 +250,7 @@ impl PeerManager {
             has_light_copies: false,
             has_ladder_parts: false,
             ladder_transfers: 0,
+            were_peers_busy: false,
         }
     }
 
@@ -340,7 +343,12 @@ impl PeerManager {
         bytes: Vec<u8>,
         answer_bytes_max: usize,
     ) -> Option<AskId> {
-        let found = self.peers.get_mut(peer).filter(|peer| peer.has_capacity())?;
+        let found = self.peers.get_mut(peer)?;
+        if !found.has_capacity() {
+            self.were_peers_busy = true;
+            return None;
+        }
+
         found.in_flight += 1;
         let at = self.now.tick();
         let late_at = at + found.late_response_threshold();
@@ -705,14 +713,18 @@ impl PeerManager {
     ) -> Option<PublicKey> {
         let late = self.late_peers();
         let mut rows: Vec<(PublicKey, PeerRank)> = Vec::new();
+        let mut has_peer = false;
         for key in of {
             let Some(peer) = self.peers.get(&key) else { continue };
+            has_peer = true;
             if peer.has_capacity() {
                 let silences = peer.recent_timeout_count(self.now.tick());
                 let credit = Reverse(peer.credit / 10);
                 rows.push((key, (late.contains_key(&key), silences, credit, peer.in_flight)));
             }
         }
+        self.were_peers_busy |= has_peer && rows.is_empty();
+
         let best = rows.iter().map(|(_, rank)| *rank).min()?;
         let equal = rows.iter().filter(|(_, rank)| *rank == best);
         let equal: Vec<PublicKey> = equal.map(|(key, _)| *key).collect();

@@ -563,16 +563,10 @@ impl SnapshotDownload {
             return;
         }
 
-        let now = manager.now.tick();
-        let peers = page.available_peers(now, |_| true);
-        let has_peer = !peers.is_empty();
+        let peers = page.available_peers(manager.now.tick(), |_| true);
         let Some(peer) =
             manager.choose_best_peer(self.genesis_asked.exclude_late_peers(peers, manager))
         else {
-            // Other pages may have taken all requests to the peer, and their responses wake only these pages.
-            if has_peer {
-                page.schedule_wakeup(now + BUSY_PEER_RETRY);
-            }
             return;
         };
         let late_at = manager.late_at(&peer);

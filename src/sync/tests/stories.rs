@@ -8,7 +8,7 @@ use super::{people::*, town::*};
 use crate::{
     governance::{Governance, attest::Attestation, statement::Statement},
     id::Id,
-    limits::{NETWORK_SILENT, PEER_REQUESTS_BURST, PEER_REQUESTS_INTERVAL},
+    limits::{ASKS_PER_PEER_MAX, NETWORK_SILENT, PEER_REQUESTS_BURST, PEER_REQUESTS_INTERVAL},
     sync::{
         Event, Input, Moment, Pace, Replica, Wish,
         message::{Follow, Notice, Standing},
@@ -83,6 +83,20 @@ fn idle_pages_cost_little() {
         );
         assert!(house.asked - asked <= 6, "{} requests", house.asked - asked);
     }
+}
+
+/// N3 accepts: more pages have changed than one peer takes requests.
+#[test]
+fn many_changed_pages_share_one_peer() {
+    let mut town = Town::new(2, 3);
+    let pages: Vec<Governance> = (0..5 * ASKS_PER_PEER_MAX).map(page).collect();
+    for page in &pages {
+        town.houses.iter().for_each(|house| house.shelf.put(page));
+        town.houses[0].shelf.say(&proposal(page, 1, 0, "www", 7));
+    }
+
+    town.join(0, 1);
+    town.until(8000, |town| pages.iter().all(|page| is_equal(town, page)));
 }
 
 /// N6 refuses: requests for peers that grow with the number of pages.
