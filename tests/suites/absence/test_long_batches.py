@@ -10,6 +10,7 @@ import re
 import unittest
 
 import lab
+import moderated
 import people
 from moderated import PAGE, did
 from towns import Machine, Person, Town
@@ -51,7 +52,8 @@ class Pruning(lab.Test):
         self.assertIn("60 more have to wait", done.stderr)
         self.assertIn("open_operations_max=256", done.stderr)
 
-        self.assertIn("all but 1", self.ann.says("people", PAGE, "prune"))
+        # A script may repeat the command.
+        self.assertIn("take all of your slots, so 60 more have to wait", self.ann.execute("people", PAGE, "prune").stderr)
         self.ann.execute("propose", PAGE, "params", "open_operations_max=256", "--no-vote")
 
     def test_a_voter_reads_all_of_the_batch(self):
@@ -77,7 +79,7 @@ class Pruning(lab.Test):
         self.assertEqual(sorted(batch["operations"] for batch in batches(self.town, self.ben.machine)), [60, 100])
 
     def test_a_second_prune_proposes_nothing_twice(self):
-        self.assertIn("the removal of all vanished members is proposed", self.ben.says("people", PAGE, "prune"))
+        self.assertIn("the proposed removals of vanished members have your vote", self.ben.says("people", PAGE, "prune"))
 
         lab.wait_for(lambda: len(batches(self.town, self.cleo.machine)) == 2, "both batches")
         self.assertIn("you approved the proposed removal of 160 vanished members", self.cleo.says("people", PAGE, "prune"))
@@ -126,6 +128,36 @@ class UrgentRemoval(lab.Test):
         self.town.wait_for_members(499)
         self.assertNotIn("urgent21", [seat["name"] for seat in self.ann.machine.json("page", "participants", PAGE)])
         self.assertEqual(self.ann.says("inbox").count("djdns retry"), 1)
+
+
+class MixedBatches(lab.Test):
+    """Ann's batches come from a program of her own."""
+
+    def inbox_after(self, name, make_statements):
+        town = Town(name, 100, [1, 1])
+        self.addCleanup(town.stop)
+        ann, ben = town.delegates
+        history = town.history
+
+        removals = []
+        for member in town.members[-30:]:
+            removals.append(history.remove(ann, member, parent=removals[-1].id if removals else None))
+        others = make_statements(history, removals[-1], ann, ben)
+
+        batch = history.batch(ann, *removals, *others)
+        statements = [*removals, *others, batch, history.ballot(ann, batch)]
+        ben.machine.carry(moderated.increment(history, ann.node, town.now(), statements))
+        return ben.says("inbox")
+
+    def test_a_change_of_power_comes_before_the_removals(self):
+        inbox = self.inbox_after("power", lambda history, last, ann, _: [history.set_power(ann, ann, 900, parent=last.id)])
+        self.assertIn("900", inbox)
+        self.assertIn("Not listed here", inbox)
+
+    def test_a_foreign_change_hides_no_warning(self):
+        inbox = self.inbox_after("foreign", lambda history, last, _, ben: [history.remove(ben, Person("foreign9"), parent=last.id)])
+        self.assertIn("31 of them have not vanished", inbox)
+        self.assertIn("1 change in this batch came from other members", inbox)
 
 
 class LongestBatch(lab.Test):
@@ -178,6 +210,10 @@ class Admitting(lab.Test):
         ann.sees("And 16 more requests")
         ann.click("Let these 80 people join")
         ann.sees("You proposed to admit 70 people", "10 more have to wait")
+
+    def test_admit_all_leaves_the_last_slot_free(self):
+        self.assertIn("all but 1", self.ann.says("admit", PAGE, "--all"))
+        self.assertEqual(self.ann.machine.summary(self.town.id)["open_operations"], 70)
 
     def test_admit_all_approves_them_and_proposes_the_rest(self):
         wait_for_text(lambda: self.ben.says("inbox"), "wants to admit 70 people")
