@@ -255,7 +255,8 @@ class TendedTown(lab.Test):
 
         def is_link_right():
             self.approve_link()
-            has_first_seal = self.first_seal.lower() in self.mayor.machine.run("page", "export", PARENT).lower()
+            # A zone file has a link's data in hex.
+            has_first_seal = self.first_seal.encode().hex() in self.mayor.machine.run("page", "export", PARENT)
             return has_first_seal != is_outdated
 
         lab.wait_for(is_link_right, f"the right seal in the link, with {founders} founders left", pause=2)

@@ -22,8 +22,10 @@ DAY = 24 * 3600
 # Seconds for a command, or for one step of the daemons.
 PATIENCE = 300
 SEAL_PATIENCE = 90
-# While the calendar hurries, one of its seconds passes in this many real seconds.
-HURRIED_SECOND = 0.03
+# While the calendar hurries, this many of its seconds pass in a tick. A daemon looks at its clock once a real second, and by then a page's
+# interval has to be over.
+HURRIED_SECONDS = 30
+TICK = 0.03
 
 
 class Person(Key):
@@ -49,6 +51,9 @@ class Person(Key):
 
 class Machine(moderated.Node):
     """The machine of these people. With `node` it has that node key. With `backup` it takes the place of another machine."""
+
+    # A year passes before the hourly checkpoint, so a start replays all seals of that year.
+    start_patience = PATIENCE
 
     def __init__(self, calendar, name, people=(), node=None, backup=None, **options):
         self.clock = {"DJDNS_TEST_CLOCK": str(calendar.clock), "LD_PRELOAD": str(calendar.library)}
@@ -176,8 +181,8 @@ class Town(laptops.Laptops):
         is_over = threading.Event()
 
         def tick():
-            while not is_over.wait(HURRIED_SECOND):
-                self.pass_time(1)
+            while not is_over.wait(TICK):
+                self.pass_time(HURRIED_SECONDS)
 
         ticking = threading.Thread(target=tick)
         ticking.start()
