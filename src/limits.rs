@@ -701,6 +701,8 @@ pub(crate) const MISSING_PARENTS_MAX: usize = 256;
 pub(crate) const CHECKPOINT_RECORDS_MIN: usize = 1000;
 /// One record more is needed for so many leaves of the state (choice: writing them takes as long as replaying it).
 pub(crate) const CHECKPOINT_LEAVES_PER_RECORD: usize = 32;
+/// A seal counts as one record more for so many members (choice: each seal is checked against all seats, in about 3 µs a seat).
+pub(crate) const CHECKPOINT_MEMBERS_PER_RECORD: usize = 32;
 /// Bytes of a checkpoint, which is built in memory (choice: some two million names).
 pub(crate) const CHECKPOINT_BYTES_MAX: u64 = 256 * MIB as u64;
 /// Interval at which a daemon renews checkpoints (choice: an hour of seals is replayed in a moment).

@@ -266,6 +266,8 @@ impl Node {
         let forks = Arc::new(std::mem::take(&mut page_log.forks));
         let is_settled = defects.is_empty() && page_log.download.is_empty();
         let leaves = std::mem::take(&mut page_log.download).into_trie();
+        let start_height =
+            earlier.as_ref().map_or(0, |earlier| earlier.reopened.page.page().height());
         let replayed = match earlier {
             Some(earlier) => earlier.resume(&page_log, progress),
             // The genesis of a page without entries is a valid state, but its founders may have lost their power (T9).
@@ -291,7 +293,7 @@ impl Node {
         let origin = page_log.origin.clone();
         drop(page_log);
         let checkpoint = ReplayCheckpoint { replayed, origin, forks: fork_records, last_seal };
-        if is_settled && checkpoint.is_due(count) && !self.store.is_read_only() {
+        if is_settled && checkpoint.is_due(count, start_height) && !self.store.is_read_only() {
             self.write_checkpoint(id, &end, &checkpoint, bytes_max);
         }
         let ReplayCheckpoint { replayed, origin, last_seal, .. } = checkpoint;

@@ -16,8 +16,8 @@ use crate::{
         snapshot::Window,
     },
     id::Id,
-    limits::CHECKPOINT_WINDOW_IDS_PER_RECORD,
     limits::*,
+    limits::{CHECKPOINT_MEMBERS_PER_RECORD, CHECKPOINT_WINDOW_IDS_PER_RECORD},
     page::{
         Page,
         codec::{
@@ -45,9 +45,14 @@ pub(crate) struct ReplayCheckpoint {
 }
 
 impl ReplayCheckpoint {
-    /// Whether it is worth writing after a replay of so many statements and seals.
-    pub(crate) fn is_due(&self, replayed: usize) -> bool {
+    /// Whether it is worth writing after a replay of so many statements and seals, which began at this height.
+    pub(crate) fn is_due(&self, records: usize, start_height: u64) -> bool {
         let page = &self.replayed.reopened.page;
+        let seals = page.page().height().saturating_sub(start_height);
+        let seal_weight = page.page().roster().len() / CHECKPOINT_MEMBERS_PER_RECORD;
+        let seal_cost = usize::try_from(seals).unwrap_or(usize::MAX).saturating_mul(seal_weight);
+        let replayed = records.saturating_add(seal_cost);
+
         let window = self.replayed.reopened.window.iter().flat_map(|window| &window.seals);
         let listed: usize = window.map(|(_, contents)| contents.ids().count()).sum();
         let least = CHECKPOINT_RECORDS_MIN.max(listed / CHECKPOINT_WINDOW_IDS_PER_RECORD)

@@ -91,6 +91,14 @@ class Pruning(lab.Test):
         self.town.wait_for_members(640)
         self.assertIn("no member has vanished", self.ann.says("people", PAGE, "prune"))
 
+    def test_few_seals_of_many_members_get_a_checkpoint(self):
+        checkpoint = self.ann.machine.folder / ".local/share/djdns/pages" / self.town.id / "checkpoint"
+        self.ann.machine.stop()
+        before = checkpoint.read_bytes() if checkpoint.exists() else b""
+
+        self.ann.machine.start()
+        self.assertTrue(checkpoint.exists() and checkpoint.read_bytes() != before)
+
 
 class UrgentRemoval(lab.Test):
     """The tests run in order. A seal takes an hour, and a batch of 90 removals has a delegate among its lenders."""
