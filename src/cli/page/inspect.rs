@@ -417,8 +417,10 @@ impl VerifyPageCommand {
             (_, entries) => format!("{entries} entries at its founding, "),
         };
         output::print(&format!(
-            "{} {found}: {founding}{} statements, {signatures}{seals}{} bytes of log\n",
-            verified.name, verified.statements, verified.log_bytes
+            "{} {found}: {founding}{}, {signatures}{seals}{} bytes of log\n",
+            verified.name,
+            format_count(verified.statements, "statement"),
+            verified.log_bytes
         ))?;
         if verified.held_from > 0 {
             output::print(&format!(
