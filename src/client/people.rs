@@ -13,6 +13,7 @@ use super::{
 };
 use crate::{
     api::{error::action::ActionError, report::PageSummary},
+    demo,
     governance::presence::is_name,
     key::PublicKey,
     page::name::Name,
@@ -166,6 +167,11 @@ impl Client {
             own.into_iter().chain(shown).chain(chosen).chain(AddressBook::open(self)?.rows)
         {
             known.entry(key).or_default().push(name);
+        }
+        if info.summary.demonstration {
+            for (name, key) in demo::participants() {
+                known.entry(key).or_default().push(name.to_owned());
+            }
         }
 
         let mut members = Vec::new();
