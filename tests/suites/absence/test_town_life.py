@@ -108,13 +108,20 @@ class AgingTown(Town):
             for proposal in set(re.findall(rf"djdns vote {PAGE} (\w+)", voter.says("inbox"))):
                 self.vote(proposal, [voter])
 
+    def follow_advice(self, author):
+        """Returns the number of open changes. After a jump of its clock, a machine first asks its peers for news of absent members."""
+        done = author.execute(*advice(author.machine, r"people \S+ (?:prune|remove [^`]+)"))
+        proposed = author.machine.summary(self.id)["open_operations"]
+        if not proposed:
+            print(f"nothing was proposed: {done.stdout}{done.stderr}", flush=True)
+        return proposed
+
     def remove_stranded(self):
         """Follows `status` until it has nothing to remove."""
         while stranded := self.stranded():
             author = self.active[0].people[0]
-            author.execute(*advice(author.machine, r"people \S+ (?:prune|remove [^`]+)"))
-            proposed = author.machine.summary(self.id)["open_operations"]
-            assert 0 < proposed <= len(stranded), f"{proposed} removals for {len(stranded)} stranded members"
+            proposed = lab.wait_for(lambda author=author: self.follow_advice(author), "a proposed removal", PATIENCE, pause=2)
+            assert proposed <= len(stranded), f"{proposed} removals for {len(stranded)} stranded members"
 
             self.approve_inboxes()
             self.wait_for_members(len(self.members) - proposed)

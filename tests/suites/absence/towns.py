@@ -22,8 +22,7 @@ DAY = 24 * 3600
 # Seconds for a command, or for one step of the daemons.
 PATIENCE = 300
 SEAL_PATIENCE = 90
-# While the calendar hurries, this many of its seconds pass in a tick. A daemon looks at its clock once a real second, and by then a page's
-# interval has to be over.
+# While the calendar hurries, this many of its seconds pass in a tick.
 HURRIED_SECONDS = 30
 TICK = 0.03
 
@@ -182,7 +181,9 @@ class Town(laptops.Laptops):
 
         def tick():
             while not is_over.wait(TICK):
-                self.pass_time(HURRIED_SECONDS)
+                self.ahead += HURRIED_SECONDS
+                self.clock.write_text(f"{self.ahead}!")
+            self.pass_time(1)
 
         ticking = threading.Thread(target=tick)
         ticking.start()
