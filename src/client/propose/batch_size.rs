@@ -4,6 +4,7 @@
 
 use super::members::{roster_fingerprint, slots_for_batch};
 use crate::{
+    api::problem::InternalProblem,
     client::{
         Client, ClientError, ProposalState, Result, keys::ring::Keyring, participant, signing,
     },
@@ -47,6 +48,7 @@ impl Client {
         // This answer needs no key.
         let first_vanished = self.call(calls::seats::vanished(page, None))?;
         if !first_vanished.iter().any(is_other) {
+            self.warn_if_awaiting_news(page)?;
             return Ok(None);
         }
 
@@ -79,6 +81,20 @@ impl Client {
         members.truncate(size.open);
         members.extend(new.into_iter().take(size.new));
         Ok(Some(PruningPlan { members, size }))
+    }
+
+    /// A node that has just started takes no member for vanished, so "none" may not be its last word.
+    fn warn_if_awaiting_news(&mut self, page: &str) -> Result<()> {
+        let Some(status) = self.call_if_possible(calls::status()) else { return Ok(()) };
+
+        for problem in &status.problems {
+            if let Some(InternalProblem::AwaitingNews { page: name }) = problem.as_internal()
+                && self.page_info(page)?.name == *name
+            {
+                self.warn(problem);
+            }
+        }
+        Ok(())
     }
 
     /// Fits `open` proposed changes and `new` changes into one vote.

@@ -100,6 +100,20 @@ class Pruning(lab.Test):
         self.assertTrue(checkpoint.exists() and checkpoint.read_bytes() != before)
 
 
+class EarlyPruning(lab.Test):
+    def test_a_machine_without_news_says_so(self):
+        town = Town("early", 50, [1] * 5)
+        self.addCleanup(town.stop)
+        ann, *others = town.delegates
+        for delegate in others:
+            delegate.machine.stop()
+        town.pass_days(40)
+
+        said = ann.says("people", PAGE, "prune")
+        self.assertIn("no member has vanished", said)
+        self.assertIn("Look again in a few minutes", said)
+
+
 class UrgentRemoval(lab.Test):
     """The tests run in order. A seal takes an hour, and a batch of 90 removals has a delegate among its lenders."""
 
