@@ -6,7 +6,7 @@ use crate::{
         report::PageSummary,
     },
     client::{
-        Client, ClientError, Result,
+        Client, Result,
         pages::info::{Member, PageInfo},
         report_fields as field,
     },
@@ -100,11 +100,7 @@ impl PageDetails {
             seal: info.seal,
             sealed: info.sealed,
             parameters: info.parameters,
-            participants: info
-                .roster
-                .into_iter()
-                .map(Participant::from_member)
-                .collect::<Result<_>>()?,
+            participants: info.roster.into_iter().map(Participant::from_member).collect(),
             total_power: info.total_power,
             quorum: info.quorum,
             own_power: info.own_power,
@@ -136,18 +132,19 @@ pub struct Participant {
 }
 
 impl Participant {
-    fn from_member(member: Member) -> Result<Participant> {
-        let delegates = member.delegates.into_iter().map(|(key, share)| Some((key?, share)));
-        Ok(Participant {
+    fn from_member(member: Member) -> Participant {
+        // A member can name an invalid key, which never votes.
+        let delegates = member.delegates.into_iter().filter_map(|(key, share)| Some((key?, share)));
+        Participant {
             key: member.key,
             name: member.name,
             power: member.power,
             node: member.node,
             sealing_node: member.sealing_node,
             is_node_present: member.is_node_present,
-            delegates: delegates.collect::<Option<_>>().ok_or(ClientError::UnexpectedResponse)?,
+            delegates: delegates.collect(),
             away_until: member.away_until,
-        })
+        }
     }
 }
 
@@ -183,6 +180,15 @@ impl Client {
 mod tests {
     use super::*;
     use crate::api::report::UNKNOWN_NAME;
+
+    #[test]
+    fn an_invalid_delegate_is_left_out() {
+        let key = crate::key::SecretKey::from_seed(&[1; 32]).public();
+        let delegates = vec![(None, 4000), (Some(key), 6000)];
+
+        let participant = Participant::from_member(Member { delegates, ..Member::example(key) });
+        assert_eq!(participant.delegates, [(key, 6000)]);
+    }
 
     #[test]
     fn a_page_without_a_readable_name_is_listed() {
