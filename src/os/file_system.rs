@@ -34,7 +34,7 @@ pub(crate) use self::{
     family::{
         FileVersion, changed_at, create_link, file_number, free_bytes, has_other_names,
         is_same_file, modified_at, open_to_sync, open_without_blocking, path_from_bytes, stamp,
-        sync_dir, try_lock, try_lock_dir, write_all_at,
+        sync_dir, try_lock, try_lock_dir, unlock_before_closing, write_all_at,
     },
     system::{allocate, sync_all, sync_data, sync_tree},
 };

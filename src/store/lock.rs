@@ -100,6 +100,12 @@ impl DataDirLock {
     }
 }
 
+impl Drop for DataDirLock {
+    fn drop(&mut self) {
+        file_system::unlock_before_closing(&self.file);
+    }
+}
+
 fn write_holder_text(file: &mut File, line: &str) -> io::Result<()> {
     file.rewind()?;
     file.set_len(0)?;
@@ -112,5 +118,23 @@ fn read_holder_text(file: &mut File) -> String {
         Ok(_) if !text.trim().is_empty() => text.trim().to_owned(),
         // The holder has not written its description yet.
         _ => "another process".to_owned(),
+    }
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dropped_lock_is_free_while_a_child_shares_its_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("lock");
+        let lock = DataDirLock::acquire(&path, "the first").unwrap();
+        let _inherited = lock.file.try_clone().unwrap();
+
+        drop(lock);
+
+        DataDirLock::acquire(&path, "the second").unwrap();
     }
 }

@@ -39,6 +39,11 @@ pub(crate) fn try_lock(file: &File) -> Result<(), TryLockError> {
     file.try_lock()
 }
 
+/// Ends the lock of [`try_lock`]. Closing the file may not: a child that another thread starts shares it until its `exec`.
+pub(crate) fn unlock_before_closing(file: &File) {
+    let _ = file.unlock();
+}
+
 /// Takes the exclusive lock of a directory until the result is closed. It needs no write access.
 pub(crate) fn try_lock_dir(path: &Path) -> Result<File, TryLockError> {
     let dir = File::open(path).map_err(TryLockError::Error)?;

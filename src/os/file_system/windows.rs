@@ -143,6 +143,9 @@ pub(crate) fn try_lock(file: &File) -> Result<(), TryLockError> {
     })
 }
 
+/// Closing the file ends the lock of [`try_lock`], because no child inherits the handle.
+pub(crate) fn unlock_before_closing(_: &File) {}
+
 /// Takes the exclusive lock of a directory until the result is closed. The lock is a file that exists only meanwhile.
 pub(crate) fn try_lock_dir(path: &Path) -> Result<File, TryLockError> {
     let path = path.join(".djdns-lock");
