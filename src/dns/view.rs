@@ -490,12 +490,17 @@ impl View {
     #[inline]
     fn find_deepest_anchor(&self, path: &QueryName) -> Option<(usize, Id)> {
         let labels = path.labels();
-        let is_depth = |label: &usize| self.anchor_depths >> (labels - label) & 1 == 1;
-        let anchor = |label| match label == labels {
-            true => Some((label, self.root?)),
-            false => Some((label, *self.anchors.get(path.suffix(label))?)),
-        };
-        (0..=labels).filter(is_depth).find_map(anchor)
+
+        // The closures of an iterator are not always inlined, and then cost 4 % of an answer.
+        for label in 0..labels {
+            if self.anchor_depths >> (labels - label) & 1 == 1
+                && let Some(id) = self.anchors.get(path.suffix(label))
+            {
+                return Some((label, *id));
+            }
+        }
+
+        Some((labels, self.root?))
     }
 
     /// Whether the public DNS hides the name; `label` is that of the anchor.
