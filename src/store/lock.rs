@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_dropped_lock_is_free_while_a_child_shares_its_file() {
+    fn a_dropped_lock_is_free_despite_an_inherited_file() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("lock");
         let lock = DataDirLock::acquire(&path, "the first").unwrap();
