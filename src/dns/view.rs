@@ -5,7 +5,7 @@
 //! They do not know governance, storage or DNS messages.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     hash::{BuildHasherDefault, Hasher},
     net::IpAddr,
     sync::{
@@ -19,6 +19,7 @@ use imbl::{GenericHashMap, shared_ptr::DefaultSharedPtr};
 
 mod arriving;
 mod authentic;
+mod child_counts;
 mod group;
 mod image;
 mod nameservers;
@@ -28,6 +29,7 @@ mod search_domains;
 pub(crate) use authentic::PageProvenance;
 use authentic::PageTrustState;
 pub(super) use authentic::UNTRUSTED_PATH_TTL;
+use child_counts::{ChildCounts, count_at_parent};
 pub(super) use group::BatchLookup;
 pub use image::{Image, ImageFault};
 pub(crate) use root_names::ReverseConsent;
@@ -649,17 +651,6 @@ impl PageView {
         page
     }
 
-    /// Stores the number of children of each parent, and creates empty non-terminals.
-    fn store_child_counts(&mut self, counts: ChildCounts) {
-        visit_parents_bottom_up(counts, |owner, count| {
-            let is_made = !self.nodes.set_child_count(owner, count);
-            if is_made {
-                self.nodes.insert(&PackedName::build(owner, count, &RecordSets::NONE, 0));
-            }
-            Some(is_made)
-        });
-    }
-
     /// Written only if it changes, because other processors read the same cache line.
     fn mark_queried(&self) {
         if !self.asked.load(Ordering::Relaxed) {
@@ -723,31 +714,6 @@ impl PageView {
         }
     }
 
-    /// Counts a new name at its parent, and creates the parent if necessary.
-    fn add_to_parent_count(&mut self, owner: &[u8]) {
-        let Some(parent) = parent_owner(owner) else { return };
-        match self.node(parent).map(PackedName::children) {
-            Some(children) => drop(self.nodes.set_child_count(parent, children + 1)),
-            None => {
-                self.nodes.insert(&PackedName::build(parent, 1, &RecordSets::NONE, 0));
-                self.add_to_parent_count(parent);
-            }
-        }
-    }
-
-    /// Removes a name from its parent's count, and removes a parent that is empty now.
-    fn remove_from_parent_count(&mut self, owner: &[u8]) {
-        let Some(parent) = parent_owner(owner) else { return };
-        let Some(node) = self.node(parent) else { return };
-        if node.children() == 1 && node.is_empty() {
-            self.nodes.remove(parent);
-            self.remove_from_parent_count(parent);
-        } else {
-            let left = node.children().saturating_sub(1);
-            self.nodes.set_child_count(parent, left);
-        }
-    }
-
     fn localhost() -> PageView {
         let name = Name::parse("localhost").expect("a valid name");
         let ttl = super::LOCALHOST_TTL;
@@ -764,42 +730,4 @@ impl PageView {
         }
         page
     }
-}
-
-/// Number of children, by owner name.
-type ChildCounts = std::collections::HashMap<Box<[u8]>, u32>;
-
-/// Counts a name at its parent.
-fn count_at_parent(counts: &mut ChildCounts, owner: &[u8]) {
-    let Some(above) = parent_owner(owner) else { return };
-    match counts.get_mut(above) {
-        Some(count) => *count += 1,
-        None => drop(counts.insert(above.into(), 1)),
-    }
-}
-
-/// Calls `look` for each parent with the number of its children, longest names first, because a parent is
-/// shorter than its children. `look` returns true if the parent is a new empty non-terminal, which then
-/// counts as a child itself; `None` stops.
-fn visit_parents_bottom_up(
-    counts: ChildCounts,
-    mut look: impl FnMut(&[u8], u32) -> Option<bool>,
-) -> Option<()> {
-    let rows = counts.into_iter().map(|(owner, count)| ((owner.len(), owner), count));
-    let mut rows: BTreeMap<(usize, Box<[u8]>), u32> = rows.collect();
-    while let Some(((_, owner), count)) = rows.pop_last() {
-        if look(&owner, count)?
-            && let Some(above) = parent_owner(&owner)
-        {
-            *rows.entry((above.len(), above.into())).or_default() += 1;
-        }
-    }
-    Some(())
-}
-
-/// The owner without its leftmost label. `None` when the parent is the apex, whose children are not counted:
-/// it always exists, and building a page would update it a million times.
-fn parent_owner(owner: &[u8]) -> Option<&[u8]> {
-    let (&len, rest) = owner.split_first()?;
-    rest.get(usize::from(len)..).filter(|parent| !parent.is_empty())
 }

@@ -2,7 +2,7 @@
 //!
 //! Every page and link from the anchor on has to be real, fresh and sealed, and no soft change may bear on the name.
 
-use super::{HashMap, PageView, View, parent_owner};
+use super::{HashMap, PageView, View, child_counts::parent_owner};
 use crate::{dns::query_name::QueryName, id::Id, limits::NAME_BYTES_MAX};
 
 /// The TTL limit of a way through a page that is stale or not real. It limits no TTL, but only a way without any limit is

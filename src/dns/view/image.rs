@@ -12,7 +12,10 @@
 
 use bytes::Bytes;
 
-use super::{ChildCounts, PageMeta, PageView, count_at_parent, visit_parents_bottom_up};
+use super::{
+    PageMeta, PageView,
+    child_counts::{ChildCounts, count_at_parent, visit_parents_bottom_up},
+};
 use crate::{
     dns::{
         packed_name::PackedName,
