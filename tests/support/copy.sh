@@ -12,6 +12,10 @@ if [ "${copy:-}" = "" ]; then
     if [ "${IN_NAMESPACES:-}" = "" ]; then
         IN_NAMESPACES=yes exec unshare --mount --pid --fork --kill-child "$0" "$@"
     fi
+    # `tests/run --install` takes this lock. If it replaced a file of dpkg below the overlay, dpkg would fail in the copy.
+    exec 9<"$(dirname "${BASH_SOURCE[0]}")/need"
+    flock --shared 9
+
     scratch=$(mktemp -d)
     mount -t tmpfs tmpfs "$scratch"
     mkdir "$scratch"/{upper,work,root}
@@ -27,7 +31,9 @@ if [ "${copy:-}" = "" ]; then
     done
     export copy
     # What `install_here` installs comes from the machine's own archive. After that no packet leaves the copy.
-    if declare -F install_here > /dev/null; then install_here; fi
+    if declare -F install_here > /dev/null; then install_here 9<&-; fi
+    exec 9<&-
+
     status=0
     unshare --net "$0" "$@" || status=$?
     umount -lR "$scratch"
