@@ -19,6 +19,9 @@ def set_public_address(friends, name):
     home = friends.homes[name]
     home.run("config", "set", "peers.public-address", home.ipv4)
 
+    # A daemon signs at most one beacon a second.
+    lab.wait_for(lambda: f"{home.ipv4}:31415" in home.json("beacon")["addresses"], "the public address in the beacon")
+
 
 @event(f'({PERSON}) sends "(\\S+)" to ({PERSON})')
 def send_file(friends, sender, file, recipient):
