@@ -72,16 +72,22 @@ class Terminal:
         self.watcher = threading.Thread(target=self.watch, daemon=True)
         self.watcher.start()
 
+    def read(self):
+        """The next output, or nothing after the command has closed the terminal. The first error can overtake the last output."""
+        for _ in range(2):
+            with contextlib.suppress(OSError):
+                return os.read(self.keyboard, 65536)
+        return b""
+
     def watch(self):
         answered = dict.fromkeys(ANSWERS, 0)
-        # Reading fails when the command has closed the terminal.
-        with contextlib.suppress(OSError):
-            while data := os.read(self.keyboard, 65536):
-                self.bytes += data
-                for question, answer in ANSWERS.items():
-                    asked = len(re.findall(question + r" ?\n", self.text))
+        while data := self.read():
+            self.bytes += data
+            for question, answer in ANSWERS.items():
+                asked = len(re.findall(question + r" ?\n", self.text))
+                with contextlib.suppress(OSError):
                     os.write(self.keyboard, f"{answer}\n".encode() * (asked - answered[question]))
-                    answered[question] = asked
+                answered[question] = asked
         if os.environ.get("TRANSCRIPT"):
             print(self, flush=True)
 
