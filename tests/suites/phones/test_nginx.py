@@ -78,7 +78,8 @@ class Nginx(lab.Test):
         browser = self.phone.chromium
         browser.command("Page.navigate", url=self.ann.run("gateway", "pass", DOMAIN))
         lab.wait_for(lambda: browser.command("Network.getCookies", urls=[url("wiki")])["cookies"], "the pass")
-        self.assertEqual(browser.open(url("wiki")).title, "App")
+        page = browser.open(url("wiki"))
+        self.assertEqual(page.title, "App", page)
 
         upload = browser.js("return (await fetch('/echo', {method: 'POST', body: new Uint8Array(5e6)})).json()")
         self.assertEqual(upload["sha256"], hashlib.sha256(bytes(5_000_000)).hexdigest())

@@ -171,7 +171,8 @@ class Visitors(lab.Test):
         self.share("wiki", URL, "--allow-origin", "login.ourclub")
         for options, result, requests in (((), "refused", []), (("--allow-origin", "wiki.ourclub"), "the reply", ["PUT"])):
             self.share("login", PORT, *options)
-            self.assertEqual(browser.open(url("wiki")).title, "App")
+            page = browser.open(url("wiki"))
+            self.assertEqual(page.title, "App", page)
             self.app.requests.clear()
             self.assertEqual(browser.js(put, url("login", f"/reply?{cors}")), result)
             self.assertEqual([request.split()[0] for request in self.app.requests], requests)
