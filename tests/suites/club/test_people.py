@@ -74,7 +74,7 @@ class Names(lab.Test):
 
     def test_a_missing_page_gets_the_command(self):
         self.assertIn("djdns admit PAGE", self.ann.execute("djdns", "admit", "dan", check=False).stderr)
-        self.assertIn("no operation of chess", self.ann.execute("djdns", "vote", "1f2e3d4c", check=False).stderr)
+        self.assertIn("no proposal in your pages", self.ann.execute("djdns", "vote", "1f2e3d4c", check=False).stderr)
 
     def test_a_mistake_gets_the_right_form(self):
         for words, status, advice in (
