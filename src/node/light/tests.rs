@@ -306,6 +306,20 @@ fn withheld_changes_make_answers_stale() {
 }
 
 #[test]
+fn a_called_host_stays_whichever_handshake_wins() {
+    for outbound in [true, false] {
+        let mut lab = Lab::with_light_copy(8, hosts(5));
+        (1..7).for_each(|peer| lab.call(peer, 1, true));
+        lab.wait(1);
+        lab.call(7, 0, outbound);
+        lab.wait(10);
+
+        assert!(!lab.closed.is_empty(), "the node has no spare peers");
+        assert!(!lab.closed.contains(&lab.peers[7].key()), "outbound: {outbound}");
+    }
+}
+
+#[test]
 fn each_peer_sees_its_own_share_of_the_buckets() {
     let mut lab = Lab::new(3, hosts(6000));
     lab.node.set_light_choice(&lab.page, Some(true)).unwrap();

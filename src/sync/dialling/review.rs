@@ -269,12 +269,9 @@ impl SyncEngine {
     pub(super) fn is_host(&self, page: &PageSync, key: &PublicKey, peer: &ConnectedPeer) -> bool {
         let id = &page.context.id;
         if page.light.has_light_copy() {
-            return peer.outbound
-                && peer
-                    .ties
-                    .received
-                    .as_ref()
-                    .is_some_and(|status| status.distance_to_host(id) == Some(0));
+            let distance =
+                peer.ties.received.as_ref().and_then(|status| status.distance_to_host(id));
+            return (peer.outbound || peer.ties.is_called) && distance == Some(0);
         }
         peer.named_by.is_some() && self.manager.named.has_seat(id, key)
     }

@@ -18,7 +18,7 @@ use crate::{
         statement::{Body, Statement},
     },
     id::Id,
-    key::SecretKey,
+    key::{PublicKey, SecretKey},
     node::{Node, env::Environment, log::replay::PageLog},
     page::{
         Page, RawPage,
@@ -31,7 +31,8 @@ use crate::{
     },
     store::fake::{Bytes, FakeDisk, Names, Survival},
     sync::{
-        self, AskFailed, Event, Handed, Input, Moment, Output, SyncEngine, Want, message::Request,
+        self, AskFailed, Event, Handed, How, Input, Moment, Output, SourceReport, SyncEngine, Want,
+        message::Request,
     },
 };
 
@@ -92,6 +93,8 @@ pub(crate) struct Lab {
     pub engine: SyncEngine,
     pub events: Vec<Event>,
     pub exchanges: Vec<Exchange>,
+    /// The peers that the node has disconnected.
+    pub closed: Vec<PublicKey>,
     /// Whether small pages are requested, and how the first response is changed.
     pub has_small_pages: bool,
     pub forge: Option<fn(&mut sync::SmallPage)>,
@@ -145,6 +148,7 @@ impl Lab {
             engine,
             events,
             exchanges,
+            closed: Vec::new(),
             has_small_pages: false,
             forge: None,
             rounds: 0,
@@ -217,6 +221,18 @@ impl Lab {
     pub(crate) fn connect(&mut self, peer: usize) {
         let address = SocketAddr::from(([10, peer as u8, 0, 1], 31_415));
         self.run(Input::Joined { peer: self.peers[peer].key(), address, outbound: true });
+    }
+
+    /// Calls a peer, which reports its distance to a host. `outbound`: whether the node's own handshake wins.
+    pub(crate) fn call(&mut self, peer: usize, distance: u8, outbound: bool) {
+        let key = self.peers[peer].key();
+        let address = SocketAddr::from(([10, peer as u8, 0, 1], 31_415));
+        self.handle(Input::FoundAt { address, how: How::Page });
+        self.run(Input::Joined { peer: key, address, outbound });
+
+        let mut report = SourceReport { sequence: 1, ..SourceReport::default() };
+        report.status.distances.push((self.page, distance));
+        self.engine.on_report(&key, report);
     }
 
     pub(crate) fn want(&mut self, why: Want) {
@@ -304,7 +320,11 @@ impl Lab {
                 self.events.push(event);
                 None
             }
-            Output::Tell { .. } | Output::Close { .. } => None,
+            Output::Close { peer, .. } => {
+                self.closed.push(peer);
+                None
+            }
+            Output::Tell { .. } => None,
         }
     }
 
