@@ -57,6 +57,22 @@ pub(crate) fn light_store<'r>(
     replica.light_store().filter(|_| manager.has_light_copies)
 }
 
+/// Chooses the peers of a poll. The first has reported the newest seal, because stuck peers could fill a poll. The others are
+/// random, because that peer could withhold the next seal.
+fn choose_polled_peers(page: &PageContext, manager: &mut PeerManager) -> Vec<PublicKey> {
+    let mut peers: Vec<PublicKey> = page.peers.keys().copied().collect();
+    let first = manager.random_index(peers.len());
+    peers.rotate_left(first);
+
+    let newest = (0..peers.len()).max_by_key(|&at| page.peers[&peers[at]].standing.height);
+    if let Some(at) = newest {
+        peers[..=at].rotate_right(1);
+    }
+
+    peers.truncate(LIGHT_POLLED_PEERS);
+    peers
+}
+
 /// The seal that a snapshot is about to fetch.
 pub(crate) struct SnapshotOffer<'s> {
     pub genesis: &'s Genesis,
@@ -313,13 +329,10 @@ impl LightSync {
             self.wanted
                 .entry(owner_key(APEX_WILDCARD))
                 .or_insert(WantedBucket { until: self.poll_at, prefix: None });
-            let count = page.peers.len();
-            let first = manager.random_index(page.peers.len());
-            let peers = page.peers.keys().cycle().skip(first).take(count.min(LIGHT_POLLED_PEERS));
-            for peer in peers.copied().filter(|_| is_live).collect::<Vec<_>>() {
+            for peer in choose_polled_peers(page, manager).into_iter().filter(|_| is_live) {
                 page.send_request(&peer, Request::Standings(vec![page.id]), manager);
             }
-            if count == 0 && is_live {
+            if page.peers.is_empty() && is_live {
                 page.request_standings(manager);
             }
         }

@@ -306,6 +306,21 @@ fn withheld_changes_make_answers_stale() {
 }
 
 #[test]
+fn stuck_peers_delay_no_seal() {
+    let mut lab = Lab::with_light_copy(4, hosts(5));
+    (1..4).for_each(|peer| lab.connect(peer));
+    lab.wait(1);
+
+    for last in 101..111 {
+        let height = lab.height();
+        // A change takes a minute, so a poll is due within a quarter of a minute.
+        lab.change(0, "n1", Some(last));
+        lab.wait(15);
+        assert_eq!(lab.height(), height + 1);
+    }
+}
+
+#[test]
 fn a_called_host_stays_whichever_handshake_wins() {
     for outbound in [true, false] {
         let mut lab = Lab::with_light_copy(8, hosts(5));
