@@ -13,8 +13,8 @@ Semicolons separate the steps. Each step with a command takes the block's next p
     ann sees             the block is later output of the command that ann has started
     any other sentence   an event of friends.py. A comment with only events needs no block
 
-A `text` block directly after a block of commands is output. Its lines have to appear in the real output, in any order. Keys, ids
-and the invitation may differ, and later commands get the real values. Among several people, each person's name replaces the first.
+A `text` block directly after a block of commands is output. Its lines have to appear in the real output, in any order. Keys, ids,
+ages and the invitation may differ, and later commands get the real values. Among several people, each person's name replaces the first.
 """
 
 import dataclasses
@@ -56,8 +56,15 @@ PASSAGE = re.compile(rf"^(?=<!--|```)(?:{COMMENT})?(?:{BLOCK}(?:{OUTPUT})?)?", r
 COMMAND_STEP = re.compile(rf"({PEOPLE})(?: (start|repeat|see)s?)?")
 INVITATION = r"DJDNS:\S+…"
 ID = r"\b[0-9a-f]{8,64}\b"
+AGE = r"\d+ (?:second|minute)s? ago"
 # What differs from run to run, and the pattern of its real value.
-VARIABLE = {INVITATION: r"DJDNS:\S+", r"z6Mk\w+": r"z6Mk\w+", ID: r"[0-9a-f]{8,64}", r"(?<=djdns )\d+\.\d+\.\d+": r"\S+?"}
+VARIABLE = {
+    INVITATION: r"DJDNS:\S+",
+    r"z6Mk\w+": r"z6Mk\w+",
+    ID: r"[0-9a-f]{8,64}",
+    r"(?<=djdns )\d+\.\d+\.\d+": r"\S+?",
+    AGE: AGE,
+}
 
 
 @dataclasses.dataclass
