@@ -9,12 +9,12 @@ Semicolons separate the steps. Each step with a command takes the block's next p
 
     ann ben              each person runs the command in a terminal, and it has to succeed
     ann starts           the command keeps running
-    ann repeats          the command only reads, and is repeated until it prints the shown output
+    ann repeats          the command is safe to repeat, and is repeated until it prints the shown output
     ann sees             the block is later output of the command that ann has started
     any other sentence   an event of friends.py. A comment with only events needs no block
 
 A `text` block directly after a block of commands is output. Its lines have to appear in the real output, in any order. Keys, ids,
-ages and the invitation may differ, and later commands get the real values. Among several people, each person's name replaces the first.
+ages, public addresses and the invitation may differ, and later commands get the real values. Among several people, each person's name replaces the first.
 """
 
 import dataclasses
@@ -64,6 +64,7 @@ VARIABLE = {
     ID: r"[0-9a-f]{8,64}",
     r"(?<=djdns )\d+\.\d+\.\d+": r"\S+?",
     AGE: AGE,
+    r"public addresses: \S+": r"public addresses: .+",
 }
 
 
