@@ -14,7 +14,8 @@ Semicolons separate the steps. Each step with a command takes the block's next p
     any other sentence   an event of friends.py. A comment with only events needs no block
 
 A `text` block directly after a block of commands is output. Its lines have to appear in the real output, in any order. Keys, ids,
-ages, public addresses and the invitation may differ, and later commands get the real values. Among several people, each person's name replaces the first.
+ages, public addresses and the invitation may differ, and later commands get the real values. Among several people, each person's
+name replaces the first.
 """
 
 import dataclasses
