@@ -65,7 +65,7 @@ VARIABLE = {
     ID: r"[0-9a-f]{8,64}",
     r"(?<=djdns )\d+\.\d+\.\d+": r"\S+?",
     AGE: AGE,
-    r"public addresses: \S+": r"public addresses: .+",
+    r"public addresses: \S+": r"public addresses: \d+\.\d+\.\d+\.\d+.*",
 }
 
 
