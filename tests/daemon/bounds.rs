@@ -49,7 +49,8 @@ fn wait_for(what: &str, holds: impl Fn() -> bool) {
 }
 
 /// With default settings only these threads last, and a feature gives back what it has used. The daemon has a network of its
-/// own without a route out, in which its default ports are free.
+/// own without a route out, in which its default ports are free. It has its own mounts too, because it checks the system's
+/// files after each mount, and other tests mount their network namespaces all the time.
 #[test]
 #[ignore = "needs namespaces: tests/run namespaces"]
 #[cfg(not(feature = "portable"))]
@@ -87,7 +88,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
     let files_max = inherited + FILES + dns_workers * FILES_PER_DNS_WORKER;
 
     let mut command = home.program(&tool("unshare"));
-    command.args(["--net", "sh", "-c", NETWORK]).arg(tool("ip")).arg(program());
+    command.args(["--net", "--mount", "sh", "-c", NETWORK]).arg(tool("ip")).arg(program());
     command.args(["serve", "--upstream", NO_UPSTREAM, "--data-dir"]).arg(home.data_dir());
     let daemon = home.start_as(&mut command);
     let wait_for_rest = || {
