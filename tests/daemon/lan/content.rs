@@ -60,11 +60,11 @@ fn a_song_arrives_from_all_who_have_it() {
         node.types(&["track", "get", "noise"]);
     }
     // The publisher has sent every piece, and now checks only its CRC-32. Adding the CRC's polynomial passes that check, so
-    // this node sends false bytes: in so many pieces that it is surely asked for one of them.
+    // this node sends false bytes. Each whole piece is false, because a busy source may be asked for only a few.
     nodes.swap(0, 2);
     let file = stored(&nodes[2], &song);
     let mut bytes = fs::read(&file).expect("it has the song");
-    for piece in (1..24).step_by(2) {
+    for piece in 0..24 {
         for (byte, term) in bytes[piece * MIB + 77..].iter_mut().zip([0x41, 0x06, 0x71, 0xdb, 0x01])
         {
             *byte ^= term;
