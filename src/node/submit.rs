@@ -71,6 +71,10 @@ impl Node {
             match pending.add_statement(statement, false) {
                 Ok(()) => {}
                 Err(refusal @ Refusal::Entry(_)) => return Err(Failure::refused(refusal)),
+                // The first seal after 30 quiet days ends the base of a draft that is under way.
+                Err(refusal @ Refusal::UnknownBase(_)) => {
+                    return Err(outdated_draft_error(&refusal.to_string()));
+                }
                 Err(refusal) => return Ok(Err(SubmitError::Refused(refusal))),
             }
         }

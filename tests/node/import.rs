@@ -15,7 +15,7 @@ use djdns::{
     governance::{Governance, ballot::Choice},
     id::Id,
     key::SecretKey,
-    limits::CHAIN_WINDOW_SEALS,
+    limits::{CHAIN_WINDOW_SEALS, OPERATION_LIFE},
     node::log::replay::{Check, Note, PageLog},
     page::{Page, bundle},
     store::{Record, Store, disk::RealDisk},
@@ -363,6 +363,23 @@ fn only_a_command_that_signs_seals_what_is_due() {
     let failure = home.submit(&[&change]).unwrap_err();
     assert_eq!(failure.kind, FailureKind::Overtaken);
     assert_eq!((home.page(&page).height, home.page(&page).open_operations), (1, 0));
+    home.propose(&page, &key(1), "brick", &["60 A 192.0.2.1"]);
+}
+
+/// The first seal after a long silence ends the base of every draft. A client drafts again only after `Overtaken`.
+#[test]
+fn a_draft_whose_base_expired_meanwhile_is_overtaken() {
+    let mut scripted = ScriptedPage::of("carried.ct", &sealer());
+    let page = scripted.id().to_string();
+    let mut home = Home::new();
+    home.carry(&scripted.bundle()).unwrap();
+    let change = home.change(&page, &key(1), "brick", &["60 A 192.0.2.1"]);
+
+    scripted.seal_at(scripted.page.page().head().time + 2 * OPERATION_LIFE.as_secs());
+    home.carry(&scripted.bundle()).unwrap();
+
+    let failure = home.submit(&[&change]).unwrap_err();
+    assert_eq!(failure.kind, FailureKind::Overtaken, "{failure}");
     home.propose(&page, &key(1), "brick", &["60 A 192.0.2.1"]);
 }
 
