@@ -65,9 +65,17 @@ impl HostRetrySchedule {
         self.0.remove(host).is_some()
     }
 
-    /// Makes all hosts due.
+    /// Forgets all attempts, which makes all hosts due.
     pub(crate) fn clear(&mut self) {
         self.0.clear();
+    }
+
+    /// Makes all hosts due, but remembers which of them have not answered.
+    pub(crate) fn make_all_due(&mut self) {
+        for retry in self.0.values_mut() {
+            retry.next = Timestamp::EPOCH;
+            retry.pause = Duration::ZERO;
+        }
     }
 
     /// Forgets the hosts that are not among these.

@@ -625,7 +625,9 @@ impl Agents {
             relay.unanswered = 0;
             relay.is_full = false;
         }
-        self.retries.clear();
+
+        // A call to an absent receiver can take half a minute. Its other nodes must not wait for the next one.
+        self.retries.make_all_due();
     }
 
     /// Notifies the owners of messages that were not delivered in their time.

@@ -43,6 +43,8 @@ enum Cheat {
 struct World {
     nodes: BTreeMap<PublicKey, Agents>,
     off: BTreeSet<PublicKey>,
+    /// Nodes to which a call is still under way.
+    calling: Vec<PublicKey>,
     cheats: BTreeMap<PublicKey, Cheat>,
     /// Messages that a cheat has seen.
     seen: BTreeMap<PublicKey, Vec<Rdata>>,
@@ -65,11 +67,12 @@ impl World {
     fn new(nodes: impl IntoIterator<Item = u8>) -> World {
         let nodes = nodes.into_iter().map(|n| (key(n), Agents::default())).collect();
         let off = Default::default();
+        let calling = Default::default();
         let cheats = Default::default();
         let seen = Default::default();
         let offers = Default::default();
         let strangers = Default::default();
-        World { nodes, off, cheats, seen, offers, strangers, now: NOW, random: 0 }
+        World { nodes, off, calling, cheats, seen, offers, strangers, now: NOW, random: 0 }
     }
 
     fn random(&mut self) -> [u8; 32] {
@@ -149,7 +152,7 @@ impl World {
         let mut sealing = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
             encrypt_to_key(key, associated, plain, random())
         };
-        for errand in agents.due(node, &[], &mut sealing, now) {
+        for errand in agents.due(node, &self.calling, &mut sealing, now) {
             let host = errand.host.key;
             let answer =
                 (!self.off.contains(&host)).then(|| self.answer(node, &host, &errand.request));
@@ -223,6 +226,27 @@ fn a_message_waits_for_its_receiver() {
     world.node(1).hurry();
     world.run(5);
     assert_eq!(world.texts(1, &ann), ["an answer"]);
+}
+
+/// A3 accepts: a copy for the receiver's other nodes, although the sender reads her inbox while the receiver's node is called.
+#[test]
+fn reading_the_inbox_delays_no_copy() {
+    let mut world = World::new([1, 2, 3]);
+    let ann = world.agent(1, &[], None);
+    let ben = world.agent(2, &[3], None);
+    let to = world.to(&ben, &[2, 3]);
+    world.send(1, &ann, to.clone(), "hello");
+    world.run(10);
+
+    world.off.insert(key(2));
+    world.send(1, &ann, to, "are you there?");
+    world.run(1);
+    assert_eq!(world.node(3).held().0, 0, "only the receiver's node was called");
+
+    world.calling.push(key(2));
+    world.node(1).hurry();
+    world.run(1);
+    assert_eq!(world.node(3).held().0, 1);
 }
 
 /// A3 refuses: regular requests between two nodes because of an earlier message.
