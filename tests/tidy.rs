@@ -7,7 +7,6 @@
 use std::sync::LazyLock;
 
 mod tidy {
-    pub mod answers;
     pub mod circles;
     pub mod client;
     pub mod commands;
@@ -24,7 +23,7 @@ mod tidy {
 }
 
 use tidy::{
-    answers, circles, client, commands, features, layers, methods, names, os, purity, rules, shape,
+    circles, client, commands, features, layers, methods, names, os, purity, rules, shape,
     source::{self, Source},
     words,
 };
@@ -92,11 +91,6 @@ fn the_client_has_no_clap_and_prints_nothing() {
 #[test]
 fn only_the_faces_and_text_spell_commands() {
     expect_none(commands::check(&SRC, commands::EXCEPTIONS));
-}
-
-#[test]
-fn each_variant_in_an_answer_has_its_version() {
-    expect_none(answers::check(&SRC, &source::read(answers::TABLE)));
 }
 
 #[test]

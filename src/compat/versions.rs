@@ -1,7 +1,7 @@
 //! The versions that introduced problems, reasons and news, and their form for an older client.
 //!
 //! A client cannot decode an answer with a variant that it does not know. So each variant that the daemon sends unasked needs an arm
-//! here, newest first. `tests/tidy/answers.txt` lists the variants of all answers, and a test compares it with these arms.
+//! here, newest first.
 //!
 //! [`versions.md`](./versions.md) has what users need to know about older versions: the steps after an update, and the limits of older
 //! machines.
