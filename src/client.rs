@@ -68,6 +68,7 @@ mod backup;
 pub(crate) mod beacon;
 pub(crate) mod bundle;
 mod configuration;
+mod consent;
 mod copied_home;
 pub(crate) mod dht_entry;
 pub(crate) mod error;
@@ -130,6 +131,7 @@ pub(crate) mod user_files;
 pub(crate) mod vote;
 pub(crate) mod vote_flow;
 
+pub(crate) use consent::{DeferredConsent, Risk};
 #[doc(inline)]
 pub use error::{ClientError, ErrorKind, Result};
 pub use options::Options;

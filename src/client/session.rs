@@ -13,6 +13,7 @@ use std::{
 use self::daemon_link::DaemonLink;
 use super::{
     OutputMode, QuestionKind,
+    consent::DeferredConsent,
     error::{ClientError, Result},
     location::{self, LocationSource, NodeLocation, service_dir},
     options::Options,
@@ -57,6 +58,8 @@ pub struct Client {
     ui: Arc<dyn Ui>,
     /// Decides which questions are asked.
     pub(crate) output_mode: OutputMode,
+    /// Set while the client performs the action of a form.
+    pub(crate) deferred_consent: Option<DeferredConsent>,
     /// Whether the action may create the data directory.
     may_create: bool,
     /// Whether the client runs inside the daemon, where it has one lasting session and none of a user's files.
@@ -155,6 +158,7 @@ impl Client {
             options,
             ui,
             output_mode: OutputMode::Text,
+            deferred_consent: None,
             may_create: false,
             is_in_daemon: false,
             restart_offer: None,

@@ -10,8 +10,14 @@ use std::sync::{
 
 use maud::{Markup, html};
 
-use super::{Console, FormFields, OwnKey, ui};
+use super::{Console, FormFields, OwnKey, markup::render_sentence, ui};
 use crate::text::capitalize;
+
+/// The field that has a question to which the user has said yes. A form can have several.
+pub(super) const CONSENT_FIELD: &str = "consent";
+
+/// The fields that are never sent back to the browser, with their labels.
+const SECRET_FIELDS: [(&str, &str); 2] = [("passphrase", "Passphrase"), ("token", "Access token")];
 
 /// A form that was submitted and refused.
 #[derive(Debug)]
@@ -20,6 +26,10 @@ pub(crate) struct RefusedForm {
     field: Option<&'static str>,
     message: String,
     is_shown: AtomicBool,
+    /// The question of consent at which the action has stopped.
+    question: Option<String>,
+    /// The secret fields that were filled in, with their labels.
+    secrets: Vec<(&'static str, &'static str)>,
 }
 
 impl RefusedForm {
@@ -29,17 +39,49 @@ impl RefusedForm {
         field: Option<&'static str>,
         message: &str,
     ) -> RefusedForm {
+        let mut secrets = SECRET_FIELDS.to_vec();
+        secrets.retain(|(name, _)| !input.get_untrimmed(name).is_empty());
         let input = FormFields(
             input
                 .0
                 .iter()
-                .filter(|(name, _)| name != "passphrase" && name != "token")
+                .filter(|(name, _)| SECRET_FIELDS.iter().all(|(secret, _)| name != secret))
                 .cloned()
                 .collect(),
         );
         // Errors are written to follow "error: ".
         let message = capitalize(message);
-        RefusedForm { input, field, message, is_shown: AtomicBool::new(false) }
+        RefusedForm {
+            input,
+            field,
+            message,
+            is_shown: AtomicBool::new(false),
+            question: None,
+            secrets,
+        }
+    }
+
+    /// Sets the question of consent at which the action has stopped. The frame then shows the message, and no field does.
+    pub(crate) fn with_question(self, question: Option<String>) -> RefusedForm {
+        RefusedForm { field: self.field.filter(|_| question.is_none()), question, ..self }
+    }
+
+    /// The open question, as a form that sends the same input again with the user's yes.
+    pub(super) fn render_question(&self) -> Option<Markup> {
+        let question = self.question.as_deref()?;
+        Some(html! {
+            form .stack method="post" action="do" {
+                @for (name, value) in &self.input.0 { input type="hidden" name=(name) value=(value); }
+                p { strong { (render_sentence(question)) } }
+                @for (name, label) in &self.secrets {
+                    (ui::labelled_field(label, html! { input type="password" name=(name) autocomplete="off" required; }, "", ""))
+                }
+                div .buttons {
+                    button .danger name=(CONSENT_FIELD) value=(question) { "Yes, go on" }
+                    button .secondary .needs-script type="button" data-dismiss-outcome { "Cancel" }
+                }
+            }
+        })
     }
 
     /// Whether the view has shown the error at its field.

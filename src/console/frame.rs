@@ -138,15 +138,22 @@ fn render_action_outcome(report: &ActionReport) -> Markup {
     let ActionNotes { remarks, warnings, details } = &report.notes;
     let remarks = remarks.iter().flat_map(|remark| non_empty_lines(remark));
     let paragraph = |text: &str| html! { p { (render_sentence(&sentence_case(text))) } };
+    let question = report.refused.as_ref().and_then(|form| form.render_question());
+    let tone = match question {
+        Some(_) => StatusTone::Notice,
+        None if report.succeeded => StatusTone::Good,
+        None => StatusTone::Bad,
+    };
     let body = html! {
         @for line in result.chain(remarks) { p { (render_sentence(line)) } }
+        @if let Some(question) = question { (question) }
         @if !details.is_empty() { (super::ui::collapsible("Details", html! { @for detail in details { (paragraph(detail)) } })) }
         @if !report.command.is_empty() { (command_toggle(&report.command)) }
     };
     html! {
         div .stack {
             div .dismissible {
-                (notice(if report.succeeded { StatusTone::Good } else { StatusTone::Bad }, &headline, body))
+                (notice(tone, &headline, body))
                 button .dismiss .quiet .small .icon-only .needs-script type="button" data-dismiss-outcome aria-label="Dismiss this message" title="Dismiss" {
                     (icon(Icon::Cross))
                 }

@@ -142,6 +142,12 @@ pub enum ClientError {
     },
     /// The daemon runs an older version of djdns than this library, and has to be restarted. Nothing was changed.
     OlderDaemon,
+    /// The action can lose or expose something, and the user has not agreed to that. Nothing was changed.
+    #[non_exhaustive]
+    NoConsent {
+        /// What is at stake, and how to agree.
+        message: String,
+    },
 }
 
 /// The class of a [`ClientError`].

@@ -24,11 +24,13 @@ use super::{
     uploads::Uploads,
 };
 use crate::{
-    client::{Client, Options, SystemOptions, petition::equal_grants, signing::KeyNames},
+    client::{
+        Client, DeferredConsent, Options, SystemOptions, petition::equal_grants, signing::KeyNames,
+    },
     clock,
     console::{
-        ActionReport, Console, FormFields, HtmlPage, OwnKey, RefusedForm, recovery, response,
-        uninstall,
+        ActionReport, Console, FormFields, HtmlPage, OwnKey, RefusedForm, form::CONSENT_FIELD,
+        recovery, response, uninstall,
     },
     hooks::Features,
     http::{SiteHandler, plain_text_response, refuse_bad_host_or_prefetch, request_host},
@@ -191,6 +193,8 @@ impl ConsoleSite {
             notes: notes.clone(),
             upload: form.upload.clone(),
         });
+        let agreed = fields.get_all(CONSENT_FIELD).map(str::to_owned).collect();
+        client.deferred_consent = Some(DeferredConsent { agreed, open_question: None });
         let mut command = String::new();
         let outcome = actions::parse(&mut form, &keys).and_then(|action| {
             let outcome = action(&mut client, &mut form);
@@ -200,11 +204,16 @@ impl ConsoleSite {
         if let Some(invitation) = form.accepted_invitation.take() {
             self.joins.resume_pending_joins(Some(invitation));
         }
-        self.uploads.discard(fields.get("upload"));
+        let question = client.deferred_consent.take().and_then(|consent| consent.open_question);
+        let question = question.filter(|_| outcome.is_err());
+        // The answer sends the form again, with the same folder.
+        if question.is_none() {
+            self.uploads.discard(fields.get("upload"));
+        }
         let (result, refused) = match outcome {
             Ok(result) => (result, None),
             Err(FormRefusal { field, message }) => {
-                let refused = RefusedForm::new(fields, field, &message);
+                let refused = RefusedForm::new(fields, field, &message).with_question(question);
                 (message, Some(Arc::new(refused)))
             }
         };

@@ -7,7 +7,7 @@
 //! | `GET upload/ID` | returns `DONE TOTAL TASK` of the action that reads the upload |
 //! | `DELETE upload/ID` | discards the upload |
 //!
-//! A form names the upload in its field `upload`. The files are deleted when its action ends, whatever the result.
+//! A form names the upload in its field `upload`. The files are deleted when its action ends, unless it waits for the user's consent.
 
 mod folder;
 

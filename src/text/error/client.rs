@@ -70,6 +70,7 @@ impl Display for ClientError {
             | WouldReplacePage { message, .. }
             | WouldReplacePublicNames { message }
             | OnlyCopy { message }
+            | NoConsent { message }
             | NoFreeSlot { message, .. } => message.clone(),
         })
     }

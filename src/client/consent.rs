@@ -1,0 +1,145 @@
+//! The one rule of consent.
+//!
+//! A step that can lose or expose something asks at a terminal and in the console. Elsewhere it needs `--yes`, and fails without it.
+//! `--json` and `-q` are no consent. A step that is safe asks nothing.
+
+use std::fmt::Display;
+
+use super::{Client, ClientError, Result};
+
+/// What a step can lose or expose, in words for the user.
+pub(crate) struct Risk {
+    facts: String,
+    question: String,
+    option: &'static str,
+}
+
+impl Risk {
+    /// The first line of `facts` says what is at stake. Further lines have details, and a safer way if there is one.
+    ///
+    /// The console recognises an answer by its `question`, so two risks of one action need different questions.
+    pub(crate) fn new(facts: impl Display, question: impl Display) -> Risk {
+        Risk { facts: facts.to_string(), question: question.to_string(), option: "--yes" }
+    }
+
+    /// Names the option that gives consent, for a command in which that is not `--yes`.
+    pub(crate) fn with_option(self, option: &'static str) -> Risk {
+        Risk { option, ..self }
+    }
+}
+
+/// The answers of a user for whom an action cannot wait, as in the console.
+///
+/// The action fails at the first question without an answer. The user is shown that question, and starts the action again.
+#[derive(Debug, Default)]
+pub(crate) struct DeferredConsent {
+    /// The questions to which the user has said yes.
+    pub agreed: Vec<String>,
+    /// The question at which the action has stopped.
+    pub open_question: Option<String>,
+}
+
+impl Client {
+    /// Gets the user's consent to a step that can lose or expose something. `is_given`: the user has consented by the option.
+    ///
+    /// Call it before anything is changed.
+    ///
+    /// # Errors
+    /// [`ClientError::NoConsent`] if the user declines, or cannot be asked.
+    pub(crate) fn require_consent(&mut self, risk: &Risk, is_given: bool) -> Result<()> {
+        let Risk { facts, question, option } = risk;
+        if is_given {
+            return Ok(());
+        }
+
+        let message = if let Some(deferred) = &mut self.deferred_consent {
+            if deferred.agreed.contains(question) {
+                return Ok(());
+            }
+            deferred.open_question = Some(question.clone());
+            facts.clone()
+        } else if !self.ui().can_confirm() {
+            let way = match *option {
+                "--replace" => self.ui().how_to_replace().to_owned(),
+                option => format!("add {option}"),
+            };
+            format!("{facts}\nNothing was changed. To go on anyway, {way}")
+        } else if self.confirm(&format!("{facts}\n{question}"))? {
+            return Ok(());
+        } else {
+            "nothing was changed".to_owned()
+        };
+        Err(ClientError::NoConsent { message })
+    }
+
+    /// [`Client::require_consent`] for a step without which the action goes on. The console leaves such a step out.
+    pub(crate) fn has_consent(&mut self, risk: &Risk, is_given: bool) -> Result<bool> {
+        match self.require_consent(risk, is_given) {
+            Ok(()) => Ok(true),
+            Err(ClientError::NoConsent { .. }) => {
+                if let Some(deferred) = &mut self.deferred_consent {
+                    deferred.open_question = None;
+                }
+                Ok(false)
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::{Options, OutputMode, Ui};
+
+    /// A user at a terminal, who always gives this reply.
+    struct User(bool);
+
+    impl Ui for User {
+        fn can_confirm(&self) -> bool {
+            true
+        }
+
+        fn confirm(&self, question: &str) -> Result<bool> {
+            assert_eq!(question, "this is the last copy\nDelete it?");
+            Ok(self.0)
+        }
+    }
+
+    fn last_copy() -> Risk {
+        Risk::new("this is the last copy", "Delete it?")
+    }
+
+    #[test]
+    fn a_script_needs_the_option() {
+        let mut client = Client::new(Options::default());
+        assert!(client.has_consent(&last_copy(), true).unwrap());
+        assert_eq!(
+            client.require_consent(&last_copy(), false).unwrap_err().to_string(),
+            "this is the last copy\nNothing was changed. To go on anyway, add --yes"
+        );
+    }
+
+    #[test]
+    fn a_terminal_is_asked_whatever_the_output() {
+        for mode in [OutputMode::Text, OutputMode::Quiet, OutputMode::Json] {
+            for reply in [false, true] {
+                let mut client = Client::new(Options::default()).with_ui(User(reply));
+                client.output_mode = mode;
+                assert_eq!(client.has_consent(&last_copy(), false).unwrap(), reply);
+            }
+        }
+    }
+
+    #[test]
+    fn a_deferred_answer_covers_only_its_question() {
+        let mut client = Client::new(Options::default());
+        let agreed = vec!["Delete it?".to_owned()];
+        client.deferred_consent = Some(DeferredConsent { agreed, open_question: None });
+        client.require_consent(&last_copy(), false).unwrap();
+
+        let error = client.require_consent(&Risk::new("it has no login", "Share it?"), false);
+        assert_eq!(error.unwrap_err().to_string(), "it has no login");
+        assert_eq!(client.deferred_consent.unwrap().open_question.unwrap(), "Share it?");
+    }
+}
