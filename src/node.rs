@@ -320,6 +320,7 @@ impl Node {
         notices.extend(
             store.check_files().into_iter().map(StorageProblem::File).map(NodeNotice::from),
         );
+        store.migrate();
         let anchors_bytes = store.load(files::ANCHORS);
         let anchors = match anchors::parse_anchors(&anchors_bytes) {
             Ok(anchors) => anchors,

@@ -11,15 +11,7 @@
 //! acknowledged survive any crash. Others are stored completely or not at all. A damaged log disables only
 //! its own page. The store does not interpret its records.
 //!
-//! Every version opens the data directories of earlier versions in place. The data formats are:
-//!
-//! | data format | written by | contents |
-//! |---|---|---|
-//! | 1 | 0.1 | page logs, anchors, petitions and keys |
-//! | 2 | 0.2 | also music, agents, backups, and short forms of large batches and seals |
-//! | 3 | 0.3 | also sites, services, claimed names, their secrets, checkpoints, light copies, players' data, agents' permissions |
-//! | 4 | 0.4 | also recovery codes, further machines, notices, owners, passes and shortened logs |
-//! | 5 | 0.5 | also followed trees, the hosts of linked pages, reported parents, and switches to successors |
+//! Every version opens the data directories of earlier versions in place. `migrate` has the format number, and the steps that update them.
 
 pub(crate) mod atomic_file;
 pub mod backup;
@@ -38,6 +30,7 @@ mod journal;
 mod light;
 pub(crate) mod lock;
 pub(crate) mod log;
+pub(crate) mod migrate;
 mod opening;
 pub(crate) mod page_files;
 mod petition_box;
@@ -194,7 +187,7 @@ impl Store {
     /// notices are for the operator.
     ///
     /// # Errors
-    /// [`StoreError::Locked`], or a disk error. A damaged page or index is not an error.
+    /// [`StoreError::Locked`], [`StoreError::NewerFormat`], or a disk error. A damaged page or index is not an error.
     pub fn open(
         disk: Arc<dyn Disk>,
         dir: &Path,
@@ -256,12 +249,13 @@ impl Store {
     /// Opens a data directory for reading, also while a daemon uses it. Locks, repairs and indexes nothing.
     ///
     /// # Errors
-    /// [`StoreError::NoStore`], or a disk error.
+    /// [`StoreError::NoStore`], [`StoreError::NewerFormat`], or a disk error.
     pub fn open_read_only(disk: Arc<dyn Disk>, dir: &Path) -> Result<Store, StoreError> {
         let pages = dir.join(PAGES_DIR);
         if !disk.exists(&pages).map_err(io_error_context("look for", &pages))? {
             return Err(StoreError::NoStore(dir.to_owned()));
         }
+        migrate::check_format(&*disk, dir)?;
         Ok(Store { disk, dir: dir.to_owned(), owner: None, ledger: Mutex::default() })
     }
 

@@ -18,7 +18,7 @@ use super::{
     index::{IndexAge, IndexFault, RecordIndex},
     lock::{DataDirLock, LockError},
     log::{self, RecordLocation, WriteAheadLog},
-    parse_page_id,
+    migrate, parse_page_id,
     pinned_dir::{PinnedDir, PinnedDisk},
     read_only::{self, ReadOnlyDisk, ignore_read_only_error},
     report::{FaultKind, LogFault, Notice, StoreError, io_error_context},
@@ -50,6 +50,7 @@ pub(super) fn open(
         Err(StoreError::Io { .. }) if is_read_only => None,
         lock => lock?,
     };
+    migrate::check_format(&*disk, dir)?;
 
     let on_host = disk.on_host(dir).filter(|_| !is_read_only);
     let pinned = on_host.and_then(PinnedDir::new).map(Arc::new);

@@ -18,6 +18,12 @@ pub enum StoreError {
     Locked { dir: PathBuf, holder: String },
     #[error("there is no data directory at {}", .0.display())]
     NoStore(PathBuf),
+    #[error(
+        "the data directory has format {format}, which only a newer djdns can open\n\
+         Update djdns. To go back instead, move {} away and restore a backup of this version",
+        dir.display()
+    )]
+    NewerFormat { dir: PathBuf, format: u32 },
     #[error("{} cannot be opened. It must belong to the user that runs djdns", path.display())]
     NotAllowed { path: PathBuf, source: io::Error },
     #[error("cannot {what} {}", path.display())]

@@ -9,6 +9,7 @@ use crate::{
         Store, StoreError,
         files::{FileHooks, FileSpec},
         hooks::StoreHooks,
+        migrate::{MigrationHooks, MigrationStep},
     },
 };
 
@@ -23,6 +24,10 @@ impl FileHooks for Features {
     ];
     const KEEPS_FILE: &FileSpec = music::store::KEEPS;
     const SITE_VERSIONS_FILE: &FileSpec = sites::store::SITE_VERSIONS;
+}
+
+impl MigrationHooks for Features {
+    const MIGRATION_STEPS: &[MigrationStep] = &[];
 }
 
 impl StoreHooks for Features {

@@ -24,6 +24,7 @@ use crate::{
     client::{ClientError, Result},
     id::{Id, sha256::Hasher},
     limits::{BACKUP_CHUNK_BYTES, BACKUP_HEAD_BYTES_MAX},
+    store::migrate::DATA_FORMAT,
 };
 
 pub(super) const HEADER_FILE: &str = "djdns-backup";
@@ -57,6 +58,9 @@ pub(crate) struct BackupHeader {
     /// Whether keys are in it.
     #[serde(default)]
     pub keys: bool,
+    /// The newest data format that its files may have. 0 before format 10.
+    #[serde(default)]
+    pub data_format: u32,
 }
 
 impl BackupHeader {
@@ -68,6 +72,7 @@ impl BackupHeader {
             made,
             node,
             keys,
+            data_format: DATA_FORMAT,
         }
     }
 }
@@ -353,14 +358,16 @@ fn parse_header(backup: &str, text: &str) -> Result<BackupHeader, ArchiveReadErr
     struct CommonHeaderFields {
         format: u32,
         djdns: String,
+        #[serde(default)]
+        data_format: u32,
     }
     let damaged = |_| ArchiveReadError::Damaged(backup.to_owned());
-    let CommonHeaderFields { format, djdns: version } =
+    let CommonHeaderFields { format, djdns: version, data_format } =
         serde_json::from_str(text).map_err(damaged)?;
-    match format {
-        FORMAT_VERSION => serde_json::from_str(text).map_err(damaged),
-        _ => Err(ArchiveReadError::Newer { file: backup.to_owned(), version }),
+    if format != FORMAT_VERSION || data_format > DATA_FORMAT {
+        return Err(ArchiveReadError::Newer { file: backup.to_owned(), version });
     }
+    serde_json::from_str(text).map_err(damaged)
 }
 
 #[cfg(test)]
@@ -441,6 +448,9 @@ mod tests {
         let newer = BackupHeader { format: 2, djdns: "9.1".to_owned(), ..about() };
         let said = found(&written(&newer, &[])).unwrap_err();
         assert!(said.contains("a newer djdns (9.1)"), "{said}");
+        let newer = BackupHeader { data_format: DATA_FORMAT + 1, ..about() };
+        let said = found(&written(&newer, &[])).unwrap_err();
+        assert!(said.contains("a newer djdns"), "{said}");
     }
 
     #[test]

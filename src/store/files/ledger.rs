@@ -13,7 +13,7 @@ use std::{
 use zeroize::Zeroizing;
 
 use super::{
-    FileClass, FileFormat, FileLossKind, FileNotice, FileSpec, INVENTORY, LostFile,
+    FORMAT, FileClass, FileFormat, FileLossKind, FileNotice, FileSpec, INVENTORY, LostFile,
     inventory::Inventory,
 };
 use crate::{
@@ -323,6 +323,9 @@ impl Store {
         {
             return Ok(());
         }
+        // The backup may be of any earlier format, so every step of the migration has to run.
+        atomic_file::remove_if_exists(&*self.disk, &self.dir.join(FORMAT.name))?;
+        self.disk.sync_dir(&self.dir).map_err(io_error_context("sync", &self.dir))?;
         self.rename_as_damaged(file)?;
         ledger.inventory.has.remove(file.name);
         ledger.inventory.lost.remove(file.name);

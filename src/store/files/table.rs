@@ -57,6 +57,7 @@ files! {
     PORT_53 = "port-53-taken" Cache Framed(*b"djdnspt1"), Never, "the addresses whose port 53 another server had";
     BEACON = "beacon" Cache Framed(*b"djdnsbe1"), Never, "when the last beacon expires";
     INVENTORY = "inventory" Cache Own, Never, "which of the files above exist, and which were lost";
+    FORMAT = "format" Cache Own, Always, "the format number of the data directory";
     "dns-cert.pem" Cache Own, WithKeys, "the certificate for encrypted DNS";
     "dns-cert.previous.pem" Cache Own, Never, "the certificate that a wrong date displaced";
     "last-good.toml" Cache Own, Never, "the last configuration with which the service ran";

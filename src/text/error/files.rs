@@ -61,6 +61,7 @@ const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["port-53-taken"], "The daemon takes port 53 if it is free at the next start"),
     (&["beacon"], "After a wrong clock, peers may keep this node's old addresses"),
     (&["inventory"], "It is written again. A file that is deleted together with it is not missed"),
+    (&["format"], "The next start checks the form of every file, and writes the number again"),
     (&["dns-cert.pem", "dns-cert.previous.pem"], "A new certificate is made, with the same pin"),
     (&["last-good.toml"], "It is written again. Until then, the service does not start with a wrong configuration"),
     (&["restored"], "Commands do not suggest that your keys are on the old machine"),

@@ -1,0 +1,214 @@
+//! The format number of a data directory, and the steps that bring an older directory up to date.
+//!
+//! The node runs the steps under the lock, before it reads any choice or secret, so readers know only the present form of a file.
+//! The number is written last. A directory without a number gets every step: it is new, or older than format 10, or was restored from
+//! such a backup, or has taken a file from `djdns repair`.
+
+use std::path::Path;
+
+use super::{
+    Store, StoreError, atomic_file,
+    disk::Disk,
+    files::{FORMAT, FileSpec},
+};
+use crate::hooks::Features;
+
+/// The format that this version reads and writes.
+pub(crate) const DATA_FORMAT: u32 = 10;
+
+const MAGIC: atomic_file::Magic = *b"djdnsfo1";
+
+/// One change of stored data.
+pub(crate) struct MigrationStep {
+    /// The first format that has the change.
+    pub format: u32,
+    /// What the step changes, for the log.
+    pub subject: &'static str,
+    /// Makes the change. It must recognise the old form by the data, and leave the new form alone, because it runs again after a
+    /// crash or a repair. After an error it runs again at the next start.
+    pub run: fn(&Store) -> anyhow::Result<()>,
+}
+
+/// Implemented by [`Features`].
+pub(crate) trait MigrationHooks {
+    /// The steps of the core and of all features.
+    const MIGRATION_STEPS: &[MigrationStep];
+}
+
+impl Store {
+    /// Runs the steps that this directory lacks. A failure does not stop the node, which has to answer queries on a full disk too.
+    pub(crate) fn migrate(&self) {
+        if let Err(error) = self.run_migration_steps(Features::MIGRATION_STEPS) {
+            tracing::warn!(
+                "the data directory is not updated yet, so the next start tries again: {error:#}"
+            );
+        }
+    }
+
+    fn run_migration_steps(&self, steps: &[MigrationStep]) -> anyhow::Result<()> {
+        let found = read_format(&*self.disk, &self.dir).unwrap_or(0);
+        if found == DATA_FORMAT {
+            return Ok(());
+        }
+
+        for format in found + 1..=DATA_FORMAT {
+            // The steps of one format are independent, so a lost file of one feature does not hold up another.
+            let mut outcome = Ok(());
+            for step in steps.iter().filter(|step| step.format == format) {
+                let result = (step.run)(self).map_err(|error| error.context(step.subject));
+                outcome = outcome.and(result);
+            }
+            outcome?;
+        }
+
+        if let Some(file) = self.save_pending().first() {
+            anyhow::bail!("the file `{}` cannot be written", file.name);
+        }
+        Ok(write_format(&*self.disk, &self.dir, DATA_FORMAT)?)
+    }
+
+    /// Stores the new form of a choice or a secret. If the disk is full or read-only, this process uses it from memory.
+    #[allow(dead_code, reason = "for the first step")]
+    pub(crate) fn save_migrated(&self, file: &'static FileSpec, content: &[u8]) {
+        if self.save(file, content).is_err() {
+            self.save_later(file, content);
+        }
+    }
+}
+
+/// Refuses a directory that a newer version has changed.
+///
+/// # Errors
+/// [`StoreError::NewerFormat`].
+pub(super) fn check_format(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+    match read_format(disk, dir) {
+        Some(format) if format > DATA_FORMAT => {
+            Err(StoreError::NewerFormat { dir: dir.to_owned(), format })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// `None` if the file is missing, damaged or unreadable.
+fn read_format(disk: &dyn Disk, dir: &Path) -> Option<u32> {
+    let content = atomic_file::read(disk, &dir.join(FORMAT.name), &MAGIC).ok()??;
+    str::from_utf8(&content).ok()?.trim().parse().ok()
+}
+
+fn write_format(disk: &dyn Disk, dir: &Path, format: u32) -> Result<(), StoreError> {
+    atomic_file::write(disk, dir, FORMAT.name, &MAGIC, format!("{format}\n").as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::store::{
+        fake::{FakeDisk, Survival},
+        files::TREES,
+    };
+
+    const DIR: &str = "/data";
+
+    const UPPERCASE_TREES: MigrationStep = MigrationStep {
+        format: DATA_FORMAT,
+        subject: "trees",
+        run: |store| {
+            store.save_migrated(TREES, &store.load(TREES).to_ascii_uppercase());
+            Ok(())
+        },
+    };
+    const FAILING_STEP: MigrationStep =
+        MigrationStep { format: DATA_FORMAT, subject: "fails", run: |_| anyhow::bail!("no") };
+
+    fn open(disk: &FakeDisk) -> Result<Store, StoreError> {
+        let (store, _) =
+            Store::open(Arc::new(disk.clone()), Path::new(DIR), "a test", &mut |_| {})?;
+        store.check_files();
+        Ok(store)
+    }
+
+    fn old_directory() -> (FakeDisk, Store) {
+        let disk = FakeDisk::new();
+        let store = open(&disk).unwrap();
+        store.save(TREES, b"old").unwrap();
+        (disk, store)
+    }
+
+    fn state(store: &Store) -> (Option<u32>, String) {
+        let format = read_format(&*store.disk, &store.dir);
+        (format, String::from_utf8(store.load(TREES)).unwrap())
+    }
+
+    #[test]
+    fn steps_run_once_and_survive_a_crash() {
+        let (disk, store) = old_directory();
+        store.run_migration_steps(&[UPPERCASE_TREES]).unwrap();
+        store.run_migration_steps(&[FAILING_STEP]).unwrap();
+        for survival in Survival::all() {
+            let store = open(&disk.reboot(survival)).unwrap();
+            assert_eq!(state(&store), (Some(DATA_FORMAT), "OLD".to_owned()), "{survival:?}");
+        }
+    }
+
+    #[test]
+    fn only_later_steps_run() {
+        let (disk, store) = old_directory();
+        write_format(&disk, Path::new(DIR), DATA_FORMAT - 1).unwrap();
+        let earlier = MigrationStep { format: DATA_FORMAT - 1, ..FAILING_STEP };
+        store.run_migration_steps(&[earlier, UPPERCASE_TREES]).unwrap();
+        assert_eq!(state(&store), (Some(DATA_FORMAT), "OLD".to_owned()));
+    }
+
+    #[test]
+    fn a_failed_step_withholds_the_number_but_no_other_step() {
+        let (_, store) = old_directory();
+        assert!(store.run_migration_steps(&[FAILING_STEP, UPPERCASE_TREES]).is_err());
+        assert_eq!(state(&store), (None, "OLD".to_owned()));
+    }
+
+    #[test]
+    fn a_full_disk_gets_the_new_form_from_memory() {
+        let (disk, store) = old_directory();
+        disk.set_space(Some(0));
+        assert!(store.run_migration_steps(&[UPPERCASE_TREES]).is_err());
+        assert_eq!(state(&store), (None, "OLD".to_owned()));
+        drop(store);
+
+        disk.set_space(None);
+        let store = open(&disk).unwrap();
+        assert_eq!(state(&store), (None, "old".to_owned()));
+        store.run_migration_steps(&[UPPERCASE_TREES]).unwrap();
+        assert_eq!(state(&store), (Some(DATA_FORMAT), "OLD".to_owned()));
+    }
+
+    #[test]
+    fn a_repaired_file_gets_every_step() {
+        let (disk, store) = old_directory();
+        let backup = disk.bytes(Path::new("/data/trees"));
+        store.run_migration_steps(&[UPPERCASE_TREES]).unwrap();
+        atomic_file::replace(&disk, Path::new("/data/trees.repaired"), &backup).unwrap();
+        drop(store);
+
+        let store = open(&disk).unwrap();
+        assert_eq!(state(&store), (None, "old".to_owned()));
+        store.run_migration_steps(&[UPPERCASE_TREES]).unwrap();
+        assert_eq!(state(&store), (Some(DATA_FORMAT), "OLD".to_owned()));
+    }
+
+    #[test]
+    fn a_newer_format_is_refused() {
+        let (disk, store) = old_directory();
+        drop(store);
+        write_format(&disk, Path::new(DIR), DATA_FORMAT + 1).unwrap();
+        assert!(matches!(open(&disk), Err(StoreError::NewerFormat { .. })));
+        let reader = Store::open_read_only(Arc::new(disk), Path::new(DIR));
+        assert!(matches!(reader, Err(StoreError::NewerFormat { .. })));
+    }
+
+    #[test]
+    fn no_step_is_for_a_later_format() {
+        assert!(Features::MIGRATION_STEPS.iter().all(|step| step.format <= DATA_FORMAT));
+    }
+}
