@@ -43,7 +43,7 @@ impl Node {
         if saved.is_err() && self.store.save_pending().is_empty() { Ok(()) } else { saved }
     }
 
-    /// Stores a change that closes access or frees space. The caller applies the change even if this fails.
+    /// Stores a change that closes access or frees space, also on a full disk. The caller applies the change even if this fails.
     ///
     /// # Errors
     /// The change is not stored yet. It is written when the disk allows.
@@ -52,7 +52,7 @@ impl Node {
         file: &'static FileSpec,
         content: &[u8],
     ) -> Result<(), Failure> {
-        self.store.save(file, content).map_err(|error| {
+        self.store.save_restriction(file, content).map_err(|error| {
             self.store.save_later(file, content);
             Failure::refused(format!(
                 "the change is in effect while djdns runs, but it is not stored yet: {}\n\

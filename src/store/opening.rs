@@ -23,7 +23,7 @@ use super::{
     read_only::{self, ReadOnlyDisk, ignore_read_only_error},
     report::{FaultKind, LogFault, Notice, StoreError, io_error_context},
     scan::{LogScanner, SEQUENTIAL_READ_BYTES, ScanStep},
-    state_files,
+    spare, state_files,
     verified::VerifiedPrefix,
 };
 use crate::{id::Id, limits::LOG_VERIFY_MARK_INTERVAL_BYTES};
@@ -67,6 +67,10 @@ pub(super) fn open(
     let mut opening =
         StoreOpener { disk: &*disk, pages, notices: Vec::new(), reason: None, empty: None };
     ignore_read_only_error(ignore_busy_error(state_files::remove_temp_files(&*disk, dir)))?;
+    if let Err(error) = spare::complete_write(&*disk, dir) {
+        // The check of the files reports a file that stays damaged.
+        tracing::debug!("cannot complete a write from the time when the disk was full: {error}");
+    }
     let names = opening.clean_up_and_list_pages()?;
     let (index, known) = opening.read_index_positions(RecordIndex::open(index_dir.as_deref()));
     let mut found = BTreeMap::new();

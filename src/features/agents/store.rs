@@ -166,7 +166,7 @@ impl Store {
     /// # Errors
     /// [`StoreError`]. The old content remains, unless only the last sync failed.
     pub fn set_agents(&self, content: &[u8]) -> Result<(), StoreError> {
-        self.save(AGENTS, content)
+        self.save_restriction(AGENTS, content)
     }
 }
 

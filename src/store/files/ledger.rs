@@ -1,7 +1,7 @@
 //! Reads, writes and checks the small files beside the logs, by the [`FileClass`] of each.
 //!
 //! The ledger keeps the bytes of secrets and choices in memory. So damage is mended while the process runs, and a change that
-//! closes access can wait there for disk space.
+//! closes access can wait there for a disk that fails. On a full disk, secrets and choices are replaced through [`spare`].
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,6 +22,7 @@ use crate::{
         Store, atomic_file,
         disk::{Access, Disk},
         report::{StoreError, io_error_context},
+        spare,
     },
     util::mutex::lock,
 };
@@ -85,7 +86,22 @@ impl FileOnDisk {
     }
 }
 
+/// When a change may use the [`spare`] of a full disk. Additions must not use it up.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum SpareUse {
+    UnlessGrowing,
+    Always,
+}
+
 impl FileLedger {
+    /// Only a secret or a choice that exists, and that has a checksum, can be overwritten safely.
+    fn may_use_spare(&self, file: &FileSpec, bytes: &[u8], spare_use: SpareUse) -> bool {
+        let fits = |old: &Bytes| spare_use == SpareUse::Always || bytes.len() <= old.len();
+        file.class != FileClass::Cache
+            && matches!(file.format, FileFormat::Framed(_))
+            && self.sound.get(file.name).is_some_and(fits)
+    }
+
     /// Why a secret cannot be used. A key without a checksum is made again by its owner, so only its damage counts.
     fn blocking_loss(&self, file: &FileSpec) -> Option<&LostFile> {
         let recorded = self.inventory.lost.get(file.name);
@@ -128,6 +144,24 @@ impl Store {
     /// # Errors
     /// [`StoreError`]. The old content remains, unless only the last sync failed.
     pub(crate) fn save(&self, file: &'static FileSpec, content: &[u8]) -> Result<(), StoreError> {
+        self.save_with(file, content, SpareUse::UnlessGrowing)
+    }
+
+    /// [`Store::save`] for a change that may close access. On a full disk it works even if the file grows.
+    pub(crate) fn save_restriction(
+        &self,
+        file: &'static FileSpec,
+        content: &[u8],
+    ) -> Result<(), StoreError> {
+        self.save_with(file, content, SpareUse::Always)
+    }
+
+    fn save_with(
+        &self,
+        file: &'static FileSpec,
+        content: &[u8],
+        spare_use: SpareUse,
+    ) -> Result<(), StoreError> {
         self.require_writer()?;
         let mut ledger = self.lock_ledger();
         let bytes = encode_for_disk(file, content)?;
@@ -136,7 +170,12 @@ impl Store {
                 lost.title(),
             )));
         }
-        self.write_file(file, &bytes)?;
+        match self.write_file(file, &bytes) {
+            Err(StoreError::DiskFull { .. })
+                if ledger.may_use_spare(file, &bytes, spare_use)
+                    && spare::replace(&*self.disk, &self.dir, file, &bytes) => {}
+            written => written?,
+        }
         ledger.unsaved.remove(file.name);
         if ledger.written.is_some() {
             self.record_intact_file(&mut ledger, file, bytes);
@@ -193,6 +232,13 @@ impl Store {
         }
         // On a full or read-only disk the next start finds the same losses again.
         let _ = self.write_inventory(&mut ledger);
+
+        let largest = ledger.sound.values().map(|bytes| bytes.len()).max().unwrap_or(0);
+        if self.require_writer().is_ok()
+            && let Err(error) = spare::allocate(&*self.disk, &self.dir, largest)
+        {
+            tracing::debug!("cannot take the space for changes on a full disk: {error}");
+        }
         messages
     }
 
@@ -421,7 +467,10 @@ pub(in crate::store) fn path_with_suffix(dir: &Path, file: &FileSpec, ending: &s
     dir.join(file.name.replace('/', "-") + ending)
 }
 
-fn encode_for_disk(file: &FileSpec, content: &[u8]) -> Result<Bytes, StoreError> {
+pub(in crate::store) fn encode_for_disk(
+    file: &FileSpec,
+    content: &[u8],
+) -> Result<Bytes, StoreError> {
     if content.len() + atomic_file::HEAD_BYTES > NOTE_BYTES_MAX {
         return Err(StoreError::NoteTooLarge(content.len()));
     }

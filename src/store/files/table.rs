@@ -42,7 +42,7 @@ files! {
     WEB_ADDRESSES = "web-addresses" Cache Framed(*b"djdnswa1"), Always, "the web addresses of other nodes";
     LINK_HOSTS = "link-hosts" Cache Framed(*b"djdnslh1"), Always, "the hosts of linked pages";
     PARENTS = "parents" Cache Framed(*b"djdnspr1"), Always, "the parents that other members have reported";
-    MET = "met" Cache Framed(*b"djdnsme1"), Always, "whether this node has had a peer";
+    MET = "met" Cache Framed(*b"djdnsme1"), Always, "whether this node may have had a peer";
     ASKED = "asked" Cache Framed(*b"djdnsas1"), Always, "the times of the last queries";
     SERIALS = "serials" Cache Framed(*b"djdnsse1"), Always, "the serials of public domains";
     PUBLIC_NAMES = "public-names" Cache Framed(*b"djdnspn1"), Always, "the transferred names of their subpages";
@@ -50,6 +50,7 @@ files! {
     RECALL = "recall" Cache Framed(*b"djdnsrc1"), Never, "whether the directory was restored or copied";
     ORIGIN = "origin" Cache Framed(*b"djdnsor1"), Never, "whether the machine that the directory was copied from is gone";
     OLD_MACHINE = "old-machine" Cache Framed(*b"djdnsom1"), Never, "what the machine of a restored backup had";
+    UNCONFIRMED = "unconfirmed" Cache Framed(*b"djdnsuc1"), Never, "the shares and secrets from a backup that are still closed";
     CLOCK = "clock" Cache Framed(*b"djdnscl1"), Never, "the last trusted time";
     ADDRESSES = "addresses" Cache Framed(*b"djdnsad1"), Never, "this machine's earlier addresses";
     PORT = "port" Cache Framed(*b"djdnspo1"), Never, "the port that the router forwarded last";
@@ -87,6 +88,7 @@ files! {
     "pages/*/log.damaged-*" Other Own, Never, "the last three damaged logs of a page";
     "*.contradicted" Other Own, Never, "the log of a subpage from a tree's file that contradicted its link";
     "*.repaired" Other Own, Never, "a repaired file, until the next start";
+    SPARE = "spare" Other Own, Never, "disk space for closing services and revoking secrets on a full disk";
     "lock" Other Own, Never, "the running daemon's lock";
     "control.sock" Other Own, Never, "the socket for commands, or on Windows the name of a pipe";
     "restore.*/**" Other Own, Never, "an interrupted restore";

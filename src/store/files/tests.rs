@@ -5,7 +5,10 @@ use std::{path::Path, sync::Arc};
 use super::*;
 use crate::{
     features::{agents::store::AGENTS, services::store::SERVICES},
-    store::{Store, fake::FakeDisk},
+    store::{
+        Store,
+        fake::{FakeDisk, Survival},
+    },
 };
 
 fn open(disk: &FakeDisk) -> Store {
@@ -62,11 +65,59 @@ fn a_change_waits_in_memory_for_disk_space() {
     let store = open(&disk);
     store.save(SERVICES, b"shared").unwrap();
     disk.set_space(Some(0));
-    assert!(store.save(SERVICES, b"").is_err());
-    store.save_later(SERVICES, b"");
-    assert_eq!((store.load(SERVICES), store.save_pending()), (Vec::new(), vec![SERVICES]));
+    assert!(store.save(SERVICES, b"restricted").is_err());
+    store.save_later(SERVICES, b"restricted");
+    assert_eq!(
+        (store.load(SERVICES), store.save_pending()),
+        (b"restricted".to_vec(), vec![SERVICES])
+    );
     disk.set_space(None);
     assert!(store.save_pending().is_empty());
     drop(store);
-    assert_eq!(open(&disk).load(SERVICES), b"");
+    assert_eq!(open(&disk).load(SERVICES), b"restricted");
+}
+
+/// A full disk with a list of services, and its store.
+fn fill_disk() -> (FakeDisk, Store) {
+    let disk = FakeDisk::new();
+    let store = open(&disk);
+    store.save(SERVICES, b"films wiki").unwrap();
+    disk.set_space(Some(0));
+    (disk, store)
+}
+
+#[test]
+fn a_choice_is_replaced_on_a_full_disk() {
+    let (disk, store) = fill_disk();
+    store.save(SERVICES, b"wiki").unwrap();
+    store.save(SERVICES, b"").unwrap();
+    for survival in Survival::all() {
+        assert_eq!(open(&disk.reboot(survival)).load(SERVICES), b"");
+    }
+}
+
+#[test]
+fn a_crash_on_a_full_disk_leaves_the_old_or_the_new_choice() {
+    for operation in 0.. {
+        let (disk, store) = fill_disk();
+        disk.crash_at(operation, 20);
+        let is_saved = store.save(SERVICES, b"wiki").is_ok();
+        for survival in Survival::all() {
+            let found = open(&disk.reboot(survival)).load(SERVICES);
+            assert!(found == b"wiki" || found == b"films wiki" && !is_saved, "{operation}");
+        }
+        if !disk.has_crashed() {
+            break;
+        }
+    }
+}
+
+#[test]
+fn only_a_restriction_may_grow_on_a_full_disk() {
+    let (disk, store) = fill_disk();
+    disk.set_space(Some(disk.used()));
+    assert!(store.save(SERVICES, b"films and wiki").is_err());
+    store.save_restriction(SERVICES, b"films and wiki").unwrap();
+    drop(store);
+    assert_eq!(open(&disk).load(SERVICES), b"films and wiki");
 }

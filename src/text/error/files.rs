@@ -54,6 +54,7 @@ const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["recall"], "The directory counts as a copy"),
     (&["origin"], "`djdns status` no longer asks about the old machine"),
     (&["old-machine"], "`djdns status` no longer lists the steps after a restore"),
+    (&["unconfirmed"], "All shares and secrets are closed, until you run `djdns repair --reopen`"),
     (&["clock"], "Time counts from each page's newest seal until the clock is confirmed"),
     (&["addresses"], "`djdns status` does not report names with an earlier address"),
     (&["port"], "The router may forward another port"),
@@ -86,7 +87,7 @@ const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
     (&["content/**"], "They are fetched again, if a peer has them. A lost list of pieces is rebuilt"),
     (&["*.damaged-*", "pages/*/log.damaged-*", "*.contradicted"], "Nothing happens"),
     (&["*.repaired"], "Run the command again"),
-    (&["lock", "control.sock"], "It is created at the next start"),
+    (&["spare", "lock", "control.sock"], "It is created at the next start"),
     (&["restore.*/**"], "Run the restore again"),
 ];
 
