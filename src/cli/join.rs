@@ -120,7 +120,7 @@ impl JoinCommand {
             context.warn(format!("{error}\nYour vote is lent only if that person is a member when you are admitted. To choose another person, run this command again"));
         }
         let mut request = self.returning.join(context, &trusted, &options, code.as_ref())?;
-        super::seats::save_loan_choice(context, &trusted, request.as_ref(), loan.as_ref());
+        super::seats::save_loan_choice(context, &trusted, request.as_ref(), loan.as_ref())?;
         if !context.json {
             explain_missing_page(context, &trusted, is_inviter_reachable);
         }

@@ -48,9 +48,9 @@ pub(super) fn save_loan_choice(
     trusted: &TrustedPage,
     request: Option<&JoinRequest>,
     choice: Option<&LoanChoice>,
-) {
+) -> Result<()> {
     if let Some(request) = request {
-        context.save_planned_loan(trusted.page, request.key, choice.cloned());
+        context.save_planned_loan(trusted.page, request.key, choice.cloned())?;
     }
 
     match (choice, request) {
@@ -63,6 +63,7 @@ pub(super) fn save_loan_choice(
             quote_page_name(&trusted.name)
         )),
     }
+    Ok(())
 }
 
 /// Shows what would remain before a member leaves. Returns `false` if the user has chosen to remove vanished members first.

@@ -134,7 +134,7 @@ fn replace_in_page(
             gone.replaced_in.push(list.page_id);
             gone.replaced_in.drain(..gone.replaced_in.len().saturating_sub(PAGES_MAX));
         }
-    });
+    })?;
     client.show_note(text::describe_replaced_machine(&removal));
 
     if removal.remaining.this_machine().is_none() {
@@ -192,7 +192,7 @@ fn find_gone_listings(client: &mut Client) -> Result<Vec<GoneMachineListing>> {
 
     // Two running machines must not seal for one member.
     if !returned.is_empty() {
-        client.update_gone_machines(|all| all.retain(|gone| !returned.contains(&gone.node)));
+        client.update_gone_machines(|all| all.retain(|gone| !returned.contains(&gone.node)))?;
         leftovers.retain(|leftover| !returned.contains(&leftover.machine.node));
     }
     Ok(leftovers)

@@ -134,7 +134,7 @@ impl Client {
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let removal = self.remove_machine_with_key(page, node, options.is_lost, &key)?;
         if options.is_lost && !signing::is_demo_key(&key.public()) {
-            self.remember_gone_machine(node);
+            self.remember_gone_machine(node)?;
         }
         Ok(removal)
     }
@@ -196,7 +196,7 @@ impl Client {
         })?;
         let machine = removed.ok_or(ClientError::UnexpectedResponse)?;
         if is_lost {
-            self.remember_lost_machine(node);
+            self.remember_lost_machine(node)?;
         }
         self.warn_of_borrowed_seats(page, node, is_lost);
         Ok(RemovedMachine { machine, remaining: self.member_machines(page, key.public())? })

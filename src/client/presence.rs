@@ -196,13 +196,13 @@ impl Client {
         if let Some(lost) = lost.and_then(|lost| PublicKey::admit(lost).ok())
             && !signing::is_demo_key(&key.public())
         {
-            self.remember_lost_machine(lost);
+            self.remember_lost_machine(lost)?;
             if named.is_none() {
-                self.remember_gone_machine(lost);
+                self.remember_gone_machine(lost)?;
             }
         }
         if let Some(loan) = &loan {
-            self.finish_first_loan(loan, key.public());
+            self.finish_first_loan(loan, key.public())?;
         }
         if let Some(previous) = previous_node.filter(|node| Some(*node) != updated.node) {
             self.warn_of_borrowed_seats(page, previous, options.old_node_lost);
@@ -355,7 +355,7 @@ impl Client {
             loan.as_ref().map_or(Ok(()), |loan| loan.apply(draft, presence))
         })?;
 
-        self.save_planned_loan(page_id, lender, None);
+        self.save_planned_loan(page_id, lender, None)?;
 
         match (&loan, updated.seat_lent_to) {
             (Some(loan), _) => self.report_seat_loan(loan, updated.until.is_some()),

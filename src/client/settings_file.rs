@@ -116,7 +116,6 @@ impl SettingsFile {
             if self.is_shared { create_world_readable } else { create_private_file };
 
         pending_file::replace_text(&self.path, text, create)
-            .and_then(|()| file_system::sync_dir(parent_folder(&self.path)))
             .map_err(|error| ClientError::from_file_error("written", &self.path, &error))
     }
 }

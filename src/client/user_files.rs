@@ -122,7 +122,8 @@ impl UserFile {
             if !self.is_cache() && self.is_damaged(dir) {
                 file_system::rename(&path, &self.damaged_path(dir))?;
             }
-            file_system::rename(&new, &path)
+            file_system::rename(&new, &path)?;
+            file_system::sync_dir(path.parent().unwrap_or(dir))
         };
         write().inspect_err(|_| drop(fs::remove_file(&new)))?;
 

@@ -191,6 +191,16 @@ pub(crate) fn sync(file: &File) -> io::Result<()> {
     })
 }
 
+/// [`sync`] for an output that may be a pipe, a terminal or another device, which needs none.
+pub(crate) fn sync_if_stored(file: &File) -> io::Result<()> {
+    let Ok(found) = file.metadata() else { return Ok(()) };
+    #[cfg(unix)]
+    if std::os::unix::fs::FileTypeExt::is_block_device(&found.file_type()) {
+        return sync(file);
+    }
+    if found.is_file() { sync(file) } else { Ok(()) }
+}
+
 /// Lets the disk begin to store what was written, so that a later sync waits less. Only Linux can do that.
 pub(crate) fn begin_sync(file: &File) {
     #[cfg(all(target_os = "linux", not(feature = "portable")))]

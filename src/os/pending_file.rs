@@ -122,6 +122,11 @@ impl PendingFile {
         self.has_other_writer
     }
 
+    /// Whether only its owner can read the file.
+    pub(crate) fn is_private(&self) -> bool {
+        permissions::is_private(&self.partial)
+    }
+
     /// Chooses another path in the same folder.
     pub(crate) fn set_target_path(&mut self, path: &Path) {
         path.clone_into(&mut self.path);
@@ -139,13 +144,24 @@ impl PendingFile {
         match file_system::remove_file(&self.partial) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
             removed => removed,
-        }
+        }?;
+        self.sync_folder()
     }
 
     /// Gives the file its name, in place of an earlier file. Use this only for a file that the user has named, or that djdns wrote.
     pub(crate) fn finish_replacing(&self) -> io::Result<()> {
         file_system::sync(&self.file)?;
-        file_system::rename(&self.partial, &self.path)
+        file_system::rename(&self.partial, &self.path)?;
+        self.sync_folder()
+    }
+
+    /// Makes the new name survive a power failure.
+    fn sync_folder(&self) -> io::Result<()> {
+        match file_system::sync_dir(parent_folder(&self.path)) {
+            // A folder that may be written but not read cannot be synced.
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(()),
+            synced => synced,
+        }
     }
 }
 

@@ -6,7 +6,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::ring::Keyring;
-use crate::{api::user_files::UserFile, client::Client, id::Id, key::PublicKey};
+use crate::{
+    api::user_files::UserFile,
+    client::{Client, Result, user_files::lock::UserFilesLock},
+    id::Id,
+    key::PublicKey,
+};
 
 /// The contents of the file. All lists but the last name only keys that the user has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,13 +61,21 @@ pub(crate) fn read_recovery_state(client: &Client) -> RecoveryState {
     parse_recovery_state(&client.read_user_file(UserFile::Recovery)).unwrap_or_default()
 }
 
-/// Changes the file. A failure is only logged.
+/// [`store_recovery_state`] for a change that only improves advice, or that a later command repeats. A failure is only logged.
 pub(crate) fn update_recovery_state(client: &Client, edit: impl FnOnce(&mut RecoveryState)) {
-    // Without the directory there is no key that a row could name.
-    if !client.key_dir().is_ok_and(|dir| dir.is_dir()) {
-        return;
+    if let Err(error) = store_recovery_state(client, edit) {
+        tracing::debug!("{error}");
     }
-    let Some(_lock) = client.try_to_lock_user_files() else { return };
+}
+
+/// Changes the file.
+pub(crate) fn store_recovery_state(
+    client: &Client,
+    edit: impl FnOnce(&mut RecoveryState),
+) -> Result<()> {
+    // Without the directory there is no key that a row could name.
+    let Some(dir) = client.key_dir().ok().filter(|dir| dir.is_dir()) else { return Ok(()) };
+    let _lock = UserFilesLock::acquire_or_explain(&dir)?;
 
     let before = read_recovery_state(client);
     let mut state = before.clone();
@@ -78,8 +91,9 @@ pub(crate) fn update_recovery_state(client: &Client, edit: impl FnOnce(&mut Reco
     if state != before {
         // With named fields, an earlier version skips the lists that it does not know.
         let bytes = rmp_serde::to_vec_named(&state).unwrap_or_default();
-        client.try_to_write_user_file(UserFile::Recovery, &bytes);
+        client.write_user_file(UserFile::Recovery, &bytes)?;
     }
+    Ok(())
 }
 
 /// Records that a key has a copy, or that its owner was reminded.

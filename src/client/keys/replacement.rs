@@ -139,11 +139,11 @@ impl Client {
         let info = self.page_info(&page)?;
         let seat = info.find_member(&old_key);
         let name = seat.and_then(|seat| seat.name.clone());
-        copies::update_recovery_state(self, |state| {
+        copies::store_recovery_state(self, |state| {
             state.replacements.retain(|row| (row.page, row.old) != (id, old_key));
             let new = new.public();
             state.replacements.push(PendingReplacement { page: id, old: old_key, new, name });
-        });
+        })?;
         let change = Change::ReplaceParticipant {
             old: old_key.into(),
             new: new.public().into(),

@@ -189,20 +189,16 @@ impl Client {
     }
 
     /// Remembers a machine that the user has called lost. The page's own list of removals is no proof, since a thief can sign it.
-    pub(crate) fn remember_lost_machine(&self, node: PublicKey) {
-        let stored = self.update_retired_keys(|all| {
+    pub(crate) fn remember_lost_machine(&self, node: PublicKey) -> Result<()> {
+        self.update_retired_keys(|all| {
             all.lost.retain(|known| *known != node);
             all.lost.push(node);
             all.lost.drain(..all.lost.len().saturating_sub(REMEMBERED_MAX));
-        });
-
-        if let Err(error) = stored {
-            tracing::debug!("the lost machine is not remembered: {error}");
-        }
+        })
     }
 
     /// Remembers that this machine takes the place of a lost machine.
-    pub(crate) fn remember_gone_machine(&self, node: PublicKey) {
+    pub(crate) fn remember_gone_machine(&self, node: PublicKey) -> Result<()> {
         let since = clock::wall_clock_now();
         self.update_gone_machines(|all| {
             match all.iter_mut().find(|gone| gone.node == node) {
@@ -210,13 +206,14 @@ impl Client {
                 None => all.push(GoneMachine { node, since, replaced_in: Vec::new() }),
             }
             all.drain(..all.len().saturating_sub(REMEMBERED_MAX));
-        });
+        })
     }
 
-    pub(crate) fn update_gone_machines(&self, edit: impl FnOnce(&mut Vec<GoneMachine>)) {
-        if let Err(error) = self.update_retired_keys(|all| edit(&mut all.gone)) {
-            tracing::debug!("the list of lost machines is not stored: {error}");
-        }
+    pub(crate) fn update_gone_machines(
+        &self,
+        edit: impl FnOnce(&mut Vec<GoneMachine>),
+    ) -> Result<()> {
+        self.update_retired_keys(|all| edit(&mut all.gone))
     }
 
     /// This machine's node key. Unlike its beacon, a draft has it also while the machine has no address.

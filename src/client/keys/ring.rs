@@ -17,12 +17,7 @@ use super::{
 use crate::{
     client::{Client, ClientError, Result},
     key::PublicKey,
-    os::{
-        file_names, file_system,
-        pending_file::{PendingFile, parent_folder},
-        permissions,
-        platform::Platform,
-    },
+    os::{file_names, file_system, pending_file::PendingFile, permissions, platform::Platform},
     store::disk::sync_dir,
     text::truncate_with_length,
 };
@@ -321,8 +316,7 @@ pub(crate) fn write_secret(path: &Path, text: &str) -> io::Result<()> {
 
     let mut file = PendingFile::begin(path, permissions::create_personal)?;
     file.write_all(text.as_bytes())?;
-    file.finish_new()?;
-    sync_dir(parent_folder(path))
+    file.finish_new()
 }
 
 /// Reads a secret file; `None` if it does not exist.

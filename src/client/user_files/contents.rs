@@ -79,12 +79,9 @@ impl Client {
                 AddressBook::open(self)?.merge_from_backup(&String::from_utf8_lossy(bytes))
             }
             // Restoring a key has just written this file.
-            UserFile::Recovery => {
-                copies::update_recovery_state(self, |state| {
-                    state.merge(copies::parse_recovery_state(bytes).unwrap_or_default());
-                });
-                Ok(())
-            }
+            UserFile::Recovery => copies::store_recovery_state(self, |state| {
+                state.merge(copies::parse_recovery_state(bytes).unwrap_or_default());
+            }),
             UserFile::Retired if !self.retired_keys().keys.is_empty() => {
                 self.add_retired_keys(RetiredKeys::parse(bytes).unwrap_or_default())
             }

@@ -22,11 +22,11 @@ fn user(home: &Path) -> Client {
     client.host(&page.to_string(), &Default::default()).unwrap();
     client.save_join_reminder(&name, Id::ZERO, old, None);
     let choice = crate::client::seats::planned::LoanChoice::new("ben", false).ok();
-    client.save_planned_loan(Id::ZERO, old, choice);
+    client.save_planned_loan(Id::ZERO, old, choice).unwrap();
     let replacement = copies::PendingReplacement { page, old, new, name: None };
     copies::update_recovery_state(&client, |state| state.replacements.push(replacement));
     let friend = crate::key::SecretKey::from_seed(&[1; 32]).public();
-    client.remember_lost_machine(friend);
+    client.remember_lost_machine(friend).unwrap();
     client.write_user_file(UserFile::People, format!("{friend} ben\n").as_bytes()).unwrap();
     client.write_user_file(UserFile::NoticeSettings, br#"{"club":"club"}"#).unwrap();
     let approval = format!("9 {page} {page} {page} {page} 7 {page}\n");

@@ -135,7 +135,7 @@ impl Node {
     /// Ends the state, because the user says that no other node has more.
     ///
     /// # Errors
-    /// If the journal knows better, or other nodes seal the page too.
+    /// If the journal knows better, other nodes seal the page too, or the disk fails. The node then still waits.
     pub(crate) fn confirm_not_behind(&self, page: &Governance) -> Result<bool, Failure> {
         let mut state = self.lock_state();
         let id = page.page().id();
@@ -153,8 +153,7 @@ impl Node {
             }
             Some(_) => {
                 self.journal_newest_seal(page).map_err(Failure::refused)?;
-                state.doubts.set_log_doubt(id, None);
-                state.doubts.save_log_doubts(&self.store);
+                state.doubts.end_log_doubt_durably(&self.store, id).map_err(sentence)?;
                 self.notify_secondaries(&id);
                 state.entry_or_default(&id).sealing.schedule_seal(Some(Timestamp::EPOCH));
                 Sealer::new(self, &mut state, id).seal_if_due(self.timestamp());

@@ -147,19 +147,33 @@ impl DataLossDoubts {
     }
 
     pub(super) fn save_log_doubts(&self, store: &Store) {
+        if let Err(error) = store.save(files::BEHIND, self.encode_log_doubts(None).as_bytes()) {
+            let cause = sentence(error);
+            tracing::debug!("cannot save on which pages this node may be behind: {cause}");
+        }
+    }
+
+    /// Ends the doubt about a page's log, unless that cannot be stored.
+    pub(super) fn end_log_doubt_durably(
+        &mut self,
+        store: &Store,
+        page: Id,
+    ) -> Result<(), StoreError> {
+        store.save(files::BEHIND, self.encode_log_doubts(Some(page)).as_bytes())?;
+        self.set_log_doubt(page, None);
+        Ok(())
+    }
+
+    fn encode_log_doubts(&self, ended: Option<Id>) -> String {
         let mut lines = String::new();
-        for (page, doubt) in &self.pages {
+        for (page, doubt) in self.pages.iter().filter(|(page, _)| Some(**page) != ended) {
             let Some(newcomers) = &doubt.log else { continue };
 
             let mut words = vec![page.to_string()];
             words.extend(newcomers.iter().map(ToString::to_string));
             lines += &(words.join(" ") + "\n");
         }
-
-        if let Err(error) = store.save(files::BEHIND, lines.as_bytes()) {
-            let cause = sentence(error);
-            tracing::debug!("cannot save on which pages this node may be behind: {cause}");
-        }
+        lines
     }
 }
 

@@ -6,7 +6,10 @@
 use super::SeatLoan;
 use crate::{
     api::{request::Draft, seats::SeatProblem, user_files::UserFile},
-    client::{Client, ClientError, PresenceUpdate, Result, presence::update_sealing_node, signing},
+    client::{
+        Client, ClientError, PresenceUpdate, Result, presence::update_sealing_node, signing,
+        user_files::lock::UserFilesLock,
+    },
     clock,
     governance::presence::Presence,
     id::Id,
@@ -91,7 +94,12 @@ impl FirstLoan {
 
 impl Client {
     /// Remembers what a newcomer has chosen with her request to join. It replaces an earlier choice.
-    pub(crate) fn save_planned_loan(&self, page: Id, key: PublicKey, choice: Option<LoanChoice>) {
+    pub(crate) fn save_planned_loan(
+        &self,
+        page: Id,
+        key: PublicKey,
+        choice: Option<LoanChoice>,
+    ) -> Result<()> {
         let new = choice.map(|choice| PlannedLoanRow { page, key, chosen: clock::now(), choice });
         let changed = || {
             let before = self.planned_loans();
@@ -102,13 +110,13 @@ impl Client {
         };
 
         // Most calls change nothing, and need no lock.
-        if changed().is_some()
-            && let Some(_lock) = self.try_to_lock_user_files()
-            && let Some(rows) = changed()
-        {
-            let text: String = rows.iter().map(PlannedLoanRow::to_line).collect();
-            self.try_to_write_user_file(UserFile::Loans, text.as_bytes());
+        if changed().is_none() {
+            return Ok(());
         }
+        let _lock = UserFilesLock::acquire_or_explain(&self.key_dir()?)?;
+        let Some(rows) = changed() else { return Ok(()) };
+        let text: String = rows.iter().map(PlannedLoanRow::to_line).collect();
+        self.write_user_file(UserFile::Loans, text.as_bytes())
     }
 
     /// The loan that a key's first presence has to make. A later presence ends the plan.
@@ -130,7 +138,7 @@ impl Client {
             return Ok(None);
         };
         if names_node || has_node(&draft) {
-            self.save_planned_loan(draft.page, key, None);
+            self.save_planned_loan(draft.page, key, None)?;
             return Ok(None);
         }
 
@@ -152,11 +160,12 @@ impl Client {
         &mut self,
         loan: &FirstLoan,
         key: PublicKey,
-    ) {
+    ) -> Result<()> {
         if let Some(seat) = &loan.seat {
-            self.save_planned_loan(loan.page, key, None);
+            self.save_planned_loan(loan.page, key, None)?;
             self.report_seat_loan(seat, false);
         }
+        Ok(())
     }
 
     /// The newcomer's settings, if another process has made her loan already. Hosting the page would take the seat back.

@@ -525,7 +525,7 @@ fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
         let Some(request) = request else {
             return Ok(format!("You are already in {}.", display_page_name(&page_name)));
         };
-        client.save_planned_loan(page, request.key, loan);
+        client.save_planned_loan(page, request.key, loan)?;
         client.save_join_reminder(&page_name, page, request.key, Some(request.petition));
         form.accepted_invitation = Some((page, line));
         Ok(format!("You asked to join {}.", display_page_name(&page_name)))

@@ -116,6 +116,10 @@ impl Client {
             done += file.size;
             progress.update("copying", done, record.bytes);
         }
+        if folder.is_dir() {
+            file_system::sync_tree(folder)
+                .map_err(|error| ClientError::from_file_error("written", folder, &error))?;
+        }
         Ok(copy)
     }
 
