@@ -109,6 +109,7 @@ pub(crate) mod proposal;
 pub(crate) mod propose;
 mod question;
 mod remarks;
+mod reopen;
 pub(crate) mod repair;
 pub(crate) mod report_fields;
 pub(crate) mod restart;

@@ -115,6 +115,7 @@ pub(crate) mod submit;
 pub(crate) mod successors;
 mod task_failures;
 pub(crate) mod transferred;
+pub(crate) mod unconfirmed;
 pub(crate) mod verify;
 pub(crate) mod visit;
 mod watchlists;
@@ -193,6 +194,7 @@ pub struct Node {
     own_nodes: Mutex<own_nodes::OwnNodesCache>,
     watchlists: watchlists::Watchlists,
     dht_memory: dht_memory::DhtMemoryCache,
+    unconfirmed: unconfirmed::UnconfirmedAccess,
     /// Pages that are answered from an image while their log is not read yet.
     pub(crate) loading: PendingLoads,
     /// Checkpoints that were read at the start, until their pages are loaded.
@@ -337,6 +339,7 @@ impl Node {
         let (seal_clock, damaged) = seal_time::load_seal_clock(&store, &env);
         notices.extend(damaged.map(NodeNotice::from));
         let features = Features::open_state(&store);
+        let unconfirmed = unconfirmed::UnconfirmedAccess::load(&store);
         // Only sealing needs the key. No participant names a replacement, so it signs nothing.
         let (key, has_key) = match key::load_or_create(&env, data_dir) {
             Ok(key) => (key, true),
@@ -396,6 +399,7 @@ impl Node {
             own_nodes: Mutex::default(),
             watchlists: watchlists::Watchlists::default(),
             dht_memory: dht_memory::DhtMemoryCache::default(),
+            unconfirmed,
             features,
             content_store: OpaqueBox::default(),
             loading,
@@ -410,6 +414,7 @@ impl Node {
         node.load_doubts()?;
         node.load_light_copies();
         node.load_pages(progress)?;
+        node.close_unconfirmed_access();
         // A damaged page does not take its checkpoint.
         lock(&node.checkpoints).clear();
         if node.env.demonstration

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::grants::StoredAccess;
 use crate::id::Id;
 use crate::store::{Store, files};
 
@@ -29,14 +30,18 @@ pub enum FilesRequest {
     Check,
     /// Goes on without a lost file.
     Reset { name: String },
-    /// Stores what the machine of a restored backup had, as JSON.
-    Restored { machine: String },
+    /// Keeps the shares and secrets of files closed that are about to come from a backup.
+    MarkUnconfirmed { names: Vec<String> },
+    /// Opens shares and secrets that came from a backup.
+    Reopen(Vec<StoredAccess>),
+    /// Fills only [`FilesReport::unconfirmed`], and checks no file.
+    ListUnconfirmed,
     /// Forgets the steps after a restore.
     Dismiss,
 }
 
 /// The problems of the stored files.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct FilesReport {
     /// A message for each file that is lost or not stored yet.
@@ -45,6 +50,8 @@ pub struct FilesReport {
     pub wanted: Vec<(String, Option<Id>)>,
     /// The steps that are left after a restore, except the choice of the new node.
     pub steps: Vec<String>,
+    /// What came from a backup, and is still closed.
+    pub unconfirmed: Vec<StoredAccess>,
 }
 
 /// The set-up of a backup's machine, beside the files in the backup.

@@ -97,6 +97,41 @@ pub enum GrantedRight {
     BorrowedSeats { count: usize },
 }
 
+/// A way into this machine that its user can close. A backup does not know whether she has closed it since.
+///
+/// The file `unconfirmed` has these as JSON.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum StoredAccess {
+    Share {
+        name: Name,
+    },
+    /// A secret for updates.
+    Secret {
+        id: String,
+    },
+    /// The program of an agent.
+    Agent {
+        name: String,
+        key: PublicKey,
+    },
+    PlayerPassword,
+    /// The passes for this machine's public gateway. A member may have replaced hers.
+    Passes,
+}
+
+impl StoredAccess {
+    /// The word by which the user selects it.
+    pub(crate) fn selector(&self) -> String {
+        match self {
+            StoredAccess::Share { name } => format!("share:{}", name.to_host()),
+            StoredAccess::Secret { id } => format!("secret:{id}"),
+            StoredAccess::Agent { name, .. } => format!("agent:{name}"),
+            StoredAccess::PlayerPassword => "player-password".to_owned(),
+            StoredAccess::Passes => "passes".to_owned(),
+        }
+    }
+}
+
 /// How a right ends, or moves to another holder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RevocationMethod {
@@ -154,8 +189,8 @@ pub(crate) enum GrantProblem {
         domain: Name,
         member: PublicKey,
     },
-    /// These grants came with a backup, and may have been ended since.
-    Reopened(Vec<AccessGrant>),
+    /// These came with a backup, and stay closed until the user confirms them.
+    Unconfirmed(Vec<StoredAccess>),
     /// After a restore, a member still lists the old machine.
     OldMachineListed {
         page: Name,

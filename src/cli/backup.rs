@@ -16,9 +16,9 @@ use crate::{
         output, stats,
         table::{TextTable, label_cell, text_cell},
     },
-    client::{BackupContents, BackupOptions, ClientError, Result, keys::ring::Keyring},
+    client::{BackupContents, BackupOptions, ClientError, Result},
     limits::BACKUP_CHUNK_BYTES,
-    os::stdio,
+    os::{file_system, stdio},
 };
 
 /// Back up pages, music and settings to one file.
@@ -28,11 +28,13 @@ use crate::{
 /// trusted pages, forks, and how each page is followed. The daemon may keep running. `djdns restore` restores the backup,
 /// also on another machine.
 ///
-/// Everything is verified. If something is damaged or missing, an existing FILE is not replaced: the backup is written to
-/// FILE.incomplete, and the command fails. The same holds if FILE has an identity key that the new backup lacks.
+/// At a terminal, the file also has your keys, unless you give --no-keys. Keep it where no other person can read it: anyone
+/// who reads the file can use a key that has no passphrase. A script, a pipe and a file that other users can read get keys
+/// only with --keys, and so do your own keys under sudo. Without either option, the command then writes the rest, and fails
+/// if a key was left out.
 ///
-/// Keys are in the file only with --keys. Keep such a file where no other person can read it: anyone who reads the file
-/// can use a key that has no passphrase.
+/// Everything is verified. If something is damaged or missing, the command writes the rest and fails. An existing FILE is then
+/// not replaced: the backup is written to FILE.incomplete. The same holds if FILE has an identity key that the new backup lacks.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns backup ~/djdns.backup\n  djdns backup --keys - | gpg -c > djdns.backup.gpg"
@@ -44,6 +46,9 @@ pub(crate) struct BackupCommand {
     /// Include your keys as they are stored, the node key, the keys of claimed names, and the password for music players
     #[arg(long)]
     keys: bool,
+    /// Leave out these keys, for a file that other people may get
+    #[arg(long, conflicts_with = "keys")]
+    no_keys: bool,
     /// Leave out the music
     #[arg(long)]
     no_music: bool,
@@ -70,7 +75,7 @@ pub(crate) struct BackupContentsReport {
 
 impl BackupContentsReport {
     pub(crate) fn new(file: &Path, contents: BackupContents) -> BackupContentsReport {
-        let BackupContents { pages, music, music_bytes, settings, people, keys, node_key } =
+        let BackupContents { pages, music, music_bytes, settings, people, keys, node_key, .. } =
             contents;
         let settings = settings.map(|path| path.display().to_string());
         BackupContentsReport {
@@ -121,16 +126,32 @@ impl BackupCommand {
                 "the backup and the JSON report cannot both go to standard output\nGive a file name, or omit --json",
             ));
         }
-        let options = BackupOptions { keys: self.keys, no_music: self.no_music, force: self.force };
-        let contents = match is_piped {
-            true => context.backup_to(&self.file, &mut open_binary_stdout()?, &options)?,
+        let options = BackupOptions {
+            keys: self.keys,
+            // A job may upload its file.
+            keys_if_private: !self.no_keys && context.ui().can_confirm(),
+            no_music: self.no_music,
+            force: self.force,
+        };
+        let mut contents = match is_piped {
+            true => write_to_stdout(context, &self.file, &options)?,
             false => context.backup(&self.file, &options)?,
         };
-        self.print_report(context, &BackupContentsReport::new(&self.file, contents), is_piped)
+        let left_out = std::mem::take(&mut contents.left_out_keys);
+        Self::print_report(context, &BackupContentsReport::new(&self.file, contents), is_piped)?;
+
+        if self.no_keys || left_out.is_empty() {
+            return Ok(());
+        }
+        Err(ClientError::refused(format!(
+            "the backup was written, but it lacks keys that no other machine can give you\n\
+             It lacks: {}\n\
+             A script, a pipe, sudo and a file that others can read need --keys. To leave them out, add --no-keys",
+            left_out.join("; ")
+        )))
     }
 
     fn print_report(
-        &self,
         context: &CommandContext,
         contents: &BackupContentsReport,
         is_piped: bool,
@@ -143,17 +164,24 @@ impl BackupCommand {
             true => context.show_note(table.trim_end()),
             false => output::print(&table)?,
         }
-        if self.keys {
+        if contents.node_key || !contents.keys.is_empty() {
             context
                 .show_note("this file has secret keys: keep it where no other person can read it");
-        } else if let Some(name) = Keyring::open(context)?.names()?.first() {
-            context.show_note(format!(
-                "your keys are not in this file, and without them you lose your votes\n\
-                 Keep copies with `djdns key export {name} -o FILE`, or include the keys with --keys"
-            ));
         }
         Ok(())
     }
+}
+
+fn write_to_stdout(
+    context: &mut CommandContext,
+    name: &Path,
+    options: &BackupOptions,
+) -> Result<BackupContents> {
+    let mut out = open_binary_stdout()?;
+    let contents = context.backup_to(name, &mut out, options)?;
+    file_system::sync_if_stored(out.get_ref())
+        .map_err(|error| ClientError::from_file_error("written", name, &error))?;
+    Ok(contents)
 }
 
 /// Standard output without line buffering, unless it is a terminal.

@@ -11,8 +11,10 @@ use serde::Serialize;
 
 use super::{context::CommandContext, output};
 use crate::{
+    api::grants::StoredAccess,
     client::{ClientError, Result, repair::RepairReport},
     store::files::NODE_KEY,
+    text::grants::describe_stored_access,
 };
 
 /// Get back a damaged or missing file of the data directory or of the key directory.
@@ -20,19 +22,25 @@ use crate::{
 /// Without options, the command checks the files and lists what is lost. Damaged files are never deleted: they are
 /// renamed to NAME.damaged-N. Pages need no command, since peers repair them.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns repair\n  djdns repair --from ~/djdns.backup")]
-#[group(multiple = false)]
+#[command(
+    after_help = "EXAMPLE\n  djdns repair\n  djdns repair --from ~/djdns.backup\n  djdns repair --reopen share:films.ourclub"
+)]
 pub(crate) struct RepairCommand {
-    /// Take the lost files from this backup; `-` is standard input. Secrets and shares that you have removed since the
-    /// backup work again
-    #[arg(long, value_name = "BACKUP")]
+    /// Take the lost files from this backup; `-` is standard input. Their shares and secrets stay closed until you confirm them
+    #[arg(long, value_name = "BACKUP", group = "action")]
     from: Option<PathBuf>,
     /// Continue without this lost file
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", group = "action")]
     reset: Option<String>,
+    /// Open what came from a backup: share:NAME, secret:ID, agent:NAME, player-password or passes. Without any, ask about each
+    #[arg(long, value_name = "WHAT", num_args = 0.., group = "action")]
+    reopen: Option<Vec<String>>,
     /// Stop listing the steps after a restore
-    #[arg(long)]
+    #[arg(long, group = "action")]
     dismiss: bool,
+    /// With --from or --reopen, open all shares and secrets of the backup without asking
+    #[arg(long)]
+    yes: bool,
 }
 
 /// The JSON output.
@@ -42,13 +50,21 @@ struct RepairJson {
     taken: Vec<String>,
     /// The files that are still lost or missing.
     lost: Vec<String>,
+    /// The shares and secrets from a backup that are still closed.
+    closed: Vec<String>,
     notices: Vec<String>,
 }
 
 impl RepairCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let taken = self.from.map(|backup| repair_from_backup(context, &backup)).transpose()?;
-        let RepairReport { files: staged, keys } = taken.unwrap_or_default();
+        let taken = self.from.map(|backup| repair_from_backup(context, &backup, self.yes));
+        let RepairReport { files: staged, keys } = taken.transpose()?.unwrap_or_default();
+        let opened = match &self.reopen {
+            Some(selectors) => context.reopen(selectors, self.yes)?,
+            // A daemon has the files only after its restart.
+            None if staged.is_empty() || self.yes || context.daemon_runs()? => Vec::new(),
+            None => context.offer_to_reopen(false)?,
+        };
         let reset = self.reset.as_ref().map(|name| format!("`{name}` was reset\n"));
         let files = match self.reset {
             Some(name) => context.reset_lost_file(name)?,
@@ -58,6 +74,7 @@ impl RepairCommand {
         let report = RepairJson {
             taken: staged.iter().map(|name| (*name).to_owned()).chain(keys).collect(),
             lost: files.wanted.into_iter().map(|(name, _)| name).collect(),
+            closed: files.unconfirmed.iter().map(StoredAccess::selector).collect(),
             notices: [files.troubles, files.steps].concat(),
         };
         if context.json {
@@ -65,10 +82,13 @@ impl RepairCommand {
         }
         let taken = report.taken.iter().map(|name| format!("`{name}` was taken from the backup\n"));
         let mut text: String = reset.into_iter().chain(taken).collect();
+        text.extend(
+            opened.iter().map(|access| format!("opened {}\n", describe_stored_access(access))),
+        );
         if !staged.is_empty() && context.daemon_runs()? {
             text += "Restart djdns to use it\n";
         }
-        if report.lost.is_empty() {
+        if report.lost.is_empty() && opened.is_empty() {
             text += "no file is lost\n";
         }
         output::print(&text)?;
@@ -82,11 +102,15 @@ impl RepairCommand {
     }
 }
 
-fn repair_from_backup(context: &mut CommandContext, backup: &Path) -> Result<RepairReport> {
+fn repair_from_backup(
+    context: &mut CommandContext,
+    backup: &Path,
+    reopens: bool,
+) -> Result<RepairReport> {
     if backup.as_os_str() == "-" {
-        return context.repair_from_backup(backup, io::stdin().lock());
+        return context.repair_from_backup(backup, io::stdin().lock(), reopens);
     }
     let file =
         File::open(backup).map_err(|error| ClientError::from_file_error("read", backup, &error))?;
-    context.repair_from_backup(backup, file)
+    context.repair_from_backup(backup, file, reopens)
 }

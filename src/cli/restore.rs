@@ -24,6 +24,9 @@ use crate::{
 /// Otherwise the node gets a new key, because the old machine may still be running. The new node signs seals for a member
 /// only after the member has chosen it. The command prints how to do that, and every other step
 /// that is left. `djdns status` repeats the steps until they are done.
+///
+/// A backup cannot know what you closed after it. So each share, secret and agent stays closed, unless you confirm it when
+/// asked, or later with `djdns repair --reopen`.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns restore ~/djdns.backup\n  gpg -d djdns.backup.gpg | djdns restore -"
@@ -32,11 +35,11 @@ pub(crate) struct RestoreCommand {
     /// The file that `djdns backup` wrote; `-` is standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Keep the key of the old node, from a backup with --keys. Only if the old machine never runs again: two nodes
+    /// Keep the key of the old node, from a backup with keys. Only if the old machine never runs again: two nodes
     /// with one key can fork every page
     #[arg(long)]
     same_node: bool,
-    /// Do not ask about the old machine. The node gets a new key, unless you give --same-node
+    /// Ask nothing, and open all shares and secrets of the backup. The node gets a new key, unless you give --same-node
     #[arg(long)]
     yes: bool,
 }
@@ -74,7 +77,8 @@ impl RestoreCommand {
             ));
         }
 
-        let options = RestoreOptions { same_node: self.same_node, asks: !self.yes };
+        let options =
+            RestoreOptions { same_node: self.same_node, reopen: self.yes, asks: !self.yes };
         let restored = if self.file.as_os_str() == "-" {
             if io::stdin().is_terminal() {
                 return Err(ClientError::invalid(

@@ -4,7 +4,10 @@
 
 pub(crate) mod archive;
 pub(super) mod earlier;
+pub(super) mod named_files;
 mod pages;
+mod proxy_login;
+pub(super) mod sudo;
 mod target;
 
 use std::{
@@ -14,8 +17,12 @@ use std::{
     sync::Arc,
 };
 
+use zeroize::Zeroizing;
+
 use self::{
     archive::{ArchiveWriteError, ArchiveWriter, BackupHeader},
+    named_files::NamedFile,
+    sudo::SudoUser,
     target::BackupDestination,
 };
 use super::hooks::ClientHooks;
@@ -46,7 +53,7 @@ use crate::{
         },
         content::{self, PinnedContent},
         disk::RealDisk,
-        files::{FileClass, FileFormat, FileSpec, LostFile},
+        files::{FileClass, FileFormat, FileSpec, LostFile, NODE_KEY},
     },
     text::{missing_key, user_files::describe_damaged_file},
     util::plural::format_count,
@@ -59,6 +66,8 @@ pub struct BackupOptions {
     /// Include the identity keys as they are stored, the node key, the name keys, the password for music players, and the
     /// options for notices.
     pub keys: bool,
+    /// Include these keys also without `keys`, if the file is private. Under `sudo`, the user's identity keys still need `keys`.
+    pub(crate) keys_if_private: bool,
     /// Leave out the music.
     pub no_music: bool,
     /// Replace an existing file.
@@ -83,21 +92,25 @@ pub struct BackupContents {
     pub keys: Vec<String>,
     /// Whether the node key is included.
     pub node_key: bool,
+    /// The keys that the backup lacks, and that cannot be made again.
+    pub(crate) left_out_keys: Vec<String>,
 }
 
 impl Client {
     /// Writes a backup to a new file that only the user can read. The file appears when it is complete.
     ///
     /// # Errors
-    /// If the data directory is empty or unreadable, or the file exists or cannot be written. A backup of damaged data,
-    /// or one that lacks an identity key of the earlier backup, replaces no file: it is written to `FILE.incomplete`, which is an error too.
+    /// If the data directory is empty or unreadable, or the file exists or cannot be written. A backup of damaged data is
+    /// written, but is an error too. Neither it nor one that lacks an identity key of the earlier backup replaces a file: it is written
+    /// to `FILE.incomplete`.
     pub fn backup(&mut self, file: &Path, options: &BackupOptions) -> Result<BackupContents> {
-        let selection = BackupSelection::new(self, options)?;
         let mut target = BackupDestination::open(file, options.force)?;
+        let selection = BackupSelection::new(self, options, target.is_private())?;
         let written =
             selection.write(self, &mut target).map_err(|failed| failed.into_client_error(file))?;
 
-        let known = KnownKeys::load_and_update(&self.key_dir()?);
+        let known = selection
+            .with_owner(self, |owner| Ok(KnownKeys::load_and_update(&owner.key_dir()?)))?;
         let unsaved_key = |path: &Path| earlier::find_unsaved_key(path, &written.keys, &known);
         let unsaved = unsaved_key(file);
         let beside = match written.is_damaged || unsaved.is_some() {
@@ -109,12 +122,9 @@ impl Client {
         written.notes.iter().for_each(|note| self.show_note(note));
 
         match (beside, unsaved) {
-            (None, _) => {
-                self.record_key_backup(&written.contents.keys);
-                Ok(written.contents)
-            }
+            (None, _) => selection.conclude(self, file, written),
             (Some(beside), Some(MissingKey { name, key })) => {
-                let is_left_out = !options.keys && known.has_file_for(&key);
+                let is_left_out = !selection.owner_keys && known.has_file_for(&key);
                 Err(ClientError::refused(missing_key::explain_retained_backup(
                     file,
                     &beside,
@@ -131,20 +141,19 @@ impl Client {
     /// Writes a backup to a stream. `name` stands for the stream in errors.
     ///
     /// # Errors
-    /// If the data directory is empty or unreadable, or `out` fails.
+    /// If the data directory is empty or unreadable, or `out` fails. A backup of damaged data is written, but is an error too.
     pub fn backup_to(
         &mut self,
         name: &Path,
         out: &mut dyn Write,
         options: &BackupOptions,
     ) -> Result<BackupContents> {
-        let written = BackupSelection::new(self, options)?
-            .write(self, out)
-            .map_err(|failed| failed.into_client_error(name))?;
+        let selection = BackupSelection::new(self, options, false)?;
+        let written =
+            selection.write(self, out).map_err(|failed| failed.into_client_error(name))?;
         out.flush().map_err(|error| target::write_error(name, &error))?;
         written.notes.iter().for_each(|note| self.show_note(note));
-        self.record_key_backup(&written.contents.keys);
-        Ok(written.contents)
+        selection.conclude(self, name, written)
     }
 }
 
@@ -165,18 +174,34 @@ struct BackupSelection {
     files: Vec<SavedFile>,
     /// `None` if the music is left out.
     music: Option<Vec<PinnedContent>>,
+    /// Whether the keys and secrets of the node, and the identity keys of this process's user, are included.
     keys: bool,
+    /// The user who has run `sudo`, if she has identity keys.
+    sudo_user: Option<SudoUser>,
+    /// Whether the identity keys of that user, or else of this process's user, are included.
+    owner_keys: bool,
+    /// The node's keys that are left out, and that cannot be made again.
+    left_out_keys: Vec<String>,
     machine: OldMachineSetup,
 }
 
 impl BackupSelection {
-    fn new(client: &mut Client, options: &BackupOptions) -> Result<BackupSelection> {
+    fn new(
+        client: &mut Client,
+        options: &BackupOptions,
+        is_private: bool,
+    ) -> Result<BackupSelection> {
+        let keys = options.keys || options.keys_if_private && is_private;
+        let sudo_user = SudoUser::find(client).filter(|user| {
+            list_key_names(&user.client(client)).is_ok_and(|names| !names.is_empty())
+        });
+        let owner_keys = if sudo_user.is_some() { options.keys } else { keys };
+
         let dir = client.existing_data_dir()?;
         let mut machine = describe_machine(client, &dir);
         let survey = BackupSurvey::open(&dir).map_err(ClientError::refused)?;
         let files = survey.expected_files().map_err(|(path, error)| read_error(&path, &error))?;
-        let is_kept =
-            |file: &SavedFile| options.keys || !matches!(file.part, Part::Secret | Part::Node);
+        let is_kept = |file: &SavedFile| keys || !matches!(file.part, Part::Secret | Part::Node);
         let (files, left_out): (Vec<SavedFile>, Vec<SavedFile>) =
             files.into_iter().partition(is_kept);
         // A new node makes the other secrets by itself.
@@ -186,10 +211,65 @@ impl BackupSelection {
             declared.is_some_and(|file| matches!(file.format, FileFormat::Framed(_)))
                 && dir.join(&file.path).exists()
         };
+        let has_signed =
+            left_out.iter().any(|file| file.part == Part::Node && file.name != NODE_KEY.name);
         machine.left_out = left_out.into_iter().filter(is_missed).map(|file| file.name).collect();
+        let missed = machine.left_out.iter().filter_map(|name| FileSpec::for_path(name));
+        let missed = missed.chain(has_signed.then_some(NODE_KEY));
+        let left_out_keys = missed.map(|file| file.holds.to_owned()).collect();
+
         let music = (!options.no_music).then(|| content::pinned(&dir));
         let music = music.transpose().map_err(ClientError::refused)?;
-        Ok(BackupSelection { dir, survey, files, music, keys: options.keys, machine })
+        Ok(BackupSelection {
+            dir,
+            survey,
+            files,
+            music,
+            keys,
+            sudo_user,
+            owner_keys,
+            left_out_keys,
+            machine,
+        })
+    }
+
+    /// Calls `action` with the client of the user whose backup this is.
+    fn with_owner<T>(
+        &self,
+        client: &Client,
+        action: impl FnOnce(&Client) -> Result<T>,
+    ) -> Result<T> {
+        match &self.sudo_user {
+            Some(user) => user.with_own_files(client, action),
+            None => action(client),
+        }
+    }
+
+    /// Notes which keys have a copy, now that the backup is stored.
+    fn conclude(
+        &self,
+        client: &Client,
+        name: &Path,
+        written: BackupSummary,
+    ) -> Result<BackupContents> {
+        self.with_owner(client, |owner| {
+            written.keys.iter().for_each(|key| copies::stop_reminding(owner, *key));
+            owner.record_key_backup(&written.contents.keys);
+            Ok(())
+        })?;
+
+        if written.is_damaged {
+            return Err(ClientError::refused(format!(
+                "the backup is incomplete, because some of this machine's data is damaged or missing\n\
+                 The rest was written to {}. `djdns repair` lists what is lost",
+                if name == Path::new("-") {
+                    "standard output".into()
+                } else {
+                    name.to_string_lossy()
+                }
+            )));
+        }
+        Ok(written.contents)
     }
 
     fn write(&self, client: &Client, out: &mut dyn Write) -> Result<BackupSummary, BackupError> {
@@ -208,7 +288,14 @@ impl BackupSelection {
             done: 0,
             total,
         };
-        let keys = saving.add_user_data(client, self.keys)?;
+        saving.add_settings(client, self.keys)?;
+        let mut keys =
+            self.with_owner(client, |owner| Ok(saving.add_user_data(owner, self.owner_keys)))??;
+        if self.sudo_user.is_some() {
+            // Root may have keys of its own.
+            keys.extend(saving.add_identity_keys(client, self.keys)?);
+        }
+        saving.contents.left_out_keys.extend(self.left_out_keys.iter().cloned());
         saving.add_text(
             archive::MACHINE_FILE,
             &serde_json::to_string(machine).map_err(ClientError::refused)?,
@@ -348,34 +435,67 @@ impl BackupBuilder<'_> {
         })
     }
 
+    /// Adds the settings, and the files beside them that they name.
+    fn add_settings(&mut self, client: &Client, with_keys: bool) -> Result<(), BackupError> {
+        let config = client.config()?;
+        let Some(path) = &config.file else { return Ok(()) };
+        let mut settings = file::read_text(path).map_err(|error| read_error(path, &error))?;
+        if !with_keys && let Some(without_login) = proxy_login::remove_proxy_login(&settings) {
+            settings = without_login;
+            self.left_out.push("the login in the setting `peers.proxy`".to_owned());
+        }
+        self.add_text(archive::SETTINGS_FILE, &settings)?;
+        self.contents.settings = Some(path.clone());
+
+        for NamedFile { setting, path, is_beside_settings } in named_files::list(&config) {
+            if !is_beside_settings {
+                self.left_out
+                    .push(format!("{}, which is outside the settings' folder", path.display()));
+            } else if !with_keys {
+                self.left_out.push(path.display().to_string());
+                self.contents.left_out_keys.push(path.display().to_string());
+            } else {
+                match file::read_text(&path).map(Zeroizing::new) {
+                    Ok(text) => {
+                        self.add_text(&format!("{}{setting}", archive::SETTINGS_FILES_DIR), &text)?;
+                    }
+                    Err(error) => self.damage.push(format!(
+                        "{} is not in the backup, because it cannot be read: {error}",
+                        path.display()
+                    )),
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Adds what belongs to the user rather than to the node. Returns the identity keys that were added.
     fn add_user_data(
         &mut self,
         client: &Client,
         with_keys: bool,
     ) -> Result<Vec<PublicKey>, BackupError> {
-        let config = client.config()?;
-        if let Some(path) = &config.file {
-            let settings = file::read_text(path).map_err(|error| read_error(path, &error))?;
-            self.add_text(archive::SETTINGS_FILE, &settings)?;
-            self.contents.settings = Some(path.clone());
-            let certificate = config.tls_files().map(|files| [files.certificate, files.key]);
-            let named =
-                certificate.into_iter().flatten().chain(config.transfer.secret_file.clone());
-            for path in named {
-                client.show_note(format!(
-                    "the settings refer to {}, which is not in the backup\nKeep a separate copy of that file",
-                    path.display()
-                ));
-            }
-        }
         for file in
             UserFile::list_all(&client.key_dir()?).into_iter().filter(|file| file.is_backed_up())
         {
             self.add_user_file(client, file, with_keys)?;
         }
+        self.add_identity_keys(client, with_keys)
+    }
+
+    /// Adds the identity keys and returns them, or notes that they are left out.
+    fn add_identity_keys(
+        &mut self,
+        client: &Client,
+        with_keys: bool,
+    ) -> Result<Vec<PublicKey>, BackupError> {
         let mut saved = Vec::new();
-        if with_keys {
+        if !with_keys {
+            let names = list_key_names(client)?;
+            self.contents
+                .left_out_keys
+                .extend(names.iter().map(|name| format!("the key `{name}`")));
+        } else {
             let ring = Keyring::open(client)?;
             let (keys, errors) = ring.load_all()?;
             self.damage.extend(client.missing_keys().iter().map(missing_key::title));
@@ -385,7 +505,6 @@ impl BackupBuilder<'_> {
             for key in keys {
                 let name = format!("{}{}{}", archive::KEYS_DIR, key.name, archive::KEY_EXTENSION);
                 self.add_text(&name, &key.file.to_text())?;
-                copies::stop_reminding(client, key.file.public());
                 saved.push(key.file.public());
                 self.contents.keys.push(key.name);
             }
@@ -520,6 +639,10 @@ impl BackupBuilder<'_> {
         }
         Ok(())
     }
+}
+
+fn list_key_names(client: &Client) -> Result<Vec<String>> {
+    Keyring::open(client)?.names()
 }
 
 /// Opens a file, and returns its size. `None` if it does not exist any more.

@@ -104,12 +104,15 @@ impl Client {
 
     /// Takes the lost files and identity keys from a backup. `backup` stands for the stream in messages.
     ///
+    /// The shares and secrets in these files stay closed, unless `reopens` is set.
+    ///
     /// # Errors
     /// If nothing is lost, or the backup is damaged or has none of the lost files.
     pub(crate) fn repair_from_backup(
         &mut self,
         backup: &Path,
         from: impl Read,
+        reopens: bool,
     ) -> Result<RepairReport> {
         let wanted = self.find_lost_files()?.wanted;
         let node = self.node_key().map(|key| key.to_string());
@@ -201,6 +204,10 @@ impl Client {
         }
 
         let dir = self.existing_data_dir()?;
+        if !reopens {
+            let names = found.iter().map(|(file, _)| file.name.to_owned()).collect();
+            self.call(calls::mark_unconfirmed(names))?;
+        }
         for (file, bytes) in &found {
             stage_repair(&dir, file, bytes).map_err(anyhow::Error::from)?;
         }
@@ -226,7 +233,7 @@ impl Client {
     /// seals the page without waiting for a peer. Returns whether it had been waiting.
     ///
     /// # Errors
-    /// If other nodes seal the page too, or this node knows of seals that it lacks.
+    /// If other nodes seal the page too, this node knows of seals that it lacks, or the disk fails.
     pub fn confirm_page(&mut self, page: &PageSelector) -> Result<bool> {
         self.call(calls::confirm_page(page))
     }

@@ -22,7 +22,11 @@ use crate::{
     },
     client::{
         BackupContents, Client, ClientError, ProgressReporter, QuestionKind, Result,
-        backup::archive::{self, ArchiveEntry, BackupHeader},
+        backup::{
+            archive::{self, ArchiveEntry, BackupHeader},
+            named_files,
+            sudo::SudoUser,
+        },
         keys::{
             copies,
             file::{KeyFile, TEXT_BYTES_MAX},
@@ -66,6 +70,9 @@ use crate::{
 pub struct RestoreOptions {
     /// Keep the key of the old node. Only if that node never runs again: two nodes with one key can fork every page.
     pub same_node: bool,
+    /// Open all shares, secrets and agents of the backup, also those that were closed after it. Otherwise each stays closed, unless
+    /// the user consents.
+    pub reopen: bool,
     /// Ask the user for `same_node`, if the backup has that key.
     pub(crate) asks: bool,
 }
@@ -141,6 +148,7 @@ impl Client {
             machine: OldMachineSetup::default(),
             settings: None,
             settings_notes: Vec::new(),
+            settings_files: Vec::new(),
             user_files: Vec::new(),
             keys: Vec::new(),
             replaced_keys: Vec::new(),
@@ -153,7 +161,7 @@ impl Client {
         };
         let about =
             archive::read(name, from, &mut |about, member| arriving.restore_entry(about, member))?;
-        let machine = OldMachineSetup { node: about.node.clone(), ..arriving.machine.clone() };
+        arriving.machine.node.clone_from(&about.node);
         let same_node = arriving.same_node;
         let (dir, contents) = arriving.commit()?;
         // The mark only improves advice. If the node cannot be opened, the next request reports that.
@@ -162,8 +170,11 @@ impl Client {
             (Some(old), false) => find_hosting_changes(self, &dir, old, about.keys, pages),
             _ => Ok(Vec::new()),
         });
-        let machine = serde_json::to_string(&machine).map_err(ClientError::refused)?;
-        match self.call(calls::record_restore(machine)) {
+        let reopened = match host {
+            Ok(_) => self.offer_to_reopen(options.reopen).map(drop),
+            Err(_) => Ok(()),
+        };
+        match self.call(calls::check_files()) {
             Ok(report) => {
                 report.troubles.iter().chain(&report.steps).for_each(|step| self.show_note(step));
             }
@@ -178,6 +189,11 @@ impl Client {
         let host = host.map_err(|error| {
             ClientError::refused(format!(
                 "all files are restored, but the node cannot open them: {error}"
+            ))
+        })?;
+        reopened.map_err(|error| {
+            ClientError::refused(format!(
+                "all files are restored, but their shares and secrets are still closed: {error}"
             ))
         })?;
         Ok(Restored {
@@ -200,6 +216,8 @@ struct PartialRestore<'a> {
     settings: Option<String>,
     /// Notes about settings that come from another system.
     settings_notes: Vec<String>,
+    /// The files beside the settings that these name, by their settings.
+    settings_files: Vec<(String, Zeroizing<Vec<u8>>)>,
     user_files: Vec<(UserFile, Zeroizing<Vec<u8>>)>,
     keys: Vec<(String, KeyFile)>,
     replaced_keys: Vec<(String, KeyFile)>,
@@ -226,7 +244,7 @@ impl PartialRestore<'_> {
         }
         if self.same_node && !about.keys {
             return Err(ClientError::refused(
-                "the backup has no node key, because it was made without --keys\nRestore it without --same-node",
+                "the backup has no node key, because it was made without keys\nRestore it without --same-node",
             ));
         }
         let name = member.name.to_owned();
@@ -234,6 +252,12 @@ impl PartialRestore<'_> {
             let text = member.read_text(CONFIG_BYTES_MAX as usize)?;
             let (text, notes) = settings::adapt_to_platform(Platform::CURRENT, &text);
             (self.settings, self.settings_notes) = (Some(text), notes);
+        } else if let Some(setting) = name.strip_prefix(archive::SETTINGS_FILES_DIR) {
+            let bytes = member.read_bytes(CONFIG_BYTES_MAX as usize)?;
+            if named_files::SETTINGS.contains(&setting) {
+                self.settings_files.retain(|(other, _)| other != setting);
+                self.settings_files.push((setting.to_owned(), bytes));
+            }
         } else if name == archive::MACHINE_FILE {
             // It only improves advice.
             self.machine = serde_json::from_str(&member.read_text(CONFIG_BYTES_MAX as usize)?)
@@ -350,20 +374,23 @@ impl PartialRestore<'_> {
         self.destination.as_ref().ok_or(ClientError::UnexpectedResponse)
     }
 
+    /// Adds the keys, and the files beside them, to the key directory of `client`.
+    fn add_user_data(&mut self, client: &Client) -> Result<()> {
+        for (name, key) in std::mem::take(&mut self.keys) {
+            self.contents.keys.push(add_key(client, &Keyring::open(client)?, &name, key)?);
+        }
+        for (name, key) in &self.replaced_keys {
+            Keyring::open(client)?.add_archived_key(name, key)?;
+        }
+        self.user_files.iter().try_for_each(|(file, bytes)| client.restore_user_file(*file, bytes))
+    }
+
     /// Puts everything in its place, after the whole backup was checked.
     fn commit(mut self) -> Result<(PathBuf, BackupContents)> {
         self.open_destination()?;
-        if !self.keys.is_empty() {
-            let ring = Keyring::open(self.client)?;
-            for (name, key) in std::mem::take(&mut self.keys) {
-                self.contents.keys.push(add_key(self.client, &ring, &name, key)?);
-            }
-        }
-        for (name, key) in &self.replaced_keys {
-            Keyring::open(self.client)?.add_archived_key(name, key)?;
-        }
-        for (file, bytes) in &self.user_files {
-            self.client.restore_user_file(*file, bytes)?;
+        match SudoUser::for_restore(self.client)? {
+            Some(user) => user.with_own_files(self.client, |client| self.add_user_data(client))?,
+            None => self.add_user_data(self.client)?,
         }
         let Some(RestoreDestination { dir, restoring, .. }) = self.destination.take() else {
             return Err(ClientError::UnexpectedResponse);
@@ -374,7 +401,10 @@ impl PartialRestore<'_> {
             }
             self.contents.settings =
                 write_settings(self.client, &self.file.display().to_string(), &dir, settings)?;
+            named_files::restore(self.client, &dir, settings, &self.settings_files)?;
         }
+        let machine = serde_json::to_vec(&self.machine).map_err(ClientError::refused)?;
+        restoring.record_old_machine(&machine).map_err(|error| store_write_error(&dir, error))?;
         let progress = &mut self.progress;
         let on_progress = &mut |at: store::Progress| {
             progress.update("checking logs", at.done_bytes, at.total_bytes);

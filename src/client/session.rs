@@ -201,6 +201,14 @@ impl Client {
         Client { is_in_daemon, link, ..Client::new(self.options.clone()) }
     }
 
+    /// [`Client::new_sharing_connection`] for the keys of another user.
+    pub(crate) fn new_with_key_dir(&self, dir: &Path) -> Client {
+        let mut client = self.new_sharing_connection();
+        client.options.key_dir = Some(dir.to_owned());
+        client.ui = self.ui.clone();
+        client
+    }
+
     pub(crate) fn ui(&self) -> &dyn Ui {
         &*self.ui
     }

@@ -11,12 +11,14 @@ use super::{
     ui::{Icon, icon},
 };
 use crate::{
+    api::grants::GrantProblem,
     api::problem::stop::PageStall,
     api::problem::{
         DaemonProblem, InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, PeerProblem,
         Problem, ProblemKind, Remedy, Severity,
     },
     id::Id,
+    text::grants::describe_stored_access,
 };
 
 fn notice_id(subject: &str) -> Id {
@@ -65,6 +67,19 @@ pub(crate) fn render_problem_notice(console: &Console<'_>, problem: &Problem) ->
             form method="post" action="do" {
                 (hidden_field("page", &old.to_string())) (hidden_field("successor", &new.to_string()))
                 button name="act" value="carry-over" { "Move them to the page in use" }
+            }
+        };
+    }
+    if let Some(InternalProblem::Grants(GrantProblem::Unconfirmed(closed))) = problem.as_internal()
+        && console.keys.is_some()
+    {
+        return html! {
+            (notice)
+            @for access in closed {
+                form method="post" action="do" {
+                    (hidden_field("access", &access.selector()))
+                    button .secondary name="act" value="reopen" { "Open " (describe_stored_access(access)) }
+                }
             }
         };
     }

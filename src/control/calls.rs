@@ -31,6 +31,7 @@ use crate::{
         error::submit::SubmitError,
         excerpt::{ExcerptQuery, ExcerptSubject, HistoryQuery, PageExcerpt},
         files::{FilesReport, FilesRequest},
+        grants::StoredAccess,
         history::HistoryRows,
         inbox::Inbox,
         internal::{InternalAnswer, InternalRequest},
@@ -331,7 +332,9 @@ declare_calls! {
     within Request::Files, Answer::Files;
     check_files() -> FilesReport = FilesRequest::Check, report => report;
     reset_file(name: String) -> FilesReport = FilesRequest::Reset { name }, report => report;
-    record_restore(machine: String) -> FilesReport = FilesRequest::Restored { machine }, report => report;
+    mark_unconfirmed(names: Vec<String>) -> () = FilesRequest::MarkUnconfirmed { names }, _ => ();
+    list_unconfirmed() -> Vec<StoredAccess> = FilesRequest::ListUnconfirmed, report => report.unconfirmed;
+    reopen(confirmed: Vec<StoredAccess>) -> () = FilesRequest::Reopen(confirmed), _ => ();
     dismiss_restore() -> FilesReport = FilesRequest::Dismiss, report => report;
 }
 

@@ -38,7 +38,7 @@ const LATER_PAGES_PLACEHOLDER: Id = Id::ZERO;
 pub(crate) struct DataLossDoubts {
     stamp: KeyFileChangeTime,
     pages: BTreeMap<Id, PageDoubt>,
-    /// False only if this node is known never to have had a peer.
+    /// False only if this node is known never to have had a peer. A restored node cannot know that.
     has_had_peer: bool,
 }
 

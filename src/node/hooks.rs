@@ -8,7 +8,7 @@ use crate::{
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
-    node::state::NodeState,
+    node::{state::NodeState, unconfirmed::AccessFile},
     page::change::RecordUpdate,
     store::Store,
 };
@@ -25,6 +25,12 @@ pub(crate) trait NodeHooks {
 
     /// Notifies the features that a page was installed from a peer, or that the choice to hold it has changed. The node may be locked.
     fn on_page_retention_changed(node: &Node, id: Id);
+
+    /// The files with which features admit others to this machine.
+    fn list_access_files(node: &Node) -> Vec<AccessFile>;
+
+    /// Notifies the features that entries of these files were closed or opened.
+    fn on_unconfirmed_changed(node: &Node);
 
     /// The disk space that features use outside the content store.
     fn stored_bytes(node: &Node) -> u64;

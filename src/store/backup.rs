@@ -19,7 +19,7 @@ use std::{
 };
 
 use super::{
-    INDEX_DIR, LOCK_FILE, LOG_FILE, PAGES_DIR, Progress, Store,
+    INDEX_DIR, LOCK_FILE, LOG_FILE, PAGES_DIR, Progress, Store, atomic_file,
     disk::{RealDisk, sync_dir},
     files::{self, BackupPolicy, FileHooks, FileSpec},
     hooks::StoreHooks,
@@ -41,6 +41,18 @@ pub(crate) const SITE_VERSIONS_FILE: &str = "versions";
 
 /// The content of the file `behind` after a restore.
 pub(crate) const ALL_PAGES_BEHIND_CONTENT: &[u8] = b"all";
+
+/// The content of the file `unconfirmed` after a restore.
+const ALL_UNCONFIRMED_CONTENT: &[u8] = b"all";
+
+/// The files that make a node careful after a restore.
+const RESTORE_MARKS: [&str; 5] = [
+    files::UNCONFIRMED.name,
+    files::MET.name,
+    files::BEHIND.name,
+    files::RECALL.name,
+    files::OLD_MACHINE.name,
+];
 
 const PARTIAL_RESTORE_DIR: &str = "restore.part";
 const COMPLETE_RESTORE_DIR: &str = "restore.whole";
@@ -221,7 +233,7 @@ impl Restoring {
         let whole = dir.join(COMPLETE_RESTORE_DIR);
         if whole.exists() && !dir.join(PAGES_DIR).exists() {
             // Everything in this directory came out of the other one.
-            for name in top_level_names() {
+            for name in top_level_names().chain(RESTORE_MARKS) {
                 remove(&dir.join(name))?;
             }
         }
@@ -271,6 +283,15 @@ impl Restoring {
         Ok(Restored { file: created.map_err(io_error_context("create", &path))?, path })
     }
 
+    /// Stores what the machine of the backup had, for the steps after the restore.
+    ///
+    /// # Errors
+    /// A disk error.
+    pub(crate) fn record_old_machine(&self, setup: &[u8]) -> Result<(), StoreError> {
+        let bytes = files::ledger::encode_for_disk(files::OLD_MACHINE, setup)?;
+        atomic_file::replace(&RealDisk, &self.part().join(files::OLD_MACHINE.name), &bytes)
+    }
+
     /// Indexes all pages, and moves all files to their places, durably.
     ///
     /// # Errors
@@ -289,7 +310,9 @@ impl Restoring {
         if self.replaces {
             self.remove_replaced_pages()?;
         }
-        for name in top_level_names().filter(|name| whole.join(name).exists()) {
+        // The marks come first, so that no interruption leaves a key or a share without them.
+        let names = RESTORE_MARKS.into_iter().chain(top_level_names());
+        for name in names.filter(|name| whole.join(name).exists()) {
             let from = whole.join(name);
             let to = self.dir.join(name);
             if self.replaces && from.is_dir() {
@@ -319,8 +342,11 @@ impl Drop for Restoring {
     }
 }
 
-/// Tells the next start that the old node may have sealed, and that its key may have voted, since the backup (S5).
+/// Tells the next start what may have happened since the backup: the old node has met peers, sealed and voted (S5), and its user has
+/// closed shares and revoked secrets.
 pub(crate) fn mark_restored(store: &Store, has_node_key: bool) -> Result<(), StoreError> {
+    store.save(files::UNCONFIRMED, ALL_UNCONFIRMED_CONTENT)?;
+    store.save(files::MET, &[])?;
     store.save(files::BEHIND, ALL_PAGES_BEHIND_CONTENT)?;
     if has_node_key {
         store.save(files::RECALL, &[])?;
@@ -464,11 +490,12 @@ mod tests {
         let names = ["anchors", &log, "node.key", &height];
         restored(&data, &names).finish(&mut |_| {}).unwrap();
         let found = files(&data).unwrap();
+        let found: Vec<_> = found.into_iter().filter(|file| file.name != "met").collect();
         assert_eq!(found.iter().map(|file| &*file.name).collect::<Vec<_>>(), names);
         for file in found {
             assert_eq!(fs::read(data.join(&file.path)).unwrap(), file.name.as_bytes());
         }
-        assert_eq!(fs::read_dir(&data).unwrap().count(), 8, "with lock, index, behind and recall");
+        assert_eq!(fs::read_dir(&data).unwrap().count(), 10, "with lock, index and four marks");
         assert!(matches!(Restoring::begin(&data), Err(RestoreError::Taken { .. })));
     }
 
@@ -483,11 +510,11 @@ mod tests {
         let names =
             || -> Vec<String> { files(&data).unwrap().into_iter().map(|file| file.name).collect() };
         drop(begin(true).unwrap());
-        assert_eq!(names(), ["anchors", &log(1), "node.key"], "nothing has changed yet");
+        assert_eq!(names(), ["anchors", "met", &log(1), "node.key"], "nothing has changed yet");
         let restoring = begin(true).unwrap();
         drop(restoring.create(&SavedFile::named(&log(2)).unwrap()).unwrap());
         restoring.finish(&mut |_| {}).unwrap();
-        assert_eq!(names(), [&*log(2), "node.key"]);
+        assert_eq!(names(), ["met", &*log(2), "node.key"]);
         assert!(!data.join(REPLACED_DATA_DIR).exists());
         for own in ["wishes", "player-password", &format!("votes/{}", id(1))] {
             fs::create_dir_all(data.join(own).parent().unwrap()).unwrap();
@@ -544,7 +571,7 @@ mod tests {
         fs::write(data.join("node.key"), "old").unwrap();
         restored(&data, &["anchors"]).finish(&mut |_| {}).unwrap();
         let found = files(&data).unwrap();
-        assert_eq!(found.iter().map(|file| &*file.name).collect::<Vec<_>>(), ["anchors"]);
+        assert_eq!(found.iter().map(|file| &*file.name).collect::<Vec<_>>(), ["anchors", "met"]);
         assert!(
             !data.join(PARTIAL_RESTORE_DIR).exists() && !data.join(COMPLETE_RESTORE_DIR).exists()
         );

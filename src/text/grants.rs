@@ -10,7 +10,7 @@ use crate::{
     api::{
         grants::{
             AccessGrant, GrantHolder, GrantProblem, GrantedRight, LEFTOVER_GRANTS_DAYS,
-            RemovedMemberGrants,
+            RemovedMemberGrants, StoredAccess,
         },
         sentence::{ChangeDescription, RichText, SentencePart},
     },
@@ -141,22 +141,48 @@ pub(crate) fn add_skipped_page_note(member: String, description: &mut ChangeDesc
     ]);
 }
 
-/// How the user ends a grant of this machine.
-fn suggest_local_revocation(grant: &AccessGrant) -> String {
-    match &grant.right {
-        GrantedRight::PublicService { name } | GrantedRight::Gateway { service: name, .. } => {
-            format!("`djdns unshare {} --no-propose`", quote_page_name(name))
-        }
-        GrantedRight::Secret { id, .. } => format!("`djdns name revoke {}`", shell_quote(id)),
-        GrantedRight::AgentTasks { agent } => {
-            format!("`djdns agent restrict {} --only-from KEY`", shell_quote(agent))
-        }
-        GrantedRight::Pass { .. } => "the use of a newer pass".to_owned(),
-        GrantedRight::PlayerPassword => {
-            "deleting `player-password` in the data directory".to_owned()
-        }
-        _ => "a vote".to_owned(),
+/// A way into this machine as a noun.
+pub(crate) fn describe_stored_access(access: &StoredAccess) -> String {
+    match access {
+        StoredAccess::Share { name } => format!("the service {}", quote_page_name(name)),
+        StoredAccess::Secret { id } => format!("the update secret {id}"),
+        StoredAccess::Agent { name, .. } => format!("the agent {name}"),
+        StoredAccess::PlayerPassword => "the password for music players".to_owned(),
+        StoredAccess::Passes => "the members' passes for the public gateway".to_owned(),
     }
+}
+
+/// How the user gets rid of a way into this machine.
+fn suggest_removal(access: &StoredAccess) -> String {
+    match access {
+        StoredAccess::Share { name } => {
+            format!("To remove it: `djdns unshare {}`", quote_page_name(name))
+        }
+        StoredAccess::Secret { id } => {
+            format!("To remove it: `djdns name revoke {}`", shell_quote(id))
+        }
+        StoredAccess::Agent { name, .. } => {
+            format!("To remove it: `djdns agent remove {}`", shell_quote(name))
+        }
+        StoredAccess::PlayerPassword => {
+            "For a new one, delete `player-password` in the data directory".to_owned()
+        }
+        StoredAccess::Passes => {
+            "Once they are open, a replaced pass works until its member uses the newer one"
+                .to_owned()
+        }
+    }
+}
+
+/// Says what is still closed after a restore. `command` opens it.
+pub(crate) fn describe_unconfirmed(closed: &[StoredAccess], command: &str) -> Advice {
+    let line =
+        |access| format!("* {}. {}", describe_stored_access(access), suggest_removal(access));
+    advice!(
+        "these came from a backup, which cannot know what you closed later, so they stay closed:";
+        "{}\nTo open those that you still want: {command}",
+        closed.iter().map(line).collect::<Vec<_>>().join("\n")
+    )
 }
 
 fn format_grant_list(
@@ -192,20 +218,7 @@ impl GrantProblem {
                  After that, --gateway admits a gateway again. `djdns gateway` on that machine shows its key",
                 people.brief_name(member)
             ),
-            GrantProblem::Reopened(grants) => {
-                let line = |grant: &AccessGrant| {
-                    format!(
-                        "{}: ends by {}",
-                        describe(grant, people),
-                        suggest_local_revocation(grant)
-                    )
-                };
-                advice!(
-                    "a restore opens again what you closed after the backup. These are open:";
-                    "{}\nIf they should all be open, confirm that with {command}",
-                    format_grant_list(grants, usize::MAX, &line)
-                )
-            }
+            GrantProblem::Unconfirmed(closed) => describe_unconfirmed(closed, command),
             GrantProblem::OldMachineListed { page, machine } => advice!(
                 "the machine of the restored backup still opens the services of {}", quote_page_name(page);
                 "If you no longer have it: `djdns machines remove {} {}`\n\

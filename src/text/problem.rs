@@ -680,9 +680,7 @@ impl Display for Remedy {
             Other(OtherRemedy(InternalRemedy::AskForLink { page })) => {
                 write!(f, "djdns page ask-parent {}", quote_page_name(page))
             }
-            Other(OtherRemedy(InternalRemedy::DismissRestore)) => {
-                write!(f, "djdns repair --dismiss")
-            }
+            Other(OtherRemedy(InternalRemedy::Reopen)) => write!(f, "djdns repair --reopen"),
             Other(OtherRemedy(InternalRemedy::RestartDaemon)) => f.write_str(RESTART_COMMAND),
         }
     }

@@ -7,7 +7,7 @@ use crate::{
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
-    node::{Node, hooks::NodeHooks, state::NodeState},
+    node::{Node, hooks::NodeHooks, state::NodeState, unconfirmed::AccessFile},
     page::{Page, change::RecordUpdate},
     store::Store,
 };
@@ -36,6 +36,20 @@ impl NodeHooks for Features {
     fn on_page_retention_changed(node: &Node, id: Id) {
         node.mark_page_sites_changed(id);
         node.replication_state().page_changed.notify_one();
+    }
+
+    fn list_access_files(node: &Node) -> Vec<AccessFile> {
+        vec![
+            node.list_share_access(),
+            node.list_secret_access(),
+            node.list_agent_access(),
+            node.list_player_access(),
+            node.list_pass_access(),
+        ]
+    }
+
+    fn on_unconfirmed_changed(node: &Node) {
+        node.shared_services().refresh_unconfirmed(node);
     }
 
     fn stored_bytes(node: &Node) -> u64 {

@@ -145,8 +145,8 @@ pub(crate) enum InternalRemedy {
     ShowSuccessors { selector: String },
     /// Ask the parent page to link a successor.
     AskForLink { page: Name },
-    /// Confirm what is open after a restore.
-    DismissRestore,
+    /// Open the shares and secrets that came from a backup.
+    Reopen,
     /// Restart the daemon with the version of the command.
     RestartDaemon,
 }

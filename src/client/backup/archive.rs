@@ -3,6 +3,7 @@
 //! ```text
 //! djdns-backup            format, time and node, as JSON
 //! settings/djdns.toml     the configuration
+//! settings/files/SETTING  the certificates and keys beside it
 //! people, notices/…, …    the user's files beside the keys (see [`UserFile`](crate::api::user_files::UserFile))
 //! keys/NAME.key           identity keys, as they are stored
 //! data/…                  files of the data directory (see [`SavedFile`](crate::store::backup::SavedFile))
@@ -30,6 +31,8 @@ use crate::{
 pub(super) const HEADER_FILE: &str = "djdns-backup";
 const CHECKSUM_FILE: &str = "checksum";
 pub(crate) const SETTINGS_FILE: &str = "settings/djdns.toml";
+/// The files beside the settings that these name, each under the name of its setting.
+pub(crate) const SETTINGS_FILES_DIR: &str = "settings/files/";
 /// The set-up of the machine that is not in its files, as JSON.
 pub(crate) const MACHINE_FILE: &str = "machine";
 pub(crate) const KEYS_DIR: &str = "keys/";

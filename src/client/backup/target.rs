@@ -10,10 +10,10 @@ use crate::{
     client::{ClientError, Result},
     limits::BACKUP_CHUNK_BYTES,
     os::{
-        pending_file::{self, PendingFile, parent_folder},
+        file_system,
+        pending_file::{self, PendingFile},
         permissions,
     },
-    store::disk::sync_dir,
 };
 
 /// The most incomplete backups beside one backup (choice: each has a key that the later ones lack).
@@ -84,21 +84,26 @@ impl BackupDestination {
         Ok(target(BackupSink::File(file), real))
     }
 
+    /// Whether only its owner can read the backup. Nobody knows where a pipe leads, and FAT has no permissions.
+    pub(crate) fn is_private(&self) -> bool {
+        matches!(self.out.get_ref(), BackupSink::File(file) if file.is_private())
+    }
+
     /// Puts the complete file in its place, durably.
     ///
     /// # Errors
     /// The system's, or that a file of this name has appeared meanwhile.
     pub(crate) fn finish(mut self) -> Result<()> {
         self.out.flush().map_err(|error| self.to_write_error(&error))?;
-        let BackupSink::File(file) = self.out.get_ref() else { return Ok(()) };
-        let moved = if self.replaces { file.finish_replacing() } else { file.finish_new() };
-        match moved {
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-                return Err(already_exists_error(&self.path));
-            }
-            moved => moved.map_err(|error| self.to_write_error(&error))?,
-        }
-        sync_dir(parent_folder(&self.path)).map_err(|error| self.to_write_error(&error))
+        let stored = match self.out.get_ref() {
+            BackupSink::File(file) if self.replaces => file.finish_replacing(),
+            BackupSink::File(file) => file.finish_new(),
+            BackupSink::Through(file) => file_system::sync_if_stored(file),
+        };
+        stored.map_err(|error| match error.kind() {
+            ErrorKind::AlreadyExists => already_exists_error(&self.path),
+            _ => self.to_write_error(&error),
+        })
     }
 
     /// [`BackupDestination::finish`] that replaces no earlier backup. Returns the other path, if the file has got it.

@@ -10,6 +10,7 @@ mod portal;
 pub(crate) mod record_fields;
 pub(crate) mod records;
 pub(crate) mod recovery;
+mod reopen;
 mod requests;
 mod seats;
 mod start;
@@ -38,6 +39,7 @@ const FORM_PARSERS: &[fn(&mut FormSubmission<'_>) -> FormParseResult] = &[
     autostart::parse,
     portal::parse,
     recovery::parse,
+    reopen::parse,
     requests::parse,
     votes::parse,
     undo::parse,
@@ -123,6 +125,7 @@ pub(crate) mod tests {
             "found ourclub --friends=4 --name=ann --start-daemon",
         );
         check("act=portal-on", "portal");
+        check("act=reopen&access=passes", "repair --reopen=passes");
         check("act=portal-off", "portal --off");
         check("act=end-founding&page=ab&as=ann", "admit ab --done --as=ann");
         let id = "ab".repeat(32);

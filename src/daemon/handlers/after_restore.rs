@@ -1,8 +1,6 @@
-//! Finds what worked on the machine of a restored backup, and does not work here yet, and what the backup has opened again.
+//! Finds what worked on the machine of a restored backup, and does not work here yet.
 //!
-//! A backup does not know what was closed after it was made. So everything that is open to other people is listed: public services,
-//! gateways, secrets for updates, passes, the password for music players, and agents. The command that moves a claimed name is safe only
-//! if the old machine never runs again.
+//! The command that moves a claimed name is safe only if the old machine never runs again.
 //!
 //! A backup from before a switch to a successor opens the services to the members who were left out. They close when this node gets the
 //! old page from a member who knows of the switch.
@@ -19,6 +17,7 @@ use crate::{
     governance::{Governance, machines::MachineList},
     hooks::Features,
     key::PublicKey,
+    node::Node,
     peers::PeersService,
     store::files::{FileSpec, OLD_MACHINE},
 };
@@ -59,7 +58,7 @@ pub(super) fn missing_secrets(
 
 /// The steps that need no other participant.
 pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachineSetup) -> Vec<Problem> {
-    let mut steps = Vec::from_iter(warn_of_restored_grants(api));
+    let mut steps = Vec::new();
     if let Some(old) = replaced_node_key(api, old) {
         steps.extend(find_old_machine_listings(api, old));
         steps.extend(Features::node_key_problems(api));
@@ -85,15 +84,15 @@ pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachineSetup) -> V
     steps
 }
 
-/// What this machine grants to others than members. A backup cannot know what was closed after it.
-fn warn_of_restored_grants(api: Api<'_>) -> Option<Problem> {
-    let open = grants::list_local_grants(api).listed;
-    if open.is_empty() {
+/// The shares and secrets from a backup that are still closed. No dismissal hides them.
+pub(super) fn find_unconfirmed_access(node: &Node) -> Option<Problem> {
+    let closed = node.list_unconfirmed();
+    if closed.is_empty() {
         return None;
     }
 
-    let problem = InternalProblem::Grants(GrantProblem::Reopened(open));
-    Some(Problem::from(problem).with_remedy(InternalRemedy::DismissRestore))
+    let problem = InternalProblem::Grants(GrantProblem::Unconfirmed(closed));
+    Some(Problem::from(problem).with_remedy(InternalRemedy::Reopen))
 }
 
 /// The key of the backup's node, unless this node has it.

@@ -34,6 +34,7 @@ const PROBLEM_FINDERS: &[fn(&NodeSurvey<'_>) -> Vec<Problem>] = &[
     |survey| survey.node.repair_problems(),
     find_pages_behind,
     super::copied_home::find_problems,
+    |survey| Vec::from_iter(after_restore::find_unconfirmed_access(survey.node)),
     after_restore::find_problems,
     super::member_grants::find_problems,
     find_contested_keys,

@@ -96,6 +96,10 @@ fn start_ready_jobs(
         let now = node.now();
         let next = node.with_agents(|agents| {
             agents.reject_unauthorized_tasks(&|| node.current_pages(), Timestamp(now));
+            agents.reject_tasks_of_closed_agents(
+                &|own| node.is_agent_unconfirmed(own),
+                Timestamp(now),
+            );
             if running.len() < JOBS_AT_ONCE { agents.next_job(&running, now) } else { None }
         });
         let Ok(Some(assignment)) = next else { return };

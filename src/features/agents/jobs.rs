@@ -8,7 +8,7 @@ use super::{
     exchange::Verdict,
     limits::{JOB_KEPT, JOBS_MAX, JOBS_PER_SENDER_MAX, JOBS_REJECTED_MAX},
     message::{Body, Message},
-    own::Program,
+    own::{OwnAgent, Program},
     rows::{Change, Job, Recipient, Row},
     task::{Order, Report, TaskState},
 };
@@ -116,6 +116,23 @@ impl Agents {
     fn store_job(&mut self, id: Id, job: Job) {
         self.store_row(Row::Job, id, &job);
         self.jobs.insert(id, Arc::new(job));
+    }
+
+    /// Rejects the open tasks of the agents that came from a backup, and that their owner has not confirmed.
+    pub(crate) fn reject_tasks_of_closed_agents(
+        &mut self,
+        is_closed: &dyn Fn(&OwnAgent) -> bool,
+        now: Timestamp,
+    ) {
+        let is_refused = |job: &Job| {
+            let own = self.own.get(&PublicKey::from_prevalidated(job.agent));
+            !job.state.is_final() && own.is_some_and(|own| is_closed(own))
+        };
+        let refused = self.jobs.iter().filter(|(_, job)| is_refused(job));
+        for id in refused.map(|(id, _)| *id).collect::<Vec<Id>>() {
+            let words = "the agent was restored from a backup, and its owner has not reopened it";
+            self.reject_unauthorized_job(&id, words, now);
+        }
     }
 
     /// Begins the task that has waited longest, and the ones that were interrupted. `busy`: those that are worked on.

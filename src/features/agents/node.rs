@@ -40,6 +40,7 @@ use crate::{
 mod seal;
 #[cfg(test)]
 mod tests;
+mod unconfirmed;
 
 /// How long the file of a task stays without a task (choice: far longer than any request takes).
 const ORPHAN_FILE_RETENTION: Duration = Duration::from_secs(3600);

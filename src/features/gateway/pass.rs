@@ -65,7 +65,7 @@ pub(crate) enum PassRefusal {
     TooManyPasses,
     /// [`PASS_MEMBERS_MAX`] other members have a pass.
     TooManyMembers,
-    /// The list of passes is lost, so a replaced pass cannot be recognised.
+    /// The list of passes is lost or comes from a backup, so a replaced pass cannot be recognised.
     Unavailable,
 }
 

@@ -16,7 +16,7 @@ use super::{
     client::{AddOptions, PlayerLogin, Verification},
 };
 use crate::{
-    api::request::PageSelector,
+    api::{grants::StoredAccess, request::PageSelector},
     cli::{
         args,
         context::CommandContext,
@@ -381,6 +381,7 @@ pub(crate) trait PlayerHooks {
 fn print_player_login(context: &mut CommandContext) -> Result<()> {
     let gateway = if context.daemon_runs()? { Features::public_server(context)? } else { None };
     let PlayerLogin { address, user, password } = context.music_player()?;
+    context.note_unconfirmed(&|access| *access == StoredAccess::PlayerPassword)?;
     let url = |address: SocketAddr| format!("http://{address}");
     let servers: Vec<String> =
         address.into_iter().flat_map(addresses_for_other_devices).map(url).collect();

@@ -165,7 +165,7 @@ impl Library for NodeLibrary {
     }
 
     fn password(&self) -> Option<String> {
-        self.node.player_password().ok()
+        self.node.player_password().ok().filter(|_| !self.node.is_player_password_unconfirmed())
     }
 }
 

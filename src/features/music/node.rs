@@ -15,12 +15,12 @@ use super::{
     listening::PlayerFile,
 };
 use crate::{
-    api::request::Failure,
-    features::music::{album, library::is_audio},
+    api::{grants::StoredAccess, request::Failure},
+    features::music::{album, library::is_audio, store::PLAYER_PASSWORD},
     governance::{Governance, operation::Register},
     id::Id,
-    node::Node,
-    os::permissions,
+    node::{Node, unconfirmed::AccessFile},
+    os::{file_system, permissions},
     page::{
         Page,
         entry::RecordSets,
@@ -227,8 +227,27 @@ impl Node {
         let password = BASE32_NOPAD.encode(&(self.env.random)()[..15]).to_lowercase();
         let file =
             permissions::private_options().write(true).create(true).truncate(true).open(&path);
-        file.and_then(|mut file| writeln!(file, "{password}")).map_err(failed)?;
+        let written = file.and_then(|mut file| {
+            writeln!(file, "{password}")?;
+            file_system::sync(&file)
+        });
+        written.and_then(|()| file_system::sync_dir(&self.data_dir)).map_err(failed)?;
+
+        // Nobody else knows a new password.
+        if self.is_player_password_unconfirmed() {
+            self.confirm_access(&[StoredAccess::PlayerPassword])?;
+        }
         Ok(password)
+    }
+
+    pub(crate) fn list_player_access(&self) -> AccessFile {
+        let exists = self.data_dir.join(PLAYER_PASSWORD.name).exists();
+        let entries = Vec::from_iter(exists.then_some(StoredAccess::PlayerPassword));
+        AccessFile { file: PLAYER_PASSWORD, entries: Some(entries) }
+    }
+
+    pub(crate) fn is_player_password_unconfirmed(&self) -> bool {
+        self.is_unconfirmed(PLAYER_PASSWORD, &StoredAccess::PlayerPassword)
     }
 
     /// The data that players have saved in a file. It is empty if the file does not exist, or was set aside.

@@ -12,7 +12,7 @@ use super::{
     visit::Visit,
 };
 use crate::{
-    api::report::OperationReport,
+    api::{grants::StoredAccess, report::OperationReport},
     cli::{
         args,
         context::CommandContext,
@@ -355,6 +355,7 @@ fn print_share_change(
 
 fn list_services(context: &mut CommandContext) -> Result<()> {
     let mut services = context.shared_services()?;
+    context.note_unconfirmed(&|access| matches!(access, StoredAccess::Share { .. }))?;
     if !services.is_empty() {
         services = try_services(context, None).unwrap_or(services);
     }

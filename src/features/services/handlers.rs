@@ -56,7 +56,9 @@ pub(crate) fn handle(
             if validate_share(api, share.clone())? != share {
                 return Err(ShareError::Moved(share.name).into());
             }
-            node.shared_services().set_share(node, &share.name, Some(share.clone()))?;
+            let previous =
+                node.shared_services().set_share(node, &share.name, Some(share.clone()))?;
+            node.confirm_repeated_share(previous.as_ref(), &share)?;
             vec![share]
         }
         ServiceRequest::Unshare { name } => {

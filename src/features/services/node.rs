@@ -3,10 +3,11 @@
 //! A SERVICE record names only a node. The port or URL is known here alone, for one name on one page, so no record can lead to
 //! another port.
 
+mod unconfirmed;
 pub(crate) mod visits;
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::{Arc, Mutex, OnceLock},
 };
 
@@ -60,6 +61,8 @@ pub(crate) type UpstreamResolveFn =
 pub(crate) struct AdmissionTable {
     shares: BTreeMap<Name, Share>,
     owners: GatewayOwners,
+    /// The shares from a backup that admit nobody yet.
+    unconfirmed: BTreeSet<Name>,
     /// The current state of the stored pages that have a share.
     pages: BTreeMap<Id, Governance>,
     /// For each of these pages, the page from which its shares have moved. Members who have not switched yet still use it.
@@ -99,7 +102,8 @@ impl AdmissionTable {
         visitor: VisitingNode,
         request: &StreamRequest,
     ) -> Result<StreamGrant<'_>, StreamRefusal> {
-        let share = self.share_for(request).ok_or(StreamRefusal::NotShared)?;
+        let share = self.share_for(request).filter(|share| !self.unconfirmed.contains(&share.name));
+        let share = share.ok_or(StreamRefusal::NotShared)?;
         let node = visitor.key();
         // A node of version 0.3 gives the same status, since it does not know the flag.
         if request.is_gateway && !self.admits_gateway(share, &node) {
@@ -452,6 +456,7 @@ impl SharedServices {
             let allowed_origins =
                 origins.filter_map(|origin| pages.map_to_new_name(origin)).collect();
 
+            node.keep_renamed_share_unconfirmed(&share.name, &name)?;
             shares.remove(&share.name);
             moved.push(share.name.clone());
             shares
@@ -483,7 +488,9 @@ impl SharedServices {
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
         let pages = shares.values().filter_map(page).collect_tree();
         let earlier = self.table.borrow().earlier.clone();
-        let mut table = AdmissionTable { shares, owners, pages, earlier, later: HashMap::new() };
+        let unconfirmed = node.select_unconfirmed_shares(&shares);
+        let mut table =
+            AdmissionTable { shares, owners, unconfirmed, pages, earlier, later: HashMap::new() };
         table.update_successors(node, &|id| state.page(id).cloned());
         self.table.send_replace(table);
     }

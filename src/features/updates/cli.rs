@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::api::{NewSecret, UpdateSecret};
 use crate::{
+    api::grants::StoredAccess,
     cli::{
         args,
         context::CommandContext,
@@ -127,6 +128,7 @@ impl CreateSecretCommand {
 impl ListSecretsCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let secrets = context.secrets()?;
+        context.note_unconfirmed(&|access| matches!(access, StoredAccess::Secret { .. }))?;
         if context.json {
             return output::print_json(&secrets.iter().map(secret_to_json).collect::<Vec<_>>());
         }

@@ -222,7 +222,7 @@ class CarryOver(lab.Test):
         self.assertEqual(response.text, "our site")
         self.assertNotIn("clear-site-data", response.headers)
 
-        self.ann.run("backup", "ann.backup")
+        self.ann.run("backup", "--no-keys", "ann.backup")
         self.assertRegex(self.ann.execute("tar", "tf", "ann.backup").stdout, r"sites/\w\w/")
 
     def test_the_music_is_kept(self):

@@ -134,7 +134,7 @@ class LateChanges(Story):
 
     def test_damaged_files_are_named_and_taken_from_a_backup(self):
         data = pathlib.Path(report(self.ann, "status")["data_dir"])
-        self.ann.run("backup", "good.backup")
+        self.ann.run("backup", "--no-keys", "good.backup")
 
         for name, loss in ("successors", "Their successors are offered again"), ("predecessors", "are no longer named"):
             with self.subTest(name):

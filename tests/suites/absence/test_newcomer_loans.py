@@ -27,7 +27,7 @@ class NewcomerLoans(lab.Test):
     def test_a_damaged_file_is_named_and_taken_from_a_backup(self):
         self.ida.run("join", self.ann.run("page", "invite", CLUB), "--lend-to", "ben")
         chosen = self.loans.read_bytes()
-        self.ida.run("backup", "good.backup")
+        self.ida.run("backup", "--no-keys", "good.backup")
 
         self.loans.write_bytes(b"\xff" + chosen[1:])
         wait_until_says(self.ida, ["status"], DAMAGED, "lend with `djdns delegate`")

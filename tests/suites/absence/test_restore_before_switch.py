@@ -32,7 +32,7 @@ class RestoreBeforeSwitch(lab.Test):
         wait_until_says(ann, ["page", "successors", CLUB], "cleo")
         ben.stop()
         ben.execute("rm", "-r", data_dir)
-        ben.run("restore", "backup", "--same-node")
+        ben.run("restore", "backup", "--same-node", "--yes")
         ben.start()
 
         wait_until_says(ben, ["page", "successors", CLUB], "cleo")

@@ -438,7 +438,7 @@ class Restore(Event):
     def test_the_old_machine_is_refused_or_named(self):
         new = type(self).new = self.world.new_machine()
         self.eve.run("backup", new.folder / "backup", "--keys")
-        self.assertIn("wiki.ourclub for strangers", says(new, "restore", "backup"))
+        self.assertIn("the service wiki.ourclub", says(new, "restore", "backup"))
         new.start()
         new.run("connect", self.ann.ipv4, check=False)
         lab.wait_for(lambda: works(new, "host", CLUB, "--old-node-lost"), "the new machine to seal")
@@ -453,6 +453,11 @@ class Restore(Event):
         lab.wait_for(lambda: "refuses the gateway eve.example" in notices(self.ann), "ann's notice")
         self.assertFalse(self.world.gateway(self.eve))
 
+    def test_what_is_closed_is_named_until_it_is_confirmed(self):
+        self.assertIn("the service wiki.ourclub", notices(self.new))
+        self.new.run("repair", "--reopen", "--yes")
+        self.assertNotIn("stay closed", notices(self.new))
+
     def test_the_new_machine_can_use_every_grant(self):
         self.eve.stop()
         self.world.share_films(self.new)
@@ -460,11 +465,6 @@ class Restore(Event):
             self.new.run(*command.split())
         self.world.approve_all(self.new)
         self.assert_usable(self.new)
-
-    def test_what_is_open_is_named_until_it_is_confirmed(self):
-        self.assertIn("wiki.ourclub for strangers", notices(self.new))
-        self.new.run("repair", "--dismiss")
-        self.assertNotIn("wiki.ourclub", notices(self.new))
 
 
 class Copy(Event):

@@ -119,7 +119,7 @@ class Theft(lab.Test):
         self.assertNotIn(self.old, self.records("registry"))
 
     def test_only_a_backup_with_keys_is_enough(self):
-        self.new.run("backup", "plain.backup")
+        self.new.run("backup", "--no-keys", "plain.backup")
         self.assertIn("no backup has your new key", self.status())
         self.new.run("backup", "--keys", "djdns-new.backup")
         self.assertNotIn("new key", self.status())

@@ -19,7 +19,7 @@ RARE = {"joins", "successors", "requests", "asked", "behind", "old-machine", "re
         "pages/*/checkpoint", "pages/*/verified", "pages/*/late", "pages/*/carried", "pages/*/heard", "pages/*/reported",
         "addresses", "ports", "passes", "serials", "public-names", "link-hosts", "parents", "last-good.toml", "predecessors", "pages/*/listened",
         "port-53-taken", "reverse-names", "web-addresses", "pages/*/rivals", "pages/*/false-seal", "pages/*/visits", "unlisted-copies",
-        "pages/*/asked-seal", "pages/*/in-tree", "pages/*/replacement"}
+        "pages/*/asked-seal", "pages/*/in-tree", "pages/*/replacement", "unconfirmed"}
 DAMAGE = {
     "changed": lambda file, content: file.write_bytes(content[:-30] + bytes([content[-30:][0] ^ 0x80]) + content[-30:][1:]),
     "emptied": lambda file, _: file.write_bytes(b""),
@@ -120,7 +120,7 @@ class Damage(lab.Test):
                     self.assertIn(content, [file.read_bytes() for file in self.data.glob(name + "*")], "nothing is deleted")
                 ann.stop()
                 self.assertIn(f"`{name}`", self.notices(), "a restart does not hide the loss")
-                self.assertEqual(ann.json("repair", "--from", "good.backup")["taken"], [name])
+                self.assertEqual(ann.json("repair", "--from", "good.backup", "--yes")["taken"], [name])
                 self.assertNotIn(f"`{name}`", self.notices())
 
     def test_a_lost_cache_stops_nothing(self):
@@ -143,7 +143,7 @@ class Damage(lab.Test):
     def test_a_restore_names_what_is_left(self):
         self.put_back()
         self.ann.start()
-        self.ann.run("backup", "plain.backup")
+        self.ann.run("backup", "--no-keys", "plain.backup")
         self.ann.stop()
         steps = ["djdns share 9000 --at films.ourclub", "the keys of claimed names", "the keys and permissions of agents", "djdns autostart"]
         said, notices = self.restores("plain.backup"), self.notices("--data-dir", "new")

@@ -191,7 +191,7 @@ class LateDisk(lab.Test):
         self.assertIn("its data directory is gone", self.ann.log.read_text())
 
     def test_a_backup_replaces_a_lost_disk(self):
-        self.ann.run("backup", "all.backup", "--data-dir", self.disk / "djdns")
+        self.ann.run("backup", "--no-keys", "all.backup", "--data-dir", self.disk / "djdns")
         self.ann.run("restore", "all.backup")
         self.ann.start()
         self.assertIn("mylab", self.ann.run("page", "list"))

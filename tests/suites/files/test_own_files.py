@@ -79,7 +79,7 @@ class OwnFiles(lab.Test):
         self.assertEqual(file.read_bytes(), song)
 
     def test_files_beside_an_output_stay(self):
-        commands = ["page export mylab -o", "track get First -o", "key export ann -o", "backup"]
+        commands = ["page export mylab -o", "track get First -o", "key export ann -o", "backup --no-keys"]
         for number, command in enumerate(commands):
             with self.subTest(command):
                 # `exec` keeps the process id, which is a part of the temporary name.
@@ -101,19 +101,19 @@ class OwnFiles(lab.Test):
 
     def test_a_backup_replaces_the_target_of_a_link(self):
         link, target = self.out / "link", self.out / "target"
-        self.ann.run("backup", "--no-music", target)
+        self.ann.run("backup", "--no-keys", "--no-music", target)
         before = target.stat().st_size
         link.symlink_to(target.name)
         self.assertIn("exists already", self.refused("backup", link))
 
-        self.ann.run("backup", "--force", link)
+        self.ann.run("backup", "--no-keys", "--force", link)
         self.assertTrue(link.is_symlink())
         self.assertGreater(target.stat().st_size, before)
 
     def test_a_file_behind_standard_output_is_not_replaced(self):
         link, log = self.out / "stdout", self.out / "log"
         link.symlink_to("/proc/self/fd/1")
-        for command in ["page export mylab -o", "track get First -o", "backup --force"]:
+        for command in ["page export mylab -o", "track get First -o", "backup --no-keys --force"]:
             with self.subTest(command):
                 log.write_bytes(MINE)
                 self.ann.execute("sh", "-ec", f'{{ djdns {command} "$0"; echo last; }} >> "$1"', link, log)

@@ -30,6 +30,7 @@ USER = pwd.getpwuid(65534)
 # The questions of djdns, and what the guide's people answer.
 ANSWERS = {
     r"destroyed or wiped\? \[y/N\]": "n",
+    r"Open the .* again\? \[y/N\]": "y",
     r"Start it now and at each login\? \[Y/n\]": "y",
     r"Start it and its notices at each login\? \[Y/n\]": "y",
     r"Admit .*\? \[y/N\]": "y",

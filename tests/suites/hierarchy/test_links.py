@@ -118,7 +118,7 @@ class Links(lab.Test):
         self.assertEqual(sorted(titles), sorted(set(titles)), "each page is listed once")
 
     def test_a_restored_tree_serves_other_readers_without_any_host(self):
-        self.fay.run("backup", "tree.backup")
+        self.fay.run("backup", "--no-keys", "tree.backup")
         for home in (self.ann, self.ben, self.cleo, self.zoe, self.fay):
             home.stop()
 

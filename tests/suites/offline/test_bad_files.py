@@ -170,7 +170,7 @@ class Replacement(lab.Test):
         name = club.others(club.proposer())[0]
         author = club.others(name)[0]
         machine = club.machines[name]
-        machine.run("backup", club.folder / "backup")
+        machine.run("backup", "--no-keys", club.folder / "backup")
         shutil.rmtree(machine.data)
         machine.run("restore", club.folder / "backup")
         machine.run("host", "ourclub", "--old-node-lost")

@@ -335,7 +335,7 @@ class Passes(lab.Test):
 
     def test_a_damaged_list_revives_no_pass(self):
         data = pathlib.Path(self.server.json("status", check=False)["data_dir"])
-        self.server.run("backup", "good.backup")
+        self.server.run("backup", "--no-keys", "good.backup")
         self.server.stop()
         (data / "passes").write_bytes(b"damaged")
         self.server.start()
@@ -346,6 +346,8 @@ class Passes(lab.Test):
         self.server.stop()
         self.server.run("repair", "--from", "good.backup")
         self.server.start()
+        self.assertEqual(self.status_with(self.bens), 403)
+        self.server.run("repair", "--reopen", "passes")
         self.assertEqual(self.status_with(self.replaced), 403)
         lab.wait_for(lambda: self.status_with(self.bens) == 200, "the service after the repair")
 

@@ -163,7 +163,7 @@ class KnownSeals(machines.Test):
         zoe = self.machine("zoe")
         zoe.stop()
         zoe.run("page", "join", CLUB, self.page, self.known)
-        zoe.run("backup", "saved")
+        zoe.run("backup", "--no-keys", "saved")
         (zoe.folder / ".local/share/djdns/known-seals").write_bytes(b"damaged")
         zoe.carry(self.false.bundle())
 
@@ -191,7 +191,7 @@ class KnownSeals(machines.Test):
         zoe = self.machine("zoe", ben)
         zoe.run("page", "join", CLUB, self.page, self.known)
         self.wait_for_address(zoe, TRUE)
-        zoe.run("backup", "saved")
+        zoe.run("backup", "--no-keys", "saved")
         ben.stop()
         zoe.stop()
 

@@ -90,7 +90,7 @@ class OneMachine(lab.Test):
         lab.wait_for(lambda: "PAGE" not in self.home.run("page", "export", "club"), "the end of the link")
 
     def test_only_a_backup_with_keys_has_name_keys(self):
-        for options, expected in ((["--keys"], True), ([], False)):
+        for options, expected in ((["--keys"], True), (["--no-keys"], False)):
             file = self.home.folder / f"backup-{expected}.tar"
             self.home.run("backup", file, *options)
             self.assertEqual(any(name.endswith("name-keys") for name in tarfile.open(file).getnames()), expected)

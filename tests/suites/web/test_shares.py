@@ -301,7 +301,7 @@ class Shares(lab.Test):
     def test_options_survive_a_restart_and_a_backup(self):
         self.share("https://localhost:8443", "--host", "nas.lan", "--no-forwarded-headers")
         (before,) = self.ann.json("share", "list")
-        self.ann.run("backup", "ann.backup")
+        self.ann.run("backup", "--no-keys", "ann.backup")
         self.ann.stop()
         said = self.ann.execute("djdns", "restore", "ann.backup", "--data-dir", "new")
         self.assertIn(f"--host nas.lan --pin {before['pin']} --no-forwarded-headers", said.stdout + said.stderr)

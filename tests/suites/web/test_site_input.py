@@ -168,7 +168,7 @@ class Alone(lab.Test):
     def test_a_backup_has_the_sites_that_were_published_here(self):
         said = self.eve.execute("djdns", "site", "publish", folder_of(self.eve, version(3)), "saved.solo").stderr
         self.assertIn("only while `djdns serve` runs", said)
-        self.eve.run("backup", self.eve.folder / "backup")
+        self.eve.run("backup", "--no-keys", self.eve.folder / "backup")
         shutil.rmtree(parts_of(self.eve).parent)
         self.eve.run("restore", self.eve.folder / "backup")
         self.eve.start()

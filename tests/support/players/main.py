@@ -54,7 +54,7 @@ with nodes.scratch() as scratch:
     say("py-sonic, ffplay and mpv play every format")
 
     before = saved(machine)
-    machine.run("backup", scratch / "backup")
+    machine.run("backup", "--no-keys", scratch / "backup")
     machine.kill()
     machine.start()
     assert saved(machine) == before

@@ -1,6 +1,7 @@
 //! Checks passes against the node's pages and its list of used passes (W7). Every function may wait for the node or the disk.
 
 use crate::{
+    api::grants::StoredAccess,
     features::gateway::{
         dns,
         pass::{self, GatewayScope, Pass, PassBearer, PassRefusal, UsedPassRegister},
@@ -9,7 +10,7 @@ use crate::{
     governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
-    node::Node,
+    node::{Node, unconfirmed::AccessFile},
     time::Timestamp,
     util::mutex::lock,
 };
@@ -86,9 +87,15 @@ impl Node {
         self.recheck_pass_bearer(scope, PublicKey::admit(key).ok()?, issued).ok()
     }
 
+    pub(crate) fn list_pass_access(&self) -> AccessFile {
+        let entries = Vec::from_iter(self.store.has_file(PASSES).then_some(StoredAccess::Passes));
+        AccessFile { file: PASSES, entries: Some(entries) }
+    }
+
     fn load_pass_register(&self) -> Result<UsedPassRegister, PassRefusal> {
         let bytes = self.store.load_secret(PASSES).ok();
         let bytes = bytes.filter(|_| !self.store.is_file_lost(PASSES));
+        let bytes = bytes.filter(|_| !self.is_unconfirmed(PASSES, &StoredAccess::Passes));
         bytes.map(|bytes| UsedPassRegister::decode(&bytes)).ok_or(PassRefusal::Unavailable)
     }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use crate::{
-    api::request::Failure,
+    api::{grants::StoredAccess, request::Failure},
     features::updates::{
         api::SecretError,
         credential,
@@ -21,7 +21,7 @@ use crate::{
     },
     id::Id,
     limits::NOTE_BYTES_MAX,
-    node::{Node, name_keys::NameKey, sentence},
+    node::{Node, name_keys::NameKey, sentence, unconfirmed::AccessFile},
     page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType},
     util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
@@ -54,7 +54,16 @@ impl Node {
     pub(crate) fn find_credential(&self, id: &Name) -> Option<Arc<Credential>> {
         let found =
             self.features.get_or_default::<CredentialCache>().all.load().as_ref()?.get(id).cloned();
-        found.filter(|credential| self.name_key(&credential.page).is_some())
+        found.filter(|credential| {
+            self.name_key(&credential.page).is_some()
+                && !self.is_unconfirmed(UPDATE_SECRETS, &to_access(credential))
+        })
+    }
+
+    pub(crate) fn list_secret_access(&self) -> AccessFile {
+        let all = self.credentials().ok();
+        let entries = all.map(|all| all.iter().map(|credential| to_access(credential)).collect());
+        AccessFile { file: UPDATE_SECRETS, entries }
     }
 
     /// All credentials, in the order of their ids.
@@ -162,6 +171,10 @@ impl Node {
         self.features.get_or_default::<CredentialCache>().all.store(Some(Arc::new(all)));
         Ok(())
     }
+}
+
+fn to_access(credential: &Credential) -> StoredAccess {
+    StoredAccess::Secret { id: credential.id.to_string().trim_end_matches('.').to_owned() }
 }
 
 fn encode_credentials(all: &CredentialsById) -> Zeroizing<Vec<u8>> {

@@ -1,7 +1,10 @@
 //! A node that may be behind seals nothing and takes no changes (S5).
 
 use super::*;
-use crate::store::{backup::ALL_PAGES_BEHIND_CONTENT, files};
+use crate::store::{
+    backup::{ALL_PAGES_BEHIND_CONTENT, mark_restored},
+    files,
+};
 
 /// A node that seals a page alone, and has sealed it once.
 fn sole_sealer(has_had_peer: bool) -> (Home, Home, Id) {
@@ -20,7 +23,7 @@ fn in_step(home: &Home, id: &Id, peer: &PublicKey) {
 }
 
 fn restored(home: &Home) -> Home {
-    home.node.store.save(files::BEHIND, ALL_PAGES_BEHIND_CONTENT).unwrap();
+    mark_restored(&home.node.store, false).unwrap();
     home.again()
 }
 
@@ -28,8 +31,8 @@ fn restored(home: &Home) -> Home {
 /// S5 refuses: a change or a seal before that, also after a restart, or with a peer that got the page from this node.
 #[test]
 fn a_restored_sole_sealer_waits() {
-    for is_confirmed in [false, true] {
-        let (a, b, id) = sole_sealer(true);
+    for (is_confirmed, has_had_peer) in [(false, true), (true, true), (true, false)] {
+        let (a, b, id) = sole_sealer(has_had_peer);
         let said = b.pass(&id, 7, &[1, 2, 3]);
         let a = restored(&a);
         let newcomer = key(99).public();
@@ -51,11 +54,12 @@ fn a_restored_sole_sealer_waits() {
     }
 }
 
-/// S5 accepts: a seal at once by a restored node that has never had a peer.
+/// S5 accepts: a seal at once by a copied node that has never had a peer.
 #[test]
 fn a_node_that_was_always_alone_goes_on() {
     let (a, _, id) = sole_sealer(false);
-    let a = restored(&a);
+    a.node.store.save(files::BEHIND, ALL_PAGES_BEHIND_CONTENT).unwrap();
+    let a = a.again();
     a.pass(&id, 7, &[1, 2, 3]);
     assert_eq!(a.page(&id).page().height(), 2);
 }
