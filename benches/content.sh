@@ -73,7 +73,7 @@ own "$scratch/10" track add "$scratch/Noise.wav" --page tunes --as demo:alice -q
 sources=(--peer 127.0.0.1:6510)
 for n in 11 12 13; do
     node $n "${sources[@]}"
-    own "$scratch/$n" page join tunes "$page" > /dev/null 2>&1
+    own "$scratch/$n" page join tunes "$page" --replace > /dev/null 2>&1
     lists $n Noise
     own "$scratch/$n" track get Noise > "$scratch/said" 2>&1 || fail "node $n: $(cat "$scratch/said")"
 done
@@ -81,7 +81,7 @@ done
 # Fetches from these peers with a new node. Prints the seconds.
 fetch() {
     node 20 "$@"
-    own "$scratch/20" page join tunes "$page" > /dev/null 2>&1
+    own "$scratch/20" page join tunes "$page" --replace > /dev/null 2>&1
     lists 20 Noise
     cat "$scratch"/1?/data/content/*/* > /dev/null
     sleep 1

@@ -84,7 +84,7 @@ def new_reader(name: str, host: Node, parent: History, settings: str = "") -> tu
     """A reader who has her first name, and her bytes for it."""
     reader = Node(name, settings=settings, log="info,djdns::peers::engine_request=trace")
     reader.meet(host)
-    reader.run("page", "join", PARENT, parent.id.hex())
+    reader.run("page", "join", PARENT, parent.id.hex(), "--replace")
     before = reader.interface_bytes()
 
     lab.wait_for(lambda: reader.resolve(f"www.{PAGE}")[0], f"the first name at {name}", PATIENCE, pause=0.5)
@@ -106,7 +106,7 @@ def publish_link(page: Moderators, hosts: list[Node]) -> History:
     parent = page.parent(hosts[0].json("page", "show", page.id, timeout=PATIENCE)["known_seal"])
     for host in hosts:
         host.carry(parent.bundle())
-        host.run("page", "join", PARENT, parent.id.hex())
+        host.run("page", "join", PARENT, parent.id.hex(), "--replace")
     return parent
 
 
@@ -142,14 +142,14 @@ def propose_removals(town: Town, count: int) -> str:
     """The first host proposes to remove so many lenders. Returns the id of the batch."""
     proposer = town.hosts[0]
     (proposer.folder / "gone").write_text("".join(f"{did(key)}\n" for key in town.members[-count - 1 : -1]))
-    return str(proposer.run("people", town.id, "remove", "--file", "gone", "-q", timeout=PATIENCE).split()[0])
+    return str(proposer.run("people", town.id, "remove", "--file", "gone", "--yes", "-q", timeout=PATIENCE).split()[0])
 
 
 def measure_commands(town: Town) -> None:
     """A member who has lent her vote looks at a batch of removals, and votes herself."""
     member = Node("member", town.members[DELEGATES])
     member.meet(town.hosts[0])
-    member.run("page", "join", PAGE, town.id, timeout=PATIENCE)
+    member.run("page", "join", PAGE, town.id, "--replace", timeout=PATIENCE)
     member.wait_for_final("www", "192.0.2.3")
 
     proposal = propose_removals(town, OPEN_CHANGES)
@@ -184,7 +184,7 @@ def measure_batch() -> None:
     measure("a delegate", delegate, ["status"], ["inbox"], ["vote", town.id, proposal])
     measure("the author", author, ["status"], ["inbox"])
 
-    town.hosts[2].run("people", town.id, "remove", did(town.members[DELEGATES]), "-q", timeout=PATIENCE)
+    town.hosts[2].run("people", town.id, "remove", did(town.members[DELEGATES]), "--yes", "-q", timeout=PATIENCE)
     measure("the author, beside a rival removal", author, ["status"], ["inbox"])
 
     for host in town.hosts:
@@ -253,7 +253,7 @@ def measure_grown() -> None:
 
     host = Node("keeper")
     host.carry(page.history.bundle())
-    host.run("page", "join", PAGE, page.id)
+    host.run("page", "join", PAGE, page.id, "--replace")
     parent = publish_link(page, [host])
     reader, count = new_reader("newcomer", host, parent, "peers.light-copies = false\n")
     proof_bytes, window_bytes = message_bytes(reader)

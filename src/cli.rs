@@ -270,7 +270,15 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     if merges {
         context.set_restart_offer(std::env::current_exe().ok());
     }
+    // These commands go on for long, so their user has to hear of a failed step at once.
+    if merges && !matches!(cli.command, Command::Inbox(_) | Command::Open(_) | Command::Watch(_)) {
+        context.collect_omissions();
+    }
     if let Err(error) = cli.command.run(&mut context) {
+        context.warn_of_omissions();
+        return output::report_error(&error);
+    }
+    if let Err(error) = context.require_whole_job() {
         return output::report_error(&error);
     }
     context.set_restart_offer(None);

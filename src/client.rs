@@ -95,6 +95,7 @@ mod name_list;
 mod names;
 mod notes;
 pub(crate) mod notices;
+mod omissions;
 mod options;
 pub(crate) mod pages;
 pub(crate) mod parse;

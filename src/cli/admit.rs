@@ -15,7 +15,7 @@ use crate::{
     api::request::PageSelector,
     client::{
         AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState,
-        PublicKey, QuestionKind, Result, key_prefix, text::abbreviate_id,
+        PublicKey, QuestionKind, Result, Risk, key_prefix, text::abbreviate_id,
     },
     text::{change::warn_of_duplicate_name, shell_word::quote_page_name},
     util::plural::format_count,
@@ -43,7 +43,7 @@ pub(crate) struct AdmitCommand {
     /// A file with a name or key on each line; `-` is standard input
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Admit everyone who requested to join, as far as you have free slots. This replaces no lost key
+    /// Admit everyone who requested to join, and fail if your free slots leave people waiting. This replaces no lost key
     #[arg(long, conflicts_with_all = ["names", "file"])]
     all: bool,
     /// Approve a request to replace a member's lost key without a question. Check the new key in person first
@@ -52,6 +52,9 @@ pub(crate) struct AdmitCommand {
     /// End the founding with the friends who are admitted so far
     #[arg(long)]
     done: bool,
+    /// End the founding even if people are waiting
+    #[arg(long, requires = "done")]
+    yes: bool,
     #[command(flatten)]
     author: SignerArgs,
 }
@@ -113,15 +116,15 @@ impl AdmitCommand {
                     ));
                     false
                 }
-                Some(_) if !self.lost_key && context.may_ask(QuestionKind::Dialogue) => {
-                    confirm_applicant(context, &applicant)?
-                }
-                Some(_) if !self.lost_key => {
-                    return Err(ClientError::refused(format!(
-                        "{} asks to replace a lost key, so nothing was approved\n{warning}\n\
-                         Then run this command again with --lost-key",
+                Some(lost) if !self.lost_key => {
+                    let member = describe_replaced_member(&applicant, lost);
+                    let facts = format!(
+                        "{} asks to replace a lost key\n{warning}",
                         describe_applicant(&applicant)
-                    )));
+                    );
+                    let risk = Risk::new(facts, format!("Replace the key of {member}?"));
+                    context.require_consent(&risk.with_option("--lost-key"), false)?;
+                    true
                 }
                 _ => {
                     context.warn(warning);
@@ -139,19 +142,14 @@ impl AdmitCommand {
             applicants.iter().filter(|applicant| self.done && !chosen.contains(applicant));
         let left_out = left_out.map(describe_applicant).collect::<Vec<_>>().join(", ");
         if !left_out.is_empty() {
-            context.show_note(format!(
-                "warning: --done does not admit these waiting people: {left_out}"
-            ));
-            if context.may_ask(QuestionKind::Consent)
-                && !context.confirm("End the founding without them?")?
-            {
-                return Err(ClientError::refused("nothing was changed"));
-            }
+            let facts = format!("--done does not admit these waiting people: {left_out}");
+            context
+                .require_consent(&Risk::new(facts, "End the founding without them?"), self.yes)?;
         }
         if self.all
             && let Some(waiting) = context.fit_applicants(&self.page, &mut chosen, &options)?
         {
-            context.warn_with_remedy(waiting);
+            context.report_omission(waiting);
         }
         if !chosen.is_empty() || self.done {
             return admit_applicants(context, &self.page, &chosen, &options);

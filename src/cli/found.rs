@@ -23,7 +23,6 @@ use crate::{
     page::outside_use::OutsideUse,
     text::{
         display_domain, display_page_name,
-        founding::warn_if_https_impossible,
         links::{format_parent_name, link_command},
         shell_word::quote_page_name,
     },
@@ -48,8 +47,8 @@ use crate::{
 /// offers to request a link there. With that link, your names resolve for all readers of that page. To request it
 /// later, run `djdns request PAGE link LABEL NAME`.
 ///
-/// If the name ends in a public or special domain, such as `club`, `home` or `lan`, its sites can never have https. The command
-/// says so first, and a terminal asks. To rename a page later, every member has to switch: see `djdns page renew --rename`.
+/// If the name ends in a public or special domain, such as `club`, `home` or `lan`, the page hides the real names there, and its
+/// sites can never have https. That needs a yes on a terminal, or --yes. To rename a page later, every member has to switch: see `djdns page renew --rename`.
 #[derive(Args)]
 #[command(
     group(ArgGroup::new("founders").required(true).args(["friends", "alone"])),
@@ -77,7 +76,7 @@ pub(crate) struct FoundCommand {
     /// If a page above has records for NAME, hide them on this machine without asking
     #[arg(long)]
     replace: bool,
-    /// Do not ask about a name that rules out https
+    /// Consent to a name that hides public or special names, or that rules out https
     #[arg(long)]
     yes: bool,
     /// Your name, as your friends see it [default: the name of your key]
@@ -116,7 +115,9 @@ impl FoundCommand {
             ));
         }
 
-        self.confirm_name(context)?;
+        // Before the other questions, and before a daemon is started.
+        context.allow_creating_data_dir();
+        context.confirm_founded_name(&self.page, self.yes || self.replace)?;
 
         let zone = match &self.zone {
             Some(file) => Some(ZoneFile::new(file, zone::read(file)?)),
@@ -133,7 +134,7 @@ impl FoundCommand {
             replace: self.replace,
             needs_parent: self.request_link,
         };
-        let options = FoundOptions { name, key: self.author.key };
+        let options = FoundOptions { name, key: self.author.key, yes: true };
         let (founded, key) = context.found_page(founding, &options)?;
 
         let page = quote_page_name(&self.page);
@@ -173,7 +174,7 @@ impl FoundCommand {
             context.show_founding_notice(&page_id)?;
             return Ok(());
         }
-        if !has_daemon || !self.beginning.waits_for_user(context) {
+        if !has_daemon || context.has_omissions() || !self.beginning.waits_for_user(context) {
             context.show_note(format!(
                 "you decide alone for now. After your friends have joined, run `djdns admit {page}`"
             ));
@@ -187,23 +188,6 @@ impl FoundCommand {
             &page_id,
             &AdmitOptions { key: Some(founded.founder.to_string()), done: false },
         )
-    }
-
-    /// Says before the founding if the name rules out https. A terminal asks.
-    fn confirm_name(&self, context: &mut CommandContext) -> Result<()> {
-        let Some(warning) = warn_if_https_impossible(&self.page) else { return Ok(()) };
-
-        // The command can be repeated for a page that exists.
-        if context.page_name(&self.page.to_string()).is_ok() {
-            return Ok(());
-        }
-
-        if self.yes || !context.may_ask(QuestionKind::Optional) {
-            context.warn(warning);
-        } else if !context.confirm(&format!("{warning}\nFound the page with this name?"))? {
-            return Err(ClientError::refused("nothing was founded"));
-        }
-        Ok(())
     }
 }
 

@@ -172,7 +172,7 @@ fn prompt_for_invitation(
 ) -> Result<()> {
     let is_cut_off = lines.join(" ").parse::<Invitation>() == Err(InvitationRefusal::Damaged);
 
-    if (lines.is_empty() || is_cut_off) && context.may_ask(QuestionKind::Consent) {
+    if (lines.is_empty() || is_cut_off) && context.may_ask(QuestionKind::Dialogue) {
         let what = if is_cut_off {
             "The invitation is incomplete. Paste its rest"
         } else {

@@ -68,13 +68,14 @@ enum NamesSubcommand {
     /// With a zone file, the names that the file lacks are deleted. Sites, services, music and links stay.
     ///
     /// A hosts file only adds records. So do the local names of Pi-hole, dnsmasq and Unbound. dnsmasq's `address=` and Unbound's
-    /// `redirect` zones also give a wildcard. Loopback, link-local IPv6 and blocking addresses are ignored. The command warns of
-    /// options that it cannot read, such as `dhcp-host=` and `include:`. Save other formats, such as CSV and AdGuard's files, as a
+    /// `redirect` zones also give a wildcard. Loopback, link-local IPv6 and blocking addresses are ignored. The command cannot
+    /// read options such as `dhcp-host=` and `include:`. Save other formats, such as CSV and AdGuard's files, as a
     /// hosts file first.
     ///
     /// The page's name replaces the local endings `lan`, `home`, `home.arpa`, `local`, `localdomain`, `internal` and `fritz.box`.
-    /// If names end in one public domain, the command offers to replace that ending too. Other public names are left out, with a
-    /// warning.
+    /// If names end in one public domain, the command offers to replace that ending too. Other public names are left out.
+    ///
+    /// If anything is left out, also for lack of free slots, the command proposes the rest, names what is missing, and exits with 1.
     #[command(after_help = "EXAMPLE\n  djdns names ff.ct import ff.ct.zone --dry-run --as alice")]
     Import {
         /// The file; `-` is standard input
@@ -82,7 +83,7 @@ enum NamesSubcommand {
         /// Show the differences and propose nothing
         #[arg(long)]
         dry_run: bool,
-        /// Do not ask before deleting names, or about an ending
+        /// Consent to deleting names, and to undoing the work of other members. Do not ask about an ending
         #[arg(long)]
         yes: bool,
         /// Also delete the sites, services, music, agents, beacons and granted names that a zone file lacks

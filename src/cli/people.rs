@@ -108,6 +108,9 @@ enum PeopleSubcommand {
         /// Once the removal is final, also propose to end the member's names, services and agents
         #[arg(long)]
         end_grants: bool,
+        /// Do not ask if votes or seats are lent to them
+        #[arg(long)]
+        yes: bool,
         #[command(flatten)]
         signing: SigningArgs,
     },
@@ -140,6 +143,9 @@ enum PeopleSubcommand {
     /// The club stays on this machine, and its names still work.
     #[command(after_help = "EXAMPLE\n  djdns people leave")]
     Leave {
+        /// Do not ask if votes or seats are lent to you
+        #[arg(long)]
+        yes: bool,
         #[command(flatten)]
         signing: SigningArgs,
     },
@@ -169,15 +175,15 @@ impl PeopleCommand {
                 lending::show(context, &club, author.key.as_deref())
             }
             PeopleSubcommand::Show { name } => grants::show(context, &club, &name),
-            PeopleSubcommand::Remove { names, file, end_grants, signing } => {
+            PeopleSubcommand::Remove { names, file, end_grants, yes, signing } => {
                 let options = signing.options();
                 match (&names[..], file) {
                     ([name], None) => {
-                        grants::remove_member(context, &club, name, end_grants, &options)
+                        grants::remove_member(context, &club, name, end_grants, yes, &options)
                     }
                     (_, file) => {
                         let names = members::append_names_from_file(names, file.as_deref())?;
-                        grants::remove_members(context, &club, &names, end_grants, &options)
+                        grants::remove_members(context, &club, &names, end_grants, yes, &options)
                     }
                 }
             }
@@ -187,8 +193,8 @@ impl PeopleCommand {
             PeopleSubcommand::End { name, only, signing } => {
                 grants::revoke_grants(context, &club, &name, &only, &signing.options())
             }
-            PeopleSubcommand::Leave { signing: SigningArgs { reason, author } } => {
-                LeavePageCommand { page: club, reason, author }.run(context)
+            PeopleSubcommand::Leave { yes, signing: SigningArgs { reason, author } } => {
+                LeavePageCommand { page: club, reason, yes, author }.run(context)
             }
         }
     }

@@ -196,7 +196,13 @@ impl DelegateCommand {
         if !self.back {
             let departure = context.forecast_departure(&self.page, key.public(), Some(&to))?;
             let signer = options.key.as_deref();
-            if !seats::confirm_departure(context, &self.page, departure.as_deref(), signer)? {
+            if !seats::confirm_departure(
+                context,
+                &self.page,
+                departure.as_deref(),
+                signer,
+                self.yes,
+            )? {
                 return Ok(());
             }
         }

@@ -116,7 +116,7 @@ enum ProposeSubcommand {
     /// slots unless the page says otherwise, and one always stays free. --dry-run shows the
     /// differences, how many of them fit, and how to get more slots.
     ///
-    /// On a terminal the command asks before it deletes names.
+    /// Deleting names needs a yes on a terminal, or --yes.
     #[command(
         hide = true,
         after_help = "EXAMPLE\n  djdns propose ff.ct apply ff.ct.zone --dry-run --as alice"
@@ -127,7 +127,7 @@ enum ProposeSubcommand {
         /// Show the differences and propose nothing
         #[arg(long)]
         dry_run: bool,
-        /// Do not ask before deleting names
+        /// Consent to deleting names, and to undoing the work of other members
         #[arg(long)]
         yes: bool,
         /// Also delete the sites, services, music, agents, beacons and granted names that the zone file lacks
@@ -272,6 +272,9 @@ enum ParticipantSubcommand {
         /// The members. Several become one batch
         #[arg(value_name = "KEY", required = true)]
         keys: Vec<String>,
+        /// Do not ask if votes or seats are lent to them
+        #[arg(long)]
+        yes: bool,
     },
     /// Change the power of a member, which is the weight of her vote.
     #[command(
@@ -384,9 +387,9 @@ impl SingleOperationSubcommand {
 impl ParticipantSubcommand {
     fn run(self, context: &mut CommandContext, page: &str, options: &ProposeOptions) -> Result<()> {
         let signer = options.key.as_deref();
-        if let ParticipantSubcommand::Remove { keys } = &self
+        if let ParticipantSubcommand::Remove { keys, yes } = &self
             && let [key] = &keys[..]
-            && !seats::confirm_removal(context, page, LeavingMember::Key(key), signer)?
+            && !seats::confirm_removal(context, page, LeavingMember::Key(key), signer, *yes)?
         {
             return Ok(());
         }
@@ -396,7 +399,7 @@ impl ParticipantSubcommand {
                 let people = members::read_newcomers(context, &file)?;
                 context.add_members(page, people, options)?
             }
-            ParticipantSubcommand::Remove { keys } if keys.len() > 1 => {
+            ParticipantSubcommand::Remove { keys, yes } if keys.len() > 1 => {
                 let mut members = Vec::new();
                 for key in keys {
                     let key = KeyRef::from(key).resolve(context)?;
@@ -404,8 +407,13 @@ impl ParticipantSubcommand {
                         members.push(key);
                     }
                 }
-                if !seats::confirm_removal(context, page, LeavingMember::Several(&members), signer)?
-                {
+                if !seats::confirm_removal(
+                    context,
+                    page,
+                    LeavingMember::Several(&members),
+                    signer,
+                    yes,
+                )? {
                     return Ok(());
                 }
                 context.remove_members(page, &members, options)?
@@ -429,7 +437,7 @@ impl ParticipantSubcommand {
                 let acceptance = write_acceptance(&acceptance);
                 Change::AddParticipant { key: key.into(), power, acceptance }
             }
-            ParticipantSubcommand::Remove { mut keys } => {
+            ParticipantSubcommand::Remove { mut keys, .. } => {
                 Change::RemoveParticipant { key: keys.pop().ok_or_else(missing)?.into() }
             }
             ParticipantSubcommand::Power { key: (key, power) } => {

@@ -19,8 +19,8 @@ use crate::{
 /// Propose again what was dropped, rejected or has expired.
 ///
 /// `djdns status` and `djdns inbox` list your failed proposals, each with the reason. The new proposal builds on the
-/// club's present members and names. A change that replaced records replaces them again, and names the newer records that
-/// it removes. An addition or a deletion keeps the records that other members have added. The proposal has your vote, and the
+/// club's present members and names. A change that replaced records replaces them again. Removing newer records needs
+/// consent. An addition or a deletion keeps the records that other members have added. The proposal has your vote, and the
 /// other members vote again. A batch is proposed again as a whole, without the changes that are in effect.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns retry\n  djdns retry 4c5d6e7f")]
@@ -31,6 +31,9 @@ pub(crate) struct RetryCommand {
     /// Only the proposals of this key [default: all of your keys]
     #[arg(long = "as", value_name = "KEY")]
     author: Option<String>,
+    /// Replace the newer records of other members without asking
+    #[arg(long)]
+    yes: bool,
 }
 
 impl RetryCommand {
@@ -57,7 +60,7 @@ impl RetryCommand {
                 )));
             }
         };
-        match context.retry_proposal(own, self.author.as_deref())? {
+        match context.retry_proposal(own, self.author.as_deref(), self.yes)? {
             RetryOutcome::Operation(operation) => {
                 propose::print_proposal(context, &own.page.short(), &operation)
             }

@@ -72,50 +72,46 @@ pub(super) fn confirm_removal(
     page: &str,
     leaver: LeavingMember<'_>,
     key: Option<&str>,
+    yes: bool,
 ) -> Result<bool> {
     let departure = context.forecast_removal(page, leaver);
-    confirm_departure(context, page, departure.as_deref(), key)
+    confirm_departure(context, page, departure.as_deref(), key, yes)
 }
 
-/// [`confirm_removal`] for any departure. A script gets a warning, and continues.
+/// [`confirm_removal`] for any departure.
 pub(super) fn confirm_departure(
     context: &mut CommandContext,
     page: &str,
     departure: Option<&DepartureForecast>,
     key: Option<&str>,
+    yes: bool,
 ) -> Result<bool> {
     let Some(departure) = departure else { return Ok(true) };
     let advice = text::describe_departure(departure, KeyNames::load(context).people());
     let has_vanished = !departure.vanished.is_empty();
 
-    if !context.may_ask(QuestionKind::Dialogue) {
-        let command =
-            format!("To propose that: `djdns people {} prune`", quote_page_name(&departure.page));
-        context.warn_with_remedy(advice.then(if has_vanished { &command } else { "" }));
-        return Ok(true);
-    }
-
-    let mut question = format!("{advice}\nContinue?");
-    if has_vanished {
-        if context.confirm(&format!("{advice}\nPropose to remove them first?"))? {
-            let pruning = context.plan_pruning(page, key, &departure.members)?;
-            if let Some(PruningPlan { members, size }) = &pruning
-                && let Some(duration) = member_batch::duration(members.len(), size.seal_interval)
-                && !context.confirm(&format!("{duration}\nContinue?"))?
-            {
-                return Err(ClientError::refused("nothing was changed"));
-            }
-
-            let summary = propose_removing_vanished(context, page, pruning.as_ref(), key)?;
-            context.show_note(format!("{summary}\nRun this command again once that is final"));
-            return Ok(false);
+    if has_vanished
+        && !yes
+        && context.may_ask(QuestionKind::Dialogue)
+        && context.confirm(&format!("{advice}\nPropose to remove them first?"))?
+    {
+        let pruning = context.plan_pruning(page, key, &departure.members)?;
+        if let Some(PruningPlan { members, size }) = &pruning
+            && let Some(duration) = member_batch::duration(members.len(), size.seal_interval)
+            && !context.confirm(&format!("{duration}\nContinue?"))?
+        {
+            return Err(ClientError::refused("nothing was changed"));
         }
-        "Continue without that?".clone_into(&mut question);
+
+        let summary = propose_removing_vanished(context, page, pruning.as_ref(), key)?;
+        context.show_note(format!("{summary}\nRun this command again once that is final"));
+        return Ok(false);
     }
 
-    if !context.confirm(&question)? {
-        return Err(ClientError::refused("nothing was changed"));
-    }
+    let command =
+        format!("To propose that: `djdns people {} prune`", quote_page_name(&departure.page));
+    let preview = advice.then(if has_vanished { &command } else { "" });
+    context.confirm_departure(Some(preview.to_string()), yes)?;
     Ok(true)
 }
 
@@ -164,7 +160,7 @@ fn propose_removing_vanished(
     let summary =
         member_batch::removals_proposed(members, size.open, KeyNames::load(context).people());
     if members.is_empty() {
-        size.waiting.iter().for_each(|waiting| context.warn_with_remedy(waiting.clone()));
+        size.waiting.iter().for_each(|waiting| context.report_omission(waiting.clone()));
         return Ok(summary);
     }
 
@@ -179,7 +175,7 @@ fn propose_removing_vanished(
         members::print_proposal_details(context, page, &described)?;
     }
     if let Some(waiting) = &size.waiting {
-        context.warn_with_remedy(waiting.clone());
+        context.report_omission(waiting.clone());
     }
     Ok(summary)
 }

@@ -14,7 +14,7 @@ use super::{
 use crate::{
     api::{request::PageSelector, sentence::ChangeReview},
     client::{
-        ClientError, Id, QuestionKind, Result,
+        ClientError, Id, Result, Risk,
         signing::KeyNames,
         undo::{UndoPlan, UndoRequest},
     },
@@ -86,18 +86,11 @@ impl UndoCommand {
         let card = TerminalCardRenderer::new(&people, TerminalStyle::plain())
             .render_body(&ChangeReview::of(undo.proposal.clone()));
         let description = format!("{subject}\n{card}{plan}");
-        if !self.yes && !self.dry_run {
-            // A question needs its subject, also with --quiet.
-            output::print_note(&description);
-            if !context.may_ask(QuestionKind::Consent) {
-                return Err(ClientError::refused("nothing was undone\nTo do it, add --yes"));
-            }
-            if !context.confirm(&format!("{action}?"))? {
-                return Err(ClientError::refused("nothing was undone"));
-            }
-        } else {
-            context.show_note(description);
+        let is_given = self.yes || self.dry_run;
+        if is_given {
+            context.show_note(&description);
         }
+        context.require_consent(&Risk::new(description, format!("{action}?")), is_given)?;
         let page = undo.page.to_string();
         let id = undo.proposal.id;
         let step = undo.step.word();

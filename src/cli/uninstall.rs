@@ -7,7 +7,7 @@ use clap::Args;
 use super::{context::CommandContext, output};
 use crate::{
     api::uninstall::{DeletionScope, Installation, InstalledItem, InstalledItemKind},
-    client::{ClientError, QuestionKind, Result, SystemOptions},
+    client::{Result, Risk, SystemOptions},
     text::{
         shell_word::shell_quote,
         uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST_ADVICE, NEEDS_ADMIN_MESSAGE},
@@ -53,16 +53,8 @@ impl UninstallCommand {
         if self.dry_run {
             return Ok(());
         }
-        if !self.yes && !installation.needs_root_first() {
-            if !context.may_ask(QuestionKind::Dialogue) {
-                return Err(ClientError::refused(
-                    "nothing was removed\nTo remove djdns, add --yes",
-                ));
-            }
-            if !context.confirm("Remove djdns now?")? {
-                return Err(ClientError::refused("nothing was removed"));
-            }
-        }
+        let risk = Risk::new("this removes djdns from this machine", "Remove djdns now?");
+        context.require_consent(&risk, self.yes || installation.needs_root_first())?;
         let uninstalled = context.uninstall(deleting, &system)?;
         if context.json {
             return output::print_json(&uninstalled);

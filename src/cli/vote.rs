@@ -104,7 +104,7 @@ impl VoteCommand {
         let mut prefixes = read_id_prefixes(self.operations)?;
         let options = SignOptions { key: self.author.key, reason: Some(self.reason) };
         let names = if context.details { NameScope::All } else { NameScope::Mentioned };
-        let voting = VoteMode { names: (!context.json).then_some(names), asks: !self.yes };
+        let voting = VoteMode { names: (!context.json).then_some(names), yes: self.yes };
 
         let mut voted = context.vote_and_describe(&self.page, &prefixes, choice, &options, voting);
         if !is_searched

@@ -3,9 +3,10 @@
 //! A step that can lose or expose something asks at a terminal and in the console. Elsewhere it needs `--yes`, and fails without it.
 //! `--json` and `-q` are no consent. A step that is safe asks nothing.
 
-use std::fmt::Display;
+use std::{fmt::Display, sync::Mutex};
 
 use super::{Client, ClientError, Result};
+use crate::util::mutex::lock;
 
 /// What a step can lose or expose, in words for the user.
 pub(crate) struct Risk {
@@ -36,7 +37,17 @@ pub(crate) struct DeferredConsent {
     /// The questions to which the user has said yes.
     pub agreed: Vec<String>,
     /// The question at which the action has stopped.
-    pub open_question: Option<String>,
+    pub open_question: Mutex<Option<String>>,
+}
+
+impl ClientError {
+    /// Turns a missing consent into the variant by which programs know this risk.
+    pub(crate) fn map_no_consent(self, variant: impl FnOnce(String) -> ClientError) -> ClientError {
+        match self {
+            ClientError::NoConsent { message } => variant(message),
+            other => other,
+        }
+    }
 }
 
 impl Client {
@@ -46,17 +57,17 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError::NoConsent`] if the user declines, or cannot be asked.
-    pub(crate) fn require_consent(&mut self, risk: &Risk, is_given: bool) -> Result<()> {
+    pub(crate) fn require_consent(&self, risk: &Risk, is_given: bool) -> Result<()> {
         let Risk { facts, question, option } = risk;
         if is_given {
             return Ok(());
         }
 
-        let message = if let Some(deferred) = &mut self.deferred_consent {
+        let message = if let Some(deferred) = &self.deferred_consent {
             if deferred.agreed.contains(question) {
                 return Ok(());
             }
-            deferred.open_question = Some(question.clone());
+            *lock(&deferred.open_question) = Some(question.clone());
             facts.clone()
         } else if !self.ui().can_confirm() {
             let way = match *option {
@@ -73,12 +84,12 @@ impl Client {
     }
 
     /// [`Client::require_consent`] for a step without which the action goes on. The console leaves such a step out.
-    pub(crate) fn has_consent(&mut self, risk: &Risk, is_given: bool) -> Result<bool> {
+    pub(crate) fn has_consent(&self, risk: &Risk, is_given: bool) -> Result<bool> {
         match self.require_consent(risk, is_given) {
             Ok(()) => Ok(true),
             Err(ClientError::NoConsent { .. }) => {
-                if let Some(deferred) = &mut self.deferred_consent {
-                    deferred.open_question = None;
+                if let Some(deferred) = &self.deferred_consent {
+                    *lock(&deferred.open_question) = None;
                 }
                 Ok(false)
             }
@@ -112,7 +123,7 @@ mod tests {
 
     #[test]
     fn a_script_needs_the_option() {
-        let mut client = Client::new(Options::default());
+        let client = Client::new(Options::default());
         assert!(client.has_consent(&last_copy(), true).unwrap());
         assert_eq!(
             client.require_consent(&last_copy(), false).unwrap_err().to_string(),
@@ -135,11 +146,12 @@ mod tests {
     fn a_deferred_answer_covers_only_its_question() {
         let mut client = Client::new(Options::default());
         let agreed = vec!["Delete it?".to_owned()];
-        client.deferred_consent = Some(DeferredConsent { agreed, open_question: None });
+        client.deferred_consent = Some(DeferredConsent { agreed, ..DeferredConsent::default() });
         client.require_consent(&last_copy(), false).unwrap();
 
         let error = client.require_consent(&Risk::new("it has no login", "Share it?"), false);
         assert_eq!(error.unwrap_err().to_string(), "it has no login");
-        assert_eq!(client.deferred_consent.unwrap().open_question.unwrap(), "Share it?");
+        let deferred = client.deferred_consent.unwrap();
+        assert_eq!(lock(&deferred.open_question).as_deref(), Some("Share it?"));
     }
 }

@@ -35,6 +35,8 @@ pub struct FoundOptions {
     pub name: Option<String>,
     /// The founder's key. Default: the user's only key. A user without a key gets a new key.
     pub key: Option<String>,
+    /// Consents to a name that hides public or special names, or that rules out https.
+    pub yes: bool,
 }
 
 /// A page for [`Client::found_page`].
@@ -85,7 +87,7 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError::NameInUse`] if this machine already uses another page of this name, or if `friends` is not between
-    /// 1 and 100.
+    /// 1 and 100. [`ClientError::WouldReplacePublicNames`] for a name such as `com`, without [`FoundOptions::yes`].
     pub fn found(
         &mut self,
         name: &Name,
@@ -113,6 +115,9 @@ impl Client {
         self.check_founding(&founding)?;
 
         let earlier = self.find_earlier_founding(&founding)?;
+        if earlier.is_none() {
+            self.confirm_founded_name(&founding.name, options.yes || founding.replace)?;
+        }
         let key_name =
             earlier.as_ref().map(|(_, founder, _)| founder.as_str()).or(options.key.as_deref());
         let (key, _) = join::load_or_create_signer(self, key_name, options.name.as_deref())?;

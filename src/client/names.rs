@@ -1,7 +1,7 @@
 //! Names that this machine keeps current without further votes (U1).
 
 use super::{
-    Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, QuestionKind, Result,
+    Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Result, Risk,
     dht_entry, links::LinkSubmission, pages::join, participant, propose::entry,
 };
 use crate::{
@@ -201,7 +201,10 @@ impl Client {
         let released = self.send_claim_request(calls::release_name(name.clone()))?;
         let proposal =
             self.unlink_released_name(&released, options.key.clone()).unwrap_or_else(|error| {
-                self.warn(format!("the page above was not changed: {error}"));
+                self.report_omission(format!(
+                    "the name is released, but the page above was not changed: {error}\n\
+                     A member removes the link with `djdns propose PAGE unlink LABEL`"
+                ));
                 None
             });
         Ok(Release { released, proposal })
@@ -227,20 +230,14 @@ impl Client {
         }
     }
 
-    fn confirm_release(&mut self, claimed: &ClaimedName) -> Result<()> {
+    fn confirm_release(&self, claimed: &ClaimedName) -> Result<()> {
         let loss = match claimed.state {
             ClaimState::Trusted => "its name key is deleted, so its page can never change again",
             _ => "its name key and its records are deleted",
         };
         let message = format!("if you release {}, {loss}", claimed.name);
-        if !self.may_ask(QuestionKind::Consent) {
-            let message = format!("{message}\nGive --yes to release the name");
-            return Err(ClientError::OnlyCopy { message });
-        }
-        match self.confirm(&format!("{message}.\nRelease the name now?"))? {
-            true => Ok(()),
-            false => Err(ClientError::refused("nothing was released")),
-        }
+        self.require_consent(&Risk::new(message, "Release the name now?"), false)
+            .map_err(|error| error.map_no_consent(|message| ClientError::OnlyCopy { message }))
     }
 
     /// Proposes to remove the link to a released name, or withdraws the proposal that would create it.

@@ -105,7 +105,10 @@ impl Client {
         let before = signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)?;
         let updated = self.host_with_key(page, &options, &key)?;
         if let Err(error) = rename_member_in_subpages(self, &before, &key) {
-            self.warn(format!("your name in the pages below is not changed: {error}"));
+            self.report_omission(format!(
+                "your name in the pages below is not changed: {error}\n\
+                 Change it in each of them with `djdns host PAGE --name NAME`"
+            ));
         }
         Ok(updated)
     }

@@ -60,6 +60,8 @@ pub struct Client {
     pub(crate) output_mode: OutputMode,
     /// Set while the client performs the action of a form.
     pub(crate) deferred_consent: Option<DeferredConsent>,
+    /// What the command has left out so far. `None` unless a command collects that.
+    pub(super) omissions: Mutex<Option<Vec<String>>>,
     /// Whether the action may create the data directory.
     may_create: bool,
     /// Whether the client runs inside the daemon, where it has one lasting session and none of a user's files.
@@ -159,6 +161,7 @@ impl Client {
             ui,
             output_mode: OutputMode::Text,
             deferred_consent: None,
+            omissions: Mutex::default(),
             may_create: false,
             is_in_daemon: false,
             restart_offer: None,
@@ -583,7 +586,7 @@ impl Client {
     }
 
     /// Asks the user a yes-or-no question. The reply may take long, so other commands can use the data directory meanwhile.
-    pub(crate) fn confirm(&mut self, question: &str) -> Result<bool> {
+    pub(crate) fn confirm(&self, question: &str) -> Result<bool> {
         self.release_data_dir();
         self.ui.confirm(question)
     }

@@ -17,7 +17,7 @@
 
 pub(crate) mod seen;
 
-use super::{Client, Result, signing::KeyNames};
+use super::{Client, NoteKind, Result, Risk, signing::KeyNames};
 use crate::{
     api::{
         history::HistoryRow,
@@ -119,7 +119,7 @@ pub(crate) fn fetch_unseen_changes(
 
 /// A file or a folder that may be older than the page.
 pub(crate) struct PossiblyStaleInput<'a> {
-    /// Begins the warning, such as "this folder".
+    /// Begins the message, such as "this folder".
     pub subject: &'a str,
     pub remedy: String,
     pub page: Id,
@@ -128,12 +128,25 @@ pub(crate) struct PossiblyStaleInput<'a> {
 }
 
 impl PossiblyStaleInput<'_> {
-    /// Warns of the work of other people that these entries would undo.
-    pub(crate) fn warn_of_undone_work(
+    /// Gets consent if these entries would undo the work of other people.
+    pub(crate) fn confirm_undone_work(
         self,
         client: &mut Client,
         entries: impl IntoIterator<Item = ProposedEntry>,
-    ) {
+        is_given: bool,
+    ) -> Result<()> {
+        let Some(facts) = self.describe_undone_work(client, entries) else { return Ok(()) };
+        if is_given {
+            client.show_note_of_kind(NoteKind::Result, &facts);
+        }
+        client.require_consent(&Risk::new(facts, "Undo their work?"), is_given)
+    }
+
+    fn describe_undone_work(
+        self,
+        client: &mut Client,
+        entries: impl IntoIterator<Item = ProposedEntry>,
+    ) -> Option<Advice> {
         let mut entries = entries.into_iter().peekable();
         let mut undone = Vec::new();
         while entries.peek().is_some() {
@@ -143,7 +156,7 @@ impl PossiblyStaleInput<'_> {
             undone.extend(work);
         }
         if undone.is_empty() {
-            return;
+            return None;
         }
 
         let known = KeyNames::load(client);
@@ -153,6 +166,6 @@ impl PossiblyStaleInput<'_> {
         for work in undone_work::describe_by_author(self.name, &undone) {
             advice = advice.then(&words!["It undoes ", work].line(known.reader()));
         }
-        client.warn_with_remedy(advice.then(&self.remedy));
+        Some(advice.then(&self.remedy))
     }
 }

@@ -73,7 +73,7 @@ pub(crate) fn export(
     ExportWriter(out).write(&last.map_err(ClientError::refused)?)?;
     client.show_note(format!("the file has {}", format_count(attestations.len(), "page")));
     if missing > 0 {
-        client.warn(describe_omitted_pages(
+        client.report_omission(describe_omitted_pages(
             "file",
             missing,
             &report_fields::parse_name(&top.name)?,

@@ -139,8 +139,10 @@ impl Client {
         }
         if left_out > 0 {
             let names = format_count(left_out, "name");
-            lines
-                .push(format!("You have too many open proposals, so the undo leaves out {names}."));
+            self.report_omission(format!(
+                "you have too many open proposals, so the undo leaves out {names}\n\
+                 Undo the change again when these proposals are final"
+            ));
         }
         Ok(UndoOutcome { proposals, message: lines.join("\n") })
     }

@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use super::{
-    Batch, Client, ClientError, NoteKind, Petition, Proposal, QuestionKind, Result, SignOptions,
-    parse, participant,
+    Batch, Client, ClientError, NoteKind, Petition, Proposal, Result, Risk, SignOptions, parse,
+    participant,
     signing::{self, KeyNames},
 };
 use crate::{
@@ -49,8 +49,8 @@ struct VoteSpec<'a> {
     key: &'a SecretKey,
     choice: Choice,
     reason: &'a str,
-    /// Whether the user is asked before she approves a proposal that its author has taken back.
-    asks: bool,
+    /// See [`VoteMode::yes`].
+    yes: bool,
 }
 
 /// Restores a mark that a vote overwrites, by a further ballot (G5).
@@ -65,8 +65,8 @@ struct MarkRestoringBallot {
 pub(crate) struct VoteMode {
     /// The people whose names are needed to show the tally. `None` if it is not shown.
     pub names: Option<NameScope>,
-    /// Whether she is asked before she approves a proposal that its author has taken back. Otherwise she gets a warning.
-    pub asks: bool,
+    /// Whether she has consented to approving a proposal that its author has taken back.
+    pub yes: bool,
 }
 
 /// The result of [`Client::vote_and_describe`].
@@ -104,13 +104,13 @@ impl Client {
         ids: &[impl AsRef<str>],
         choice: Choice,
         options: &SignOptions,
-        VoteMode { names, asks }: VoteMode,
+        VoteMode { names, yes }: VoteMode,
     ) -> Result<VoteOutcome> {
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let reason = options.reason.as_deref().unwrap_or_default();
         self.finish_admissions_with_key(&key);
 
-        self.vote_by_id_prefixes(&VoteSpec { page, key: &key, choice, reason, asks }, ids, names)
+        self.vote_by_id_prefixes(&VoteSpec { page, key: &key, choice, reason, yes }, ids, names)
     }
 
     /// [`Client::vote`] with an unlocked key.
@@ -122,7 +122,7 @@ impl Client {
         reason: &str,
         key: &SecretKey,
     ) -> Result<Tally> {
-        let vote = VoteSpec { page, key, choice, reason, asks: false };
+        let vote = VoteSpec { page, key, choice, reason, yes: true };
         Ok(self.vote_by_id_prefixes(&vote, ids, None)?.tally)
     }
 
@@ -142,7 +142,7 @@ impl Client {
         let draft = signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)?;
         signing::require_participant(self, page, &key.public(), &draft)?;
 
-        let vote = VoteSpec { page, key, choice: Choice::Approve, reason, asks: false };
+        let vote = VoteSpec { page, key, choice: Choice::Approve, reason, yes: true };
         let mut targets = targets.to_vec();
         targets.extend(self.include_owner_record_changes(companions, vote.choice));
 
@@ -234,8 +234,12 @@ impl Client {
         targets.extend(self.include_owner_record_changes(ballot.companions.clone(), vote.choice));
 
         for caution in &ballot.cautions {
-            if is_approval || matches!(caution, VoteCaution::Part { .. }) {
-                self.warn(standing::describe_vote_caution(*caution, vote.page));
+            let message = standing::describe_vote_caution(*caution, vote.page);
+            match caution {
+                VoteCaution::Part { .. } => self.warn(message),
+                _ if !is_approval => {}
+                VoteCaution::Corrected { .. } => self.warn(message),
+                _ => self.report_omission(message),
             }
         }
         if !is_approval {
@@ -250,8 +254,9 @@ impl Client {
             } else if remainder.is_empty()
                 && ballot.cautions.iter().all(|caution| caution.target() != *target)
             {
-                self.warn(format!(
-                    "{} got no vote, because a later change has replaced it",
+                self.report_omission(format!(
+                    "{} got no vote, because a later change has replaced it\n\
+                     `djdns inbox` shows that change",
                     target.short()
                 ));
             }
@@ -305,7 +310,7 @@ impl Client {
         }
     }
 
-    /// Asks or warns before an approval of proposals that their authors have taken back.
+    /// Gets consent to an approval of proposals that their authors have taken back.
     fn confirm_withdrawn_targets(
         &mut self,
         vote: &VoteSpec<'_>,
@@ -325,11 +330,11 @@ impl Client {
                 reviews.get(*id),
                 known.reader(),
             );
-            if !vote.asks || !self.may_ask(QuestionKind::Optional) {
-                self.warn(warning);
-            } else if !self.confirm(&format!("{warning}\nApprove it anyway?"))? {
-                return Err(ClientError::refused("no vote was cast"));
+            if vote.yes {
+                self.show_note_of_kind(NoteKind::Result, &warning);
             }
+            let question = format!("Approve {} anyway?", id.short());
+            self.require_consent(&Risk::new(warning, question), vote.yes)?;
         }
         Ok(())
     }

@@ -4,11 +4,11 @@ use maud::{Markup, html};
 
 use super::{
     Console, OwnKey,
+    form::CONSENT_FIELD,
     markup::{
         StatusTone, build_url, format_count, render_sentence, render_untrusted_text, sentence_case,
     },
     proposals::{hidden_field, render_advice, render_signing_fields},
-    seats::DEPARTURE_FIELD,
     ui,
 };
 use crate::{
@@ -116,8 +116,8 @@ fn removal_form(
         p { "If they are permanently gone, remove them while that is still possible. The members then vote on it." }
         form method="post" action="do" {
             (hidden_field("page", &standing.page_id.to_string())) (hidden_field("reason", "Absent for a long time"))
-            // The page already does without these members, so their removal needs no further warning.
-            (hidden_field(DEPARTURE_FIELD, "on"))
+            // The page already does without these members, so their removal needs no further question.
+            (hidden_field(CONSENT_FIELD, crate::text::seats::DEPARTURE_QUESTION))
             @match members {
                 [only] => { (hidden_field("member", &only.to_string())) }
                 _ if members.len() > LOAN_NAMES_MAX => { (ui::collapsible(&format_count(members.len(), "member"), choices)) }

@@ -63,7 +63,7 @@ impl RefusedForm {
 
     /// Sets the question of consent at which the action has stopped. The frame then shows the message, and no field does.
     pub(crate) fn with_question(self, question: Option<String>) -> RefusedForm {
-        RefusedForm { field: self.field.filter(|_| question.is_none()), question, ..self }
+        RefusedForm { question, ..self }
     }
 
     /// The open question, as a form that sends the same input again with the user's yes.
@@ -143,7 +143,9 @@ impl FormState {
 
     /// The error of a field. The caller must show it, because the frame then does not.
     pub(crate) fn show_field_error(&self, field: &str) -> Option<&str> {
-        let form = self.refused.as_ref().filter(|form| form.field == Some(field))?;
+        let is_here =
+            |form: &&Arc<RefusedForm>| form.field == Some(field) && form.question.is_none();
+        let form = self.refused.as_ref().filter(is_here)?;
         form.is_shown.store(true, Ordering::Relaxed);
         Some(&form.message)
     }

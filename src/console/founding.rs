@@ -92,8 +92,6 @@ fn render_more_options(form: &FormState) -> Markup {
                 }
             }
         }
-        @if form.has_error_at("no-https") || form.has_value("no-https", "on") { (checkbox(form, "no-https", "Use this name, without https")) }
-        @if form.has_error_at("replace") { (checkbox(form, "replace", "Replace these names on this machine")) }
     }
 }
 

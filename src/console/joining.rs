@@ -14,7 +14,6 @@ use super::{
 };
 use crate::{
     api::excerpt::{ExcerptQuery, ExcerptSubject},
-    beacon::Invitation,
     client::{
         Petition, PetitionState, ProposalState, Result, pages::info::PageInfo,
         signing::fetch_draft_unchecked,
@@ -47,17 +46,11 @@ pub(crate) fn form_view(console: &mut Console<'_>, query: &FormFields) -> Consol
             aria-invalid=[form.show_field_error("line").map(|_| "true")] { (form.value_or("line", query.get("line"))) }
     };
     let hint = "Your friend finds it under “Invite” in the console.";
-    let invited = form.value_or("line", "").split_whitespace().collect::<Vec<_>>().join(" ");
-    let invited = invited
-        .parse()
-        .map_or_else(|_| String::new(), |invitation: Invitation| invitation.name.to_string());
-    let needs_consent = form.has_error_at("replace");
     let body = html! {
         form .card .start-form method="post" action="do" {
             (form.render_form_name_field()) (hidden_field("act", "join"))
             (ui::labelled_field("Invitation", line, hint, form.show_field_error("line").unwrap_or_default()))
             (founding::own_name_field(&form, "name", keys))
-            @if needs_consent || form.value_or("replace", "") == "on" { (super::pages::render_replace_checkbox(&invited)) }
             (super::seats::render_newcomer_loan_fields(&form))
             (form.render_signing_fields(keys))
             (welcome::render_daemon_start_note(console))

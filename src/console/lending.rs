@@ -20,7 +20,7 @@ use crate::{
     limits::{BASIS_POINTS, LENDING_ROWS_MAX},
     text::{
         absence::{member_command_argument, warn_if_all_must_vote},
-        seats::{CONCENTRATION_EXPLANATION, SEAT_EXPLANATION},
+        seats::SEAT_EXPLANATION,
     },
     time::Timestamp,
     util::plural::format_percent,
@@ -237,7 +237,7 @@ impl LoanForm<'_, '_> {
                         (self.render_extra_rows(1, rows))
                         div .fields { (labelled_field("Until", until, "Without a date, until you take it back.", self.field_error("until"))) }
                         (self.render_seat_checkbox())
-                        (super::seats::render_departure_confirmation(form))
+                        (super::seats::render_pruning_offer(form))
                         (form.render_signing_fields(self.seats))
                         button name="act" value="lend" { "Lend" }
                         @if self.uses_text_input() { (self.render_delegate_datalist()) }
@@ -315,10 +315,9 @@ impl LoanForm<'_, '_> {
         }
     }
 
-    /// The seat's checkbox. The consent appears once the loan has been refused without it.
+    /// The seat's checkbox.
     fn render_seat_checkbox(&self) -> Markup {
         let form = &self.form;
-        let has_consent = form.has_value("allow-concentration", "on");
         let refusal = |name| {
             let lines = html! { @for line in self.field_error(name).lines() { p { (render_sentence(line.trim_end_matches('.'))) "." } } };
             html! { @if form.has_error_at(name) { div role="alert" { (ui::notice(StatusTone::Notice, "", lines)) } } }
@@ -331,14 +330,6 @@ impl LoanForm<'_, '_> {
             }
             p .dim .small #seat-explanation { (SEAT_EXPLANATION) " The member with the largest share gets the seat." }
             (refusal("seat"))
-            @if has_consent || form.has_error_at("allow-concentration") {
-                (refusal("allow-concentration"))
-                label .check {
-                    input type="checkbox" name="allow-concentration" checked[has_consent] aria-describedby="concentration-explanation";
-                    " Lend my seat all the same"
-                }
-                p .dim .small #concentration-explanation { (CONCENTRATION_EXPLANATION) }
-            }
         }
     }
 }

@@ -32,7 +32,7 @@ pub(crate) fn render_remove_member_form(
                         input type="checkbox" name="end-grants" checked[form.has_value("end-grants", "on")];
                         " Afterwards, propose to end their names, services and agents"
                     }
-                    (super::seats::render_departure_confirmation(&form))
+                    (super::seats::render_pruning_offer(&form))
                     (form.render_signing_fields(seats))
                     button .danger name="act" value="remove-member" { "Propose the removal" }
                 }
@@ -62,7 +62,7 @@ pub(crate) fn render_leave_form(
                 form method="post" action="do" {
                     (hidden_field("page", &page.summary.page_id)) (form.render_form_name_field())
                     (form.render_text_input(TextInput::new("reason", "Reason").with_hint(REASON_HINT)))
-                    (super::seats::render_departure_confirmation(&form))
+                    (super::seats::render_pruning_offer(&form))
                     (form.render_signing_fields(seats))
                     button .danger name="act" value="leave" { "Propose to leave" }
                 }
@@ -112,7 +112,7 @@ pub(crate) fn render_bulk_removal_form(
                         input type="checkbox" name="end-grants" checked[form.has_value("end-grants", "on")];
                         " Also end what they hold, once that is final"
                     }
-                    (super::seats::render_departure_confirmation(&form))
+                    (super::seats::render_pruning_offer(&form))
                     (form.render_signing_fields(seats))
                     div .buttons { button .danger name="act" value="remove-members" { "Propose these removals" } }
                 }

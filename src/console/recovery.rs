@@ -159,7 +159,6 @@ fn render_replace_key_form(
             p { "If a machine with your key was stolen, or another person has seen your recovery code, ask your clubs to accept a new key. The other members vote on that. The names and services of a stolen machine end too." }
             @for (n, (node, name)) in others.iter().enumerate() { (theft_question(n, node, name)) }
             (form.render_form_name_field()) (form.render_signing_fields(keys))
-            (super::seats::render_departure_confirmation(&form))
             div .buttons { button .secondary name="act" value="replace-key" { "Replace my key" } }
             (equivalent_command(&["key", "replace"]))
         }
@@ -185,7 +184,6 @@ pub(crate) fn render_enter_code_view(console: &mut Console<'_>, query: &FormFiel
                 (form.render_form_name_field()) (hidden_field("act", "recover"))
                 (ui::labelled_field("Invitation", area("line", query.get("line"), 4), "Any member can send you an invitation.", &error("line")))
                 (ui::labelled_field("Recovery code", area("code", "", 2), "12 groups of 5 letters and digits.", &error("code")))
-                @if form.has_error_at("replace") || form.value_or("replace", "") == "on" { (super::pages::render_replace_checkbox("")) }
                 (welcome::render_daemon_start_note(console))
                 div .buttons { button { "Restore my membership" } }
                 (equivalent_command(&["join", "DJDNS:…", "--recover"]))

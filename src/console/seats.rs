@@ -7,15 +7,14 @@ use super::{
     form::{FormState, TextInput},
     markup::{StatusTone, render_sentence},
     proposals::{hidden_field, render_advice, render_signing_fields},
-    ui::{equivalent_command, notice},
+    ui::equivalent_command,
 };
 use crate::{
     api::seats::{DepartureForecast, SeatLoanProblem},
     text::{advice::Advice, display_domain, member_batch, seats as text},
 };
 
-/// The fields at which a form is refused before a departure, with and without vanished members.
-pub(super) const DEPARTURE_FIELD: &str = "departure";
+/// The field at which a form stops before a departure, if members have vanished.
 pub(super) const VANISHED_FIELD: &str = "vanished";
 
 /// The parts of a page's view of its people.
@@ -104,19 +103,9 @@ fn render_remove_vanished_button() -> Markup {
     }
 }
 
-/// In a form that was refused before a delegate's departure: what would remain, and the user's options.
-pub(crate) fn render_departure_confirmation(form: &FormState) -> Markup {
-    let Some(remaining) =
-        form.show_field_error(DEPARTURE_FIELD).or_else(|| form.show_field_error(VANISHED_FIELD))
-    else {
-        return html! { @if form.value_or(DEPARTURE_FIELD, "") == "on" { (hidden_field(DEPARTURE_FIELD, "on")) } };
-    };
-
-    html! {
-        (notice(StatusTone::Notice, "", render_paragraphs(remaining)))
-        @if form.has_error_at(VANISHED_FIELD) { p { (render_remove_vanished_button()) } }
-        label .check { input type="checkbox" name=(DEPARTURE_FIELD); " Continue all the same" }
-    }
+/// In a form that has stopped before a delegate's departure: the offer to remove the vanished members first.
+pub(crate) fn render_pruning_offer(form: &FormState) -> Markup {
+    html! { @if form.has_error_at(VANISHED_FIELD) { p { (render_remove_vanished_button()) } } }
 }
 
 /// The fields with which a newcomer chooses to lend.

@@ -18,7 +18,6 @@ use crate::{
         Client,
         pages::info::{Member, PageInfo},
     },
-    page::outside_use::OutsideUse,
     text::successors::{CardLine, CardWriter, SuccessorCard},
     time::Timestamp,
 };
@@ -169,10 +168,6 @@ fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Suc
     } else {
         Vec::new()
     };
-    let replaces = successor.stored.as_ref().is_some_and(|stored| {
-        stored.displaces.is_some()
-            || stored.name != succession.name && OutsideUse::for_name(&stored.name).is_some()
-    });
 
     html! {
         form .stack method="post" action="do" {
@@ -181,9 +176,6 @@ fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Suc
             (form.render_signing_fields(&keys))
             @if succession.needs_replace_option(successor) {
                 label .check { input type="checkbox" name="split" checked[form.has_value("split", "on")]; "Follow it although the club is split" }
-            }
-            @if !is_chosen && (replaces || form.is_refused() && !succession.needs_replace_option(successor)) {
-                label .check { input type="checkbox" name="replace"; "Replace whatever has this name on this machine now" }
             }
             div .buttons {
                 @if is_chosen {
@@ -248,7 +240,7 @@ fn render_missed_removals(console: &Console<'_>, succession: &Succession) -> Mar
         form .stack method="post" action="do" {
             (form.render_form_name_field()) (hidden_field("page", &new.to_string()))
             @for member in members { (hidden_field("member", &member.to_string())) }
-            (super::seats::render_departure_confirmation(&form))
+            (super::seats::render_pruning_offer(&form))
             (form.render_signing_fields(&own_member_keys(console, succession)))
             div .buttons { button name="act" value="remove-members" { "Propose the removal" } }
         }
@@ -296,12 +288,8 @@ fn renew_form(console: &Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Marku
                     }
                 }
                 (form.render_text_input(TextInput::new("rename", "New name").with_hint("Only to rename the club, as from ff to ff.ct. No member has to be left out for that.")))
-                @if !form.value_or("rename", "").is_empty() {
-                    label .check { input type="checkbox" name="leftovers" checked[form.has_value("leftovers", "on")]; "Rename the club without the listed names" }
-                }
                 @if form.is_refused() {
                     label .check { input type="checkbox" name="few-signers" checked[form.has_value("few-signers", "on")]; "Found the page even if too few members can sign, or active members are left out" }
-                    label .check { input type="checkbox" name="replace"; "Replace whatever has this name on this machine now" }
                 }
                 (form.render_signing_fields(seats))
                 div .buttons { button .danger name="act" value="renew" { "Found the new page" } }

@@ -8,7 +8,7 @@
 //! | command | if the file exists |
 //! |---|---|
 //! | `page export -o FILE`, `agent ask -o FILE`, `agent result -o FILE` | it is replaced, and keeps its permissions |
-//! | `track get -o FILE` | the same, but a terminal asks first, unless `--yes` is given |
+//! | `track get -o FILE` | the same, after the user's consent |
 //! | `track get -o FOLDER` | an equal file is skipped. If another file has a track's name, nothing is written |
 //! | `site get` | the folder has to be new or empty |
 //! | `backup` | it is replaced only with `--force`. A symbolic link stays, and its target is replaced |

@@ -1,8 +1,8 @@
 //! Decides whether a name has a meaning outside the pages, so that no page takes it over unnoticed (T2).
 //!
-//! Such a page hides the real names on this machine, and on every device that uses it as a nameserver. An invitation could do that
-//! unnoticed, so `join` and the console ask. Commands in which the user types the name only warn, and nothing is said below a page that
-//! is already trusted for such a name. `connect` and `mcp` never make a machine trust a page. `status` marks these pages, in JSON with
+//! Such a page hides the real names on this machine, and on every device that uses it as a nameserver. So that needs
+//! consent, unless a page is already trusted for such a name above it.
+//! `connect` and `mcp` never make a machine trust a page. `status` marks these pages, in JSON with
 //! `replaced_names`.
 //!
 //! Sites below such a name can never have https, and renaming a page needs every member. So `found` and the console say that before they
@@ -66,6 +66,12 @@ impl OutsideUse {
             OutsideUse::Special => "local and public names",
         }
     }
+}
+
+/// Whether a name is in the tree of reverse lookups.
+pub(crate) fn is_reverse_zone(name: &Name) -> bool {
+    name.labels().next_back().is_some_and(|top| top == b"arpa")
+        && name.labels().all(|label| label != b"home")
 }
 
 /// Whether djdns can make certificates for the names below a name. Without them, only `djdns open` leads to a site.

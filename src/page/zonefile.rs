@@ -52,6 +52,8 @@ pub struct ZoneContents {
     pub warnings: Vec<String>,
     /// The number of further warnings.
     pub more_warnings: usize,
+    /// The number of owners and records that a page cannot hold. Each has a warning.
+    pub(crate) left_out: usize,
 }
 
 /// The place and reason of a refusal. No record of the file is used then.

@@ -8,7 +8,7 @@ use crate::{
     key::PublicKey,
     page::{
         name::Name,
-        outside_use::{OutsideUse, allows_https},
+        outside_use::{OutsideUse, allows_https, is_reverse_zone},
     },
     util::plural::format_count,
 };
@@ -59,10 +59,9 @@ pub(crate) fn founding_notice(
 /// The warning before a page is founded whose sites can have no https. `None` for other names, and for reverse zones.
 pub(crate) fn warn_if_https_impossible(name: &Name) -> Option<Advice> {
     let top = name.labels().next_back()?;
-    let is_reverse = top == b"arpa" && name.labels().all(|label| label != b"home");
 
     // A page cannot have a name below `localhost` at all.
-    if allows_https(name) || is_reverse || top == b"localhost" {
+    if allows_https(name) || is_reverse_zone(name) || top == b"localhost" {
         return None;
     }
 

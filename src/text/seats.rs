@@ -28,6 +28,9 @@ pub(crate) const SEAT_EXPLANATION: &str = "Your seat is your signature on final 
     delegate's machine signs for you, and you can switch your machine off. That is more trust than a vote: you \
     cannot overrule a signature, and the seat returns only with a final change. It opens none of your services.";
 
+/// The question after the description of what would remain without a delegate.
+pub(crate) const DEPARTURE_QUESTION: &str = "Continue?";
+
 /// Why a loan to a powerful node needs consent, with the default thresholds.
 pub(crate) const CONCENTRATION_EXPLANATION: &str = "A machine that signs for over 30 % of the power can stall \
     the page. With 40 % it can fork the page, and with 70 % it can make anything final.";
@@ -88,16 +91,6 @@ fn describe_loan_obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str
         }
     };
     Advice::new(format!("your seat cannot be lent to {delegate}"), cause)
-}
-
-/// Refuses a loan that [needs consent](SeatLoanPreview::needs_consent).
-pub(crate) fn explain_consent_needed(loan: &SeatLoanPreview, people: &DisplayNames) -> Advice {
-    describe_loan_preview(loan, people)
-        .then("Choose another delegate, or add --allow-concentration")
-}
-
-pub(crate) fn consent_question(loan: &SeatLoanPreview, people: &DisplayNames) -> String {
-    format!("{}\nLend your seat all the same?", describe_loan_preview(loan, people))
 }
 
 pub(crate) fn explain_machine_list_full() -> Advice {

@@ -64,7 +64,7 @@ fn found_asks_about_a_name_without_https() {
     assert!(!is_founded && shown.contains("can never give https"), "{shown}");
     assert!(!club.run("page list").contains("home"));
 
-    club.says("found home --alone --as ann", 0, "warning: djdns can never give https");
+    club.run("found home --alone --yes --as ann");
     club.write("site/index.html", "hello");
     club.run("site publish site www.home --as ann");
     club.says("resolve www.home", 0, "djdns makes no certificates below `home`");

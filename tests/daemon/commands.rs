@@ -228,7 +228,7 @@ fn commands_for_peers_say_that_peers_are_off() {
     check(&["beacon"], 0);
     check(&["beacon", "--qr"], 0);
     check(&["beacon", "--long"], 1);
-    check(&["page", "join", "club", &absent], 3);
+    check(&["page", "join", "club", &absent, "--replace"], 3);
     check(&["peers"], 4);
     check(&["connect", "127.0.0.1:9"], 4);
 }

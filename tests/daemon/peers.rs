@@ -94,7 +94,7 @@ impl Node {
         let founded = ["page", "create", name, "--zone", &file, "--participant", "demo:alice"];
         let id = self.types(&[&founded[..], &["--participant", "demo:bob", "-q"], more].concat());
         let id = id.trim().to_owned();
-        self.types(&["page", "join", name, &id]);
+        self.types(&["page", "join", name, &id, "--replace"]);
         id
     }
 
@@ -180,7 +180,7 @@ fn vote_and_lose_the_founder() -> Duration {
     let two = Node::start(&[]);
     let mut one = Node::start(&[&two.reached_at]);
     let page = one.founds("club", ZONE);
-    let said = two.types(&["page", "join", "club", &page]);
+    let said = two.types(&["page", "join", "club", &page, "--replace"]);
     assert!(said.contains("fetched: the page is here"), "{said}");
     two.answers("www.club.", "192.0.2.80");
     let operation = one.proposes("club", &["set", "new", "A", "192.0.2.81"]);
@@ -291,7 +291,7 @@ fn a_petition_reaches_the_hosts_and_is_answered() {
     let page = one.founds("club", ZONE);
     ["demo:alice", "demo:bob"].iter().for_each(|who| _ = one.types(&["host", "club", "--as", who]));
     let two = Node::start(&[&one.reached_at]);
-    two.types(&["page", "join", "club", &page]);
+    two.types(&["page", "join", "club", &page, "--replace"]);
     two.says(&["field", "club"], "fresh");
     two.types(&["key", "new", "zoe"]);
     let asks = |name: &str| {
@@ -351,7 +351,7 @@ fn connect_takes_the_name_of_a_beacon() {
     let bundle = one.home.write("club.bundle", "").display().to_string();
     one.types(&["page", "export", "club", "--format", "bundle", "-o", &bundle]);
     two.types(&["page", "import", "club", &bundle]);
-    two.types(&["page", "join", "club", &page]);
+    two.types(&["page", "join", "club", &page, "--replace"]);
     let met = two.types(&["connect", "home.club"]);
     assert!(met.contains("connected") && met.contains(&one.reached_at), "{met}");
     let said = two.try_types(&["page", "import", "shop", &bundle]).expect_err("another page");
@@ -387,7 +387,7 @@ fn a_bad_beacon_or_page_name_is_explained() {
     // A page has one name only.
     let page = two.founds("club", ZONE);
     one.types(&["connect", &two.reached_at]);
-    check(&["page", "join", "shop", &page], "club");
+    check(&["page", "join", "shop", &page, "--replace"], "club");
 }
 
 /// T2: trust in a mistyped page id, which no node has, is taken back.
@@ -395,7 +395,7 @@ fn a_bad_beacon_or_page_name_is_explained() {
 fn trust_in_a_page_that_is_not_here_is_taken_back() {
     let node = Node::start(&[]);
     let wrong = "11".repeat(32);
-    node.types(&["page", "join", "club", &wrong]);
+    node.types(&["page", "join", "club", &wrong, "--replace"]);
     assert!(node.types(&["status"]).contains("11111111"));
     assert!(node.try_types(&["page", "forget", "club"]).is_err(), "nothing of it is here");
     node.types(&["page", "forget", "club", "--untrust"]);
@@ -409,7 +409,7 @@ fn a_forgotten_page_that_is_trusted_comes_back() {
     let one = Node::start(&[]);
     let page = one.founds("club", ZONE);
     let two = Node::start(&[&one.reached_at]);
-    two.types(&["page", "join", "club", &page]);
+    two.types(&["page", "join", "club", &page, "--replace"]);
     two.says(&["page", "list"], "club ");
     two.types(&["page", "forget", "club", "--yes"]);
     two.says(&["page", "list"], "club ");
@@ -449,7 +449,7 @@ fn each_node_resolves_a_fork_for_itself() {
     assert!(Command::new("cp").arg("-r").args([from, to]).status().expect("cp runs").success());
     one.run(&[]);
     let three = Node::start(&[&one.reached_at]);
-    three.types(&["page", "join", "club", &page]);
+    three.types(&["page", "join", "club", &page, "--replace"]);
     three.says(&["page", "show", "club"], "height 1, ");
     one.changes("club", &["set", "www", "A", "192.0.2.1"]);
     three.says(&["page", "show", "club"], "height 2, ");

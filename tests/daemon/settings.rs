@@ -110,7 +110,7 @@ fn commands_take_pasted_keys_and_ids() {
     let key = shown.split_whitespace().find(|word| word.starts_with("did:")).expect("a key");
     let page = output(&["page", "create", "club", "--participant", &pasted(key)]);
     let page = page.lines().next().expect("an id");
-    output(&["page", "join", "club", &pasted(page)]);
+    output(&["page", "join", "club", &pasted(page), "--replace"]);
     output(&["host", &pasted(page), "--as", &pasted(key)]);
     assert!(output(&["page", "show", "club", "--json"]).contains(key));
 }

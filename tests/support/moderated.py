@@ -157,7 +157,7 @@ class Town(Moderators):
         for position, host in enumerate(self.hosts):
             for earlier in self.hosts[:position]:
                 host.meet(earlier)
-            host.run("page", "join", PAGE, self.id, timeout=PATIENCE)
+            host.run("page", "join", PAGE, self.id, "--replace", timeout=PATIENCE)
 
         for host in self.hosts:
             lab.wait_for(lambda host=host: self.height_at(host), f"the first seal at {host.name}", PATIENCE, pause=2)

@@ -50,11 +50,6 @@ pub(crate) enum SuccessorError {
     NoPlace {
         page: Id,
     },
-    /// The user cannot be asked, and has not agreed in advance.
-    NoConsent {
-        selector: String,
-        successor: Id,
-    },
     /// A renewal was founded, but no key of the user could sign for it.
     NotSigned {
         page: Id,

@@ -40,10 +40,11 @@ pub(crate) fn replace_key(
     answers: &TheftAnswers,
 ) -> Result<()> {
     let preview = context.preview_new_key(name);
-    context.confirm_preview(preview, false)?;
+    let is_reviewed = preview.is_some() || !confirms;
+    context.confirm_departure(preview, !confirms)?;
 
     let question = "Replace your key? The other members have to vote for that";
-    if confirms && context.may_ask(QuestionKind::Consent) && !context.confirm(question)? {
+    if !is_reviewed && context.may_ask(QuestionKind::Dialogue) && !context.confirm(question)? {
         return Err(ClientError::refused("nothing was changed"));
     }
 

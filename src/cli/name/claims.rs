@@ -35,6 +35,9 @@ pub(crate) struct ClaimCommand {
     /// Found a whole page instead, and trust it on this machine. No vote is needed
     #[arg(long, conflicts_with = "reason")]
     page: bool,
+    /// Let that page replace public or special names, such as those below com or lan, without asking
+    #[arg(long, requires = "page")]
+    replace: bool,
     /// A message for the voters
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
@@ -132,6 +135,8 @@ impl ClaimCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let name = quote_page_name(&self.name);
         if self.page {
+            context.allow_creating_data_dir();
+            context.confirm_typed_name(&self.name, self.replace)?;
             let claimed = context.claim_page(&self.name)?;
             if context.json {
                 return output::print_json(&ClaimedNameJson::new(&claimed));

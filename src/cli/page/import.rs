@@ -38,7 +38,7 @@ pub(crate) struct ImportPageCommand {
     page: PageSelector,
     /// The file; `-` is standard input
     file: PathBuf,
-    /// Do not ask before deleting names
+    /// Consent to deleting names, and to undoing the work of other members
     #[arg(long)]
     yes: bool,
     /// Also delete the sites, services, music, agents, beacons and granted names that the zone file lacks

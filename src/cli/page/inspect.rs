@@ -129,7 +129,7 @@ pub(crate) struct VerifyPageCommand {
 ///
 /// If the name already comes from another page, the new page is fetched first, and the command shows which members
 /// of the page in use have signed anything on it. It replaces that page only after a yes on a terminal, or with
-/// --replace. The command warns if the page replaces names of the public DNS, or special names such as lan.
+/// --replace. The same holds if a page of other people replaces names of the public DNS, or special names such as lan.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1 12:9b41…64-digits…07")]
 pub(crate) struct TrustPageCommand {
@@ -142,7 +142,7 @@ pub(crate) struct TrustPageCommand {
     /// The known seal, from which all later seals are proved
     #[arg(value_name = "HEIGHT:SEAL", value_parser = args::parse_known_seal)]
     known: Option<KnownSeal>,
-    /// Replace the page that the name comes from now, or its stored history, without asking
+    /// Replace the page that the name comes from now, its stored history, or public names, without asking
     #[arg(long)]
     replace: bool,
     /// Keep only a light copy, which fetches the parts that queries need. Peers learn which parts
@@ -456,6 +456,7 @@ impl TrustPageCommand {
         let TrustPageCommand { name, page, known, replace, light } = self;
         check_name(&name)?;
         let page = lookup::find_by_id_prefix(context, &page)?.id;
+        context.confirm_joined_name(&name, page, replace)?;
         if let Some(known) = known {
             known_seal::require_known_seal(context, page, known, replace)?;
         }

@@ -25,6 +25,9 @@ pub(crate) struct LeavePageCommand {
     /// A reason, for the other members
     #[arg(long, value_name = "TEXT")]
     pub reason: Option<String>,
+    /// Do not ask if votes or seats are lent to you
+    #[arg(long)]
+    pub yes: bool,
     #[command(flatten)]
     pub author: SignerArgs,
 }
@@ -33,7 +36,7 @@ impl LeavePageCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let options = SignOptions { key: self.author.key, reason: self.reason };
         let key = options.key.as_deref();
-        if !seats::confirm_removal(context, &self.page, LeavingMember::User(key), key)? {
+        if !seats::confirm_removal(context, &self.page, LeavingMember::User(key), key, self.yes)? {
             return Ok(());
         }
 

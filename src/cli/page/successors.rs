@@ -5,7 +5,6 @@ use serde::Serialize;
 
 use crate::{
     api::{
-        error::successor::SuccessorError,
         request::PageSelector,
         successors::{Succession, Successor, SuccessorDetailLevel},
     },
@@ -16,7 +15,7 @@ use crate::{
         terminal,
     },
     client::{
-        ClientError, QuestionKind, Result,
+        Result, Risk,
         pages::{reader::check_successor_support, successors::SwitchOptions},
         signing,
     },
@@ -234,22 +233,14 @@ impl SwitchCommand {
             context.show_note(card.trim_end());
             return Err(refusal);
         }
-        if !self.yes && context.may_ask(QuestionKind::Consent) {
-            return match context.confirm(&format!("{card}Switch to the new page?"))? {
-                true => Ok(()),
-                false => Err(ClientError::refused("nothing was changed")),
-            };
-        }
 
-        context.show_note(card.trim_end());
-        if self.yes || self.successor.is_some() && succession.only_drops_members(successor) {
-            return Ok(());
+        // Naming the successor is consent to a page that only lacks members.
+        let is_given =
+            self.yes || self.successor.is_some() && succession.only_drops_members(successor);
+        if is_given {
+            context.show_note(card.trim_end());
         }
-        Err(SuccessorError::NoConsent {
-            selector: succession.selector.clone(),
-            successor: successor.page,
-        }
-        .into())
+        context.require_consent(&Risk::new(card.trim_end(), "Switch to the new page?"), is_given)
     }
 }
 

@@ -102,6 +102,7 @@ pub(super) fn remove_members(
     club: &str,
     names: &[String],
     ends_grants: bool,
+    yes: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
     let keys = context.find_members_by_name(club, names)?;
@@ -110,6 +111,7 @@ pub(super) fn remove_members(
         club,
         LeavingMember::Several(&keys),
         options.key.as_deref(),
+        yes,
     )? {
         return Ok(());
     }
@@ -131,10 +133,16 @@ pub(super) fn remove_member(
     club: &str,
     name: &str,
     mut ends_grants: bool,
+    yes: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
-    if !seats::confirm_removal(context, club, LeavingMember::Member(name), options.key.as_deref())?
-    {
+    if !seats::confirm_removal(
+        context,
+        club,
+        LeavingMember::Member(name),
+        options.key.as_deref(),
+        yes,
+    )? {
         return Ok(());
     }
 

@@ -79,18 +79,19 @@ fn describe_slots_needed(changes: usize) -> String {
     }
 }
 
-/// Says which changes have no free slot, and what to do.
-fn show_left_out(context: &CommandContext, applied: &ProposedBatch, dry_run: bool) {
-    let Some(raise) = applied.raise.as_ref().filter(|_| !context.json) else { return };
+/// Reports the changes that have no free slot, and what to do.
+fn report_left_out(context: &CommandContext, applied: &ProposedBatch, dry_run: bool) {
+    let Some(raise) = &applied.raise else { return };
     let changes = applied.changes.len();
     let fits = changes - applied.left_out;
     let are = if dry_run { "would be" } else { "are" };
-    context.show_note(format!(
+    let message = format!(
         "{fits} of {changes} changes {are} proposed. You have no free slots for the rest\nLeft out: {}\n\
          {}: {raise}\nOr run this again when these changes are final",
         format_left_out_names(applied),
         describe_slots_needed(changes)
-    ));
+    );
+    if dry_run { context.show_note(message) } else { context.report_omission(message) }
 }
 
 /// Prints the ids to vote on, and notes about what was proposed.
@@ -99,8 +100,10 @@ pub(crate) fn show(
     applied: &ProposedBatch,
     dry_run: bool,
 ) -> Result<()> {
-    if !dry_run {
-        show_left_out(context, applied, dry_run);
+    if dry_run {
+        context.warn_of_omissions();
+    } else {
+        report_left_out(context, applied, dry_run);
     }
     if !applied.kept_links.is_empty() {
         let links = applied.kept_links.join(", ");
@@ -119,7 +122,7 @@ pub(crate) fn show(
     if dry_run {
         let differ = singular_or_plural(changes, "entry differs", "entries differ");
         context.show_note(format!("{changes} {differ}. Nothing was proposed"));
-        show_left_out(context, applied, dry_run);
+        report_left_out(context, applied, dry_run);
         return Ok(());
     }
     if applied.vote_on.is_empty() {

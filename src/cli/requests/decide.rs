@@ -13,7 +13,7 @@ use crate::{
         output::{self, sanitize},
     },
     client::{
-        ClientError, Id, Petition, QuestionKind, Result, SignOptions,
+        ClientError, Id, Petition, QuestionKind, Result, Risk, SignOptions,
         moderation::{DecisionReport, RequestFilter},
         signing::KeyNames,
     },
@@ -106,18 +106,14 @@ impl BulkDecision {
     fn confirm(&self, context: &mut CommandContext, chosen: &[Petition]) -> Result<()> {
         let verb = if self.is_approval { "Approve" } else { "Refuse" };
         let requests = format_count(chosen.len(), "request");
-        if !context.may_ask(QuestionKind::Dialogue) {
-            return Err(ClientError::invalid(format!(
-                "nothing was decided, because no terminal can confirm {requests}\n\
-                 Name the requests by their ids, or add --yes to decide all that match"
-            )));
+        if context.may_ask(QuestionKind::Dialogue) {
+            let known = KeyNames::load_with_key_suffixes(context);
+            context.print_paged(&render(chosen, &known, context.style, true))?;
         }
-        let known = KeyNames::load_with_key_suffixes(context);
-        context.print_paged(&render(chosen, &known, context.style, true))?;
-        if !context.confirm(&format!("{verb} {requests}?"))? {
-            return Err(ClientError::refused("nothing was decided"));
-        }
-        Ok(())
+        let facts = format!(
+            "this decides all that match: {requests}\nTo decide only some, name them by their ids"
+        );
+        context.require_consent(&Risk::new(facts, format!("{verb} {requests}?")), false)
     }
 
     fn show(

@@ -12,9 +12,7 @@ use crate::{
         peers::{JoinState, Joining},
         replacement::{NameSource, ReplacementComparison},
     },
-    client::{
-        Client, ClientError, QuestionKind, Result, dht_entry, participant, signing::KeyNames,
-    },
+    client::{Client, ClientError, Result, Risk, dht_entry, participant, signing::KeyNames},
     clock,
     control::calls,
     id::Id,
@@ -183,7 +181,7 @@ impl NewAnchor<'_> {
         }
     }
 
-    /// Asks the user if there is one, and refuses otherwise. With `replaces`, only reports the comparison.
+    /// Gets consent to the replacement. With `replaces`, only reports the comparison.
     ///
     /// # Errors
     /// When the user has not agreed.
@@ -204,35 +202,31 @@ impl NewAnchor<'_> {
             }
             return Ok(());
         }
-        let how_to_replace = client.ui().how_to_replace();
-        let unconfirmed =
-            |message| ClientError::WouldReplacePage { current: comparison.current, message };
-        if let Some(fetch) = missing {
-            return Err(unconfirmed(format!(
-                "{facts}\n\
-                 State of the download: {}\n\
-                 Nothing was changed. The search continues for {} minutes: run this command again.\n\
-                 To trust the page without a comparison, {how_to_replace}",
-                fetch.words,
-                CANDIDATE_PAGE_RETENTION.as_secs() / 60
-            )));
-        }
-        let refusal = if !client.may_ask(QuestionKind::Consent) {
-            format!(
-                "{facts}\n\
-                 Nothing was changed. Check the new page id with participants you know.\n\
-                 To replace the page, {how_to_replace}"
-            )
-        } else if client.confirm(&format!("{facts}\nReplace the page on this machine?"))? {
-            return Ok(());
-        } else {
-            "nothing was changed".to_owned()
+        let risk = match missing {
+            Some(fetch) => Risk::new(
+                format!(
+                    "{facts}\n\
+                     State of the download: {}\n\
+                     The search continues for {} minutes: run this command again",
+                    fetch.words,
+                    CANDIDATE_PAGE_RETENTION.as_secs() / 60
+                ),
+                "Trust the page without a comparison?",
+            ),
+            None => Risk::new(
+                format!("{facts}\nCheck the new page id with participants you know"),
+                "Replace the page on this machine?",
+            ),
         };
-        if comparison.is_temporary {
+        let Err(error) = client.require_consent(&risk.with_option("--replace"), false) else {
+            return Ok(());
+        };
+        if comparison.is_temporary && missing.is_none() {
             // If this fails, the daemon removes the page later.
             let _ = client.call(calls::forget(&self.page.to_string(), false));
         }
-        Err(unconfirmed(refusal))
+        let current = comparison.current;
+        Err(error.map_no_consent(|message| ClientError::WouldReplacePage { current, message }))
     }
 
     /// The comparison as lines of text.

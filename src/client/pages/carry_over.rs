@@ -75,7 +75,7 @@ impl Client {
         Ok(earlier.map_or_else(|| Presence::new(member.raw(), 0), |earlier| earlier.settings))
     }
 
-    /// [`Client::carry_over`] after the trust has changed, so that a failure is only a warning. `status` names what is left.
+    /// [`Client::carry_over`] after the trust has changed, so that a failure is only an omission. `status` names what is left.
     pub(super) fn carry_over_and_report(&mut self, old: Id, new: Id) {
         let carried = self.carry_over(old, new);
         self.report_carried_over(carried.map(Some));
@@ -86,7 +86,9 @@ impl Client {
             Ok(Some(carried)) => self.show_carried_over(&carried),
             Ok(None) => {}
             Err(error) => {
-                self.warn(format!("some settings of this machine have not moved\n{error}"));
+                self.report_omission(format!(
+                    "some settings of this machine have not moved\n{error}"
+                ));
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::{
     api::report::{Forgotten, PageSummary},
-    client::{Client, ClientError, QuestionKind, Result, pages::lookup, report_fields as field},
+    client::{Client, ClientError, Result, Risk, pages::lookup, report_fields as field},
     control::calls,
     id::Id,
     node::log::replay::Cause,
@@ -62,7 +62,7 @@ impl Client {
         options: &ForgetOptions,
     ) -> Result<Forgotten> {
         let preview = self.preview_key_or_machine_loss(page, None);
-        self.confirm_preview(preview, !options.force)?;
+        self.confirm_departure(preview, options.force)?;
         if !options.force {
             confirm_data_loss(self, page)?;
         }
@@ -73,15 +73,9 @@ impl Client {
 /// Asks the user before the only copy of something may be deleted.
 fn confirm_data_loss(client: &mut Client, page: &str) -> Result<()> {
     let Some((lost, copy)) = describe_data_loss(client, page)? else { return Ok(()) };
-    if !client.may_ask(QuestionKind::Consent) {
-        return Err(ClientError::OnlyCopy {
-            message: format!("{lost}\n{copy}, or give --yes to delete the page"),
-        });
-    }
-    match client.confirm(&format!("{lost}\n{copy}.\nDelete the page now?"))? {
-        true => Ok(()),
-        false => Err(ClientError::refused("nothing was deleted")),
-    }
+    client
+        .require_consent(&Risk::new(format!("{lost}\n{copy}"), "Delete the page now?"), false)
+        .map_err(|error| error.map_no_consent(|message| ClientError::OnlyCopy { message }))
 }
 
 /// The data that would be lost with a page, and how to make a copy; `None` if other nodes have all of it.

@@ -2,7 +2,7 @@
 
 use crate::{
     api::trust::{KnownSealComparison, TrustFault, TrustProblem},
-    client::{Client, ClientError, QuestionKind, Result},
+    client::{Client, ClientError, Result, Risk},
     control::calls::trust,
     governance::known_seal::{KnownSeal, KnownSealAgreement},
     id::Id,
@@ -50,16 +50,11 @@ fn switch_with_consent(
     known: KnownSeal,
     replaces: bool,
 ) -> Result<()> {
-    let facts = warn_before_history_switch(copy);
-    let unconfirmed = |message| Err(ClientError::WouldReplacePage { current: copy.page, message });
-
-    if !replaces && !client.may_ask(QuestionKind::Consent) {
-        let how = client.ui().how_to_replace();
-        return unconfirmed(format!("{facts}\nNothing was changed. To replace the history, {how}"));
-    }
-    if !replaces && !client.confirm(&format!("{facts}\nReplace the history on this machine?"))? {
-        return unconfirmed("nothing was changed".to_owned());
-    }
+    let risk = Risk::new(warn_before_history_switch(copy), "Replace the history on this machine?");
+    client.require_consent(&risk.with_option("--replace"), replaces).map_err(|error| {
+        error
+            .map_no_consent(|message| ClientError::WouldReplacePage { current: copy.page, message })
+    })?;
 
     client.call(trust::switch(copy.page, known))?;
     client.show_note("the stored history contradicted the known seal, and was removed");

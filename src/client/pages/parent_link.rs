@@ -180,7 +180,7 @@ impl Client {
         Ok(asked)
     }
 
-    /// [`Client::request_successor_link`] after a renewal. The page exists already, so a failure is only a warning.
+    /// [`Client::request_successor_link`] after a renewal. The page exists already, so a failure is only an omission.
     pub(super) fn request_link_after_renewal(
         &mut self,
         new: &SuccessorToLink<'_>,
@@ -188,7 +188,7 @@ impl Client {
     ) -> Option<LinkSubmission> {
         let name = new.name.clone();
         self.request_successor_link(new, key).unwrap_or_else(|error| {
-            self.warn(SuccessorError::ParentNotAsked { name, cause: error.to_string() });
+            self.report_omission(SuccessorError::ParentNotAsked { name, cause: error.to_string() });
             None
         })
     }

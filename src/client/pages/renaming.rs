@@ -5,7 +5,7 @@
 
 use crate::{
     client::{
-        Client, ClientError, QuestionKind, Result,
+        Client, ClientError, Result, Risk,
         pages::{
             anchor::{NewAnchor, check_name},
             create, export,
@@ -66,22 +66,11 @@ impl Client {
         Ok(renamed.entries.into_iter().map(entry).collect())
     }
 
-    fn confirm_renaming(&mut self, list: &str, is_accepted: bool) -> Result<()> {
+    fn confirm_renaming(&self, list: &str, is_accepted: bool) -> Result<()> {
         if is_accepted {
             self.show_note(list);
-            return Ok(());
         }
-        if !self.may_ask(QuestionKind::Consent) {
-            return Err(ClientError::refused(format!(
-                "{list}\nNothing was changed. To rename the page anyway, confirm this list. The option for that is --yes"
-            )));
-        }
-
-        if self.confirm(&format!("{list}\nRename the page?"))? {
-            Ok(())
-        } else {
-            Err(ClientError::refused("nothing was changed"))
-        }
+        self.require_consent(&Risk::new(list, "Rename the page?"), is_accepted)
     }
 
     /// Gets the user's consent if the new name of a page that was just founded comes from another page (T2).

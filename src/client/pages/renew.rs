@@ -92,6 +92,7 @@ impl Client {
         let anchor = NewAnchor { name: &name, page, replaces: options.replace };
         if options.rename.is_some() {
             check_new_name(&old_name, &name)?;
+            self.confirm_typed_name(&name, options.replace || options.accept_leftovers)?;
         } else if let Some(comparison) =
             anchor.compare_with_current(self)?.filter(|comparison| comparison.needs_consent)
         {
@@ -191,7 +192,7 @@ impl Client {
 
     /// Unlocks the user's key among the remaining participants. `name` may be a key of the parent page instead.
     ///
-    /// A renewal needs no key, so a key that cannot be chosen or unlocked only causes a warning.
+    /// A renewal needs no key, so a key that cannot be chosen or unlocked is only an omission.
     fn unlock_renewal_key(
         &mut self,
         page: Id,
@@ -213,7 +214,7 @@ impl Client {
                 Err(error)
             }
             Err(error) => {
-                self.warn(SuccessorError::NotSigned { page, cause: error.to_string() });
+                self.report_omission(SuccessorError::NotSigned { page, cause: error.to_string() });
                 Ok(None)
             }
             key => key,
@@ -256,7 +257,7 @@ impl Client {
                 "{card}\nNothing was changed. Keep these members, or agree to found the page anyway"
             )));
         }
-        if self.may_ask(QuestionKind::Consent) && !options.accept_leftovers {
+        if self.may_ask(QuestionKind::Dialogue) && !options.accept_leftovers {
             if !self.confirm(&format!("{card}\nGo on without them?"))? {
                 return Err(ClientError::refused("nothing was changed"));
             }
@@ -274,7 +275,7 @@ impl Client {
         track2_bp: u16,
         options: &RenewOptions,
     ) -> Result<()> {
-        let can_ask = self.may_ask(QuestionKind::Consent) && !options.accept_leftovers;
+        let can_ask = self.may_ask(QuestionKind::Dialogue) && !options.accept_leftovers;
         if !can_ask && !options.refuse_few_signers {
             return Ok(());
         }

@@ -1,12 +1,15 @@
-//! Asks or warns before a page takes over a name of the public DNS, or a special name (T2).
+//! Gets consent before a page takes over a name of the public DNS, or a special name (T2).
 
 use crate::{
     api::error::note::ActionNote,
-    client::{Client, ClientError, QuestionKind, Result},
+    client::{Client, ClientError, QuestionKind, Result, Risk, signing},
     control::calls,
     id::Id,
-    page::{name::Name, outside_use::OutsideUse},
-    text::root_names,
+    page::{
+        name::Name,
+        outside_use::{OutsideUse, is_reverse_zone},
+    },
+    text::{founding::warn_if_https_impossible, root_names},
 };
 
 impl Client {
@@ -16,28 +19,74 @@ impl Client {
     /// # Errors
     /// [`ClientError::WouldReplacePublicNames`] without that consent.
     pub(crate) fn confirm_name_takeover(&mut self, name: &Name, replace: bool) -> Result<()> {
-        let Some(usage) = OutsideUse::for_name(name).filter(|_| !replace) else { return Ok(()) };
+        let Some(facts) = self.describe_takeover(name)? else { return Ok(()) };
+        self.require_takeover_consent(facts, "--replace", replace)
+    }
+
+    /// [`Client::confirm_name_takeover`] for a name that the user has typed. Nobody picks a reverse zone by accident.
+    pub(crate) fn confirm_typed_name(&mut self, name: &Name, replace: bool) -> Result<()> {
+        self.confirm_name_takeover(name, replace || is_reverse_zone(name))
+    }
+
+    /// [`Client::confirm_typed_name`] before a page is trusted by its id, unless the user herself decides where its names lead.
+    pub(crate) fn confirm_joined_name(
+        &mut self,
+        name: &Name,
+        page: Id,
+        replace: bool,
+    ) -> Result<()> {
+        if replace || OutsideUse::for_name(name).is_none() {
+            return Ok(());
+        }
+
+        // A page that has not arrived has no known members.
+        let roster = self.page_info(&page.to_string()).map(|info| info.roster).unwrap_or_default();
+        let own = self.readable_keys();
+        let is_member =
+            roster.iter().any(|seat| own.contains(&seat.key) || signing::is_demo_key(&seat.key));
+        self.confirm_typed_name(name, is_member)
+    }
+
+    /// Gets the user's consent before she founds a page whose name hides other names, or rules out https for good.
+    pub(crate) fn confirm_founded_name(&mut self, name: &Name, is_given: bool) -> Result<()> {
+        let Some(no_https) = warn_if_https_impossible(name) else { return Ok(()) };
         if self.has_anchor_at_or_above(name)? {
             return Ok(());
         }
-        let facts = format!(
+        match self.describe_takeover(name)? {
+            Some(facts) => {
+                self.require_takeover_consent(format!("{facts}\n{no_https}"), "--yes", is_given)
+            }
+            None => self
+                .require_consent(&Risk::new(no_https, "Found the page with this name?"), is_given),
+        }
+    }
+
+    /// The names that a page would hide. `None` if there are none, or if they are hidden already.
+    fn describe_takeover(&mut self, name: &Name) -> Result<Option<String>> {
+        let Some(usage) = OutsideUse::for_name(name) else { return Ok(None) };
+        if self.has_anchor_at_or_above(name)? {
+            return Ok(None);
+        }
+        Ok(Some(format!(
             "{name} {}\n\
-             On this machine the page would replace all {} at and below {name}",
+             On this machine the page would replace all {} at and below {name}\n\
+             Its members would decide where these names lead",
             usage.describe_use(),
             usage.describe_replaced_names()
-        );
-        let message = if !self.may_ask(QuestionKind::Consent) {
-            format!(
-                "{facts}\n\
-                 Nothing was changed. If the page's participants may decide where these names lead, {}",
-                self.ui().how_to_replace()
-            )
-        } else if self.confirm(&format!("{facts}\nLet the page replace these names?"))? {
-            return Ok(());
-        } else {
-            "nothing was changed".to_owned()
-        };
-        Err(ClientError::WouldReplacePublicNames { message })
+        )))
+    }
+
+    fn require_takeover_consent(
+        &self,
+        facts: String,
+        option: &'static str,
+        is_given: bool,
+    ) -> Result<()> {
+        let risk = Risk::new(facts, "Let the page replace these names?").with_option(option);
+        self.require_consent(&risk, is_given).map_err(|error| {
+            error.map_no_consent(|message| ClientError::WouldReplacePublicNames { message })
+        })
     }
 
     /// Asks whether a newly trusted root page may give its private reverse names. With `replace` the user has agreed already.
@@ -47,7 +96,7 @@ impl Client {
             return Ok(());
         }
 
-        if self.may_ask(QuestionKind::Consent) {
+        if self.may_ask(QuestionKind::Dialogue) {
             let agrees = self.confirm(&root_names::reverse_names_prompt(&offered))?;
             self.call(calls::tree::root_names(root, Some(agrees)))?;
         } else {

@@ -179,6 +179,13 @@ fn report_warnings_with_count(client: &Client, contents: &ZoneContents, entries:
     if contents.more_warnings > 0 {
         client.warn(format!("and {} similar warnings", contents.more_warnings));
     }
+    if contents.left_out > 0 {
+        client.report_omission(format!(
+            "left out {} of the zone file that the page cannot hold\n\
+             The warnings of a run without --quiet have their numbers. Correct or remove these lines",
+            crate::util::plural::format_count(contents.left_out, "line")
+        ));
+    }
     if entries == 0 {
         client.warn("the file has no records for the page");
     }

@@ -39,10 +39,11 @@ pub(crate) fn request_zone(
     client.draft_request(page, &key, Vec::new())?;
     let plan = EditPlan::with_key(client, page, &key, &ProposeOptions::default())?;
 
+    // The file is the truth for its names, so it may undo what members have changed there. They vote on that.
     let mut wanted = Vec::new();
     for EntryDiff { owner, before, after } in
         (FileImport { file, text, prune: false, ending: SuffixPolicy::LeaveOut })
-            .diff_with_page(client, &plan)?
+            .diff_with_page(client, &plan, true)?
             .entries
     {
         if before != after {

@@ -14,7 +14,7 @@ use crate::{
         },
     },
     client::{
-        Client, ClientError, QuestionKind, Result, Silent, gone_machines,
+        Client, ClientError, NoteKind, Result, Risk, Silent, gone_machines,
         keys::ring::Keyring,
         machine_list::{add_this_machine, own_node_key},
         participant,
@@ -173,15 +173,13 @@ impl Client {
         )
     }
 
-    /// Asks whether to go on after a preview. A script, and a user who has said yes already, get a warning.
-    pub(crate) fn confirm_preview(&mut self, preview: Option<String>, asks: bool) -> Result<()> {
+    /// Gets consent to a departure after which the page may lack votes or seats. `preview` says what would remain.
+    pub(crate) fn confirm_departure(&self, preview: Option<String>, is_given: bool) -> Result<()> {
         let Some(preview) = preview else { return Ok(()) };
-        if !asks || !self.may_ask(QuestionKind::Consent) {
-            self.warn(preview);
-        } else if !self.confirm(&format!("{preview}\nContinue?"))? {
-            return Err(ClientError::refused("nothing was changed"));
+        if is_given {
+            self.show_note_of_kind(NoteKind::Result, &preview);
         }
-        Ok(())
+        self.require_consent(&Risk::new(preview, text::DEPARTURE_QUESTION), is_given)
     }
 
     /// The previews of a new key in all clubs: for the named key, or else for all keys of the user.
@@ -260,14 +258,11 @@ impl Client {
             )));
         };
 
-        if preview.needs_consent && !has_consent {
-            let question = text::consent_question(&preview, known.people());
-            if !(self.may_ask(QuestionKind::Consent) && self.confirm(&question)?) {
-                return Err(ClientError::refused(text::explain_consent_needed(
-                    &preview,
-                    known.people(),
-                )));
-            }
+        if preview.needs_consent {
+            let facts = text::describe_loan_preview(&preview, known.people())
+                .then("Another delegate may sign for less");
+            let risk = Risk::new(facts, "Lend your seat all the same?");
+            self.require_consent(&risk.with_option("--allow-concentration"), has_consent)?;
         }
         Ok(SeatLoan { delegate, target })
     }

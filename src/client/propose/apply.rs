@@ -18,7 +18,7 @@ use super::{
 use crate::{
     api::{error::plan::PlanError, timeline::ProposedEntry},
     client::{
-        Client, ClientError, ProposeOptions, QuestionKind, Result,
+        Client, ClientError, ProposeOptions, Result, Risk,
         pages::{export, zone},
         timeline::PossiblyStaleInput,
     },
@@ -36,22 +36,22 @@ pub struct ApplyOptions {
     pub propose: ProposeOptions,
     /// Only compares. Nothing is proposed, and no key is unlocked.
     pub dry_run: bool,
-    /// Skips the confirmation before names are deleted.
+    /// Consents to the deletion of names, and to undoing the work of other members.
     pub yes: bool,
 }
 
 impl Client {
     /// Compares a page with the text of a zone file (RFC 1035), and proposes the differences as a batch.
     ///
-    /// `file` names the text in messages; it is not read. If the [`Ui`](crate::client::Ui) can confirm, it has to
-    /// confirm the deletion of names. The batch replaces the author's open changes from earlier zone files, and her open
+    /// `file` names the text in messages; it is not read. Deleting names and undoing the work of other members need
+    /// consent, by [`ApplyOptions::yes`] or from the [`Ui`](crate::client::Ui). The batch replaces the author's open changes from earlier zone files, and her open
     /// changes of the names at which the text differs from the served records.
     ///
     /// Records of djdns's own types, and names that were granted to their owners, stay unless the text is an export. A hosts file
     /// only adds records.
     ///
     /// # Errors
-    /// If the text is invalid, has no records of the page, or changes a link. Otherwise as [`Client::propose`].
+    /// [`ClientError::NoConsent`]. If the text is invalid, has no records of the page, or changes a link. Otherwise as [`Client::propose`].
     pub fn apply_zone(
         &mut self,
         page: &str,
@@ -85,15 +85,10 @@ impl FileImport<'_> {
             true => EditPlan::dry_run(client, page, &options.propose)?,
             false => EditPlan::for_page(client, page, &options.propose)?,
         };
-        let difference = self.diff_with_page(client, &plan)?;
-
-        if !options.dry_run
-            && !options.yes
-            && client.may_ask(QuestionKind::Consent)
-            && let Some(question) = deletion_prompt(&plan, &difference)
-            && !client.confirm(&question)?
-        {
-            return Err(ClientError::refused("nothing was proposed"));
+        let is_given = options.dry_run || options.yes;
+        let difference = self.diff_with_page(client, &plan, is_given)?;
+        if let Some(risk) = describe_deletions(&plan, &difference) {
+            client.require_consent(&risk, is_given)?;
         }
 
         if !difference.only_adds {
@@ -115,11 +110,12 @@ impl FileImport<'_> {
         Ok(ProposedBatch { kept_links: to_strings(&difference.kept), ..batch })
     }
 
-    /// Compares the file with the page as the plan's author left it.
+    /// Compares the file with the page as the plan's author left it. Unless `may_undo`, undoing the work of others needs consent.
     pub(crate) fn diff_with_page(
         &self,
         client: &mut Client,
         plan: &EditPlan,
+        may_undo: bool,
     ) -> Result<ZoneFileDiff> {
         let page = &plan.page.name;
         let hosts = hosts::convert_to_zone_file(client, self.file, self.text, page, &self.ending)?;
@@ -139,7 +135,7 @@ impl FileImport<'_> {
         }
         if hosts.is_some() {
             let difference = diff_hosts_additions(client, plan, contents.entries)?;
-            warn_of_undone_work(client, plan, &difference);
+            confirm_undone_work(client, plan, &difference, may_undo)?;
             return Ok(difference);
         }
 
@@ -149,9 +145,10 @@ impl FileImport<'_> {
                 requester: plan.author().filter(|_| plan.needs_request()),
             },
         };
-        let present = load_current_entries(client, plan, &contents.entries, scope)?;
+        let (present, unserved) = load_current_entries(client, plan, &contents.entries, scope)?;
         let difference = diff::diff_page_with_zone(page, present, contents.entries, scope)
             .map_err(ClientError::refused)?;
+        let difference = ZoneFileDiff { unserved, ..difference };
 
         if !difference.spared.is_empty() {
             let names =
@@ -159,23 +156,24 @@ impl FileImport<'_> {
             let remedy = if plan.needs_request() { "" } else { "\nTo delete them, add --prune" };
             client.show_note(format!("sites, services, music and granted names stay, although the file lacks them: {names}{remedy}"));
         }
-        warn_of_undone_work(client, plan, &difference);
+        confirm_undone_work(client, plan, &difference, may_undo)?;
         Ok(difference)
     }
 }
 
-/// All entries of the page, with the open changes of the author that a zone file replaces.
+/// All entries of the page, with the open changes of the author that a zone file replaces. Also the names that she has only proposed.
 fn load_current_entries(
     client: &mut Client,
     plan: &EditPlan,
     zone: &[(Owner, RecordSets)],
     scope: DeletionPolicy,
-) -> Result<CurrentEntries> {
+) -> Result<(CurrentEntries, Vec<Owner>)> {
     let entries =
         export::fetch_all_records(client, &plan.page.selector)?.entries.into_iter().collect();
     let mut present = CurrentEntries { entries, open: Vec::new() };
     let open = plan.names_with_open_changes(client)?;
 
+    let mut unserved = Vec::new();
     let mut in_file = vec![&[][..]; open.len()];
     for (owner, sets) in zone {
         if let Ok(place) = open.binary_search(owner) {
@@ -197,8 +195,11 @@ fn load_current_entries(
         let records = if is_new_link { &draft.ratified } else { draft.records() };
         present.entries.insert(owner.clone(), records.to_vec());
         present.open.push(owner.clone());
+        if draft.ratified.is_empty() {
+            unserved.push(owner.clone());
+        }
     }
-    Ok(present)
+    Ok((present, unserved))
 }
 
 /// Adds the records of a hosts file to the present records.
@@ -231,27 +232,31 @@ fn diff_hosts_additions(
         difference.entries.push(EntryDiff { owner, before, after });
     }
 
-    for (names, warning) in [
-        (conflicts, "these names are left out, because an alias or a link allows no other records"),
-        (
-            widened,
-            "these names also keep their present addresses, because a hosts file deletes nothing",
-        ),
-    ] {
-        if !names.is_empty() {
-            client.warn(format!(
-                "{warning}: {}",
-                format_first_names(names.iter().map(String::as_str))
-            ));
-        }
+    if !conflicts.is_empty() {
+        client.report_omission(format!(
+            "these names are left out, because an alias or a link allows no other records: {}\n\
+             Delete these names first, or remove them from the file",
+            format_first_names(conflicts.iter().map(String::as_str))
+        ));
+    }
+    if !widened.is_empty() {
+        client.warn(format!(
+            "these names also keep their present addresses, because a hosts file deletes nothing: {}",
+            format_first_names(widened.iter().map(String::as_str))
+        ));
     }
     Ok(difference)
 }
 
-/// Names the work of other members that is missing from the file.
-fn warn_of_undone_work(client: &mut Client, plan: &EditPlan, difference: &ZoneFileDiff) {
+/// Gets consent if the work of other members is missing from the file.
+fn confirm_undone_work(
+    client: &mut Client,
+    plan: &EditPlan,
+    difference: &ZoneFileDiff,
+    is_given: bool,
+) -> Result<()> {
     if plan.page.is_claimed {
-        return;
+        return Ok(());
     }
 
     let remedy = undone_work::zone_file_remedy(&plan.page.selector);
@@ -265,27 +270,29 @@ fn warn_of_undone_work(client: &mut Client, plan: &EditPlan, difference: &ZoneFi
         sets: entry.after.clone(),
         files: None,
     };
-    copy.warn_of_undone_work(client, difference.entries.iter().map(proposed));
+    copy.confirm_undone_work(client, difference.entries.iter().map(proposed), is_given)
 }
 
-/// The question before names are deleted.
-fn deletion_prompt(plan: &EditPlan, difference: &ZoneFileDiff) -> Option<String> {
+/// The served names that the file deletes.
+fn describe_deletions(plan: &EditPlan, difference: &ZoneFileDiff) -> Option<Risk> {
     let gone = difference
         .entries
         .iter()
-        .filter(|entry| entry.after.is_empty() && !entry.before.is_empty());
+        .filter(|entry| entry.after.is_empty() && !entry.before.is_empty())
+        .filter(|entry| !difference.unserved.contains(&entry.owner));
     let gone: Vec<String> = gone.map(|entry| entry.owner.to_string()).collect();
     if gone.is_empty() {
         return None;
     }
 
-    Some(format!(
-        "{} of the {} names of {} {} missing from the file: {}\nPropose to delete {}?",
+    let facts = format!(
+        "{} of the {} names of {} {} missing from the file: {}",
         gone.len(),
         difference.names,
         plan.page.name,
         singular_or_plural(gone.len(), "is", "are"),
         format_first_names(gone.iter().map(String::as_str)),
-        singular_or_plural(gone.len(), "it", "them"),
-    ))
+    );
+    let them = singular_or_plural(gone.len(), "it", "them");
+    Some(Risk::new(facts, format!("Propose to delete {them}?")))
 }

@@ -39,6 +39,8 @@ pub(crate) struct ZoneFileDiff {
     pub names: usize,
     /// Whether the file says nothing about the records that it lacks.
     pub only_adds: bool,
+    /// The names that the author has only proposed. Their deletion loses nothing.
+    pub unserved: Vec<Owner>,
 }
 
 /// A page with the open changes of an author that a zone file replaces.

@@ -24,10 +24,10 @@ use crate::{
 /// What happens to the names of a list that end in one public domain.
 #[derive(Clone, Debug)]
 pub(crate) enum SuffixPolicy {
-    /// Asks, if the user can answer. Otherwise as [`SuffixPolicy::Warn`].
+    /// Asks, if the user can answer. Otherwise as [`SuffixPolicy::Report`].
     Ask,
     /// Leaves the names out, and says how to replace their ending.
-    Warn,
+    Report,
     LeaveOut,
     /// The page's name takes the place of this domain.
     Replace(Name),
@@ -38,7 +38,7 @@ impl SuffixPolicy {
     pub(crate) fn from_options(chosen: Option<Name>, skips_questions: bool) -> SuffixPolicy {
         match chosen {
             Some(ending) => SuffixPolicy::Replace(ending),
-            None if skips_questions => SuffixPolicy::Warn,
+            None if skips_questions => SuffixPolicy::Report,
             None => SuffixPolicy::Ask,
         }
     }
@@ -59,31 +59,38 @@ pub(crate) fn convert_to_zone_file(
         return Ok(None);
     };
     if !lines.unread.is_empty() {
-        client.warn(text::describe_ignored_options(&lines.unread));
+        client.report_omission(format!(
+            "{}\nImport these names from a hosts file, or remove the options",
+            text::describe_ignored_options(&lines.unread)
+        ));
     }
 
     let mut endings = SuffixMapping { page, chosen: None };
-    let mut remedy = String::new();
+    let mut remedy = "\nRemove them from the file, or give them names in the page".to_owned();
+    let mut is_declined = false;
     if let SuffixPolicy::Replace(chosen) = ending {
         endings.chosen = Some(chosen.clone());
     } else if !matches!(ending, SuffixPolicy::LeaveOut)
         && let Some(common) = find_common_suffix(&lines.rows, page)
     {
-        if matches!(ending, SuffixPolicy::Warn) || !client.may_ask(QuestionKind::Consent) {
+        if matches!(ending, SuffixPolicy::Report) || !client.may_ask(QuestionKind::Dialogue) {
             remedy = format!("\n{}", text::suggest_suffix_option(&common.ending, page, file));
         } else if client.confirm(&format_suffix_prompt(&common))? {
             endings.chosen = Some(common.ending);
+        } else {
+            is_declined = true;
         }
     }
 
     let left_out: Vec<String> =
         names_outside_page(&lines.rows, &endings).into_iter().map(Name::to_host).collect();
     if !left_out.is_empty() {
-        client.warn(format!(
-            "left out {} outside of {page}: {}{remedy}",
+        let fact = format!(
+            "left out {} outside of {page}: {}",
             format_count(left_out.len(), "name"),
             format_first_names(left_out.iter().map(String::as_str))
-        ));
+        );
+        if is_declined { client.show_note(fact) } else { client.report_omission(fact + &remedy) }
     }
     format_zone_file(file, &lines.rows, &endings).map(Some)
 }

@@ -4,9 +4,9 @@
 //!
 //! | the name had | she proposed | the winner set | the retry proposes |
 //! |---|---|---|---|
-//! | nothing | to set A | C | A, with a warning about C |
+//! | nothing | to set A | C | A, after consent to losing C |
 //! | nothing | to add A | C | A and C |
-//! | A | B in its place | C | B, with a warning about C |
+//! | A | B in its place | C | B, after consent to losing C |
 //! | A | to add B | C | B and C |
 //! | A and B | to delete B | A, B and C | A and C |
 //! | A | to delete the name | C | nothing, so C stays |
@@ -36,7 +36,7 @@ use crate::{
         change::EntryChange,
         people::{ProposalSetback, ProposalWithSetback, ProposedChange},
     },
-    client::{Client, ClientError, Proposal, Result, keys::ring::Keyring, signing},
+    client::{Client, ClientError, Proposal, Result, Risk, keys::ring::Keyring, signing},
     control::calls::{self, people},
     governance::{operation::RosterChange, owners::owned_name_for_record, petition::Joining},
     key::PublicKey,
@@ -51,7 +51,7 @@ use crate::{
     },
 };
 
-/// The longest data of a record in a warning (choice: an IPv6 address or a host name fits).
+/// The longest data of a record in a question (choice: an IPv6 address or a host name fits).
 const RECORD_CHARS_MAX: usize = 60;
 
 const MIXED_BATCH_MESSAGE: &str =
@@ -92,11 +92,12 @@ impl Client {
     }
 
     /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.
-    /// `key` is the argument of [`Client::list_setbacks`].
+    /// `key` is the argument of [`Client::list_setbacks`]. `yes` consents to replacing newer records.
     pub(crate) fn retry_proposal(
         &mut self,
         failed: &ProposalWithSetback,
         key: Option<&str>,
+        yes: bool,
     ) -> Result<RetryOutcome> {
         let page = failed.page.to_string();
         let settled = BTreeSet::from_iter(&failed.parts.settled);
@@ -135,7 +136,7 @@ impl Client {
                     PublicKey::admit(failed.change.author).map_err(ClientError::refused)?;
                 let call = calls::plan::added_types(failed.page, author, failed.change.id);
                 let added_types = self.call_if_possible(call).unwrap_or_default();
-                return retry_name_changes(self, &proposer, &changes, &added_types);
+                return retry_name_changes(self, &proposer, &changes, &added_types, yes);
             }
         };
         Ok(RetryOutcome::Operation(Box::new(operation)))
@@ -148,6 +149,7 @@ fn retry_name_changes(
     proposer: &Proposer,
     changes: &[ProposedChange],
     added_types: &[RecordType],
+    yes: bool,
 ) -> Result<RetryOutcome> {
     // On other records, the same change can have another result than she remembers.
     let mut plan = proposer.to_edit_plan(client)?;
@@ -156,6 +158,18 @@ fn retry_name_changes(
 
     let undone = RefCell::new(BTreeSet::new());
     let edits = build_retry_edits(changes, added_types, &undone)?;
+
+    // A trial on the present records shows which of them would be lost.
+    let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
+    for (edit, mut sets) in edits.iter().zip(plan.fetch_records(client, &owners)?) {
+        (edit.edit)(&mut sets)?;
+    }
+    let lost = undone.take();
+    if !lost.is_empty() {
+        let records = format_first_names(lost.iter().map(String::as_str));
+        let risk = Risk::new(format!("this replaces newer records: {records}"), "Replace them?");
+        client.require_consent(&risk, yes)?;
+    }
 
     let retried = if let [only] = &edits[..] {
         match plan.change_name(client, &only.owner, &only.edit) {
@@ -171,12 +185,6 @@ fn retry_name_changes(
         }
         RetryOutcome::Batch(Box::new(batch))
     };
-
-    let undone = undone.take();
-    if !undone.is_empty() {
-        let records = format_first_names(undone.iter().map(String::as_str));
-        client.warn(format!("this replaces newer records: {records}"));
-    }
     Ok(retried)
 }
 

@@ -59,7 +59,7 @@ fn render_leave_form(console: &Console<'_>, page: &DisplayedPage) -> Markup {
                 form .stack method="post" action="do" {
                     p { "To come back, you have to be admitted again." }
                     (form.render_text_input(TextInput::new("reason", "Reason (optional)")))
-                    (crate::console::seats::render_departure_confirmation(&form))
+                    (crate::console::seats::render_pruning_offer(&form))
                     (page.render_common_fields(&form))
                     div .buttons { button .danger name="act" value="leave" { (icon(Icon::Leave)) "Leave " (render_domain_name(page.title())) } }
                     (equivalent_command(&["page", "leave", page.title()]))

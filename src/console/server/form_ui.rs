@@ -11,7 +11,7 @@ use crate::{
     util::mutex::lock,
 };
 
-/// Supplies the form's passphrase and collects notes. It confirms nothing: consent is a checkbox of the form.
+/// Supplies the form's passphrase and collects notes. It cannot wait for a reply, so consent is deferred.
 ///
 /// The passphrase is erased when the action's client is dropped.
 pub(crate) struct FormUi {
@@ -41,10 +41,6 @@ impl Ui for FormUi {
 
     fn names_owners(&self) -> bool {
         true
-    }
-
-    fn how_to_replace(&self) -> &'static str {
-        "check the box in the form"
     }
 
     fn progress(&self, task: &str, done: u64, total: u64) {

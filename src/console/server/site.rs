@@ -194,7 +194,7 @@ impl ConsoleSite {
             upload: form.upload.clone(),
         });
         let agreed = fields.get_all(CONSENT_FIELD).map(str::to_owned).collect();
-        client.deferred_consent = Some(DeferredConsent { agreed, open_question: None });
+        client.deferred_consent = Some(DeferredConsent { agreed, ..DeferredConsent::default() });
         let mut command = String::new();
         let outcome = actions::parse(&mut form, &keys).and_then(|action| {
             let outcome = action(&mut client, &mut form);
@@ -204,7 +204,8 @@ impl ConsoleSite {
         if let Some(invitation) = form.accepted_invitation.take() {
             self.joins.resume_pending_joins(Some(invitation));
         }
-        let question = client.deferred_consent.take().and_then(|consent| consent.open_question);
+        let question =
+            client.deferred_consent.take().and_then(|consent| lock(&consent.open_question).take());
         let question = question.filter(|_| outcome.is_err());
         // The answer sends the form again, with the same folder.
         if question.is_none() {

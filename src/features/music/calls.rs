@@ -37,10 +37,7 @@ declare_calls! {
     fetch(content: Id) -> Fetched = ContentRequest::Fetch { content, pin: false }, ContentAnswer::Fetched(fetched) => fetched;
     read(content: Id, at: u64) -> Rdata = ContentRequest::Read { content, at }, ContentAnswer::Bytes(bytes) => bytes;
     verify(content: Id) -> bool = ContentRequest::Verify { content }, ContentAnswer::Verified(is_correct) => is_correct;
-    forget(content: Id) -> () = ContentRequest::Forget { content }, ContentAnswer::Done => ();
     pin(content: Id, pin: bool) -> () = ContentRequest::Pin { content, pin }, ContentAnswer::Done => ();
-    keep(page: &str, copies: usize, bytes_max: u64) -> ()
-        = ContentRequest::Keep { page: page.into(), copies, bytes_max }, ContentAnswer::Done => ();
 }
 
 declare_calls! {

@@ -23,7 +23,7 @@ use crate::{
         output,
         propose::{ProposerArgs, batch},
     },
-    client::{Client, ClientError, QuestionKind, Result},
+    client::{Client, ClientError, Result},
     daemon::certificate::machine_addresses,
     features::music::correction::AlbumCorrection,
     hooks::Features,
@@ -53,11 +53,11 @@ enum TrackSubcommand {
     /// Store an album or a file, and propose to list it in a page.
     ///
     /// Titles, artists, order and pictures come from the tags of the files: MP3, FLAC, Ogg, Opus, M4A, AAC, WAV, AIFF, APE,
-    /// WavPack and Musepack. Music in other formats is left out with a warning. Every
+    /// WavPack and Musepack. Music in other formats is left out, and the command then exits with 1. Every
     /// file is stored once, and served to other nodes from then on.
     ///
     /// A disc or a single file can be added later, and joins its album. A file replaces the track with its disc and
-    /// number. These tracks are shown first.
+    /// number. That needs a yes on a terminal, or --yes.
     #[command(after_help = "EXAMPLE\n  djdns track add Album --page music.ct --as alice")]
     Add {
         /// Folders, which are searched for music, or single files
@@ -164,7 +164,7 @@ enum TrackSubcommand {
     /// While this node runs, it downloads the tracks that have too few copies among the connected nodes. A host of a page
     /// does that by default, with 3 copies and 2G.
     ///
-    /// An omitted option stays as you last set it. Copies beyond a lower limit are deleted at once, except last copies.
+    /// An omitted option stays as you last set it. Copies beyond a lower limit are deleted at once. Last copies need a yes on a terminal, or --yes.
     #[command(after_help = "EXAMPLE\n  djdns track keep music.ct --copies 3 --max-size 50G")]
     Keep {
         /// The page: its name, or the first digits of its id
@@ -262,15 +262,20 @@ fn add_music(
     paths: &[PathBuf],
     options: &AddOptions,
 ) -> Result<()> {
-    let Some(proposed) = context.add_music(page, paths, options)? else { return Ok(()) };
-    batch::show(context, &proposed, options.dry_run)?;
-    match proposed.groups_left_out {
-        left if left == 0 || options.dry_run => Ok(()),
-        left => Err(ClientError::refused(format!(
+    let proposed = context.add_music(page, paths, options)?;
+    if options.dry_run {
+        context.warn_of_omissions();
+    }
+    let Some(proposed) = proposed else { return Ok(()) };
+
+    let left = proposed.groups_left_out;
+    if left > 0 && !options.dry_run {
+        context.report_omission(format!(
             "{left} {} not proposed, because you have no free slots\nThe files are stored; {RUN_AGAIN_ADVICE}",
             singular_or_plural(left, "album is", "albums are")
-        ))),
+        ));
     }
+    batch::show(context, &proposed, options.dry_run)
 }
 
 /// Stores files, and prints their records.
@@ -333,11 +338,7 @@ fn configure_copies(
     max_size: Option<u64>,
     yes: bool,
 ) -> Result<()> {
-    let policy = match context.may_ask(QuestionKind::Consent) {
-        _ if yes => LastCopyPolicy::Delete,
-        true => LastCopyPolicy::Stop,
-        false => LastCopyPolicy::Leave,
-    };
+    let policy = if yes { LastCopyPolicy::Delete } else { LastCopyPolicy::Stop };
     let KeepResult { copies, bytes_max, freed, .. } =
         context.keep_music_with_prompt(&page, copies, max_size, policy)?;
     if context.json {

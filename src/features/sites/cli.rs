@@ -63,6 +63,9 @@ enum SiteSubcommand {
         /// Check the folder, its links and its rules. Store and propose nothing
         #[arg(long)]
         dry_run: bool,
+        /// Publish the folder even if that undoes the work of other members
+        #[arg(long)]
+        yes: bool,
         #[command(flatten)]
         casting: ProposerArgs,
     },
@@ -110,7 +113,7 @@ struct LeftOutJson<'a> {
 impl SiteCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.action {
-            SiteSubcommand::Publish { folder, name, dry_run, casting } => {
+            SiteSubcommand::Publish { folder, name, dry_run, yes, casting } => {
                 if !folder.exists() && Path::new(&display_domain(&name)).is_dir() {
                     context.show_hint("the folder comes first: `djdns site publish FOLDER NAME`");
                 }
@@ -120,7 +123,7 @@ impl SiteCommand {
                 } else {
                     context.qualify_with_club(&name)
                 };
-                let options = PublishOptions { propose: casting.options(), dry_run };
+                let options = PublishOptions { propose: casting.options(), dry_run, yes };
                 let published = context.publish_site(&folder, &name, &options)?;
                 match context.json {
                     true => output::print_json(&published_to_json(&name, &published)),

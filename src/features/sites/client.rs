@@ -50,6 +50,8 @@ pub struct PublishOptions {
     pub propose: ProposeOptions,
     /// Only checks and hashes the folder. Nothing is stored or proposed, and no key is unlocked.
     pub dry_run: bool,
+    /// Consents to undoing the work of other members that the folder lacks.
+    pub yes: bool,
 }
 
 /// The result of [`Client::publish_site`].
@@ -159,7 +161,7 @@ impl Client {
                 .ok()
                 .and_then(|plan| plan.author()),
         };
-        warn_of_undone_work(self, name, &place, author, &layout)?;
+        confirm_undone_work(self, name, &place, author, &layout, options.yes || options.dry_run)?;
         let Some((plan, owner)) = plan else { return Ok(published) };
 
         published.new_bytes = self.store_site(&folder, &layout, &place)?;
@@ -301,13 +303,14 @@ fn proposal_unless_claimed(
     None
 }
 
-/// Names the work of other members that is missing from the folder.
-fn warn_of_undone_work(
+/// Gets consent if the work of other members is missing from the folder.
+fn confirm_undone_work(
     client: &mut Client,
     name: &Name,
     place: &SiteLocation,
     author: Option<PublicKey>,
     layout: &SiteLayout,
+    is_given: bool,
 ) -> Result<()> {
     if place.is_claimed || !place.sets.iter().any(|set| set.rtype == RecordType::SITE) {
         return Ok(());
@@ -327,8 +330,7 @@ fn warn_of_undone_work(
         name: &page,
         author,
     };
-    copy.warn_of_undone_work(client, [entry]);
-    Ok(())
+    copy.confirm_undone_work(client, [entry], is_given)
 }
 
 /// Divides the folder into parts.

@@ -415,7 +415,7 @@ impl SystemHttpsCommand {
         }
         let change = match self.off {
             true => context.system_https_off(&https.labels, options),
-            false => context.enable_https(&https, options, !self.yes && !context.json),
+            false => context.enable_https(&https, options, self.yes),
         };
         match change {
             Ok(SystemChange::HttpsEnabled { labels, address, already }) if context.json => {
@@ -457,7 +457,7 @@ fn offer_https(context: &mut CommandContext, options: &SystemOptions) -> Result<
         let question = format!(
             "Open sites and services below `{label}` by https? This installs a root certificate for that label only"
         );
-        if context.may_ask(QuestionKind::Consent) && context.confirm(&question)? {
+        if context.may_ask(QuestionKind::Dialogue) && context.confirm(&question)? {
             let https = HttpsOptions { labels: vec![name], address: None };
             print_change(context.system_https(&https, options))?;
         } else {

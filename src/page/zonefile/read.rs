@@ -292,6 +292,7 @@ impl<'a> ZoneFileParser<'a> {
             let text = format!("{refusal} and is left out");
             self.stranger.get_or_insert((token.at, ZoneFault::Owner(refusal)));
             self.is_stranger = true;
+            self.contents.left_out += 1;
             self.add_warning(token.at, || text);
             return Ok(());
         };
@@ -356,6 +357,7 @@ impl<'a> ZoneFileParser<'a> {
         if rtype == RecordType::DNAME && self.records.current_owner().is_some_and(<[u8]>::is_empty)
         {
             self.records.discard_pending_rdata();
+            self.contents.left_out += 1;
             self.add_warning(line[0].at, || {
                 "a DNAME at the page's own name is left out: a page cannot be an alias".to_owned()
             });

@@ -72,12 +72,6 @@ impl fmt::Display for SuccessorError {
                  and run `djdns page switch {0}` again",
                 page.short()
             ),
-            NoConsent { selector, successor } => format!(
-                "nothing was changed, because the switch needs your approval\n\
-                 If you agree with the comparison, run `djdns page switch {} {} --yes`",
-                quote_page_name(selector),
-                successor.short()
-            ),
             NotSigned { page, cause } => format!(
                 "the new page is not endorsed, so the other members do not see it yet\n{cause}\n\
                  Then run `djdns page switch {}`",

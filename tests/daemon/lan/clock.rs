@@ -11,9 +11,9 @@ fn host_and_peer(lan: &Lan) -> (Node, Node) {
         (Node::start_ahead(&lan.machines[0], "", 0), Node::start(&lan.machines[1], ""));
     let create = "page create club --param seal_interval=1s --participant demo:alice -q";
     let page = host.types(&create.split(' ').collect::<Vec<_>>());
-    host.types(&["page", "join", "club", page.trim()]);
+    host.types(&["page", "join", "club", page.trim(), "--replace"]);
     host.types(&["host", "club", "--as", "demo:alice"]);
-    let _ = peer.try_types(&["page", "join", "club", page.trim()]);
+    let _ = peer.try_types(&["page", "join", "club", page.trim(), "--replace"]);
     change(&host, "before", &[&peer]);
     (host, peer)
 }
@@ -85,7 +85,7 @@ fn two_hosts_seal_although_one_clock_leapt() {
     let create = "page create club --param seal_interval=1s --participant demo:alice --participant demo:bob -q";
     let page = host.types(&create.split(' ').collect::<Vec<_>>());
     for (node, person) in [(&host, "demo:alice"), (&other, "demo:bob")] {
-        let _ = node.try_types(&["page", "join", "club", page.trim()]);
+        let _ = node.try_types(&["page", "join", "club", page.trim(), "--replace"]);
         node.types_until(&["page", "list"], "club ");
         node.types(&["host", "club", "--as", person]);
     }

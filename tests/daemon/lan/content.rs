@@ -53,7 +53,7 @@ fn a_song_arrives_from_all_who_have_it() {
         lan.machines.iter().map(|machine| Node::start(machine, &slow("6M"))).collect();
     let (page, song) = publish(&nodes[0], 24 * MIB + 5);
     for node in &nodes[1..] {
-        node.types(&["page", "join", "tunes", &page]);
+        node.types(&["page", "join", "tunes", &page, "--replace"]);
         node.types_until(&["track", "list"], "Noise");
     }
     for node in &nodes[1..3] {
@@ -103,7 +103,7 @@ fn a_fetch_goes_on_after_a_kill() {
     let first = Node::start(&lan.machines[0], &slow("5M"));
     let (page, song) = publish(&first, 16 * MIB);
     let mut second = Node::start(&lan.machines[1], &slow("5M"));
-    second.types(&["page", "join", "tunes", &page]);
+    second.types(&["page", "join", "tunes", &page, "--replace"]);
     second.types_until(&["track", "list"], "Noise");
     let part = stored(&second, &song).with_extension("have");
     thread::scope(|scope| {
@@ -139,7 +139,7 @@ fn copies_are_kept_on_several_nodes() {
         lan.machines.iter().map(|machine| Node::start(machine, &slow("none"))).collect();
     let (page, song) = publish(&nodes[0], 2 * MIB);
     for node in &nodes[1..] {
-        node.types(&["page", "join", "tunes", &page]);
+        node.types(&["page", "join", "tunes", &page, "--replace"]);
         node.types_until(&["track", "list"], "Noise");
         node.types_until(&["peers", "--json"], "10.77.0.1");
         node.types(&["track", "keep", "tunes", "--copies", "2", "--max-size", "1G"]);

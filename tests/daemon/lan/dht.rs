@@ -45,7 +45,7 @@ fn a_page_is_found_in_another_home() {
     ann.types(&["page", "follow", "club", "--announce"]);
     ann.types_until(&["status", "--details"], "that it has club");
     let begun = system::ticks();
-    ben.types(&["page", "join", "club", &page]);
+    ben.types(&["page", "join", "club", &page, "--replace"]);
     ben.resolves("www.club", "192.0.2.80");
     let took = system::ticks() - begun;
     assert!(took < 10_000, "{took} ms");
@@ -66,7 +66,7 @@ fn nodes_of_an_old_page_are_found_where_they_are_now() {
     let page = ann.founds("club", "www A 192.0.2.80\n");
     ann.types(&["host", "club", "--as", "demo:alice"]);
     let mut ben = Node::start(&other, &knows(&dht));
-    ben.types(&["page", "join", "club", &page]);
+    ben.types(&["page", "join", "club", &page, "--replace"]);
     ben.resolves("www.club", "192.0.2.80");
     // Either of them may have found the other.
     let found = [&ann, &ben].map(|node| node.types(&["peers"])).concat();

@@ -98,7 +98,7 @@ fn two_homes_meet_through_a_neighbour() {
     }
     ann.types(&["connect", &key_of(&ben)]);
     let page = ben.founds("club", ZONE);
-    ann.types(&["page", "join", "club", &page]);
+    ann.types(&["page", "join", "club", &page, "--replace"]);
     ann.resolves("www.club", "192.0.2.80");
     for (node, other) in [(&ann, &homes[1]), (&ben, &homes[0])] {
         let peers = node.types_until(&["peers", "--json"], &other.address().to_string());

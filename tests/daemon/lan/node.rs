@@ -275,7 +275,7 @@ impl Node {
         let founded = ["page", "create", name, "--zone", &file, "--participant", "demo:alice"];
         let id = self.types(&[&founded[..], &["--participant", "demo:bob", "-q"]].concat());
         let id = id.trim().to_owned();
-        self.types(&["page", "join", name, &id]);
+        self.types(&["page", "join", name, &id, "--replace"]);
         id
     }
 
@@ -342,7 +342,7 @@ pub fn share_page_named(name: &str, nodes: &[Node], people: &[&str]) {
     founded.extend(people.iter().flat_map(|person| ["--participant", person]));
     let page = nodes[0].types(&founded);
     for node in nodes {
-        let _ = node.try_types(&["page", "join", name, page.trim()]);
+        let _ = node.try_types(&["page", "join", name, page.trim(), "--replace"]);
         node.types_until(&["page", "list", "--details"], &format!("{name}."));
     }
 }

@@ -147,7 +147,7 @@ impl<'a> Soak<'a> {
         let text = |value: &Value| value.as_str().expect("a text").to_owned();
         self.login = format!("{}:{}", text(&secret["id"]), text(&secret["secret"]));
         for node in &self.nodes[1..] {
-            node.types(&["page", "join", name, &text(&claimed["page_id"])]);
+            node.types(&["page", "join", name, &text(&claimed["page_id"]), "--replace"]);
         }
         share_page_named(site, &self.nodes, &PEOPLE[..1]);
         first.types(&["host", site, "--as", PEOPLE[0]]);

@@ -15,7 +15,7 @@ fn two_laptops(peers: &str, meet: impl Fn(&Node, &Node)) {
     meet(&one, &two);
     let page = one.founds("club", ZONE);
     // The page is trusted before it is here, so the node looks for it.
-    let _ = two.try_types(&["page", "join", "club", &page]);
+    let _ = two.try_types(&["page", "join", "club", &page, "--replace"]);
     two.resolves("www.club", "192.0.2.80");
 }
 
@@ -91,7 +91,7 @@ fn a_page_arrives_over_a_lossy_one_way_line() {
     let one = Node::start(host, "lan = false");
     let two = Node::start(laptop, &format!("lan = false\ncontact = [\"{}\"]", relay.address));
     let page = one.founds("club", ZONE);
-    let _ = two.try_types(&["page", "join", "club", &page]);
+    let _ = two.try_types(&["page", "join", "club", &page, "--replace"]);
     two.resolves("www.club", "192.0.2.80");
     change(&one, &two, "new", "192.0.2.81");
     one.resolves("new.club", "192.0.2.81");
@@ -119,7 +119,7 @@ fn three(lan: &Lan) -> [Node; 3] {
     let nodes = [one, two, three].map(|machine| Node::start(machine, ""));
     let page = nodes[0].founds("club", ZONE);
     for node in &nodes[1..] {
-        let _ = node.try_types(&["page", "join", "club", &page]);
+        let _ = node.try_types(&["page", "join", "club", &page, "--replace"]);
         node.resolves("www.club", "192.0.2.80");
     }
     nodes
@@ -163,7 +163,7 @@ fn nodes_go_on_without_the_first_one() {
     let page = nodes[0].founds("club", ZONE);
     nodes.extend(lan.machines[1..].iter().map(|machine| Node::start(machine, &met)));
     for node in &nodes[1..] {
-        let _ = node.try_types(&["page", "join", "club", &page]);
+        let _ = node.try_types(&["page", "join", "club", &page, "--replace"]);
         node.resolves("www.club", "192.0.2.80");
     }
     // They learn of each other from the first.
@@ -198,7 +198,7 @@ fn five_nodes_end_equal_after_a_partition() {
     nodes.push(Node::start(&apart[0], &calls));
     let page = nodes[0].founds("club", ZONE);
     for node in &nodes[1..] {
-        let _ = node.try_types(&["page", "join", "club", &page]);
+        let _ = node.try_types(&["page", "join", "club", &page, "--replace"]);
         node.resolves("www.club", "192.0.2.80");
     }
     lan.part(&[2, 3]);
@@ -240,7 +240,7 @@ fn a_node_with_a_wrong_clock_stays_in_step() {
         nodes.push(Node::start_ahead(three, "", off));
         let page = nodes[0].founds("club", ZONE);
         for node in &nodes[1..] {
-            let _ = node.try_types(&["page", "join", "club", &page]);
+            let _ = node.try_types(&["page", "join", "club", &page, "--replace"]);
             node.resolves("www.club", "192.0.2.80");
         }
         let how = if off > 0 { "3 hours ahead of" } else { "3 hours behind" };

@@ -51,7 +51,7 @@ fn a_host_gets_into_a_node_full_of_strangers() {
     for participant in ["demo:alice", "demo:bob"] {
         host.types(&["host", "club", "--as", participant]);
     }
-    full.types(&["page", "join", "club", &page]);
+    full.types(&["page", "join", "club", &page, "--replace"]);
     full.answers("www.club.", "192.0.2.80");
     let operation = host.proposes("club", &["set", "old", "A", "192.0.2.79"]);
     full.hears_of("club", &operation);

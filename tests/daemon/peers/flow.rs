@@ -43,7 +43,7 @@ fn a_vote_is_followed_to_the_seal_of_another_node() {
     }
     sealer.says(&["page", "show", "club"], "height 1, ");
     let voter = start(&[&sealer.reached_at]);
-    voter.types(&["page", "join", "club", &page]);
+    voter.types(&["page", "join", "club", &page, "--replace"]);
 
     let operation = sealer.proposes("club", &["set", "new", "A", "192.0.2.81"]);
     let operation = &operation[..8];

@@ -124,11 +124,11 @@ impl Town {
             say(Request::Stage { genesis: None, entries, said: Vec::new() });
         }
         say(Request::Commit);
-        one.types(&["page", "join", "club", &id.to_string()]);
+        one.types(&["page", "join", "club", &id.to_string(), "--replace"]);
         for who in ["demo:alice", "demo:bob"] {
             one.types(&["host", "club", "--as", who]);
         }
-        two.types(&["page", "join", "club", &id.to_string()]);
+        two.types(&["page", "join", "club", &id.to_string(), "--replace"]);
         two.answers("www.club", "192.0.2.80");
         let part = |n| {
             let path = TriePath::ROOT.child(n);

@@ -14,7 +14,7 @@ fn a_light_copy_answers_follows_and_becomes_whole() {
     }
     one.says(&["page", "show", "club"], "height 1, ");
     let mut two = Node::start(&[&one.reached_at]);
-    two.types(&["page", "join", "club", &page, "--light"]);
+    two.types(&["page", "join", "club", &page, "--light", "--replace"]);
     two.answers("www.club.", "192.0.2.80");
     assert!(two.types(&["page", "list"]).contains("light copy"));
     one.changes("club", &["set", "www", "A", "192.0.2.81"]);
@@ -45,7 +45,7 @@ fn a_light_copy_says_only_what_it_knows() {
     let names: String = (0..3000).map(|n| format!("host{n} A 192.0.2.1\n")).collect();
     let page = one.founds("club", &format!("{ZONE}{names}*.wild A 192.0.2.2\n"));
     let two = Node::start(&[&one.reached_at]);
-    two.types(&["page", "join", "club", &page, "--light"]);
+    two.types(&["page", "join", "club", &page, "--light", "--replace"]);
     let json = |name: &str, rtype: &str| two.types(&["resolve", name, rtype, "--json"]);
     assert!(two.types(&["explain", "absent.club"]).contains("there are no records"));
     assert!(json("absent.club", "A").contains("cannot tell whether there are names below"));

@@ -59,7 +59,7 @@ fn a_light_copy_without_a_peer_is_a_problem() {
     let page = one.hosts_club();
     one.says(&["page", "show", "club"], "height 1, ");
     let two = Node::start(&[&one.reached_at]);
-    two.types(&["page", "join", "club", &page, "--light"]);
+    two.types(&["page", "join", "club", &page, "--light", "--replace"]);
     two.answers("www.club.", "192.0.2.80");
     two.says(&["status"], WELL);
     one.end();

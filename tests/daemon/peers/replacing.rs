@@ -182,7 +182,7 @@ fn links_and_records_above_are_guarded() {
     let (ida, gus) = two_nodes();
     let club = ida.founds("club.town", ZONE);
     let zone = format!("{ZONE}club PAGE {club}\na.deep A {OLD}\n*.any A {OLD}\n");
-    gus.types(&["page", "join", "town", &ida.founds("town", &zone)]);
+    gus.types(&["page", "join", "town", &ida.founds("town", &zone), "--replace"]);
     for (name, why) in [
         ("club.town", "its parent page links"),
         ("www.club.town", "has records"),

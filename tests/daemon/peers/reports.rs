@@ -33,9 +33,9 @@ fn a_peer_has_the_name_of_its_participant() {
     let made = ann.types(&["key", "new", "ann"]);
     let key = made.split_whitespace().find(|word| word.starts_with("did:key:")).expect("a key");
     let page = ann.types(&["page", "create", "club", "--participant", "ann", "-q"]);
-    ann.types(&["page", "join", "club", page.trim()]);
+    ann.types(&["page", "join", "club", page.trim(), "--replace"]);
     ann.types(&["host", "club", "--name", "Annie"]);
-    ben.types(&["page", "join", "club", page.trim()]);
+    ben.types(&["page", "join", "club", page.trim(), "--replace"]);
     // A name that people give themselves comes with their key.
     ben.says(&["peers"], "  Annie (z6Mk");
     let shown = console(&ben);
@@ -57,7 +57,7 @@ fn a_peer_has_the_name_of_its_participant() {
 fn a_page_that_has_not_arrived_is_not_joined_twice() {
     let node = Node::start(&[]);
     let page = "11".repeat(32);
-    let said = node.types(&["page", "join", "club", &page]);
+    let said = node.types(&["page", "join", "club", &page, "--replace"]);
     assert!(said.starts_with("the page club. has not arrived yet"), "{said}");
     let later: [&[&str]; 6] = [
         &["host", "club", "--as", "demo:alice"],

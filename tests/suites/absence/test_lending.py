@@ -79,7 +79,7 @@ class Lending(lab.Test):
         ann.click("Actions for you")
         ann.click("Leave the club")
         ann.click("Propose to leave")
-        ann.sees("lent to ann", "would remain", "Continue all the same")
+        ann.sees("lent to ann", "would remain", "Yes, go on")
         self.assertEqual(self.ann.json("proposals", CLUB)["operations"], [])
 
     def test_a_lender_is_not_asked_and_sees_how_her_vote_was_cast(self):
@@ -138,12 +138,11 @@ class Lending(lab.Test):
         dan.choose("Lend to", "ann")
         dan.click("Lend my seat too")
         dan.click("Lend", near="Until")
-        dan.sees("Nothing was changed: ann's machine would sign for 2 seats (50 %)")
+        dan.sees("would sign for 2 seats (50 %)")
         self.assertEqual(self.dans_node(), own_node)
         self.look_at(dan, "consent")
 
-        dan.click("Lend my seat all the same")
-        dan.click("Lend", near="Until")
+        dan.click("Yes, go on")
         dan.sees("You lent your vote on ourclub to ann.")
         self.assertEqual(self.dans_node(), self.ann.json("peers")["node"])
 
@@ -196,8 +195,7 @@ class LargePage(lab.Test):
         console.type("Lend to", "max")
         console.click("Lend", near="Until")
         console.sees("24 votes are lent to zoe")
-        console.click("Continue all the same")
-        console.click("Lend", near="Until")
+        console.click("Yes, go on")
         console.sees("You lent your vote on crowd to max.", "max 33.97 %")
         Lending.look_at(self, console, "large")
 

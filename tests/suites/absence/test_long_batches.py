@@ -45,7 +45,8 @@ class Pruning(lab.Test):
         wait_for_text(lambda: self.ann.machine.says("status"), f"`djdns people {PAGE} prune`")
 
     def test_prune_leaves_one_slot_free(self):
-        done = self.ann.execute("people", PAGE, "prune", "--json")
+        done = self.ann.execute("people", PAGE, "prune", "--json", check=False)
+        self.assertEqual(done.returncode, 1)
         pruned = json.loads(done.stdout)
         self.assertEqual(pruned["proposed"], 100)
         self.assertLess(set(pruned["members"]), self.gone)
@@ -53,7 +54,7 @@ class Pruning(lab.Test):
         self.assertIn("open_operations_max=256", done.stderr)
 
         # A script may repeat the command.
-        self.assertIn("take all of your slots, so 60 more have to wait", self.ann.execute("people", PAGE, "prune").stderr)
+        self.assertIn("take all of your slots, so 60 more have to wait", self.ann.says("people", PAGE, "prune"))
         self.ann.execute("propose", PAGE, "params", "open_operations_max=256", "--no-vote")
 
     def test_a_voter_reads_all_of_the_batch(self):
@@ -124,7 +125,7 @@ class UrgentRemoval(lab.Test):
         cls.voters = [cls.ann, cls.ben, cls.cleo, cls.dan]
 
         listed = [*cls.town.members[-89:], cls.eve]
-        done = cls.ann.execute("people", PAGE, "remove", "--file", "-", input="\n".join(map(did, listed)))
+        done = cls.ann.execute("people", PAGE, "remove", "--file", "-", "--yes", input="\n".join(map(did, listed)))
         cls.batch = done.stdout.strip()
 
     @classmethod
@@ -188,7 +189,7 @@ class LongestBatch(lab.Test):
         self.addCleanup(town.stop)
         ann, *_, eve = town.delegates
         listed = town.members[-2000:]
-        batch = ann.json("people", PAGE, "remove", "--file", "-", input="\n".join(map(did, listed)))["batch"]
+        batch = ann.json("people", PAGE, "remove", "--file", "-", "--yes", input="\n".join(map(did, listed)))["batch"]
 
         inbox = wait_for_text(lambda: eve.says("inbox"), "wants to remove 2,000 people")
         self.assertLessEqual({member.name for member in listed}, set(re.findall(r"\w+", inbox)))

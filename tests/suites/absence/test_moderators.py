@@ -55,7 +55,7 @@ class Year(lab.Test):
         before = first.json("page", "show", CLUB)
 
         lab.wait_for(lambda: first.works("propose", CLUB, "set", f"date{date}", "A", f"192.0.2.{date + 1}"), "the proposal", pause=1)
-        first.run("propose", CLUB, "participant", "remove", gone.key)
+        first.run("propose", CLUB, "participant", "remove", gone.key, "--yes")
         proposals = [row["id"] for row in first.json("proposals", CLUB)["operations"]]
         for proposal in proposals:
             self.decide(proposal)
@@ -95,7 +95,7 @@ class Year(lab.Test):
     def test_a_delegate_leaves(self):
         leaver = self.voters[-1]
         before = self.voters[0].json("page", "show", CLUB)["participants"]
-        done = leaver.execute("people", CLUB, "leave")
+        done = leaver.execute("people", CLUB, "leave", "--yes")
         self.assertIn(f"{LENDERS_EACH} votes and {LENDERS_EACH} seats are lent to leaver", done.stderr)
         self.assertNotIn("would be locked", done.stderr)
 

@@ -72,8 +72,7 @@ class Renaming(lab.Test):
         ann.sees("nas.ff is a subpage or claimed name")
         self.assertEqual(ann.faults(), [])
 
-        ann.click("Rename the club without", selector="label")
-        ann.click("Found the new page")
+        ann.click("Yes, go on")
         ann.sees("You renewed ff.ct")
         ann.leave()
 

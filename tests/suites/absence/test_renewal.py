@@ -114,7 +114,7 @@ class Renewal(lab.Test):
         self.assertNotIn("djdns host", said(self.ben, "inbox"))
         self.assert_says(self.ben, ["status"], "the new page waits for your approval")
         self.assert_says(self.ben, ["watch", "--once", "--json"], '"kind":"renewal"')
-        self.assert_says(self.ben, ["page", "switch", CLUB], "needs your approval")
+        self.assert_says(self.ben, ["page", "switch", CLUB], "add --yes")
         self.assertEqual(page(self.ben)["page_id"], self.old)
         self.assertEqual(said(self.ben, "page", "list").count(CLUB), 1)
 

@@ -174,8 +174,7 @@ class Seats(lab.Test):
         ann.click("Propose the removal")
         ann.sees("of the seats would remain")
         self.assertEqual(ann.faults(), [])
-        ann.click("Continue all the same")
-        ann.click("Propose the removal")
+        ann.click("Yes, go on")
         ann.sees("You proposed")
         ann.leave()
 

@@ -16,7 +16,7 @@ class SilentDelegates(Story):
         cls.ann, cls.ben, cls.cleo, cls.dan, cls.eve = map(cls.town.add, lenders)
 
     def let_a_removal_expire(self, member):
-        self.ann.run("people", TOWN, "remove", member)
+        self.ann.run("people", TOWN, "remove", member, "--yes")
         for delegate in self.ben, self.cleo:
             approve(delegate, member)
         for delegate in self.town.running:

@@ -211,7 +211,7 @@ class TendedTown(lab.Test):
         mayor.execute("host", cls.parent.id.hex())
         town.connect()
         for machine in town.all_running():
-            machine.run("page", "join", PARENT, cls.parent.id.hex(), timeout=PATIENCE)
+            machine.run("page", "join", PARENT, cls.parent.id.hex(), "--replace", timeout=PATIENCE)
 
     @classmethod
     def tearDownClass(cls):
@@ -251,7 +251,7 @@ class TendedTown(lab.Test):
         self.town.neighbours.append(reader)
         reader.meet(self.mayor.machine)
         reader.meet(self.town.active[-1])
-        reader.run("page", "join", PARENT, self.parent.id.hex(), timeout=PATIENCE)
+        reader.run("page", "join", PARENT, self.parent.id.hex(), "--replace", timeout=PATIENCE)
 
         name, address = f"year{YEARS - 1}.{PAGE}", f"192.0.2.{YEARS + 9}"
         lab.wait_for(lambda: reader.resolve(name) == (address, True), "the last name at a new reader", PATIENCE, pause=1)

@@ -124,7 +124,7 @@ class Town(laptops.Laptops):
         bundle = self.history.bundle()
         popular.each(lambda machine: machine.carry(bundle), self.machines)
         for machine in self.machines:
-            machine.run("page", "join", PAGE, self.id, timeout=PATIENCE)
+            machine.run("page", "join", PAGE, self.id, "--replace", timeout=PATIENCE)
         self.connect()
 
     def now(self):

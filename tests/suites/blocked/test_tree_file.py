@@ -14,7 +14,7 @@ class TreeFile(lab.Test):
         cls.ids = {}
         for page in ["stray", *reversed(PAGES)]:
             links = "".join(f"{name}. PAGE {link}\n" for name, link in cls.ids.items() if name.partition(".")[2] == page)
-            cls.ids[page] = cls.ann.json("found", page, "--alone", "--name", "ann", "--zone", "-", input=f"www A 192.0.2.1\n{links}")["page_id"]
+            cls.ids[page] = cls.ann.json("found", page, "--alone", "--yes", "--name", "ann", "--zone", "-", input=f"www A 192.0.2.1\n{links}")["page_id"]
         lab.wait_for(lambda: all(cls.ann.json("page", "show", page)["height"] for page in PAGES), "the seals")
         cls.file = cls.export("town", "--tree")
 
@@ -28,7 +28,7 @@ class TreeFile(lab.Test):
 
     def carry(self, file):
         done = self.zoe.execute("djdns", "page", "carry", "-", input=file, text=False, check=False)
-        self.zoe.run("page", "join", "town", self.ids["town"])
+        self.zoe.run("page", "join", "town", self.ids["town"], "--replace")
         return done.returncode, (done.stdout + done.stderr).decode()
 
     def resolved(self):

@@ -156,7 +156,9 @@ class Keepers(lab.Test):
         self.ann.stop()
         for words in ("forget", "Debut"), ("keep", "label", "--copies", "0"):
             self.assertIn("last copy? [y/N]", at_terminal(self.ben, "n", "track", *words))
-        self.assertIn("may be the last copies", self.ben.execute("djdns", "track", "keep", "label", "--max-size", "1M").stderr)
+        for words in ("forget", "Debut", "-q"), ("keep", "label", "--max-size", "1M", "--json"):
+            done = self.ben.execute("djdns", "track", *words, check=False)
+            self.assertEqual((done.returncode, "add --yes" in done.stderr), (1, True))
         self.assertEqual(len(titles(self.ben, "copy")), 6)
 
         at_terminal(self.ben, "y", "track", "forget", "Quarry")

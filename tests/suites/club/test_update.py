@@ -36,7 +36,7 @@ class Update(lab.Test):
     def test_the_released_node_seals_a_correction_in_reused_slots(self):
         def apply(network):
             zone = "".join(f"n{n} A 10.0.{network}.{n}\n" for n in range(200))
-            return self.ann.json("propose", "ourclub", "apply", "-", input=zone)
+            return self.ann.json("propose", "ourclub", "apply", "-", "--yes", input=zone)
 
         apply(1)
         lab.wait_for(lambda: apply(2)["left"] == 0, "the slots")

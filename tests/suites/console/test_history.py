@@ -79,7 +79,7 @@ class History(lab.Test):
         self.club.approve(self.ben.run("site", "publish", newer, "blog.ourclub"), self.ben)
 
         (older / "site.css").write_text("body { color: green }")
-        self.ann.run("site", "publish", older, "blog.ourclub")
+        self.ann.run("site", "publish", older, "blog.ourclub", "--yes")
         self.cleo.go("inbox")
         self.cleo.sees("This undoes ben's change of “/index.html” at blog.ourclub.")
         self.look()

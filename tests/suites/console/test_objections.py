@@ -97,8 +97,7 @@ class Objections(lab.Test):
         dan.sees("can never give https to the sites of home", "To rename a page later")
         self.assertNotIn("home", dan.home.run("page", "list"))
 
-        dan.click("Use this name, without https")
-        dan.click("Found the club")
+        dan.click("Yes, go on")
         dan.sees("You founded home")
 
 

@@ -139,10 +139,9 @@ class Start(lab.Test):
         cleo.type("Invitation", self.invitation)
         cleo.type("Passphrase", "a long secret")
         cleo.click("Join", selector="button")
-        cleo.sees("Nothing was changed", "check the box")
-        cleo.click("Replace the page")
+        cleo.sees("Replace the page on this machine?")
         cleo.type("Passphrase", "a long secret")
-        cleo.click("Join", selector="button")
+        cleo.click("Yes, go on")
         cleo.sees("Joining ourclub")
         self.ann.click("Admit cleo")
         steps = cleo.browser.page().url
@@ -155,16 +154,15 @@ class Start(lab.Test):
 
     def test_a_public_name_needs_consent(self):
         eve, dan = lab.Home("eve"), Person(lab.Home("dan"))
-        invitation = eve.json("found", "example.org", "--friends", "1", "--name", "eve")["invitation"]
+        invitation = eve.json("found", "example.org", "--yes", "--friends", "1", "--name", "eve")["invitation"]
         dan.go("join")
         dan.type("Invitation", invitation)
         dan.type("Your name", "dan")
         dan.click("Join", selector="button")
-        dan.sees("also exists in the public DNS", "Nothing was changed", "check the box")
+        dan.sees("also exists in the public DNS", "Let the page replace these names?")
         self.check(dan, "public-name")
         self.assertEqual(len(dan.home.json("status", check=False)["anchors"]), 1)
-        dan.click("Replace these names")
-        dan.click("Join", selector="button")
+        dan.click("Yes, go on")
         dan.sees("Joining example.org")
         lab.wait_for(lambda: dan.home.json("status", check=False).get("replaced_names") == ["example.org."], "the trust")
         dan.leave()

@@ -75,8 +75,8 @@ class OwnFiles(lab.Test):
             self.assertEqual(file.read_bytes(), expected)
 
         file.write_bytes(MINE)
-        self.assertIn("will be replaced", self.ann.execute(*command).stderr)
-        self.assertEqual(file.read_bytes(), song)
+        self.assertIn("add --yes", self.ann.execute(*command, check=False).stderr)
+        self.assertEqual(file.read_bytes(), MINE)
 
     def test_files_beside_an_output_stay(self):
         commands = ["page export mylab -o", "track get First -o", "key export ann -o", "backup --no-keys"]

@@ -67,7 +67,7 @@ class Hierarchy(lab.Test):
         wait_until_says(self.ben, "192.0.2.2", "resolve", "www.ff.ct")
 
     def test_a_page_of_another_name_is_refused_without_storing_it(self):
-        page = self.eve.json("found", "shop", "--alone")
+        page = self.eve.json("found", "shop", "--alone", "--yes")
         type(self).shop = page["invitation"]
 
         self.assertIn("because its name is shop.", says(self.ann, "propose", ".", "link", "store", page["page_id"]))

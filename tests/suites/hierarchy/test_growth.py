@@ -40,7 +40,7 @@ class Growth(lab.Test):
         cls.tom, cls.ida = moderated.Node("tom", mayor), moderated.Node("ida", cls.member)
         for node in cls.tom, cls.ida:
             node.carry(parent.bundle())
-            node.run("page", "join", PARENT, parent.id.hex())
+            node.run("page", "join", PARENT, parent.id.hex(), "--replace")
 
         cls.grown = list(cls.pages.values())[:GROWN]
         for page in cls.grown:

@@ -195,8 +195,9 @@ class WithoutNft(Https):
         self.assertNotIn("[y/N]", self.server.type("sudo djdns system https ourclub --yes"))
         self.server.sh("sudo djdns system https --off")
 
-    def test_a_script_gets_a_warning(self):
-        self.assertIn("warning: https takes ports 80 and 443", self.server.sh("sudo djdns system https ourclub"))
+    def test_a_script_needs_consent(self):
+        self.assertIn("add --yes", self.server.sh("! sudo djdns system https ourclub"))
+        self.server.sh("sudo djdns system https ourclub --yes")
         self.check_clubs_site()
         self.assertIn("https holds ports 80 and 443", self.advice())
 

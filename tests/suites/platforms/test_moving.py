@@ -99,7 +99,7 @@ class Moving(lab.Test):
         self.found(first, "--param", f"open_operations_max={2 * CHECKPOINT_NAMES}")
         first.start()
         zone = "".join(f"name{number} TXT {number}\n" for number in range(CHECKPOINT_NAMES))
-        first.run("page", "import", "ourclub", "-", input=zone)
+        first.run("page", "import", "ourclub", "-", "--yes", input=zone)
         story.wait_for(lambda: first.json("page", "show", "ourclub")["entries"] >= CHECKPOINT_NAMES, "the seal of the import")
         first.stop()
 

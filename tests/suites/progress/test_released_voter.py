@@ -23,7 +23,7 @@ class ReleasedVoter(lab.Test):
     def import_zone(self, *labels):
         """Ann proposes that the page has only these names. Returns the id of her batch."""
         zone = "".join(f"{label} A 192.0.2.{10 + len(label)}\n" for label in labels)
-        return json.loads(self.ann.must("propose", CLUB, "apply", "-", "--json", input=zone))["batches"][0]
+        return json.loads(self.ann.must("propose", CLUB, "apply", "-", "--json", "--yes", input=zone))["batches"][0]
 
     def wait_for_ben(self, label):
         """Ben has all of Ann's statements once her next change is final."""
@@ -61,7 +61,7 @@ class ReleasedVoter(lab.Test):
 
     def test_a_new_command_withdraws_a_correction_at_an_old_daemon(self):
         zone = "lamp A 192.0.2.30\nfan A 192.0.2.31\n"
-        batch = json.loads(self.ben.must("propose", CLUB, "apply", "-", "--json", input=zone))["batches"][0]
+        batch = json.loads(self.ben.must("propose", CLUB, "apply", "-", "--json", "--yes", input=zone))["batches"][0]
         self.ben.must("set", f"fan.{CLUB}", "192.0.2.99")
         self.club.wait_for(lambda: self.offered_batches("ann") not in ([], [batch]), "the correction at ann's")
 
@@ -74,7 +74,7 @@ class ReleasedVoter(lab.Test):
         # The file removes no name, so that the rest of the corrected batch can stand alone.
         served = self.ann.must("page", "export", CLUB)
         zone = f"{served}\nclock A 192.0.2.40\nbell A 192.0.2.41\n"
-        batch = json.loads(self.ann.must("propose", CLUB, "apply", "-", "--json", input=zone))["batches"][0]
+        batch = json.loads(self.ann.must("propose", CLUB, "apply", "-", "--json", "--yes", input=zone))["batches"][0]
         self.ann.must("set", f"bell.{CLUB}", "192.0.2.99")
         self.wait_for_ben("after-correction")
 

@@ -27,7 +27,7 @@ class Thousands(lab.Test):
     def add_reader(self, name, host, *flags, program=None):
         reader = Node(name, program=program)
         reader.meet(host)
-        reader.run("page", "join", PAGE, self.town.id, *flags, timeout=PATIENCE)
+        reader.run("page", "join", PAGE, self.town.id, "--replace", *flags, timeout=PATIENCE)
         reader.wait_for_final("www", "192.0.2.2")
         self.readers.append(reader)
 
@@ -69,7 +69,7 @@ class Thousands(lab.Test):
         self.assertIn(f"of {MEMBERS + 1} members", shown.replace(",", ""))
 
     def test_other_lists_fit_on_a_screen(self):
-        self.town.hosts[0].run("people", self.town.id, "remove", did(self.town.members[-2]), timeout=PATIENCE)
+        self.town.hosts[0].run("people", self.town.id, "remove", did(self.town.members[-2]), "--yes", timeout=PATIENCE)
         self.assertIn("carry the most votes", self.on_terminal("page", "participants", self.town.id))
         self.assertIn("known seal", self.on_terminal("page", "show", self.town.id))
         self.assertIn("%", self.on_terminal("proposals", self.town.id))

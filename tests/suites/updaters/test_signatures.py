@@ -18,7 +18,7 @@ class Signatures(lab.Test):
     def setUpClass(cls):
         global ann, secret
         ann = lab.Home("ann", serve=("--dot", f"{LOCALHOST}:853", "--doh", f"{LOCALHOST}:8443"))
-        ann.run("name", "claim", "--page", "shop")
+        ann.run("name", "claim", "--page", "shop", "--replace")
         secret = Secret(ann, "shop")
 
     def signed(self, label, address, ahead=0, by=None):

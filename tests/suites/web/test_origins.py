@@ -103,7 +103,7 @@ class Origins(lab.Test):
         for name, address in {**cls.own, **cls.aliases}.items():
             origin(name, pinned, address)
         (ann.folder / "zone").write_text("\n".join(zone) + "\n")
-        cls.club.change("apply", "zone")
+        cls.club.change("apply", "zone", "--yes")
         cls.server, cls.server6 = (app.App(ann, 443, address, cls.old.context()) for address in (ann.ipv4, ann.ipv6))
         cls.before = cls.answers(ben, "127.0.0.1")
         cls.export = cls.records()

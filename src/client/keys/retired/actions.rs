@@ -238,7 +238,7 @@ impl Client {
                 }
                 (Ok(_), _) => {}
                 // `status` still lists the grant.
-                (Err(error), _) => self.warn(error),
+                (Err(error), _) => self.report_omission(error),
             }
         }
 
@@ -266,7 +266,10 @@ impl Client {
                 Err(error) if is_vote && progress.failure.is_none() => {
                     progress.failure = Some(error);
                 }
-                Err(error) => self.warn(format!("in {}: {error}", display_domain(&page.name))),
+                Err(error) => self.report_omission(format!(
+                    "in {}: {error}\nTo try again: `djdns key replace --resume`",
+                    display_domain(&page.name)
+                )),
             }
         }
     }

@@ -40,7 +40,6 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let until = form.optional_field("until").map(|text| time::when(&text, form.now));
     let until = until.transpose().at_field("until")?;
     let seat = form.is_checked("seat");
-    let allow_concentration = seat && form.is_checked("allow-concentration");
 
     let short_page = form.abbreviated_field("page");
     form.command.add_arguments(&["delegate", &short_page]);
@@ -53,25 +52,23 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         };
     }
     form.command.add_option("until", form.fields.get("until"));
-    form.command.add_flag("seat", seat).add_flag("allow-concentration", allow_concentration);
+    form.command.add_flag("seat", seat);
 
     accept_with_action(move |client, form| {
         let delegates = resolve_delegates(client, &page, &rows)?;
         super::seats::check_onward_loan(client, form, &page, &delegates)?;
         if seat {
-            check_seat_loan(
-                client,
-                &page,
-                form.signing_key_name().as_deref(),
-                &delegates,
-                allow_concentration,
-            )?;
+            check_seat_loan(client, &page, form.signing_key_name().as_deref(), &delegates)?;
         }
 
         let key =
             participant::unlock_participant_key(client, &page, form.signing_key_name().as_deref())?;
-        let options =
-            DelegateOptions { key: form.signing_key_name(), until, seat, allow_concentration };
+        let options = DelegateOptions {
+            key: form.signing_key_name(),
+            until,
+            seat,
+            allow_concentration: false,
+        };
         let update =
             client.delegate_with_key(&page, &delegates, &options, &key, SeatControl::Checkbox)?;
 
@@ -153,25 +150,22 @@ fn resolve_delegates(
     Ok(delegates)
 }
 
-/// Refuses the loan of a seat at its checkbox, because the client's refusal names an option of the command line.
+/// Refuses an impossible loan of a seat at its checkbox.
 fn check_seat_loan(
     client: &mut Client,
     page: &str,
     key: Option<&str>,
     delegates: &[(PublicKey, u16)],
-    has_consent: bool,
 ) -> Result<(), FormRefusal> {
     let Some(delegate) = pick_seat_delegate(delegates) else { return Ok(()) };
     let lender = signing::signer_public_key(client, key)?;
     let preview = client.preview_seat_loan(page, lender, delegate)?;
 
-    let field = match &preview.target {
-        Err(_) => "seat",
-        Ok(_) if preview.needs_consent && !has_consent => "allow-concentration",
-        Ok(_) => return Ok(()),
-    };
+    if preview.target.is_ok() {
+        return Ok(());
+    }
     let advice = seats::describe_loan_preview(&preview, KeyNames::load(client).people());
-    Err(FormRefusal::for_field(field, format!("nothing was changed: {advice}")))
+    Err(FormRefusal::for_field("seat", format!("nothing was changed: {advice}")))
 }
 
 #[cfg(test)]

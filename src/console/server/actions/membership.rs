@@ -23,7 +23,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             let ends_grants = form.is_checked("end-grants");
             form.command.add_flag("end-grants", ends_grants);
             accept_with_action(move |client, form| {
-                super::seats::check_departure(client, form, &page, LeavingMember::Member(&member))?;
+                super::seats::check_departure(client, &page, LeavingMember::Member(&member))?;
                 let options = form.propose_options();
                 let proposal = client.remove_member(&page, &member, &options)?;
                 if ends_grants {
@@ -71,7 +71,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
                 let failed = failed.ok_or_else(|| {
                     FormRefusal::new("this proposal does not have to be made again any more")
                 })?;
-                let new = match client.retry_proposal(&failed, None)? {
+                let new = match client.retry_proposal(&failed, None, false)? {
                     RetryOutcome::Operation(operation) => operation.id,
                     RetryOutcome::Members(members) => {
                         members.vote_on.last().copied().unwrap_or_default()
@@ -110,7 +110,7 @@ fn remove_members(form: &mut FormSubmission<'_>) -> FormParseResult {
     accept_with_action(move |client, form| {
         let options = form.propose_options();
         let members = client.find_members_by_name(&page, &names)?;
-        super::seats::check_departure(client, form, &page, LeavingMember::Several(&members))?;
+        super::seats::check_departure(client, &page, LeavingMember::Several(&members))?;
         let proposed = client.remove_members(&page, &members, &options)?;
         if ends_grants {
             client.schedule_revocations(&page, &members, &proposed.proposals, &options)?;

@@ -70,7 +70,6 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             accept_with_action(move |client, form| {
                 super::seats::check_departure(
                     client,
-                    form,
                     &page,
                     LeavingMember::User(form.signing_key_name().as_deref()),
                 )?;

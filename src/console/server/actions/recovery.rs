@@ -7,7 +7,7 @@ use hyper::{
     header::{CONTENT_DISPOSITION, HeaderValue},
 };
 
-use super::start::{consent_refusal, parse_invitation, start_daemon};
+use super::start::{parse_invitation, start_daemon};
 use crate::{
     beacon::Invitation,
     client::{
@@ -16,10 +16,7 @@ use crate::{
     },
     console::{
         FormFields, build_url,
-        seats::DEPARTURE_FIELD,
-        server::submission::{
-            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-        },
+        server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
     },
     http::plain_text_response,
     text::{
@@ -59,11 +56,8 @@ fn replace_key(form: &mut FormSubmission<'_>) -> FormParseResult {
     "key".clone_into(&mut form.back);
     let answers = parse_theft_answers(form);
     accept_with_action(move |client, form| {
-        if !form.is_checked(DEPARTURE_FIELD)
-            && let Some(preview) = client.preview_new_key(form.signing_key_name().as_deref())
-        {
-            return Err(FormRefusal::for_field(DEPARTURE_FIELD, preview));
-        }
+        let preview = client.preview_new_key(form.signing_key_name().as_deref());
+        client.confirm_departure(preview, false)?;
 
         let replaced =
             client.replace_key_with_answers(form.signing_key_name().as_deref(), &answers)?;
@@ -119,19 +113,15 @@ fn recover_key_from_code(form: &mut FormSubmission<'_>) -> FormParseResult {
     let (line, Invitation { name, page, .. }) = parse_invitation(form)?;
     let text = SecretText::new(form.get("code").to_owned());
     code::parse_recovery_code(&text).at_field("code")?;
-    let replace = form.is_checked("replace");
-    form.command
-        .add_arguments(&["join", &line])
-        .add_flag("recover", true)
-        .add_flag("replace", replace);
+    form.command.add_arguments(&["join", &line]).add_flag("recover", true);
     form.back = build_url("returning", &[("id", &page.to_string())]);
     accept_with_action(move |client, form| {
         form.folds_notes = true;
         if form.is_checked("start") {
             start_daemon(client)?;
         }
-        client.confirm_name_takeover(&name, replace).map_err(consent_refusal)?;
-        let joined = client.trust_and_start_fetch(&line, replace).map_err(consent_refusal)?;
+        client.confirm_name_takeover(&name, false)?;
+        let joined = client.trust_and_start_fetch(&line, false)?;
         let member = client.recover_key(page, &text)?.key;
         // The next view reports a failure, such as the limit of machines, and offers the remedy.
         if joined.trusted.is_here()

@@ -10,7 +10,7 @@ use crate::{
     },
     console::{
         build_url,
-        seats::{DEPARTURE_FIELD, VANISHED_FIELD},
+        seats::VANISHED_FIELD,
         server::submission::{
             FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
         },
@@ -51,18 +51,14 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     })
 }
 
-/// Refuses the removal of a delegate until the user has seen what would remain.
+/// Gets consent to the removal of a delegate.
 pub(super) fn check_departure(
     client: &mut Client,
-    form: &FormSubmission<'_>,
     page: &str,
     leaver: LeavingMember<'_>,
 ) -> Result<(), FormRefusal> {
-    if form.is_checked(DEPARTURE_FIELD) {
-        return Ok(());
-    }
     let Some(departure) = client.forecast_removal(page, leaver) else { return Ok(()) };
-    Err(departure_refusal(client, &departure))
+    confirm_departure(client, &departure)
 }
 
 /// [`check_departure`] for a delegate who lends in turn.
@@ -72,21 +68,18 @@ pub(super) fn check_onward_loan(
     page: &str,
     to: &[(PublicKey, u16)],
 ) -> Result<(), FormRefusal> {
-    if form.is_checked(DEPARTURE_FIELD) {
-        return Ok(());
-    }
-
     let lender = signing::signer_public_key(client, form.signing_key_name().as_deref())?;
     let Some(departure) = client.forecast_departure(page, lender, Some(to))? else { return Ok(()) };
-    Err(departure_refusal(client, &departure))
+    confirm_departure(client, &departure)
 }
 
-fn departure_refusal(client: &mut Client, departure: &DepartureForecast) -> FormRefusal {
-    let field = if departure.vanished.is_empty() { DEPARTURE_FIELD } else { VANISHED_FIELD };
-    FormRefusal::for_field(
-        field,
-        text::describe_departure(departure, KeyNames::load(client).people()),
-    )
+fn confirm_departure(
+    client: &mut Client,
+    departure: &DepartureForecast,
+) -> Result<(), FormRefusal> {
+    let preview = text::describe_departure(departure, KeyNames::load(client).people());
+    let consent = client.confirm_departure(Some(preview.to_string()), false);
+    if departure.vanished.is_empty() { Ok(consent?) } else { consent.at_field(VANISHED_FIELD) }
 }
 
 /// A newcomer's choice in the form for joining.

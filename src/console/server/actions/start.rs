@@ -28,8 +28,7 @@ use crate::{
     governance::founding::FRIENDS_MAX,
     page::icann,
     text::{
-        advice::Advice, capitalize, display_domain, display_page_name,
-        founding::warn_if_https_impossible, links::format_parent_name,
+        advice::Advice, capitalize, display_domain, display_page_name, links::format_parent_name,
     },
     util::plural::format_count,
 };
@@ -64,7 +63,7 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
                 .at_field("page")?;
             let name = form.domain_name_field()?;
             accept_with_action(move |client, _| {
-                client.confirm_name_takeover(&name, replace).map_err(consent_refusal)?;
+                client.confirm_name_takeover(&name, replace)?;
                 Ok(describe_trusted_page(&client.trust_page(&name, page, replace)?))
             })
         }
@@ -320,11 +319,6 @@ fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
     let name = parse_club_name(form)?;
     form.command.add_arguments(&["found", &display_domain(&name)]);
 
-    if let Some(warning) = warn_if_https_impossible(&name).filter(|_| !form.is_checked("no-https"))
-    {
-        return Err(FormRefusal::for_field("no-https", warning.to_string()));
-    }
-
     let wants_link = form.is_checked("request-link");
     let friends = parse_friend_count(form)?;
     let zone = parse_initial_records(form);
@@ -333,10 +327,10 @@ fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
         friends,
         ending: confirm_public_domain_clash(form, zone.as_ref(), &name)?,
         zone,
-        replace: form.is_checked("replace"),
+        replace: false,
         needs_parent: wants_link,
     };
-    form.command.add_flag("request-link", wants_link).add_flag("replace", founding.replace);
+    form.command.add_flag("request-link", wants_link);
     let person = parse_own_name(form, "person")?;
 
     accept_with_action(move |client, form| {
@@ -344,14 +338,14 @@ fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
             start_daemon(client)?;
         }
 
-        let options = FoundOptions { name: person, key: form.signing_key_name() };
+        let options = FoundOptions { name: person, key: form.signing_key_name(), yes: false };
         let (founded, key) =
             client.found_page(founding, &options).map_err(|error| match error {
                 ClientError::NameInUse { .. } => FormRefusal::for_field(
                     "name",
                     "this machine already has a club of this name. Choose another name",
                 ),
-                other => consent_refusal(other),
+                other => other.into(),
             })?;
 
         let page = founded.invitation.page;
@@ -485,8 +479,7 @@ pub(crate) fn parse_invitation(
 /// Signs the request to join, and leaves the other steps to [`JoinWorkers`](crate::console::server::joins::JoinWorkers).
 fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
     let (line, invitation) = parse_invitation(form)?;
-    let replace = form.is_checked("replace");
-    form.command.add_arguments(&["join", &line]).add_flag("replace", replace);
+    form.command.add_arguments(&["join", &line]);
     let name = parse_own_name(form, "name")?;
     let loan = super::seats::parse_loan_choice(form)?;
     let Invitation { name: page_name, page, .. } = invitation;
@@ -495,19 +488,17 @@ fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
         if form.is_checked("start") {
             start_daemon(client)?;
         }
-        client.confirm_name_takeover(&page_name, replace).map_err(consent_refusal)?;
+        client.confirm_name_takeover(&page_name, false)?;
         let options = JoinOptions {
             name,
             key: form.signing_key_name(),
-            replace,
             hosts_member: true,
             ..JoinOptions::default()
         };
         let request = match client.request_join_before_fetch(&line, &options)? {
             Some(request) => Some(request),
             None => {
-                let joined =
-                    client.trust_and_start_fetch(&line, replace).map_err(consent_refusal)?;
+                let joined = client.trust_and_start_fetch(&line, false)?;
                 let id = page.to_string();
                 let person = options.name.clone().or(form.signing_key_name()).unwrap_or_default();
                 let own = client.machines(Some(&id), options.key.as_deref()).unwrap_or_default();
@@ -530,16 +521,6 @@ fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
         form.accepted_invitation = Some((page, line));
         Ok(format!("You asked to join {}.", display_page_name(&page_name)))
     })
-}
-
-/// Points an error about a missing consent to the form's checkbox.
-pub(crate) fn consent_refusal(error: ClientError) -> FormRefusal {
-    match error {
-        ClientError::WouldReplacePage { .. } | ClientError::WouldReplacePublicNames { .. } => {
-            FormRefusal::for_field("replace", error.to_string())
-        }
-        other => other.into(),
-    }
 }
 
 /// Stops working on a request to join. A page that has not arrived is no longer trusted.

@@ -119,20 +119,16 @@ fn renew_club(form: &mut FormSubmission<'_>) -> FormParseResult {
     let fields = form.fields.get_all("without").flat_map(|field| field.split(','));
     let names: Vec<String> =
         fields.map(str::trim).filter(|name| !name.is_empty()).map(str::to_owned).collect();
-    let replace = form.is_checked("replace");
     let only_active = form.is_checked("only-active");
     let new_name = form.optional_field("rename");
     let rename =
         new_name.as_deref().map(crate::client::parse::parse_name).transpose().at_field("rename")?;
-    let accept_leftovers = rename.is_some() && form.is_checked("leftovers");
     let refuse_few_signers = !form.is_checked("few-signers");
 
     form.back = settings_url(old);
     form.folds_notes = true;
-    form.command.add_arguments(&["page", "renew", &old.short()]).add_flag("replace", replace);
-    form.command
-        .add_option("rename", &new_name.unwrap_or_default())
-        .add_flag("yes", accept_leftovers);
+    form.command.add_arguments(&["page", "renew", &old.short()]);
+    form.command.add_option("rename", &new_name.unwrap_or_default());
     form.command.add_flag("only-active", only_active);
     for name in &names {
         form.command.add_option("without", name);
@@ -143,7 +139,7 @@ fn renew_club(form: &mut FormSubmission<'_>) -> FormParseResult {
         let without = client.resolve_members(&page, &names)?;
         let key = form.signing_key_name();
         let mut options =
-            RenewOptions { without, replace, key, rename, accept_leftovers, refuse_few_signers };
+            RenewOptions { without, key, rename, refuse_few_signers, ..RenewOptions::default() };
         if only_active {
             client.leave_out_inactive(&page, &mut options)?;
         }
@@ -160,7 +156,6 @@ fn renew_club(form: &mut FormSubmission<'_>) -> FormParseResult {
 fn switch_to_successor(form: &mut FormSubmission<'_>) -> FormParseResult {
     let old = parse_page_id(form, "page")?;
     let new = parse_page_id(form, "successor")?;
-    let replace = form.is_checked("replace");
     let rejoins = form.get("act") == "rejoin-page";
     let accept_split = form.is_checked("split");
 
@@ -168,11 +163,11 @@ fn switch_to_successor(form: &mut FormSubmission<'_>) -> FormParseResult {
     form.folds_notes = true;
     form.command
         .add_arguments(&["page", "switch", &old.short(), &new.short()])
-        .add_flag("replace", replace || accept_split)
+        .add_flag("replace", accept_split)
         .add_flag("rejoin", rejoins);
 
     accept_with_action(move |client, form| {
-        let options = SwitchOptions { key: form.signing_key_name(), replace, accept_split };
+        let options = SwitchOptions { key: form.signing_key_name(), replace: false, accept_split };
         if rejoins {
             let name = client.rejoin_successor(old, new, &options)?;
             return Ok(format!(

@@ -3,14 +3,14 @@
 //! Each operation names the version that it replaces (G3), so the earlier versions of a name are a chain in the log. A proposal
 //! undoes the changes since a version if it has the records of that version. Nothing is stored for this.
 //!
-//! The author and the voters are warned, also in a dry run and in the output of a job, in these cases:
+//! The author has to consent, and the voters are warned, in these cases:
 //!
 //! - A name's records of one type return to an earlier version.
 //! - A file or a batch removes a name, or a type of record, that another member has added.
 //! - A file of a site returns to an earlier version, or a file that another member has added is missing.
 //!
-//! There is no warning if an author undoes her own change, or if she has edited an old copy of the same record or file, because the
-//! result is a new version. Neither is there one if this machine can no longer get the earlier version of a site, or beyond the `UNDONE_`
+//! Nothing is found if an author undoes her own change, or if she has edited an old copy of the same record or file, because the
+//! result is a new version. Neither is anything found if this machine can no longer get the earlier version of a site, or beyond the `UNDONE_`
 //! limits.
 
 use std::{cell::LazyCell, collections::HashMap};

@@ -12,7 +12,7 @@ use crate::{
         out::{OutputDestination, is_stdout_path},
         output,
     },
-    client::{ClientError, QuestionKind, Result},
+    client::{ClientError, Result, Risk},
     features::music::{
         api::Fetched,
         client::{Selection, Track},
@@ -125,7 +125,7 @@ fn destination_in_folder(folder: &Path, track: &Track) -> Result<Destination> {
     )))
 }
 
-/// The file that the user has named. On a terminal, this asks before it loses other contents.
+/// The file that the user has named. Losing other contents needs consent.
 fn destination_for_named_file(
     context: &mut CommandContext,
     path: &Path,
@@ -135,11 +135,7 @@ fn destination_for_named_file(
     let has_bytes = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
     if has_bytes && !yes && !file_matches_track(path, track) {
         let fact = format!("{} exists, and has other contents", path.display());
-        if !context.may_ask(QuestionKind::Consent) {
-            context.warn(format!("{fact}, which will be replaced"));
-        } else if !context.confirm(&format!("{fact}. Replace it?"))? {
-            return Err(ClientError::refused("nothing was written"));
-        }
+        context.require_consent(&Risk::new(fact, "Replace it?"), false)?;
     }
     Ok(Destination::Named(path.to_owned()))
 }

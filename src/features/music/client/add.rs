@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     client::{
-        Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, QuestionKind, Result,
+        Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, Result, Risk,
         propose::{
             batch::format_first_names,
             plan::{EditPlan, count_free_slots},
@@ -49,7 +49,7 @@ pub struct AddOptions {
     pub propose: ProposeOptions,
     /// Only compares. Nothing is stored or proposed, and no key is unlocked.
     pub dry_run: bool,
-    /// Skips the confirmation before listed tracks are replaced.
+    /// Consents to replacing listed tracks.
     pub yes: bool,
 }
 
@@ -57,7 +57,7 @@ impl Client {
     /// Stores music files, and proposes to list them in a page. Folders are searched, and notes name the tracks.
     ///
     /// Files join the album that the page lists, or that an open proposal would list. A file replaces the track at its disc
-    /// and number. A note names these tracks first, and if the [`Ui`](crate::client::Ui) can confirm, it has to.
+    /// and number. That needs consent, by [`AddOptions::yes`] or from the [`Ui`](crate::client::Ui).
     ///
     /// Returns `None` if there is nothing to propose or vote on. Albums without a free slot are stored but not proposed:
     /// see [`ProposedBatch::left_out`].
@@ -245,9 +245,9 @@ fn format_first_ids<'i>(ids: impl IntoIterator<Item = &'i Id>) -> Option<String>
     (!ids.is_empty()).then(|| format_first_names(ids.iter().map(String::as_str)))
 }
 
-/// Names the tracks that are replaced, and asks for consent if the user can reply.
+/// Names the tracks that are replaced, and gets consent.
 fn confirm_replacements(
-    client: &mut Client,
+    client: &Client,
     albums: &[MergedAlbum],
     options: &AddOptions,
 ) -> Result<()> {
@@ -277,12 +277,11 @@ fn confirm_replacements(
         lines.push(format!("  and {} more; --dry-run shows all", count - NAMED_REPLACEMENTS_MAX));
     }
     let text = format!("{} would be replaced:\n{}", format_count(count, "track"), lines.join("\n"));
-    if options.dry_run || options.yes || !client.may_ask(QuestionKind::Consent) {
-        client.show_note_of_kind(NoteKind::Result, text);
-    } else if !client.confirm(&format!("{text}\nPropose this?"))? {
-        return Err(ClientError::refused("nothing was proposed"));
+    let is_given = options.dry_run || options.yes;
+    if is_given {
+        client.show_note_of_kind(NoteKind::Result, &text);
     }
-    Ok(())
+    client.require_consent(&Risk::new(text, "Propose this?"), is_given)
 }
 
 #[cfg(test)]

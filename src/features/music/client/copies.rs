@@ -5,23 +5,18 @@
 use super::{Track, TrackState, not_stored_error};
 use crate::{
     api::problem::Problem,
-    client::{Client, ClientError, QuestionKind, Result, propose::batch::format_first_names},
+    client::{Client, Result, Risk, propose::batch::format_first_names},
     features::music::{
         api::{
             MusicNote, MusicProblem,
             copies::{KeepResult, LastCopyPolicy},
         },
         calls,
-        limits::MUSIC_COPIES_DEFAULT,
     },
     id::Id,
-    limits::CONTENT_STORE_BYTES,
     text::{plain_text::sanitize, shell_word::quote_page_name},
     util::plural::format_count,
 };
-
-/// The first version whose daemon knows which copies are the last.
-const LAST_COPIES_VERSION_MIN: &str = "0.7.0";
 
 impl Client {
     /// Deletes an album or track from this machine, also if it is the last copy. Returns the deleted tracks.
@@ -34,7 +29,7 @@ impl Client {
         self.forget_music_with_prompt(name, true)
     }
 
-    /// [`Client::forget_music`], which asks before a last copy unless `yes` is set or the user cannot reply.
+    /// [`Client::forget_music`], where the deletion of a last copy needs consent.
     pub(crate) fn forget_music_with_prompt(&mut self, name: &str, yes: bool) -> Result<Vec<Track>> {
         // The absent tracks of an album must not take the space of its deleted tracks.
         let mut tracks = self.find_music(name)?.tracks;
@@ -43,23 +38,17 @@ impl Client {
         if tracks.is_empty() {
             return Err(not_stored_error(name));
         }
-        if self.is_daemon_older_than(LAST_COPIES_VERSION_MIN)? {
-            return self.call_for_each_stored_track(name, calls::forget);
-        }
 
-        let asks = !yes && self.may_ask(QuestionKind::Consent);
-        let policy = if asks { LastCopyPolicy::Stop } else { LastCopyPolicy::Delete };
+        let policy = if yes { LastCopyPolicy::Delete } else { LastCopyPolicy::Stop };
         let mut forgotten = self.call(calls::forget_all(contents.clone(), policy))?;
 
         let last = tracks.iter().filter(|track| forgotten.last.contains(&track.hash));
         let titles: Vec<String> =
             last.map(|track| format!("`{}`", sanitize(&track.title))).collect();
         let titles = format_first_names(titles.iter().map(String::as_str));
-        if !forgotten.last.is_empty() && asks {
+        if !forgotten.last.is_empty() && !yes {
             self.confirm_last_copies(&titles)?;
             forgotten = self.call(calls::forget_all(contents, LastCopyPolicy::Delete))?;
-        } else if !forgotten.last.is_empty() {
-            self.warn(format!("no connected member keeps a copy of {titles}"));
         }
 
         if let Some(page) = forgotten.kept_page {
@@ -90,13 +79,6 @@ impl Client {
         policy: LastCopyPolicy,
     ) -> Result<KeepResult> {
         let bytes_max = max_size.map(|bytes| if bytes == 0 { u64::MAX } else { bytes });
-        if self.is_daemon_older_than(LAST_COPIES_VERSION_MIN)? {
-            let copies = copies.unwrap_or(MUSIC_COPIES_DEFAULT);
-            let bytes_max = bytes_max.unwrap_or(CONTENT_STORE_BYTES);
-            self.call(calls::keep(page, copies, bytes_max))?;
-            return Ok(KeepResult { copies, bytes_max, freed: 0, last: 0 });
-        }
-
         let result = self.call(calls::choose_copies(page, copies, bytes_max, policy))?;
         if result.last > 0 && policy == LastCopyPolicy::Stop {
             self.confirm_last_copies(&format!(
@@ -111,7 +93,7 @@ impl Client {
             ));
         }
         if result.last > 0 && policy == LastCopyPolicy::Leave {
-            self.warn(MusicNote::LastCopiesStay { count: result.last });
+            self.report_omission(MusicNote::LastCopiesStay { count: result.last });
         }
         Ok(result)
     }
@@ -123,13 +105,8 @@ impl Client {
         pages.map(|(page, tracks)| Problem::from(MusicProblem::NoCopy { page, tracks })).collect()
     }
 
-    fn confirm_last_copies(&mut self, files: &str) -> Result<()> {
-        let question = format!(
-            "No connected member keeps a copy of {files}.\nDelete what may be the last copy?"
-        );
-        match self.confirm(&question)? {
-            true => Ok(()),
-            false => Err(ClientError::refused("nothing was changed")),
-        }
+    fn confirm_last_copies(&self, files: &str) -> Result<()> {
+        let facts = format!("no connected member keeps a copy of {files}");
+        self.require_consent(&Risk::new(facts, "Delete what may be the last copy?"), false)
     }
 }

@@ -17,9 +17,9 @@ pub(crate) struct TaggedFile {
     pub tags: FileTags,
 }
 
-/// Finds the music at these paths, and reads its tags. Every file comes once. Notes name the music that is left out.
+/// Finds the music at these paths, and reads its tags. Every file comes once. Music that cannot be read is an omission.
 pub(crate) fn find_music_files(client: &Client, paths: &[PathBuf]) -> Result<Vec<TaggedFile>> {
-    let MusicFileScan { files, mut left_out, .. } = MusicFileScan::from_paths(paths)?;
+    let MusicFileScan { files, mut left_out, passed_over, .. } = MusicFileScan::from_paths(paths)?;
     let mut progress = client.start_progress();
     let count = files.len() as u64;
     let mut found = Vec::new();
@@ -37,9 +37,15 @@ pub(crate) fn find_music_files(client: &Client, paths: &[PathBuf]) -> Result<Vec
         }
     }
     drop(progress);
+    for (path, why) in &passed_over {
+        client.warn(format!("{} is left out: {why}. To add it, give its path", path.display()));
+    }
     left_out.order();
-    for (path, why) in &left_out {
-        client.warn(format!("{} is left out: {why}", path.display()));
+    for (n, (path, why)) in left_out.iter().enumerate() {
+        let is_last = n + 1 == left_out.len();
+        let remedy =
+            if is_last { "\nConvert or move what is left out, and run this again" } else { "" };
+        client.report_omission(format!("{} is left out: {why}{remedy}", path.display()));
     }
     if !errors.is_empty() {
         return Err(ClientError::refused(format!(

@@ -34,6 +34,8 @@ pub(crate) struct MusicFileScan {
     pub files: Vec<CandidateFile>,
     /// Files and folders that are left out, each with the reason.
     pub left_out: Vec<(PathBuf, String)>,
+    /// The music that is probably not meant, such as a trash folder or an unfinished download, each with the reason.
+    pub passed_over: Vec<(PathBuf, &'static str)>,
     seen: BTreeSet<PathBuf>,
 }
 
@@ -91,8 +93,10 @@ impl MusicFileScan {
         }
         if is_hidden(&name) {
             let is_given = path.canonicalize().is_ok_and(|real| self.seen.contains(&real));
-            return (!is_given && has_music(path, depth))
-                .then(|| "it is hidden. To add it, give its path".to_owned());
+            if !is_given && has_music(path, depth) {
+                self.passed_over.push((path.to_owned(), "it is hidden"));
+            }
+            return None;
         }
         if path.is_dir() {
             if depth >= MUSIC_FOLDER_DEPTH_MAX {
@@ -114,9 +118,11 @@ impl MusicFileScan {
         }
         match tags::check_is_music(path) {
             // Such as `Song.mp3.part` and `Song.flac.bak`.
-            Ok(()) => Some(
-                "its name does not end like a music file's. To add it, give its path".to_owned(),
-            ),
+            Ok(()) => {
+                self.passed_over
+                    .push((path.to_owned(), "its name does not end like a music file's"));
+                None
+            }
             Err(AudioFileError::Unsupported(why)) => Some(why),
             Err(_) => unsupported_extension_error(path).map(|why| why.to_string()),
         }
@@ -204,10 +210,9 @@ mod tests {
         let files: Vec<String> = walk.files.iter().map(|file| short(&file.path)).collect();
         assert_eq!(files, [&taken[..], &[".given/01.mp3"]].concat());
         let named: Vec<String> = walk.left_out.iter().map(|(path, _)| short(path)).collect();
-        assert_eq!(
-            named,
-            [".Trash-1000", "A/01.mp3.part", "A/02.wma", "A/03.mod", deep.trim_end_matches('/')]
-        );
-        assert!(walk.left_out[2].1.contains("WMA") && walk.left_out[3].1.contains("MOD"));
+        assert_eq!(named, ["A/02.wma", "A/03.mod", deep.trim_end_matches('/')]);
+        assert!(walk.left_out[0].1.contains("WMA") && walk.left_out[1].1.contains("MOD"));
+        let passed: Vec<String> = walk.passed_over.iter().map(|(path, _)| short(path)).collect();
+        assert_eq!(passed, [".Trash-1000", "A/01.mp3.part"]);
     }
 }

@@ -35,7 +35,7 @@ use super::{
     systemd::is_service_behind_other_server,
 };
 use crate::{
-    client::{Client, ClientError, QuestionKind, Result},
+    client::{Client, ClientError, Result, Risk},
     clock,
     features::{
         gateway::{
@@ -103,7 +103,7 @@ impl Client {
         https: &HttpsOptions,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
-        self.enable_https(https, options, true)
+        self.enable_https(https, options, false)
     }
 
     /// [`Client::system_https`], which asks no question unless `asks` is set.
@@ -111,7 +111,7 @@ impl Client {
         &self,
         https: &HttpsOptions,
         options: &SystemOptions,
-        asks: bool,
+        yes: bool,
     ) -> Result<SystemChange> {
         let labels = to_top_level_labels(&https.labels)?;
         labels.iter().try_for_each(|label| check_label(label)).map_err(ClientError::invalid)?;
@@ -122,12 +122,8 @@ impl Client {
         let (wanted, transition) = self.plan_https_enable(&root, https, options)?;
         let DesiredHttps { settings, takes_ports, .. } = wanted.fail_if_blocked()?;
         if let Some(cause) = takes_ports {
-            let warning = SystemAdvice::HttpsTakesPorts(cause);
-            if !asks || !self.may_ask(QuestionKind::Consent) {
-                self.warn(warning);
-            } else if !self.ui().confirm(&format!("{warning}\nTake the ports anyway?"))? {
-                return Err(ClientError::refused("nothing was changed"));
-            }
+            let risk = Risk::new(SystemAdvice::HttpsTakesPorts(cause), "Take the ports anyway?");
+            self.require_consent(&risk, yes)?;
         }
 
         let has_new_root = transition.plan.files.iter().any(|(path, _)| path.ends_with(".crt"));

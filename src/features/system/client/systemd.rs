@@ -451,7 +451,7 @@ fn ask_about_fallback(
 ) -> Result<()> {
     if record.fallback.is_none()
         && !record.may_fall_back(list)
-        && client.may_ask(QuestionKind::Consent)
+        && client.may_ask(QuestionKind::Dialogue)
     {
         record.fallback = Some(client.ui().confirm(&SystemAdvice::FallbackQuestion.to_string())?);
     }
