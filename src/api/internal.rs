@@ -99,57 +99,6 @@ pub enum InternalRequest {
     Validates,
 }
 
-impl InternalRequest {
-    /// The version that introduced this request. An older daemon cannot decode it, so each new request needs an arm here.
-    pub(crate) fn introduced_in_version(&self) -> &'static str {
-        match self {
-            InternalRequest::OutvotedObjections(_)
-            | InternalRequest::UndoProposal { .. }
-            | InternalRequest::Timeline(
-                super::timeline::TimelineRequest::Find { .. }
-                | super::timeline::TimelineRequest::Card { .. },
-            )
-            | InternalRequest::Plan(super::plan::PlanRequest::AddedTypes { .. })
-            | InternalRequest::Seats(super::seats::SeatRequest::AcceptForkRisk { .. }) => "0.9.0",
-            InternalRequest::Successors(
-                SuccessorRequest::IsLockedBySilence { .. }
-                | SuccessorRequest::InactiveMembers { .. },
-            ) => "0.9.0",
-            InternalRequest::Successors(SuccessorRequest::IsSealOverdue { .. })
-            | InternalRequest::Objections(_)
-            | InternalRequest::Trust(TrustRequest::DueLinks | TrustRequest::NoteAsked(..))
-            | InternalRequest::Transfer(
-                PageTransferRequest::UnprovedSubpages { .. }
-                | PageTransferRequest::FollowsLink(_)
-                | PageTransferRequest::NoteInTree(_),
-            )
-            | InternalRequest::Timeline(super::timeline::TimelineRequest::Events(..))
-            | InternalRequest::Vote(VoteRequest::CountOpen(_)) => "0.8.0",
-            InternalRequest::Trust(_)
-            | InternalRequest::Transfer(
-                PageTransferRequest::ExportIncrement(..) | PageTransferRequest::ImportIncrement(_),
-            )
-            | InternalRequest::Plan(super::plan::PlanRequest::References(..))
-            | InternalRequest::Vote(VoteRequest::CountAwaited(_))
-            | InternalRequest::Plan(super::plan::PlanRequest::RestOfBatches { .. })
-            | InternalRequest::OverriddenVotes(_)
-            | InternalRequest::Copies(_)
-            | InternalRequest::Timeline(_)
-            | InternalRequest::Plan(super::plan::PlanRequest::EqualGrants(_))
-            | InternalRequest::Transfer(PageTransferRequest::HostAddresses) => "0.7.0",
-            InternalRequest::Agents(_)
-            | InternalRequest::Plan(_)
-            | InternalRequest::Space(_)
-            | InternalRequest::Transfer(_)
-            | InternalRequest::RootNames(..)
-            | InternalRequest::Successors(
-                SuccessorRequest::LastHeard { .. } | SuccessorRequest::Equal { .. },
-            ) => "0.6.0",
-            _ => "0.5.0",
-        }
-    }
-}
-
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum InternalAnswer {
     /// The daemon's version.

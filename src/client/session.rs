@@ -316,11 +316,7 @@ impl Client {
     }
 
     fn send_node_request(&mut self, request: Request) -> Result<Answer> {
-        let since = match &request {
-            Request::Internal(request) => Some(request.introduced_in_version()),
-            _ => None,
-        };
-        self.connect_or_restart(since)?;
+        self.connect_or_restart()?;
 
         let mut progress = self.start_progress();
         let on_progress = &mut |label: &str, done, total| progress.update(label, done, total);
@@ -331,12 +327,9 @@ impl Client {
         }
     }
 
-    /// Connects to the node. If the daemon is older than the version that introduced a call, it offers the restart.
-    fn connect_or_restart(&mut self, since: Option<&str>) -> Result<()> {
-        let result = match since {
-            Some(version) => self.connect_with_min_version(version),
-            None => self.connect_to_node(),
-        };
+    /// Connects to the node. If that is an older daemon, it offers the restart.
+    fn connect_or_restart(&mut self) -> Result<()> {
+        let result = self.connect_to_current_version();
         if !matches!(result, Err(ClientError::OlderDaemon)) || !self.may_ask(QuestionKind::Consent)
         {
             return result;
@@ -665,12 +658,9 @@ mod tests {
     }
 
     #[test]
-    fn an_older_daemon_gets_the_calls_that_it_knows() {
-        assert!(is_sent(InternalRequest::Validates, "0.5.0"));
-        assert!(!is_sent(InternalRequest::Space(false), "0.5.0"));
-        for version in ["0.6.0", "0.6.1", env!("CARGO_PKG_VERSION")] {
-            assert!(is_sent(InternalRequest::Space(false), version), "{version}");
-        }
+    fn an_older_daemon_gets_no_call() {
+        assert!(!is_sent(InternalRequest::Validates, "0.9.0"));
+        assert!(is_sent(InternalRequest::Validates, env!("CARGO_PKG_VERSION")));
     }
 
     #[test]

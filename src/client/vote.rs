@@ -161,11 +161,8 @@ impl Client {
         let covered = self.resolve_vote_targets(vote, &ballot)?;
         let is_approval = vote.choice == Choice::Approve;
         let mut partial = if is_approval { ballot.partial.clone() } else { Vec::new() };
-        let corrected =
-            if is_approval { find_partly_approved_batches(&ballot) } else { Vec::new() };
-        // An older daemon calls a batch corrected even if its author has only dropped a name.
-        if !corrected.is_empty() && !self.is_daemon_older_than("0.9.0")? {
-            partial.extend(corrected);
+        if is_approval {
+            partial.extend(find_partly_approved_batches(&ballot));
         }
 
         let markings = find_marks_to_restore(vote, &ballot);
