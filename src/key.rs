@@ -97,6 +97,8 @@ static BASE58_VALUES: [Option<u8>; 256] = {
 const GATEWAY_PASS_KIND: &str = "pass";
 /// The kind of a note of a port search (D10), which has no tag either.
 const PORT_SEARCH_NOTE_KIND: &str = "port-search";
+/// The kind of the signature by which a person lets a node ask for her pages (N10).
+const MEMBERSHIP_MANDATE_KIND: &str = "membership";
 
 /// Characters shown of a shortened key (choice: the first four are the same for all keys, the other
 /// eight are 46 bits of its own).
@@ -272,6 +274,16 @@ impl PublicKey {
         )
     }
 
+    /// Verifies the signature of [`SecretKey::sign_membership_mandate`].
+    pub(crate) fn verify_membership_mandate(
+        &self,
+        node: &PublicKey,
+        signature: &Signature,
+    ) -> Result<(), WrongSignature> {
+        let input = build_signing_input(MEMBERSHIP_MANDATE_KIND, &Id::ZERO, node.as_bytes());
+        self.verify_bytes(&input, signature)
+    }
+
     fn verify_bytes(&self, bytes: &[u8], signature: &Signature) -> Result<(), WrongSignature> {
         // A checked key decompresses.
         let point = VerifyingKey::from_bytes(&self.0).map_err(|_| WrongSignature)?;
@@ -323,6 +335,12 @@ impl SecretKey {
     /// Signs the body of a pass for a public gateway (P3).
     pub(crate) fn sign_gateway_pass(&self, body: &[u8]) -> Signature {
         Signature(self.0.sign(&build_signing_input(GATEWAY_PASS_KIND, &Id::ZERO, body)).to_bytes())
+    }
+
+    /// Lets a node ask its peers for the pages in which this key participates (N10).
+    pub(crate) fn sign_membership_mandate(&self, node: &PublicKey) -> Signature {
+        let input = build_signing_input(MEMBERSHIP_MANDATE_KIND, &Id::ZERO, node.as_bytes());
+        Signature(self.0.sign(&input).to_bytes())
     }
 
     /// Signs the body of a note of a port search, for one recipient (P3).

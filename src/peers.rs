@@ -40,6 +40,7 @@ use crate::{
 
 pub(crate) mod ability;
 mod address_evidence;
+mod audience;
 mod call_pauses;
 mod calling;
 mod calls;

@@ -6,7 +6,7 @@
 //!
 //! Peers send data only in answers to requests. Notices are short: a greeting, the standing of the peer on each of its
 //! pages, and ids of new statements. So all received data was requested, has a size limit, and has one peer that is
-//! accountable for it.
+//! accountable for it. A page is named only to peers that know it already (N21).
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -36,6 +36,7 @@ use crate::{
 
 mod announce;
 mod arrival;
+mod audience;
 mod book;
 mod catch_up;
 mod context;
@@ -57,6 +58,7 @@ mod light;
 pub(crate) mod light_copy;
 mod link_hosts;
 mod long_responses;
+mod masking;
 pub(crate) mod membership;
 pub mod message;
 mod named_nodes;
@@ -96,6 +98,7 @@ pub(crate) use ladder::{
     local_seat_excerpts, respond as respond_to_ladder,
 };
 pub(crate) use link_hosts::{HostlessPage, LinkedPageHosts, SealSigners};
+pub(crate) use masking::Direction;
 pub(crate) use page_lookup::LookupTerms;
 pub(crate) use peer_state::is_seal_due;
 pub use reconcile::{open_set, open_set_with};

@@ -46,7 +46,7 @@ use crate::{
         updates::api::{SecretAnswer, SecretRequest},
     },
     id::Id,
-    key::RawKey,
+    key::{RawKey, Signature},
     page::{
         entry::{Rdata, RecordSet},
         name::{Name, Owner},
@@ -139,8 +139,8 @@ pub enum Request {
     Refuse { refusal: Rdata },
     /// Operations and petitions that wait for this key.
     Inbox { key: RawKey },
-    /// Pages that connected peers have and this node lacks, in which these keys take part.
-    OfferedPages { keys: Vec<RawKey> },
+    /// Pages that connected peers have and this node lacks, in which these keys take part. Each key has its mandate (N10).
+    OfferedPages { keys: Vec<(RawKey, Signature)> },
     /// Changes how a page is followed, and returns the result (N8).
     Follow { page: PageSelector, change: WishChange },
     /// Chooses a seal of a forked page by id prefix (T4).

@@ -7,7 +7,7 @@ use crate::{
         report::peers::OfferedPage,
     },
     control::calls,
-    key::{PublicKey, RawKey},
+    key::{PublicKey, RawKey, SecretKey},
 };
 
 /// The problem of a page on which no node seals for a participant yet.
@@ -57,8 +57,20 @@ impl Client {
     }
 
     /// The pages that peers have and in which these keys participate. Empty without peers.
+    ///
+    /// Peers respond only for a key that has signed the question (N10), so keys with a passphrase and other people's keys are left out.
     pub(crate) fn offered_pages(&mut self, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>> {
-        self.call(calls::offered_pages(keys))
+        let Ok(ring) = Keyring::open(self) else { return Ok(Vec::new()) };
+        let stored = ring.load_all()?.0;
+        let stored = stored.iter().filter(|stored| keys.contains(&stored.file.public().raw()));
+        let secrets: Vec<SecretKey> = stored.filter_map(|stored| stored.file.secret()).collect();
+        if secrets.is_empty() || !self.daemon_runs()? {
+            return Ok(Vec::new());
+        }
+
+        let Some(node) = self.node_key() else { return Ok(Vec::new()) };
+        let sign = |key: &SecretKey| (key.public().raw(), key.sign_membership_mandate(&node));
+        self.call(calls::offered_pages(secrets.iter().map(sign).collect()))
     }
 
     /// The number of proposals, batches and petitions that wait for these keys.

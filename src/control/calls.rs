@@ -60,7 +60,7 @@ use crate::{
     },
     governance::petition::edit::Edit,
     id::Id,
-    key::RawKey,
+    key::{RawKey, Signature},
     page::{
         entry::{Rdata, RecordSet},
         name::{Name, Owner},
@@ -175,7 +175,7 @@ declare_calls! {
     page_rows() -> Vec<PageRow> = Request::Pages, Answer::PageRows(rows) => rows.into_iter().map(PageRow::described).collect();
     page(page: &str) -> PageReport = Request::Page { page: page.into() }, Answer::PageData(data) => data.into_page()?;
     excerpt(of: ExcerptQuery) -> Box<PageExcerpt> = Request::Excerpt(of), Answer::PageData(data) => data.into_excerpt()?;
-    offered_pages(keys: Vec<RawKey>) -> Vec<OfferedPage> = Request::OfferedPages { keys }, Answer::OfferedPages(pages) => pages;
+    offered_pages(keys: Vec<(RawKey, Signature)>) -> Vec<OfferedPage> = Request::OfferedPages { keys }, Answer::OfferedPages(pages) => pages;
     history_part(page: &str, of: HistoryQuery) -> HistoryRows
         = Request::Excerpt(ExcerptQuery::only(page, ExcerptSubject::History(of))), Answer::HistoryRows(rows) => rows;
     audit(page: &str, after: u64) -> (Vec<AuditRow>, bool)

@@ -13,6 +13,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use data_encoding::HEXLOWER;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, mpsc},
@@ -228,12 +229,19 @@ impl PeerConnection {
             }
         })?;
         exchange.over = true;
+        self.trace_message("response", &answer);
         match head.status {
             Status::Answer => Ok(answer),
             Status::NotUnderstood => Err(AskError::NotUnderstood),
             Status::Busy => Err(AskError::Busy),
             Status::TooLong => Err(AskError::Oversize(answer_bytes_max)),
         }
+    }
+
+    /// Logs a received message whole, so that a person can check what a peer discloses.
+    fn trace_message(&self, kind: &str, bytes: &[u8]) {
+        let peer = self.peer.key;
+        tracing::trace!(target: "wire", %peer, kind, bytes = %HEXLOWER.encode(bytes), "received");
     }
 
     async fn wait_for_request_rate_limit(&self, shared: &NetworkState) {
@@ -388,6 +396,7 @@ impl PeerConnection {
                 match intake.take(&mut arrived) {
                     Ok(None) => {}
                     Ok(Some((_, notice))) => {
+                        self.trace_message("notice", &notice);
                         let permit = self.taken_bytes.clone();
                         let permit = permit.acquire_many_owned(notice.len() as u32).await;
                         let Ok(permit) = permit else { return };
@@ -452,6 +461,7 @@ impl PeerConnection {
             }
             Some(Ok(request)) => request,
         };
+        self.trace_message("request", &request);
         let given_up = exchange.send.stopped();
         let work = self.run_request_handler(shared, head.answer_bytes_max as usize, request);
         let (status, answer) = tokio::select! {

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
+use quinn::crypto::rustls::{HandshakeData, QuicClientConfig, QuicServerConfig};
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError,
     PeerIncompatible, SignatureScheme,
@@ -29,7 +29,9 @@ use rustls::{
 use crate::key::{KeyRefusal, PublicKey, RawKey, SecretKey};
 
 /// The protocol's name in the handshake (RFC 7301, N1).
-pub const ALPN: &[u8] = b"djdns/1";
+pub const ALPN: &[u8] = b"djdns/2";
+/// The same protocol without masks, as nodes of 0.9 speak it (N21).
+pub const ALPN_WITHOUT_MASKS: &[u8] = b"djdns/1";
 
 /// A host name for APIs that require one. It is not sent.
 pub(crate) const SERVER_NAME: &str = "djdns";
@@ -72,12 +74,13 @@ pub enum CryptoError {
 
 impl PeerTlsConfigs {
     pub(super) fn new(key: &SecretKey) -> Result<PeerTlsConfigs, CryptoError> {
-        PeerTlsConfigs::with_protocol(key, ALPN)
+        PeerTlsConfigs::with_protocols(key, &[ALPN, ALPN_WITHOUT_MASKS])
     }
 
-    pub(crate) fn with_protocol(
+    /// The first of the protocols that the other side has too is used.
+    pub(crate) fn with_protocols(
         key: &SecretKey,
-        alpn: &[u8],
+        protocols: &[&[u8]],
     ) -> Result<PeerTlsConfigs, CryptoError> {
         let provider = Arc::new(ring::default_provider());
         let verifier = Arc::new(NodeKeyVerifier(provider.clone()));
@@ -88,14 +91,14 @@ impl PeerTlsConfigs {
             .dangerous()
             .with_custom_certificate_verifier(verifier.clone())
             .with_client_auth_cert(vec![certificate.clone()], pkcs8())?;
-        client.alpn_protocols = vec![alpn.to_vec()];
+        client.alpn_protocols = protocols.iter().map(|name| name.to_vec()).collect();
         client.enable_sni = false;
         client.resumption = Resumption::disabled();
         let mut server = rustls::ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&TLS13])?
             .with_client_cert_verifier(verifier)
             .with_single_cert(vec![certificate], pkcs8())?;
-        server.alpn_protocols = vec![alpn.to_vec()];
+        server.alpn_protocols.clone_from(&client.alpn_protocols);
         server.session_storage = Arc::new(NoServerSessionStorage {});
         server.send_tls13_tickets = 0;
         Ok(PeerTlsConfigs {
@@ -143,6 +146,12 @@ pub(crate) fn authenticated_peer_key(
     let certificates =
         identity_of_peer.and_then(|any| any.downcast::<Vec<CertificateDer<'static>>>().ok());
     identity(&certificates.unwrap_or_default())
+}
+
+/// Whether both sides of a connection have agreed on the protocol with masks (N21).
+pub(super) fn has_masks(connection: &quinn::Connection) -> bool {
+    let data = connection.handshake_data().and_then(|any| any.downcast::<HandshakeData>().ok());
+    data.is_some_and(|data| data.protocol.as_deref() == Some(ALPN))
 }
 
 /// Accepts every peer that proves to own the key in its certificate.

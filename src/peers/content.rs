@@ -220,7 +220,8 @@ impl PeersContext {
         transfer: &Arc<ContentTransfer>,
     ) -> Result<(), String> {
         let begun = clock::monotonic_now();
-        let tree = self.obtain_hash_tree(transfer).await?;
+        let listing = self.find_listing_pages(transfer.track.content).await;
+        let tree = self.obtain_hash_tree(transfer, &listing).await?;
         transfer.record_source_seen();
         let shared = self.clone();
         let fetching = transfer.clone();
@@ -246,7 +247,7 @@ impl PeersContext {
             let now = clock::monotonic_now();
             if asked_at.is_none_or(|at| now >= at + CONTENT_ASKED_EVERY) {
                 asked_at = Some(now);
-                self.request_piece_availability(transfer, &mut tasks);
+                self.request_piece_availability(transfer, &listing, &mut tasks);
             }
             if now >= saved_at + CONTENT_SAVED_EVERY {
                 saved_at = now;
@@ -312,6 +313,7 @@ impl PeersContext {
     async fn obtain_hash_tree(
         self: &Arc<Self>,
         transfer: &ContentTransfer,
+        listing: &[Id],
     ) -> Result<Tree, String> {
         let Track { root, size, content, .. } = &transfer.track;
         let known = self.node.content().ok().and_then(|store| store.unfinished(content));
@@ -319,7 +321,7 @@ impl PeersContext {
             return Ok(tree);
         }
         loop {
-            let peers = self.peers_supporting(RequestFamily::Content);
+            let peers = self.content_peers(listing);
             // A silent peer must not hold up the rest. Each request has a task, so that a peer can say that it does not
             // understand it.
             let ask = |peer: PublicKey| {
@@ -349,13 +351,14 @@ impl PeersContext {
         }
     }
 
-    /// Asks all peers what they have of a content.
+    /// Asks the peers what they have of a content.
     fn request_piece_availability(
         self: &Arc<Self>,
         transfer: &Arc<ContentTransfer>,
+        listing: &[Id],
         tasks: &mut JoinSet<()>,
     ) {
-        let peers = self.peers_supporting(RequestFamily::Content);
+        let peers = self.content_peers(listing);
         if let Some(plan) = &mut *lock(&transfer.plan) {
             let left: Vec<PublicKey> =
                 plan.peers().filter(|peer| !peers.contains(peer)).copied().collect();

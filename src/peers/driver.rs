@@ -202,12 +202,20 @@ impl SyncDriver {
     }
 
     fn handle_input(&mut self, input: Input) {
+        if let Input::Joined { peer, .. } = &input
+            && !self.shared.reads_masks(peer)
+        {
+            self.engine.expect_peer_without_masks(*peer);
+        }
+
         let outputs = self.engine.handle(current_moment(), input, &*self.shared.node);
         let copies = self.shared.node.light_copy_ids();
         self.shared.set_light_copies_with_peers(self.engine.served_light_copies(copies));
 
         for output in outputs {
-            if let Output::Ask { peer, request, .. } = &output {
+            if let Output::Ask { ask, peer, .. } = &output
+                && let Some(request) = self.engine.open_request(*ask)
+            {
                 self.search_log.on_request(peer, request);
             }
             if let Output::Event(Event::GaveUp { page, .. }) = &output

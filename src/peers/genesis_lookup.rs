@@ -127,9 +127,16 @@ impl PeersContext {
         let connected = self.connected_peers().into_iter();
         let others = connected.filter(|peer| hosts.iter().all(|host| host.key() != peer.key));
         for peer in others.take(PEERS_MAX) {
-            requests.spawn(self.clone().request_page_name(peer.key, page));
+            let shared = self.clone();
+            requests.spawn(async move {
+                if !shared.find_out_if_known(&peer.key, page, LOOKUP_TIMEOUT).await {
+                    return None;
+                }
+                shared.request_page_name(peer.key, page).await
+            });
         }
 
+        // The link names these nodes, so they may get its id (N21).
         for host in hosts {
             let shared = self.clone();
             requests.spawn(async move {

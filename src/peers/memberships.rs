@@ -12,7 +12,7 @@ use crate::{
     clock,
     governance::Governance,
     id::Id,
-    key::PublicKey,
+    key::{PublicKey, Signature},
     limits::*,
     page::name::Name,
     random,
@@ -35,9 +35,9 @@ impl Default for MembershipQueryLimiter {
 type ReportedMembership = (PublicKey, Id, Name);
 
 impl PeersService {
-    /// Pages in which these keys take part, and that peers have and this node lacks. Takes [`MEMBERSHIP_PATIENCE`] at
+    /// Pages in which these keys take part, and that peers have and this node lacks. Each key has its mandate. Takes [`MEMBERSHIP_PATIENCE`] at
     /// most. Must not be called on a thread of a runtime.
-    pub fn offered_pages(&self, keys: &[PublicKey]) -> Vec<OfferedPage> {
+    pub(crate) fn offered_pages(&self, keys: &[(PublicKey, Signature)]) -> Vec<OfferedPage> {
         let found = self.shared.runtime.block_on(self.shared.query_all_for_memberships(keys));
         let anchors = self.shared.node.anchors();
         let damaged = self.shared.node.damaged();
@@ -70,14 +70,19 @@ fn rank_by_peer_count(found: Vec<ReportedMembership>) -> Vec<(ReportedMembership
 
 impl PeersContext {
     /// Asks all peers at the same time. Each membership is there once for each peer that knows it.
-    async fn query_all_for_memberships(&self, keys: &[PublicKey]) -> Vec<ReportedMembership> {
+    async fn query_all_for_memberships(
+        &self,
+        keys: &[(PublicKey, Signature)],
+    ) -> Vec<ReportedMembership> {
         let mut asking = JoinSet::new();
-        for keys in keys.chunks(MEMBERSHIP_KEYS_MAX) {
-            let question = MembershipQuery::new(keys, random::bytes());
+        for chunk in keys.chunks(MEMBERSHIP_KEYS_MAX) {
+            let (keys, mandates): (Vec<PublicKey>, Vec<Signature>) = chunk.iter().copied().unzip();
+            let unsigned = MembershipQuery::new(&keys, random::bytes());
+            let signed = unsigned.clone().with_mandates(&mandates);
             for peer in self.peers_supporting(RequestFamily::Membership) {
                 let Some(shared) = self.me.upgrade() else { return Vec::new() };
-                let question = question.clone();
-                let keys = keys.to_vec();
+                let question = if self.reads_masks(&peer) { &signed } else { &unsigned }.clone();
+                let keys = keys.clone();
                 // A task of its own: a late answer still shows whether the peer understands the question.
                 let asked = self.runtime.spawn(async move {
                     shared.query_peer_for_memberships(&peer, &question, &keys).await
@@ -131,7 +136,7 @@ impl PeersContext {
         }
         let pages = self.node.pages();
         let shared = pages.iter().map(Governance::page).filter(|page| !page.is_demonstration());
-        Some(membership::encode_response(&question.find_memberships(shared)))
+        Some(membership::encode_response(&question.find_memberships(peer, shared)))
     }
 }
 

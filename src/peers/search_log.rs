@@ -23,14 +23,13 @@ impl SearchLog {
     }
 
     /// Logs the first request to a peer about each missing page.
-    pub(crate) fn on_request(&mut self, peer: &PublicKey, request: &[u8]) {
+    pub(crate) fn on_request(&mut self, peer: &PublicKey, request: &Request) {
         if self.0.is_empty() {
             return;
         }
-        let pages = match Request::decode(request) {
-            Ok(Request::Standings(pages)) => pages,
-            Ok(request) => Vec::from_iter(request.page()),
-            Err(_) => return,
+        let pages = match request {
+            Request::Standings(pages) => pages.clone(),
+            request => Vec::from_iter(request.page()),
         };
 
         let _peer = flow::peer_span(peer).entered();

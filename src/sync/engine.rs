@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    mem::replace,
     net::SocketAddr,
 };
 
@@ -18,7 +17,7 @@ use super::{
     light::light_store,
     light_copy::{CopyPolicy, LightStore},
     long_responses,
-    message::{Follow, Hello, News, Notice, Request, Standing},
+    message::{Follow, Hello, Notice, Request},
     page::PageSync,
     page_lookup::{LookupTerms, PageLookup},
     peer_manager::{PeerManager, Penalty},
@@ -35,6 +34,7 @@ use crate::{
     util::rate_limiter::{Rate, RateLimiter},
 };
 
+mod notices;
 mod responses;
 
 /// Synchronises pages with peers. See the [module](super).
@@ -76,6 +76,7 @@ impl SyncEngine {
 
         let mut manager = PeerManager::new(me, seed, book);
         manager.named = handed.named_nodes().clone();
+        manager.audience = handed.audience().clone();
 
         SyncEngine {
             manager,
@@ -145,6 +146,11 @@ impl SyncEngine {
         }
     }
 
+    /// Notes that the node whose [`Input::Joined`] comes next speaks the protocol of 0.9 (N21).
+    pub(crate) fn expect_peer_without_masks(&mut self, peer: PublicKey) {
+        self.manager.peers_without_masks.insert(peer);
+    }
+
     /// Whether a method other than [`SyncEngine::handle`] has left outputs, which the next input returns.
     pub(crate) fn has_outputs(&self) -> bool {
         self.manager.has_outputs()
@@ -184,6 +190,7 @@ impl SyncEngine {
             Input::Left { peer } => {
                 self.mark_needed_for_sealing(&peer, replica);
                 self.on_peer_disconnected(&peer);
+                self.manager.peers_without_masks.remove(&peer);
             }
             Input::Told { peer, notice } => self.receive_notice(&peer, &notice, replica),
             Input::Untold { peer } => self.manager.send_standings_soon(&peer),
@@ -227,7 +234,7 @@ impl SyncEngine {
         }
 
         self.send_greeting(&key, address, true);
-        self.send_standings(&key);
+        self.send_standings(&key, &|_| true);
 
         let wanted = self.pages.iter().filter(|(_, page)| page.context.local.is_none());
         let wanted: Vec<Id> = wanted.map(|(id, _)| *id).take(FOLLOW_ROWS_MAX).collect();
@@ -281,81 +288,6 @@ impl SyncEngine {
             let bytes_max = request.answer_bytes_max();
             self.manager.send_request(key, request, bytes_max);
         }
-    }
-
-    /// Sends a peer the standings of this node on all its pages.
-    fn send_standings(&mut self, key: &PublicKey) {
-        for live in [true, false] {
-            let pages = self.pages.values().map(|page| &page.context);
-            let pages = pages.filter(|page| (page.policy.pace == Pace::Live) == live);
-            let pages = pages.filter(|page| !self.handed.withheld_pages().contains(&page.id));
-            let rows: Vec<Standing> =
-                pages.filter_map(PageContext::local_standing).take(PAGES_TOLD_MAX).collect();
-            for standings in rows.chunks(FOLLOW_ROWS_MAX) {
-                let follow = Follow { live, standings: standings.to_vec() };
-                self.manager.send_notice(key, &Notice::Follow(follow));
-            }
-        }
-    }
-
-    fn receive_notice(&mut self, peer: &PublicKey, bytes: &[u8], replica: &dyn Replica) {
-        if !self.manager.accept_notice_within_rate(peer, bytes.len()) {
-            return;
-        }
-
-        match Notice::decode(bytes) {
-            Ok(Notice::Hello(hello)) => self.on_greeting(peer, &hello, replica),
-            Ok(Notice::Follow(follow)) => self.on_follow(peer, &follow),
-            Ok(Notice::Leave(pages)) => {
-                self.schedule_peer_review();
-                for id in pages {
-                    if let Some(page) = self.pages.get_mut(&id) {
-                        page.on_peer_left(peer);
-                        self.dirty.insert(id);
-                    }
-                }
-            }
-            Ok(Notice::News(news)) => self.on_news(peer, &news, replica),
-            Err(why) => self.manager.ban_for_false_data(peer, format!("invalid notice: {why}")),
-        }
-    }
-
-    fn on_follow(&mut self, peer: &PublicKey, follow: &Follow) {
-        self.host_searches.has_news = true;
-        // A peer that begins to follow a page may have ignored this node's earlier standing, so it gets it again.
-        let mut answers: BTreeMap<bool, Vec<Standing>> = BTreeMap::new();
-        for standing in &follow.standings {
-            self.handed.link_hosts().on_claim(
-                peer,
-                standing.page,
-                standing.height,
-                self.manager.now,
-            );
-
-            let Some(page) = self.pages.get_mut(&standing.page) else { continue };
-            page.on_standing(peer, *standing, follow.live, &mut self.manager);
-            self.dirty.insert(standing.page);
-
-            let page = &mut page.context;
-            let state = page.peers.get_mut(peer);
-            let is_new = state.is_some_and(|state| !replace(&mut state.follows, true));
-            if let Some(ours) = page.local_standing().filter(|_| is_new) {
-                answers.entry(page.policy.pace == Pace::Live).or_default().push(ours);
-            }
-            if is_new {
-                self.schedule_peer_review();
-            }
-        }
-
-        for (live, standings) in answers {
-            self.manager.send_notice(peer, &Notice::Follow(Follow { live, standings }));
-        }
-    }
-
-    fn on_news(&mut self, peer: &PublicKey, news: &News, replica: &dyn Replica) {
-        let Some(page) = self.pages.get_mut(&news.standing.page) else { return };
-        page.on_news(peer, news, &mut self.manager, replica);
-        self.dirty.insert(news.standing.page);
     }
 
     fn on_page_changed(&mut self, id: Id, replica: &dyn Replica) {
@@ -490,7 +422,7 @@ impl SyncEngine {
             if let Some(peer) = self.manager.peers.get_mut(&key) {
                 peer.standings_again = at;
             }
-            self.send_standings(&key);
+            self.send_standings(&key, &|_| true);
         }
 
         self.resend_greetings();
@@ -555,6 +487,7 @@ impl SyncEngine {
 
     fn update_page(&mut self, id: &Id, replica: &dyn Replica) {
         let Some(page) = self.pages.get_mut(id) else { return };
+        self.manager.audience.add_page(&self.manager.me, *id);
         long_responses::end_expired_waits(&mut page.context, &self.manager);
 
         self.manager.were_peers_busy = false;

@@ -45,7 +45,7 @@ impl FailureLog {
 
 fn describe_request(request: &Request) -> &'static str {
     match request {
-        Request::Standings(_) => "standings",
+        Request::Standings(_) | Request::MaskedStandings(_) => "standings",
         Request::Genesis(_) => "genesis",
         Request::Chain(_) => "certificates",
         Request::Subtrees(_) => "state",

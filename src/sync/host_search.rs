@@ -27,8 +27,13 @@ impl SyncEngine {
     pub(crate) fn set_parent_page(&mut self, id: &Id, parent: Option<Id>) {
         if let Some(page) = self.pages.get_mut(id).filter(|page| page.parent != parent) {
             page.parent = parent;
+            self.manager.audience.set_parent(*id, parent);
             self.host_searches.pages.remove(id);
             self.schedule_peer_review();
+
+            for peer in self.manager.peers_without_masks.clone() {
+                self.send_standings(&peer, &|page| page.context.id == *id);
+            }
         }
     }
 

@@ -209,9 +209,8 @@ impl LinkedPageHosts {
         Some(codec::encode(&rows))
     }
 
-    /// Replaces the pages that hosted pages link to. The most important pages come first.
-    pub(crate) fn set_links(&mut self, pages: impl Iterator<Item = Id>, now: Moment) {
-        let pages: BTreeSet<Id> = pages.take(LINKS_REMEMBERED_MAX).collect_tree();
+    /// Replaces the pages that hosted pages link to.
+    pub(super) fn set_links(&mut self, pages: BTreeSet<Id>, now: Moment) {
         for (_, link) in self.links.extract_if(.., |page, _| !pages.contains(page)) {
             self.is_changed |= !link.known.hosts.is_empty();
         }

@@ -192,6 +192,7 @@ mod tests {
                 manager.add_peer(key(number), address, true, PeerLinkState::default());
                 let state = PeerState::new(Standing::default(), true, Tick::START);
                 page.peers.insert(key(number), state);
+                manager.audience.record_shown_page(&key(number), Id::ZERO);
             }
             Lab { page, manager }
         }

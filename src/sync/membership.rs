@@ -1,15 +1,16 @@
 //! Questions to peers: in which of their pages do certain keys participate (N10)?
 //!
 //! A question has salted hashes in place of the keys, so a peer that does not know a key learns nothing about it.
+//! Public keys are no secret, so each hash comes with a mandate: the key's signature of the node that asks.
 
-use std::{collections::BTreeSet, iter};
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::peer_rates::PeerRateLimiter;
 use crate::{
     id::Id,
-    key::PublicKey,
+    key::{PublicKey, Signature},
     limits::*,
     page::{
         Page,
@@ -26,6 +27,8 @@ pub(crate) struct MembershipQuery {
     salt: [u8; MEMBERSHIP_SALT_BYTES],
     /// A mark of each key.
     marks: Vec<Id>,
+    /// The mandate of each key. Empty in the question of a node of 0.9, and for such a node.
+    mandates: Vec<Signature>,
 }
 
 /// A page in which one of the keys participates.
@@ -43,9 +46,16 @@ pub(crate) struct RawMembershipQuery {
     marks: Vec<Id>,
 }
 
+#[derive(Serialize, Deserialize)]
+pub(crate) struct RawSignedQuery {
+    query: RawMembershipQuery,
+    mandates: Vec<Signature>,
+}
+
 tagged! {
     pub(crate) enum RawRequest {
         20 => Membership(RawMembershipQuery),
+        47 => SignedMembership(RawSignedQuery),
     }
 }
 
@@ -58,60 +68,84 @@ pub(crate) fn new_rate_limiter() -> PeerRateLimiter {
 }
 
 impl MembershipQuery {
-    /// Asks for these keys. Those beyond [`MEMBERSHIP_KEYS_MAX`] are left out.
+    /// Asks a node of 0.9 for these keys. Those beyond [`MEMBERSHIP_KEYS_MAX`] are left out.
     pub(crate) fn new(keys: &[PublicKey], salt: [u8; MEMBERSHIP_SALT_BYTES]) -> MembershipQuery {
         let keys = keys.iter().take(MEMBERSHIP_KEYS_MAX);
-        MembershipQuery { salt, marks: keys.map(|key| salted_key_hash(&salt, key)).collect() }
+        let marks = keys.map(|key| salted_key_hash(&salt, key)).collect();
+        MembershipQuery { salt, marks, mandates: Vec::new() }
+    }
+
+    /// Adds the mandate of each key, for any other node.
+    pub(crate) fn with_mandates(mut self, mandates: &[Signature]) -> MembershipQuery {
+        self.mandates = mandates.iter().take(self.marks.len()).copied().collect();
+        self
     }
 
     /// Encodes the message.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let salt = Rdata(self.salt.into());
-        let marks = self.marks.clone();
-        codec::encode(&RawRequest::Membership(RawMembershipQuery { salt, marks }))
+        let query = RawMembershipQuery { salt: Rdata(self.salt.into()), marks: self.marks.clone() };
+        if self.mandates.is_empty() {
+            return codec::encode(&RawRequest::Membership(query));
+        }
+        let mandates = self.mandates.clone();
+        codec::encode(&RawRequest::SignedMembership(RawSignedQuery { query, mandates }))
     }
 
     /// Reads a question. `None` if it is malformed, or names no key or too many.
     pub(crate) fn decode(bytes: &[u8]) -> Option<MembershipQuery> {
-        let RawRequest::Membership(raw) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
-        let salt = (*raw.salt.0).try_into().ok()?;
-        let is_valid = (1..=MEMBERSHIP_KEYS_MAX).contains(&raw.marks.len());
-        is_valid.then_some(MembershipQuery { salt, marks: raw.marks })
+        let RawSignedQuery { query, mandates } =
+            match codec::decode(bytes, REQUEST_BYTES_MAX).ok()? {
+                RawRequest::Membership(query) => RawSignedQuery { query, mandates: Vec::new() },
+                RawRequest::SignedMembership(signed) => signed,
+            };
+        let salt = (*query.salt.0).try_into().ok()?;
+        let is_valid = (1..=MEMBERSHIP_KEYS_MAX).contains(&query.marks.len())
+            && mandates.len() <= query.marks.len();
+        is_valid.then_some(MembershipQuery { salt, marks: query.marks, mandates })
     }
 
-    /// The memberships on these pages, as far as [`MEMBERSHIP_COMPARED_MAX`] participants reach. Small pages come first.
+    /// The memberships of the keys that have given `requester` a mandate, as far as [`MEMBERSHIP_COMPARED_MAX`] participants reach.
+    /// Small pages come first.
     pub(crate) fn find_memberships<'p>(
         &self,
+        requester: &PublicKey,
         pages: impl IntoIterator<Item = &'p Page>,
     ) -> Vec<Membership> {
-        self.find_within_budget(MEMBERSHIP_COMPARED_MAX, pages.into_iter().collect())
+        self.find_within_budget(requester, MEMBERSHIP_COMPARED_MAX, pages.into_iter().collect())
     }
 
-    fn find_within_budget<'p>(
+    fn find_within_budget(
         &self,
+        requester: &PublicKey,
         mut budget: usize,
-        mut pages: Vec<&'p Page>,
+        mut pages: Vec<&Page>,
     ) -> Vec<Membership> {
         pages.order_by_key(|page| (page.roster().len(), page.id()));
-        let compared = pages.into_iter().map_while(|page| {
-            budget = budget.checked_sub(page.roster().len())?;
-            Some(page)
-        });
-        let of_page = |page: &'p Page| {
-            let marks = page.roster().iter().map(|(key, _)| salted_key_hash(&self.salt, key));
-            let places =
-                marks.filter_map(|mark| self.marks.iter().position(|asked| *asked == mark));
-            let places: BTreeSet<usize> = places.collect_tree();
-            places.into_iter().zip(iter::repeat(page))
+
+        // A mandate is verified once, however many pages have its key.
+        let mut verdicts: BTreeMap<usize, bool> = BTreeMap::new();
+        let mut find_place = |key: &PublicKey| {
+            let mark = salted_key_hash(&self.salt, key);
+            let place = self.marks.iter().position(|asked| *asked == mark)?;
+            let mandate = self.mandates.get(place)?;
+            let verify = || key.verify_membership_mandate(requester, mandate).is_ok();
+            verdicts.entry(place).or_insert_with(verify).then_some(place)
         };
-        let found = compared.flat_map(of_page).take(MEMBERSHIPS_MAX);
+
+        let mut found = Vec::new();
+        for page in pages {
+            let Some(rest) = budget.checked_sub(page.roster().len()) else { break };
+            budget = rest;
+
+            let places: BTreeSet<usize> =
+                page.roster().iter().filter_map(|(key, _)| find_place(key)).collect_tree();
+            for place in places {
+                let name = page.name().clone();
+                found.push(Membership { key: place as u8, page: page.id(), name });
+            }
+        }
+        found.truncate(MEMBERSHIPS_MAX);
         found
-            .map(|(key, page)| Membership {
-                key: key as u8,
-                page: page.id(),
-                name: page.name().clone(),
-            })
-            .collect()
     }
 
     /// Reads an answer. `None` if it is malformed, too long, or about other keys.
@@ -146,9 +180,21 @@ mod tests {
 
     const SALT: [u8; MEMBERSHIP_SALT_BYTES] = [7; MEMBERSHIP_SALT_BYTES];
 
+    /// The number of the key of the node that asks.
+    const NODE: u32 = 100;
+
+    fn secret(n: u32) -> SecretKey {
+        SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes())
+    }
+
     fn key(n: u32) -> PublicKey {
-        let seed = Id::hash(&[&n.to_be_bytes()]);
-        SecretKey::from_seed(seed.as_bytes()).public()
+        secret(n).public()
+    }
+
+    fn signed_question(people: &[u32]) -> MembershipQuery {
+        let keys: Vec<PublicKey> = people.iter().map(|n| key(*n)).collect();
+        let mandates = people.iter().map(|n| secret(*n).sign_membership_mandate(&key(NODE)));
+        MembershipQuery::new(&keys, SALT).with_mandates(&mandates.collect::<Vec<_>>())
     }
 
     /// A page of these participants.
@@ -160,7 +206,7 @@ mod tests {
     }
 
     fn names(question: &MembershipQuery, pages: &[Page]) -> Vec<(u8, String)> {
-        let answer = encode_response(&question.find_memberships(pages));
+        let answer = encode_response(&question.find_memberships(&key(NODE), pages));
         assert!(answer.len() <= MEMBERSHIP_ANSWER_BYTES_MAX);
         let found = question.decode_response(&answer).unwrap();
         found.into_iter().map(|membership| (membership.key, membership.name.to_string())).collect()
@@ -169,7 +215,7 @@ mod tests {
     /// N10 accepts: a question for two keys, which finds the pages of each.
     #[test]
     fn pages_are_found_by_the_marks_of_keys() {
-        let question = MembershipQuery::new(&[key(1), key(2)], SALT);
+        let question = signed_question(&[1, 2]);
         let bytes = question.encode();
         assert!(RequestKind::Membership.matches(&bytes));
         assert_eq!(MembershipQuery::decode(&bytes), Some(question.clone()));
@@ -178,8 +224,22 @@ mod tests {
         let pages = [page("both", [1, 2, 3]), page("ben", [2, 4]), page("others", [5])];
         let expect = [(1, "ben."), (0, "both."), (1, "both.")];
         assert_eq!(names(&question, &pages), expect.map(|(key, name)| (key, name.to_owned())));
-        assert_eq!(names(&MembershipQuery::new(&[key(9)], SALT), &pages), []);
+        assert_eq!(names(&signed_question(&[9]), &pages), []);
         assert_eq!(names(&question, &[]), []);
+    }
+
+    /// N10 refuses: a question without a mandate, with a mandate by another key, or with one for another node.
+    #[test]
+    fn a_public_key_alone_finds_no_page() {
+        let pages = [page("club", [1, 2])];
+        let unsigned = MembershipQuery::new(&[key(1)], SALT);
+        assert_eq!(MembershipQuery::decode(&unsigned.encode()), Some(unsigned.clone()));
+        assert_eq!(names(&unsigned, &pages), []);
+
+        for (person, node) in [(2, NODE), (1, NODE + 1)] {
+            let mandate = secret(person).sign_membership_mandate(&key(node));
+            assert_eq!(names(&unsigned.clone().with_mandates(&[mandate]), &pages), []);
+        }
     }
 
     /// N10 refuses: questions without a key, with too many, or with another salt; and answers about other keys.
@@ -211,12 +271,12 @@ mod tests {
         assert_eq!(MembershipQuery::new(&keys, SALT).marks.len(), MEMBERSHIP_KEYS_MAX);
         let long = [&*"a".repeat(63); 3].join(".");
         let pages: Vec<Page> = (0..40).map(|n| page(&format!("{n}.{long}"), [1])).collect();
-        let question = MembershipQuery::new(&[key(1)], SALT);
+        let question = signed_question(&[1]);
         assert_eq!(names(&question, &pages).len(), MEMBERSHIPS_MAX);
         let large = page("large", 0..9);
         let small = page("small", [1, 2]);
         for (budget, expect) in [(11, 2), (10, 1), (9, 1), (1, 0)] {
-            let found = question.find_within_budget(budget, vec![&large, &small]);
+            let found = question.find_within_budget(&key(NODE), budget, vec![&large, &small]);
             assert_eq!(found.len(), expect, "{budget} participants");
             assert!(found.iter().all(|membership| expect == 2 || membership.page == small.id()));
         }

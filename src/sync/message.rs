@@ -8,7 +8,11 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::delta_codec::{self, Common, PackRefusal};
+pub use super::masking::MaskedRows;
+use super::{
+    delta_codec::{self, Common, PackRefusal},
+    masking::{BARE_ROW_BYTES, STANDING_ROW_BYTES},
+};
 use crate::{
     governance::rounds::messages::RoundMessages,
     id::Id,
@@ -35,6 +39,8 @@ pub enum MessageRefusal {
     NoRows,
     #[error("a list in the peer's message is not sorted, or has an entry twice")]
     NotSorted,
+    #[error("a masked row of the peer has the wrong length")]
+    RowLength,
     #[error("an address of {0} octets is neither IPv4 nor IPv6")]
     Address(usize),
     #[error("the program name has {0} bytes. The limit is {PROGRAM_BYTES_MAX}")]
@@ -90,6 +96,14 @@ pub struct Follow {
     pub standings: Vec<Standing>,
 }
 
+/// A [`Follow`] that only a node with the ids of its pages can read (N21).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MaskedFollow {
+    pub live: bool,
+    /// At most [`FOLLOW_ROWS_MAX`].
+    pub standings: MaskedRows,
+}
+
 /// New statements of a page, with the standing that includes them. A receiver that has them all and still stands
 /// elsewhere knows that it lacks more.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,6 +122,7 @@ tagged! {
 /// Pages that the node holds no longer, sorted.
         3 => Leave(Vec<Id>),
         4 => News(News),
+        5 => MaskedFollow(MaskedFollow),
     }
 }
 
@@ -207,6 +222,8 @@ tagged! {
         12 => Fate(PetitionStateRequest),
 /// The node's messages about the next seal of a page (S3). The answer is the same of the peer: none or one.
         13 => Rounds(RoundMessages),
+        /// [`Request::Standings`] for a node that may not know the pages (N21).
+        46 => MaskedStandings(MaskedRows),
     }
 }
 
@@ -287,6 +304,7 @@ impl Notice {
         match &notice {
             Notice::Hello(hello) => check_hello(hello)?,
             Notice::Follow(follow) => check_standings(&follow.standings, FOLLOW_ROWS_MAX)?,
+            Notice::MaskedFollow(follow) => check_masks(&follow.standings, STANDING_ROW_BYTES)?,
             Notice::Leave(pages) => check_rows(pages, FOLLOW_ROWS_MAX)?,
             // Without ids: only the standing changed.
             Notice::News(news) if news.ids.is_empty() => {}
@@ -321,6 +339,7 @@ impl Request {
         let request = codec::decode(bytes, REQUEST_BYTES_MAX)?;
         match &request {
             Request::Standings(pages) => check_rows(pages, FOLLOW_ROWS_MAX)?,
+            Request::MaskedStandings(pages) => check_masks(pages, BARE_ROW_BYTES)?,
             Request::Statements(named) => check_rows(&named.ids, STATEMENTS_IDS_MAX)?,
             Request::Seals(next) if next.batches.is_empty() => {}
             Request::Seals(next) => check_rows(&next.batches, SEALS_BATCHES_MAX)?,
@@ -333,7 +352,7 @@ impl Request {
     /// The page of the request; none if it has several, or only one inside an envelope.
     pub fn page(&self) -> Option<Id> {
         match self {
-            Request::Standings(_) | Request::Petition(_) => None,
+            Request::Standings(_) | Request::MaskedStandings(_) | Request::Petition(_) => None,
             Request::Genesis(page) | Request::Peers(page) | Request::Forks(page) => Some(*page),
             Request::Chain(above) => Some(above.page),
             Request::Seals(next) => Some(next.page),
@@ -349,6 +368,7 @@ impl Request {
     pub fn answer_bytes_max(&self) -> usize {
         match self {
             Request::Standings(pages) => 16 + pages.len() * STANDING_BYTES_MAX,
+            Request::MaskedStandings(pages) => 16 + pages.rows.len() * STANDING_BYTES_MAX,
             Request::Genesis(_) => GENESIS_BYTES_MAX + 16,
             Request::Chain(_) => CHAIN_PROOF_BYTES_MAX + 16,
             Request::Window(_) => WINDOW_BYTES_MAX + SEAL_BYTES_MAX + 16,
@@ -364,6 +384,7 @@ impl Request {
     pub fn answer_items_max(&self) -> usize {
         match self {
             Request::Standings(pages) => pages.len(),
+            Request::MaskedStandings(pages) => pages.rows.len(),
             Request::Chain(_) => LADDER_RUNGS_MAX,
             Request::Subtrees(parts) | Request::Open(parts) => parts.parts.len(),
             Request::Seals(next) if next.whole || !next.batches.is_empty() => {
@@ -502,13 +523,24 @@ fn check_parts(parts: &Parts) -> Result<(), MessageRefusal> {
     check_rows(&paths, SUBTREES_ROWS_MAX)
 }
 
+fn check_masks(masked: &MaskedRows, row_bytes: usize) -> Result<(), MessageRefusal> {
+    check_row_count(masked.rows.len(), FOLLOW_ROWS_MAX)?;
+    if masked.rows.iter().any(|row| row.0.len() != row_bytes) {
+        return Err(MessageRefusal::RowLength);
+    }
+    Ok(())
+}
+
+fn check_row_count(rows: usize, max: usize) -> Result<(), MessageRefusal> {
+    match rows {
+        0 => Err(MessageRefusal::NoRows),
+        _ if rows > max => Err(MessageRefusal::TooManyRows { rows, max }),
+        _ => Ok(()),
+    }
+}
+
 fn check_rows<T: Ord>(rows: &[T], max: usize) -> Result<(), MessageRefusal> {
-    if rows.is_empty() {
-        return Err(MessageRefusal::NoRows);
-    }
-    if rows.len() > max {
-        return Err(MessageRefusal::TooManyRows { rows: rows.len(), max });
-    }
+    check_row_count(rows.len(), max)?;
     if !rows.is_sorted_by(|a, b| a < b) {
         return Err(MessageRefusal::NotSorted);
     }

@@ -435,6 +435,7 @@ impl PageSync {
         let Some(state) = self.context.peers.get_mut(peer) else {
             let state = PeerState::new(standing, live, manager.now.tick());
             self.context.peers.insert(*peer, state);
+            manager.audience.record_shown_page(peer, self.context.id);
             self.meetings = 0;
             self.meet_at = self.meet_at.min(manager.jittered_deadline(MEET_FIRST));
             return;

@@ -11,6 +11,7 @@ use std::{
 
 use super::{
     AskFailed, AskId, Event, Moment, Output,
+    audience::Audience,
     book::Book,
     dialling::PeerLinkState,
     message::{Notice, Request},
@@ -29,6 +30,8 @@ use crate::{
         rate_limiter::{Rate, RateLimiter},
     },
 };
+
+mod discretion;
 
 /// The bytes of notices that one peer may send.
 const NOTICE_RATE: Rate = Rate::per_second(NOTICE_BUDGET_BYTES, NOTICE_BYTES_PER_SECOND);
@@ -139,6 +142,11 @@ pub(crate) struct PeerManager {
     pub peers: BTreeMap<PublicKey, ConnectedPeer>,
     pub book: Book,
     pub named: NamedNodes,
+    pub audience: Audience,
+    /// The connected nodes of 0.9, which take a mask for a lie (N21).
+    pub peers_without_masks: BTreeSet<PublicKey>,
+    /// The number of masked messages so far.
+    nonces: u64,
     chance: u64,
     asks: BTreeMap<AskId, OpenRequest>,
     deadlines: BTreeSet<(Tick, AskId)>,
@@ -232,12 +240,16 @@ impl ConnectedPeer {
 impl PeerManager {
     pub(crate) fn new(me: PublicKey, seed: u64, book: Book) -> PeerManager {
         let now = Moment { unix: 0, ticks: 0 };
+        let audience = Audience::default();
         PeerManager {
             me,
             now,
             peers: BTreeMap::new(),
             book,
-            named: NamedNodes::default(),
+            named: audience.named_nodes().clone(),
+            audience,
+            peers_without_masks: BTreeSet::new(),
+            nonces: 0,
             chance: seed,
             asks: BTreeMap::new(),
             deadlines: BTreeSet::new(),
@@ -296,12 +308,14 @@ impl PeerManager {
     }
 
     pub(crate) fn send_notice(&mut self, peer: &PublicKey, notice: &Notice) {
-        let Some(found) = self.peers.get_mut(peer) else { return };
-        let notice = notice.encode();
-        if found.sent_notice_bytes.has(notice.len() as u64, self.now.tick()) {
-            found.sent_notice_bytes.spend(notice.len() as u64);
+        for notice in self.screen_notice(peer, notice) {
+            let Some(found) = self.peers.get_mut(peer) else { return };
+            let notice = notice.encode();
+            if found.sent_notice_bytes.has(notice.len() as u64, self.now.tick()) {
+                found.sent_notice_bytes.spend(notice.len() as u64);
+            }
+            self.push_output(Output::Tell { peer: *peer, notice });
         }
-        self.push_output(Output::Tell { peer: *peer, notice });
     }
 
     /// Whether this node has used half of the bytes of notices that a peer accepts.
@@ -323,7 +337,7 @@ impl PeerManager {
         }
     }
 
-    /// Sends a request to a peer; none: it is not connected, or has too many requests already.
+    /// Sends a request to a peer; none: it is not connected, has too many requests already, or may not know the page.
     pub(crate) fn send_request(
         &mut self,
         peer: &PublicKey,
@@ -343,6 +357,7 @@ impl PeerManager {
         bytes: Vec<u8>,
         answer_bytes_max: usize,
     ) -> Option<AskId> {
+        let (request, bytes) = self.screen_request(peer, request, bytes)?;
         let found = self.peers.get_mut(peer)?;
         if !found.has_capacity() {
             self.were_peers_busy = true;
@@ -572,6 +587,7 @@ impl PeerManager {
         if self.peers.remove(key).is_none() {
             return;
         }
+        self.audience.remove_peer(key);
         let asks: Vec<AskId> =
             self.asks.iter().filter(|(_, asked)| asked.peer == *key).map(|(ask, _)| *ask).collect();
         let orphaned: Vec<OpenRequest> =

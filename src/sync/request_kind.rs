@@ -5,7 +5,7 @@
 /// The part of the protocol that a request belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RequestKind {
-    /// Pages, petitions and the rounds of seals: `sync::message` (N3 to N5, G13, S9).
+    /// Pages, petitions and the rounds of seals: `sync::message` (N3 to N5, N21, G13, S9).
     Sync,
     /// Pieces of files: `content::message` and `content::claims` (C3).
     Content,
@@ -50,11 +50,11 @@ impl RequestKind {
         let [PAIR_HEADER, tag, ..] = request else { return None };
 
         Some(match tag {
-            1..=13 => RequestKind::Sync,
+            1..=13 | 46 => RequestKind::Sync,
             14..=16 | 43 => RequestKind::Content,
             17 | 18 => RequestKind::Introduction,
             19 => RequestKind::DhtNodes,
-            20 => RequestKind::Membership,
+            20 | 47 => RequestKind::Membership,
             21..=24 => RequestKind::Agents,
             25 => RequestKind::Probe,
             26 => RequestKind::Relay,

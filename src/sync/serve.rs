@@ -10,10 +10,12 @@ use std::{
 };
 
 use super::{
-    LocalPage, Replica,
+    LocalPage, Moment, Replica,
+    audience::Audience,
     delta_codec::{self, Common},
     ladder::full_ladder_response,
     link_hosts::LinkedPageHosts,
+    masking::Direction,
     message::{
         OpenAnswer, Parts, Request, Standing, StatementsRequest, WindowRequest, write_items,
     },
@@ -33,15 +35,15 @@ use crate::{
         trie::{Path, Trie},
         trie_codec,
     },
-    util::mutex::lock,
+    util::{collect::CollectTree as _, mutex::lock},
 };
 
-/// The beacons of connected peers, by the pages that they hold, the named nodes, and the pages that are still arriving. The engine
+/// The beacons of connected peers, by the pages that they hold, what the peers know, and the pages that are still arriving. The engine
 /// updates them. A clone shares them.
 #[derive(Clone, Default)]
 pub struct Handed {
     beacons: Arc<RwLock<BTreeMap<Id, Vec<Beacon>>>>,
-    named: NamedNodes,
+    audience: Audience,
     link_hosts: Arc<Mutex<LinkedPageHosts>>,
     withheld: Arc<Mutex<BTreeSet<Id>>>,
 }
@@ -49,7 +51,24 @@ pub struct Handed {
 impl Handed {
     /// The nodes that a page or the user names (N7).
     pub(crate) fn named_nodes(&self) -> &NamedNodes {
-        &self.named
+        self.audience.named_nodes()
+    }
+
+    /// The peers to which each page may be named (N21).
+    pub(crate) fn audience(&self) -> &Audience {
+        &self.audience
+    }
+
+    /// Replaces the pages that hosted pages link to. The most important pages come first.
+    pub(crate) fn set_links(&self, me: &PublicKey, pages: impl Iterator<Item = Id>, now: Moment) {
+        let pages: BTreeSet<Id> = pages.take(LINKS_REMEMBERED_MAX).collect_tree();
+        let claims = self.audience.set_links(me, &pages);
+
+        let mut hosts = self.link_hosts();
+        hosts.set_links(pages, now);
+        for (peer, standing) in claims {
+            hosts.on_claim(&peer, standing.page, standing.height, now);
+        }
     }
 
     /// The hosts of the pages that hosted pages link to (D11). Lock nothing else while this is locked.
@@ -91,6 +110,10 @@ pub fn answer(
     let held = request.page().and_then(|page| replica.held(&page));
     Some(match &request {
         Request::Standings(pages) => standings_response(pages, replica, handed),
+        Request::MaskedStandings(masked) => {
+            let direction = Direction { sender: *peer, receiver: replica.me() };
+            standings_response(&handed.audience.unmask_pages(direction, masked), replica, handed)
+        }
         Request::Genesis(page) => {
             replica.note_fetched_by(page, peer);
             single_item_response(

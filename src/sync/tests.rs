@@ -11,5 +11,6 @@ mod readers;
 mod shelf;
 mod stalls;
 mod stories;
+mod strangers;
 mod town;
 mod turnover;

@@ -29,7 +29,7 @@ use crate::{
     governance::{Governance, statement::Statement},
     hooks::Features,
     id::Kind,
-    key::{PublicKey, RawKey},
+    key::{PublicKey, RawKey, Signature},
     limits::{CONTROL_PART_BYTES, FOUNDING_ENTRIES_MAX, LOG_WAIT},
     node::{
         Node, Progress,
@@ -540,8 +540,12 @@ impl NodeSession {
 }
 
 /// Pages that peers have but this node does not. None without a daemon or peers.
-fn offered_pages(api: Api<'_>, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>, Failure> {
-    let keys: Result<Vec<PublicKey>, _> = keys.into_iter().map(PublicKey::admit).collect();
+fn offered_pages(
+    api: Api<'_>,
+    keys: Vec<(RawKey, Signature)>,
+) -> Result<Vec<OfferedPage>, Failure> {
+    let admit = |(key, mandate)| PublicKey::admit(key).map(|key| (key, mandate));
+    let keys: Result<Vec<(PublicKey, Signature)>, _> = keys.into_iter().map(admit).collect();
     let keys = keys.map_err(Failure::refused)?;
     let peers = api.peers();
     Ok(peers.map(|peers| peers.offered_pages(&keys)).unwrap_or_default())

@@ -230,7 +230,8 @@ impl PeersContext {
     ) -> Vec<ReplicaHolder> {
         let roots: Arc<[Id]> = roots.into();
         let shared = self.clone();
-        let peers = self.peers_supporting(RequestFamily::Content);
+        let mut peers = self.peers_supporting(RequestFamily::Content);
+        peers.retain(|peer| page == Id::ZERO || self.may_know_any(peer, &[page]));
         let ask = move |peer: PublicKey| {
             let asker = shared.clone();
             let roots = roots.clone();

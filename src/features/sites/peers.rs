@@ -27,7 +27,7 @@ use crate::{
     key::PublicKey,
     limits::*,
     page::codec,
-    peers::{PeersContext, PeersService, ability::RequestFamily},
+    peers::{PeersContext, PeersService},
     runtime::{AbortOnDropTask, spawn_blocking},
     time::Tick,
     util::mutex::lock,
@@ -77,13 +77,14 @@ impl PeersContext {
 
         // A response may trickle for long, so a further attempt joins it from time to time.
         let excluded = Mutex::default();
+        let listing = self.find_listing_pages(site).await;
         let mut attempts = FuturesUnordered::new();
-        attempts.push(self.try_peers_for_part(site, part, &excluded));
+        attempts.push(self.try_peers_for_part(site, &listing, part, &excluded));
         loop {
             match timeout(CONTENT_PATIENCE, attempts.next()).await {
                 Ok(Some(result)) if result.is_ok() || attempts.is_empty() => return result,
                 Ok(_) => {}
-                Err(_) => attempts.push(self.try_peers_for_part(site, part, &excluded)),
+                Err(_) => attempts.push(self.try_peers_for_part(site, &listing, part, &excluded)),
             }
         }
     }
@@ -92,19 +93,21 @@ impl PeersContext {
     async fn try_peers_for_part(
         self: &Arc<Self>,
         site: Id,
+        listing: &[Id],
         part: SitePart,
         excluded: &Mutex<BTreeSet<PublicKey>>,
     ) -> Result<Vec<u8>, MissingPart> {
         let last = lock(&self.features.get_or_default::<PartSources>().last)
             .filter(|(_, at)| clock::monotonic_now().since(*at) < SITE_SOURCE_REUSE_WINDOW);
         if let Some((peer, _)) = last
+            && self.may_request_content(&peer, listing)
             && let Some(bytes) = self.fetch_part_from_peer(peer, part, excluded).await
         {
             return Ok(bytes);
         }
         let begun = clock::monotonic_now();
         loop {
-            let mut peers = self.peers_supporting(RequestFamily::Content);
+            let mut peers = self.content_peers(listing);
             let connected = peers.len();
             peers.retain(|peer| !lock(excluded).contains(peer));
             if let Some(bytes) = self.fetch_part_from_any_peer(peers, part, excluded).await {

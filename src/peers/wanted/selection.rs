@@ -75,11 +75,8 @@ fn set_wanted_pages(shared: &PeersContext, reason: FetchReason, pages: Vec<Lacki
 /// Returns whether missing subpages wait for their turn.
 fn select_subpages(shared: &PeersContext) -> bool {
     let links = shared.node.links_of_hosted_pages();
-    shared
-        .handed
-        .load()
-        .link_hosts()
-        .set_links(links.iter().map(|link| link.page), current_moment());
+    let linked = links.iter().map(|link| link.page);
+    shared.handed.load().set_links(&shared.node.key(), linked, current_moment());
 
     let refused = shared
         .lock_wanted_pages()

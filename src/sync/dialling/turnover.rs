@@ -58,6 +58,7 @@ impl PeerManager {
     /// Forgets the nodes of a page that is neither held nor wanted any more.
     pub(crate) fn forget_page_nodes(&mut self, page: &Id) {
         self.named.remove_page(page);
+        self.audience.remove_page(page);
         self.update_named_peers(page);
     }
 

@@ -16,6 +16,11 @@ use crate::{
 };
 
 impl SyncEngine {
+    /// A request that is under way, before it was masked or encoded.
+    pub(crate) fn open_request(&self, ask: AskId) -> Option<&Request> {
+        self.manager.open_request(ask).map(|asked| &asked.request)
+    }
+
     /// Takes how much of a response has arrived. Returns false if the driver is to end the request, and to report it as failed.
     pub(crate) fn on_response_progress(&mut self, ask: AskId, progress: ResponseProgress) -> bool {
         self.manager.on_progress(ask, progress);

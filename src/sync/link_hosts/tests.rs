@@ -17,7 +17,7 @@ fn key(node: u8) -> PublicKey {
 
 fn linked() -> LinkedPageHosts {
     let mut hosts = LinkedPageHosts::default();
-    hosts.set_links([PAGE].into_iter(), NOW);
+    hosts.set_links([PAGE].into(), NOW);
     hosts
 }
 
@@ -53,7 +53,7 @@ fn a_host_is_remembered_at_its_newest_address() {
     assert_eq!(restarted.host_beacons(&PAGE), [(key(1).raw(), beacon(1, 4000).bytes().to_vec())]);
     assert_eq!(hosts.take_changes(), None);
 
-    restarted.set_links([].into_iter(), NOW);
+    restarted.set_links([].into(), NOW);
     assert_eq!(passed_on(&restarted), []);
 }
 
@@ -63,7 +63,7 @@ fn a_claim_counts_once_its_link_exists() {
     claim(&mut hosts, 1, NOW);
     assert_eq!(passed_on(&hosts), []);
 
-    hosts.set_links([PAGE].into_iter(), NOW);
+    hosts.set_links([PAGE].into(), NOW);
     assert_eq!(passed_on(&hosts), [key(1).raw()]);
     assert_eq!(hosts.take_unchecked_peers(), BTreeSet::from([key(1)]));
 }

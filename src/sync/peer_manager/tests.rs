@@ -17,6 +17,7 @@ fn joined(manager: &mut PeerManager, n: u8) -> bool {
             true,
             PeerLinkState::default(),
         );
+        manager.audience.record_shown_page(&key(n), Id::ZERO);
     }
     is_admitted
 }

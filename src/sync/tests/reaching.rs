@@ -305,7 +305,9 @@ fn misnamed_pages_and_demonstrations_are_refused() {
             let standing =
                 crate::sync::message::Standing { page: id, height: 0, seal: id, open: Id::ZERO };
             let lie: Lie = Box::new(move |request, answer| match request {
-                Request::Standings(_) => Some(crate::page::codec::encode(&vec![standing])),
+                Request::Standings(_) | Request::MaskedStandings(_) => {
+                    Some(crate::page::codec::encode(&vec![standing]))
+                }
                 Request::Genesis(_) => {
                     Some(crate::sync::message::write_items([genesis.clone()], usize::MAX))
                 }

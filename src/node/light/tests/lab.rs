@@ -301,6 +301,9 @@ impl Lab {
                     return Some(Input::Wake);
                 }
                 let handed = Handed::default();
+                for page in sync::Replica::pages(&*self.peers[peer]) {
+                    handed.audience().add_page(&self.peers[peer].key(), page);
+                }
                 let answer =
                     sync::answer(&self.node.key(), from, &bytes, &*self.peers[peer], &handed);
                 let answer = match &self.faults[peer] {

@@ -24,7 +24,10 @@ fn only_a_small_page_takes_one_request() {
         lab.want(Want::Resolve);
 
         lab.exchanges.retain(|exchange| {
-            !matches!(exchange.request, Request::Standings(_) | Request::Peers(_))
+            !matches!(
+                exchange.request,
+                Request::Standings(_) | Request::MaskedStandings(_) | Request::Peers(_)
+            )
         });
         assert_eq!((height(&lab), lab.exchanges.len() == 1), (Some(1), is_small));
         assert!(!lab.engine.is_page_arriving(&lab.page));
