@@ -121,6 +121,16 @@ impl<'v> Answer<'v> {
         self
     }
 
+    /// The refusal that a DNS client gets instead of a link. A link has a page id, with which the client could copy the page, and
+    /// learn the ids of its neighbours (N15).
+    pub(super) fn refuse_link(&self) -> Option<Answer<'static>> {
+        let has_link = self.answer.iter().any(|part| part.rtype == RecordType::PAGE);
+        (has_link && self.source == Source::Page).then(|| Answer {
+            recursive: self.recursive,
+            ..Answer::failed(Rcode::REFUSED, EDE_PROHIBITED, "page ids are not served over DNS")
+        })
+    }
+
     /// Whether the response to a query has AD. The client has to ask by AD or DO (RFC 6840 section 5.7).
     pub(super) fn has_ad_flag(&self, query: &Query<'_>, wants_ad: bool) -> bool {
         let is_asked = wants_ad || query.edns.is_some_and(|edns| edns.dnssec_ok);

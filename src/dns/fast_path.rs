@@ -347,7 +347,11 @@ impl<'q> SimpleQuery<'q> {
         let name = path.wire().len();
         let (raw, rest) = message[HEADER_BYTES..].split_at_checked(name + 4)?;
         let qtype = RecordType(u16::from_be_bytes([raw[name], raw[name + 1]]));
-        if raw[name + 2..] != CLASS_IN.to_be_bytes() || !qtype.is_data() {
+        // The general path refuses to serve a link.
+        if raw[name + 2..] != CLASS_IN.to_be_bytes()
+            || !qtype.is_data()
+            || qtype == RecordType::PAGE
+        {
             return None;
         }
         let opt = match (counts[7], rest) {

@@ -515,6 +515,7 @@ impl Service {
         let exchange = self.new_request_context(message, client);
         let begun = self.answer_from_view(view, query, &exchange);
         let answer = self.resolve_outside_pages(view, begun, query, &exchange).await;
+        let answer = answer.refuse_link().unwrap_or(answer);
         Answer { authentic: answer.has_ad_flag(query, exchange.wants_ad), ..answer }
     }
 
@@ -665,6 +666,9 @@ impl Service {
         answer: &Answer<'_>,
         exchange: &RequestContext,
     ) -> DnsResponse {
+        let refusal = answer.refuse_link();
+        let answer = refusal.as_ref().unwrap_or(answer);
+
         let RequestContext { client, arrival, .. } = *exchange;
         let options = self.options(query, client);
         let response = DnsResponse::new(query, answer, client.transport, &options)

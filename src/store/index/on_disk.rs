@@ -17,7 +17,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use super::{IndexAge, IndexFault, flusher::Flusher};
-use crate::os::{file_system, scheduling::TimerSlack};
+use crate::os::{file_system, permissions, scheduling::TimerSlack};
 use crate::store::frame::LogPosition;
 use crate::store::log::RecordLocation;
 use crate::{id::Id, runtime::panic_message};
@@ -93,6 +93,12 @@ impl SledIndex {
     /// # Errors
     /// [`IndexFault`] if it is unusable. Call [`SledIndex::delete`] and open it again.
     pub(crate) fn open(dir: &Path) -> Result<(SledIndex, IndexAge), IndexFault> {
+        // sled's files are world-readable, and have the ids of pages. FAT has no modes, and sled reports any other failure.
+        let _ = permissions::create_private_dir(dir);
+        if dir.is_dir() {
+            let _ = permissions::make_dir_private(dir);
+        }
+
         catch_sled_panic(|| {
             let config =
                 sled::Config::default().path(dir).cache_capacity(CACHE_BYTES).flush_every_ms(None);
