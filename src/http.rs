@@ -4,6 +4,8 @@
 //! requests do not delay DNS answers. The number of connections is limited. Each gets one answer, within
 //! [`HTTP_CONNECTION_TIME`].
 //!
+//! A page's id lets its holder copy the page. So only an [`Audience::Operator`] gets the console, and ids in metrics and health.
+//!
 //! Only requests that name this machine are answered. Otherwise a web site could read the status through a
 //! browser on this machine, with a name that resolves to 127.0.0.1 (DNS rebinding). hyper's HTTP/1 is enough
 //! for a few pages, without a framework.
@@ -33,7 +35,6 @@ pub(crate) mod departure;
 pub mod metrics;
 pub(crate) mod proxy;
 pub(crate) mod range;
-mod status_page;
 pub(crate) mod upload_socket;
 pub(crate) mod upstream;
 
@@ -55,16 +56,30 @@ pub use crate::compat::paths::http::*;
 
 /// The content of the HTTP server, built on request.
 pub trait StatusProvider: Send + Sync {
+    /// Whether the program that has connected from `peer` to `local` may send commands to the daemon.
+    fn is_operator(&self, peer: SocketAddr, local: SocketAddr) -> bool;
     /// All metrics.
-    fn metrics(&self) -> Vec<Family>;
+    fn metrics(&self, audience: Audience) -> Vec<Family>;
     /// The health of the node.
-    fn health(&self) -> Health;
-    /// The tables of the status page.
-    fn lists(&self) -> Vec<List>;
+    fn health(&self, audience: Audience) -> Health;
     /// A page of the console. `None`: the server has none at this path.
-    fn console(&self, _request: &Asked<'_>) -> Option<Response<Full<Bytes>>> {
-        None
-    }
+    fn console(&self, request: &Asked<'_>) -> Option<Response<Full<Bytes>>>;
+}
+
+/// Who gets a response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Audience {
+    /// An account that may use the control socket, which gives it every page id anyway.
+    Operator,
+    /// Another account, another machine, or the visitor of a reverse proxy.
+    Public,
+}
+
+/// The extension of a request that has the two ends of its connection.
+#[derive(Clone, Copy)]
+struct ConnectionEnds {
+    peer: SocketAddr,
+    local: SocketAddr,
 }
 
 /// A request for a page.
@@ -94,15 +109,6 @@ impl SiteHandler for StatusSite {
     fn handle_request(&self, request: &Request<Bytes>, here: IpAddr) -> Response<Full<Bytes>> {
         answer_status_request(request, here, &*self.0)
     }
-}
-
-/// A table on the status page. The implementation of [`StatusProvider`] limits its rows.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct List {
-    /// The heading.
-    pub title: String,
-    pub head: Vec<&'static str>,
-    pub rows: Vec<Vec<String>>,
 }
 
 /// The health of the node, with remedies for problems.
@@ -254,6 +260,7 @@ async fn serve_connection(
     let service = service_fn(|mut request: Request<Incoming>| {
         slot.activity.begin_request();
         routes.names.mark_if_proxied(&mut request);
+        request.extensions_mut().insert(ConnectionEnds { peer: client, local: here });
         let site = site.clone();
         let endpoint = routes.endpoint.clone();
         let [here, client] = [here, client].map(|address| address.ip().to_canonical());
@@ -319,15 +326,20 @@ fn answer_status_request<B>(
         response.headers_mut().insert(header::ALLOW, HeaderValue::from_static("GET, HEAD"));
         return response;
     }
+
+    let audience = find_audience(request, shown);
     match request.uri().path() {
         "/metrics" => {
-            let text = metrics::text(&shown.metrics());
+            let text = metrics::text(&shown.metrics(audience));
             build_response(StatusCode::OK, metrics::CONTENT_TYPE, text)
         }
         "/health" => {
-            let Health { serves, words } = shown.health();
+            let Health { serves, words } = shown.health(audience);
             let status = if serves { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
             plain_text_response(status, words.join("\n") + "\n")
+        }
+        _ if audience == Audience::Public => {
+            plain_text_response(StatusCode::FORBIDDEN, ConsoleRefusal.to_string())
         }
         path => {
             if is_cross_site_embed(request) {
@@ -339,17 +351,24 @@ fn answer_status_request<B>(
                 query: request.uri().query().unwrap_or_default(),
                 host: request_host(request).unwrap_or_default(),
             };
-            match shown.console(&asked) {
-                Some(page) => page,
-                None if path == "/" => {
-                    status_page::render_status_page(&shown.health(), &shown.lists())
-                }
-                None => {
-                    let words = "Not found. Use /, /metrics or /health.\n";
-                    plain_text_response(StatusCode::NOT_FOUND, words.to_owned())
-                }
-            }
+            shown.console(&asked).unwrap_or_else(|| {
+                let words = "Not found. Use /, /metrics or /health.\n";
+                plain_text_response(StatusCode::NOT_FOUND, words.to_owned())
+            })
         }
+    }
+}
+
+/// The body of the response to a request for the console from [`Audience::Public`].
+pub(crate) struct ConsoleRefusal;
+
+fn find_audience<B>(request: &Request<B>, shown: &dyn StatusProvider) -> Audience {
+    // A reverse proxy may run as root or in the daemon's account, and still speaks for others.
+    let is_proxied = request.extensions().get::<ReverseProxyMarker>().is_some()
+        || proxy::is_proxied(request.headers());
+    match request.extensions().get::<ConnectionEnds>() {
+        Some(ends) if !is_proxied && shown.is_operator(ends.peer, ends.local) => Audience::Operator,
+        _ => Audience::Public,
     }
 }
 
@@ -450,22 +469,47 @@ mod tests {
     struct Sample(bool);
 
     impl StatusProvider for Sample {
-        fn metrics(&self) -> Vec<Family> {
+        fn is_operator(&self, peer: SocketAddr, _: SocketAddr) -> bool {
+            peer.ip().is_loopback()
+        }
+
+        fn metrics(&self, _: Audience) -> Vec<Family> {
             vec![Family::counter("x_total", "X.").is(1.0)]
         }
 
-        fn health(&self) -> Health {
+        fn health(&self, _: Audience) -> Health {
             let words = vec!["all is <well>".to_owned(), "note".to_owned()];
             Health { serves: self.0, words }
         }
 
-        fn lists(&self) -> Vec<List> {
-            Vec::new()
+        fn console(&self, request: &Asked<'_>) -> Option<Response<Full<Bytes>>> {
+            request.path.is_empty().then(|| plain_text_response(StatusCode::OK, String::new()))
         }
     }
 
+    fn request_from(peer: &str) -> http::request::Builder {
+        let local = "127.0.0.1:8053".parse().unwrap();
+        Request::builder().extension(ConnectionEnds { peer: peer.parse().unwrap(), local })
+    }
+
+    #[test]
+    fn only_an_operator_gets_the_console() {
+        let check = |peer: &str, header: &str, path: &str, expect: u16| {
+            let request = request_from(peer).uri(path).header("host", "localhost");
+            let request = request.header(header, "192.0.2.1").body(()).unwrap();
+            let found =
+                answer_status_request(&request, "127.0.0.1".parse().unwrap(), &Sample(true));
+            assert_eq!(found.status().as_u16(), expect, "{peer} {header} {path}");
+        };
+        check("127.0.0.1:9", "x-other", "/", 200);
+        check("127.0.0.1:9", "x-forwarded-for", "/", 403);
+        check("192.0.2.1:9", "x-other", "/", 403);
+        check("192.0.2.1:9", "x-other", "/health", 200);
+        check("192.0.2.1:9", "x-other", "/metrics", 200);
+    }
+
     fn asked(method: &str, path: &str, host: Option<&str>, serves: bool) -> u16 {
-        let mut request = Request::builder().method(method).uri(path);
+        let mut request = request_from("127.0.0.1:9").method(method).uri(path);
         if let Some(host) = host {
             request = request.header("host", host);
         }
@@ -512,7 +556,7 @@ mod tests {
     #[test]
     fn other_web_sites_lead_here_but_load_nothing() {
         let check = |site: &str, dest: &str, expect: u16| {
-            let request = Request::builder().uri("/").header("host", "localhost");
+            let request = request_from("127.0.0.1:9").uri("/").header("host", "localhost");
             let request = request.header("sec-fetch-site", site).header("sec-fetch-dest", dest);
             let here = "127.0.0.1".parse().unwrap();
             let found = answer_status_request(&request.body(()).unwrap(), here, &Sample(true))
@@ -551,7 +595,8 @@ mod tests {
         let status = |host: &str, cookie_bytes: usize| {
             let mut stream = std::net::TcpStream::connect(serving.address()).unwrap();
             let cookie = "x".repeat(cookie_bytes);
-            let request = format!("GET / HTTP/1.1\r\nHost: {host}\r\nCookie: a={cookie}\r\n\r\n");
+            let request =
+                format!("GET /health HTTP/1.1\r\nHost: {host}\r\nCookie: a={cookie}\r\n\r\n");
             stream.write_all(request.as_bytes()).unwrap();
             let mut response = String::new();
             stream.read_to_string(&mut response).unwrap();

@@ -1,6 +1,11 @@
 //! The console, health check and Prometheus metrics that the daemon serves over HTTP.
 
-use std::{collections::BTreeMap, io, net::IpAddr, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+};
 
 use anyhow::bail;
 use arc_swap::ArcSwap;
@@ -21,17 +26,18 @@ use crate::{
         },
     },
     config::door::HttpListen,
-    control::server::Session,
+    control::{server::Session, socket_path},
     dns::Access,
     http::{
-        Asked, Health, Http, List, Serving, StatusProvider,
+        Asked, Audience, Health, Http, Serving, StatusProvider,
         metrics::{Family, Histogram},
     },
     limits::METRICS_PAGES_MAX,
     node::Node,
+    os::control_socket,
     text::{
         people::{DisplayNames, DisplayWithNames},
-        problem::{listed_problems, summarize_health},
+        problem::{describe_health_without_ids, listed_problems, summarize_health},
     },
     time::Timestamp,
 };
@@ -69,7 +75,7 @@ pub(crate) fn bind(
     Ok(Http::bind(address).map_err(|error| problems.push(failed(error))).ok())
 }
 
-/// Serves HTTP to the clients that may also query DNS, until the result is dropped.
+/// Serves HTTP until the result is dropped. The clients that may query DNS get health and metrics.
 ///
 /// # Errors
 /// If the socket cannot be registered with the runtime.
@@ -88,12 +94,16 @@ pub(crate) fn serve(
 }
 
 impl StatusProvider for StatusSource {
-    fn metrics(&self) -> Vec<Family> {
-        let mut families = all_metrics(&collect_stats(&self.node, &self.daemon));
+    fn is_operator(&self, peer: SocketAddr, local: SocketAddr) -> bool {
+        control_socket::is_open_to_tcp_client(&socket_path(self.node.data_dir()), peer, local)
+    }
+
+    fn metrics(&self, audience: Audience) -> Vec<Family> {
+        let mut families = all_metrics(&collect_stats(&self.node, &self.daemon), audience);
         families.extend(self.daemon.peers().into_iter().flat_map(relay_metrics));
         families
             .push(problem_count_metric(&Api::new(&self.node, &self.daemon).node_status().problems));
-        families.push(seal_age_metric(&self.node));
+        families.push(seal_age_metric(&self.node, audience));
         let help = "Log lines that were dropped because standard error was not read.";
         let dropped = Family::counter("djdns_log_lines_dropped_total", help);
         families.push(dropped.is(log_output::dropped_line_counts().total as f64));
@@ -102,8 +112,13 @@ impl StatusProvider for StatusSource {
 
     /// Fails only if page names do not resolve. A probe restarts a failing daemon, which does not
     /// help against a lost network or missing votes.
-    fn health(&self) -> Health {
+    fn health(&self, audience: Audience) -> Health {
         let report = Api::new(&self.node, &self.daemon).node_status();
+        if audience == Audience::Public {
+            let words = describe_health_without_ids(&report.problems);
+            return Health { serves: report.resolves, words };
+        }
+
         // Several people may choose one name.
         let with_key = |(key, name): (String, String)| {
             let name = format!("{name} ({})", abbreviate_key(&key));
@@ -122,11 +137,6 @@ impl StatusProvider for StatusSource {
         Health { serves: report.resolves, words }
     }
 
-    /// The console replaces these tables.
-    fn lists(&self) -> Vec<List> {
-        Vec::new()
-    }
-
     fn console(&self, request: &Asked<'_>) -> Option<Response<Full<Bytes>>> {
         let session = NodeSession::new(self.node.clone(), Some(self.daemon.clone()));
         (self.console)(Box::new(session), request, self.node.timestamp())
@@ -134,7 +144,7 @@ impl StatusProvider for StatusSource {
 }
 
 /// All metrics, named by the rules of Prometheus: seconds, bytes, and `_total` for counters.
-pub(crate) fn all_metrics(stats: &Stats) -> Vec<Family> {
+pub(crate) fn all_metrics(stats: &Stats, audience: Audience) -> Vec<Family> {
     let version = vec![("version", stats.version.clone())];
     let process = [
         Family::gauge("djdns_build_info", "The running version.").with(version, 1.0),
@@ -153,7 +163,7 @@ pub(crate) fn all_metrics(stats: &Stats) -> Vec<Family> {
     families.extend(upstream_metrics(&stats.upstreams));
     families.extend(stats.peers.iter().flat_map(peer_metrics));
     families.extend(stats.mirrors.iter().flat_map(secondary_metrics));
-    families.extend(page_metrics(&stats.pages));
+    families.extend(page_metrics(&stats.pages, audience));
     families.extend(content_metrics(stats));
     families
 }
@@ -349,12 +359,11 @@ fn secondary_metrics(mirrors: &MirrorStats) -> Vec<Family> {
     ]
 }
 
-fn page_metrics(pages: &[PageStats]) -> Vec<Family> {
+fn page_metrics(pages: &[PageStats], audience: Audience) -> Vec<Family> {
     let each = |family: Family, number: fn(&PageStats) -> u64| {
-        pages.iter().take(METRICS_PAGES_MAX).fold(family, |family, page| {
-            let labels = vec![("page", page.name.clone()), ("page_id", page.page_id.clone())];
-            family.with(labels, number(page) as f64)
-        })
+        let samples =
+            pages.iter().map(|page| (page.name.clone(), page.page_id.clone(), number(page)));
+        add_page_series(family, samples, audience)
     };
     vec![
         Family::gauge("djdns_pages", "Stored pages.").is(pages.len() as f64),
@@ -367,6 +376,25 @@ fn page_metrics(pages: &[PageStats]) -> Vec<Family> {
             |page| page.open_operations,
         ),
     ]
+}
+
+/// Adds a series for each name, id and value of a page.
+fn add_page_series(
+    mut family: Family,
+    samples: impl Iterator<Item = (String, String, u64)>,
+    audience: Audience,
+) -> Family {
+    let mut names = BTreeSet::new();
+    for (name, id, value) in samples.take(METRICS_PAGES_MAX) {
+        let labels = match audience {
+            Audience::Operator => vec![("page", name), ("page_id", id)],
+            // Pages can share a name, and Prometheus refuses two series with the same labels.
+            Audience::Public if names.insert(name.clone()) => vec![("page", name)],
+            Audience::Public => continue,
+        };
+        family = family.with(labels, value as f64);
+    }
+    family
 }
 
 /// The number of problems. Every series always exists, so that an alert ends when its problem does.
@@ -398,19 +426,16 @@ fn problem_count_metric(problems: &[Problem]) -> Family {
     family
 }
 
-fn seal_age_metric(node: &Node) -> Family {
+fn seal_age_metric(node: &Node, audience: Audience) -> Family {
     let help = "Time since the newest seal of a page that this node hosts.";
     let hosted = in_order(node).into_iter().filter(|page| node.is_hosted(page));
     let now = node.now();
 
-    let mut family = Family::gauge("djdns_page_seal_age_seconds", help);
-    for governance in hosted.take(METRICS_PAGES_MAX) {
+    let samples = hosted.map(|governance| {
         let page = governance.page();
-        let labels = vec![("page", page.name().to_string()), ("page_id", page.id().to_string())];
-        family = family.with(labels, now.saturating_sub(page.head().time) as f64);
-    }
-
-    family
+        (page.name().to_string(), page.id().to_string(), now.saturating_sub(page.head().time))
+    });
+    add_page_series(Family::gauge("djdns_page_seal_age_seconds", help), samples, audience)
 }
 
 fn to_labelled_samples(counted: &BTreeMap<String, u64>) -> impl Iterator<Item = (String, f64)> {

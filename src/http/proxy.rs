@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use arc_swap::ArcSwap;
-use hyper::{HeaderMap, Request};
+use hyper::{HeaderMap, Request, header::HeaderName};
 
 /// The host names of reverse proxies, in lower case. Clones share them, so that a reload reaches running servers.
 #[derive(Clone, Default)]
@@ -46,6 +46,14 @@ pub(crate) fn request_host<B>(request: &Request<B>) -> Option<&str> {
         Some((host, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => host,
         _ => named,
     })
+}
+
+/// Whether a request has a header that reverse proxies add. Caddy, Traefik and Apache add such a header by default.
+pub(crate) fn is_proxied(headers: &HeaderMap) -> bool {
+    const PROXY_HEADERS: [&str; 5] =
+        ["forwarded", "x-real-ip", "cf-connecting-ip", "true-client-ip", "via"];
+    let mut names = headers.keys().map(HeaderName::as_str);
+    names.any(|name| PROXY_HEADERS.contains(&name) || name.starts_with("x-forwarded-"))
 }
 
 /// The visitor that a reverse proxy names. The proxy writes the last entry of the header.

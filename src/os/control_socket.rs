@@ -2,9 +2,9 @@
 //!
 //! It is a Unix socket, or a named pipe on Windows. Both are found through the file `control.sock` in the data directory.
 
-use std::path::Path;
+use std::{net::SocketAddr, path::Path};
 
-use super::users;
+use super::{tcp_owner, users};
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;
@@ -25,6 +25,11 @@ pub(crate) use windows::*;
 /// Whether the user with this [`user_number`] acts for the daemon: its own user, and root or an administrator.
 pub(crate) fn is_operator(user: u32) -> bool {
     user == 0 || user == user_number(users::real_id())
+}
+
+/// Whether the program that has connected from `peer` to `local` runs on this machine, for a user who may use the socket at this path.
+pub(crate) fn is_open_to_tcp_client(path: &Path, peer: SocketAddr, local: SocketAddr) -> bool {
+    tcp_owner::connected_user(peer, local).is_some_and(|user| is_open_to(path, user))
 }
 
 fn directory_of(path: &Path) -> &Path {

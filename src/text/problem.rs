@@ -87,6 +87,15 @@ pub(crate) fn summarize_health(problems: &[Problem]) -> String {
     }
 }
 
+/// The health for a reader who may not learn page ids. It has only fixed sentences, because the details of a problem may name a page.
+pub(crate) fn describe_health_without_ids(problems: &[Problem]) -> Vec<String> {
+    let mut lines = vec![summarize_health(problems)];
+    if listed_problems(problems).next().is_some() {
+        lines.push("`djdns status` on the daemon's machine has the details".to_owned());
+    }
+    lines
+}
+
 fn is_service_down(problem: &Problem) -> bool {
     matches!(problem.as_internal(), Some(InternalProblem::Nameserver(it)) if it.is_service_down())
 }

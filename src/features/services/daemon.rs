@@ -39,7 +39,7 @@ use crate::{
     control::{server::Takeover, socket_path},
     daemon::{handle::DaemonHandle, handlers::Api},
     node::Node,
-    os::{control_socket, tcp_owner},
+    os::control_socket,
     page::name::Name,
     text::capitalize,
 };
@@ -62,8 +62,7 @@ impl Default for LocalStreamLimits {
 /// The rights of the program that has connected from `peer` to the gateway at `local`. A user who may use the control socket has
 /// the rights of the node, since `djdns pipe` gives them to that user anyway.
 pub(crate) fn classify_caller(node: &Node, peer: SocketAddr, local: SocketAddr) -> CallerKind {
-    let may_control = |user| control_socket::is_open_to(&socket_path(node.data_dir()), user);
-    match tcp_owner::connected_user(peer, local).is_some_and(may_control) {
+    match control_socket::is_open_to_tcp_client(&socket_path(node.data_dir()), peer, local) {
         true => CallerKind::Participant,
         false => CallerKind::Guest,
     }

@@ -21,6 +21,7 @@ const INTRODUCTION: &str = "\
 # Metrics
 
 The daemon serves these metrics for Prometheus at `/metrics` of its HTTP address, which is `127.0.0.1:8053` by default.
+Only [the daemon's account and group](observing.md#who-gets-what) get the label `page_id`.
 [Status, logs and metrics](observing.md) says which metrics to alert on.
 
 A metric is left out while it has no series. For example, the metrics of zone transfers appear only if secondaries are configured.

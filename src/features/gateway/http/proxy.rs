@@ -13,7 +13,6 @@ mod preflight;
 mod tunnel;
 
 pub(super) use allowed::AllowedOrigins;
-pub(super) use headers::is_proxied;
 
 use std::{
     pin::Pin,

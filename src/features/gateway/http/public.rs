@@ -31,7 +31,6 @@ use self::{
 };
 use super::{
     pages::error_page,
-    proxy,
     public_site::PublicSiteExtension,
     router::{self, GatewayRouter},
     visitor::{PassHolder, RequestRoute, Visitor},
@@ -138,7 +137,7 @@ impl PublicRouter {
             }
             // The proxy's own question is the only request that it does not mark as forwarded.
             None if request.uri().path() == CERTIFICATE_APPROVAL_PATH
-                && !proxy::is_proxied(request.headers()) =>
+                && !crate::http::proxy::is_proxied(request.headers()) =>
             {
                 self.approve_certificate(&settings, request.uri())
             }

@@ -36,7 +36,7 @@ use crate::{
             http::body::Body,
         },
     },
-    http::proxy::request_host,
+    http::proxy::{is_proxied, request_host},
     id::Id,
     limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE},
     page::{name::Name, rdata::SiteRecord},
@@ -125,7 +125,7 @@ impl GatewayRouter {
             other => return unserved_name_page(&name, &other),
         };
         let is_service = matches!(found.destination, WebDestination::Service(_));
-        let proxied = (is_service && proxy::is_proxied(request.headers()))
+        let proxied = (is_service && is_proxied(request.headers()))
             .then(|| Box::new(Visitor { via: RequestRoute::Proxy, ..visitor.clone() }));
         let visitor = proxied.as_deref().unwrap_or(visitor);
         self.serve_web_name(request, &host, &name, &found, visitor, is_local).await

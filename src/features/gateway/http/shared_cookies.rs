@@ -7,9 +7,12 @@ use hyper::{
     header::{self, HeaderValue},
 };
 
-use super::{isolation::is_top_level_navigation, proxy::is_proxied};
-use crate::features::gateway::limits::{
-    WEB_COOKIE_EXPIRY_BYTES_MAX, WEB_COOKIE_PATH_BYTES_MAX, WEB_PROXIED_EXPIRY_BYTES_MAX,
+use super::isolation::is_top_level_navigation;
+use crate::{
+    features::gateway::limits::{
+        WEB_COOKIE_EXPIRY_BYTES_MAX, WEB_COOKIE_PATH_BYTES_MAX, WEB_PROXIED_EXPIRY_BYTES_MAX,
+    },
+    http::proxy::is_proxied,
 };
 
 /// The bytes of a header line besides its value.

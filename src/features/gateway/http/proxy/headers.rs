@@ -11,8 +11,8 @@
 use std::net::Ipv6Addr;
 
 use hyper::{
-    HeaderMap, StatusCode, Uri, Version,
-    header::{self, HeaderName, HeaderValue},
+    StatusCode, Uri, Version,
+    header::{self, HeaderValue},
     http::{request, response},
 };
 
@@ -185,14 +185,6 @@ fn is_loopback(authority: &str) -> bool {
 
 fn has_oauth_code(path: &str) -> bool {
     path.contains("?code=") || path.contains("&code=")
-}
-
-/// Whether a request has a header that reverse proxies add. Caddy, Traefik and Apache add such a header by default.
-pub(crate) fn is_proxied(headers: &HeaderMap) -> bool {
-    const PROXY_HEADERS: [&str; 5] =
-        ["forwarded", "x-real-ip", "cf-connecting-ip", "true-client-ip", "via"];
-    let mut names = headers.keys().map(HeaderName::as_str);
-    names.any(|name| PROXY_HEADERS.contains(&name) || name.starts_with("x-forwarded-"))
 }
 
 /// A cookie for its own host alone. With a `Domain`, names that belong to other people would get it too.
