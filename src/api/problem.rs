@@ -361,7 +361,7 @@ pub enum ProblemKind {
     ///
     /// Remedy: `djdns system status` shows what to try.
     RoutesIgnored { name: String },
-    /// The system cannot confine a part of what the programs of agents do.
+    /// The system cannot confine the programs of agents, so their tasks fail.
     ///
     /// Remedy: Follow the message, which says what the system lacks, such as Landlock.
     AgentsUnconfined(ConfinementGap),

@@ -11,6 +11,7 @@ use std::{
 use clap::Subcommand;
 
 use crate::{
+    api::problem::Problem,
     client::{Client, Result, status::UserStatus},
     daemon::ports::Port53Conflicts,
     hooks::Features,
@@ -49,6 +50,9 @@ pub(crate) trait CliHooks {
 
     /// The rows that features add to `djdns status`, each with its label.
     fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)>;
+
+    /// Called after `djdns status` has shown these problems, of which some are shown only once.
+    fn on_problems_shown(client: &mut Client, problems: &[Problem]);
 
     /// The URL at which a browser on this machine opens a name.
     fn web_url(client: &mut Client, name: &Name) -> Result<String>;

@@ -84,7 +84,10 @@ impl StatusCommand {
 
         let light = context.light_copy_reports(None)?;
         if context.json {
-            return json::print_status(status, light);
+            let problems = status.node.problems.clone();
+            json::print_status(status, light)?;
+            Features::on_problems_shown(context, &problems);
+            return Ok(());
         }
         let mut losses =
             context.name_decision_notices(None).or_else(|error| match error.kind() {
@@ -146,6 +149,7 @@ impl StatusCommand {
             text += &details_hint(style);
         }
 
+        Features::on_problems_shown(context, &status.node.problems);
         context.print_paged(&text)
     }
 }

@@ -8,9 +8,7 @@ use crate::{
         report::machines::{NextSealStatus, SealRequirements},
         request::{Answer, Failure, UnexpectedAnswer},
     },
-    features::agents::api::{AgentAnswer, PolicyReport},
     text::{people::DisplayNames, quorum},
-    util::plural::to_strings,
 };
 
 /// The answer of version 0.3 in place of an answer with data.
@@ -28,9 +26,6 @@ pub(crate) fn with_sentences(answer: Answer) -> Result<Answer, Failure> {
         Answer::Machines(mut machines) => {
             machines.pages.iter_mut().for_each(|page| fill_in(&mut page.seal));
             Answer::Machines(machines)
-        }
-        Answer::Agent(AgentAnswer::PolicyWithGaps(policy, gaps)) => {
-            Answer::Agent(AgentAnswer::Policy(PolicyReport { policy, warnings: to_strings(gaps) }))
         }
         Answer::PageData(data) => page_report(*data).ok_or(UnexpectedAnswer)?,
         answer => answer,

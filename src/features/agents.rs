@@ -8,7 +8,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use imbl::OrdMap;
-use serde::{Serialize, de::IgnoredAny};
+use serde::Serialize;
 
 use crate::{
     features::agents::limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MAIL_KEY_LIFE},
@@ -36,6 +36,7 @@ pub mod jobs;
 pub(crate) mod limits;
 pub(crate) mod mcp;
 pub mod message;
+pub(crate) mod migration;
 pub mod node;
 pub mod outgoing;
 pub mod own;
@@ -269,13 +270,9 @@ impl Agents {
         Ok(())
     }
 
-    /// The own agents in stored form. It has their keys. Their policies follow as a second value, which older versions ignore.
+    /// The own agents and their policies in stored form. It has their keys.
     pub fn encode_own(&self) -> Vec<u8> {
-        let mut bytes = encode_row(&self.own.values().collect::<Vec<_>>());
-        if !self.policies.is_empty() {
-            bytes.extend(encode_row(&self.policies));
-        }
-        bytes
+        encode_row(&(self.own.values().collect::<Vec<_>>(), &self.policies))
     }
 
     /// Restores the own agents.
@@ -283,10 +280,8 @@ impl Agents {
     /// # Errors
     /// Why the bytes are not agents.
     pub fn restore_own(&mut self, bytes: &[u8]) -> Result<(), String> {
-        let agents: Vec<OwnAgent> = decode_row(bytes)?;
-        let mut rest = bytes;
-        rmp_serde::from_read::<_, IgnoredAny>(&mut rest).map_err(|error| error.to_string())?;
-        self.policies = if rest.is_empty() { BTreeMap::new() } else { decode_row(rest)? };
+        let (agents, policies): (Vec<OwnAgent>, _) = decode_row(bytes)?;
+        self.policies = policies;
         self.own = agents.into_iter().map(|agent| (agent.public(), Arc::new(agent))).collect();
         Ok(())
     }

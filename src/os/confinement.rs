@@ -1,6 +1,6 @@
 //! Runs a program that takes input from strangers, so that it cannot harm djdns or its user (A7).
 //!
-//! Only Linux can do that. Other systems have a [`refusal`], and start no program.
+//! Only Linux can do that. Other systems have a [`refusal`], and start no program. Nor does a Linux with a [`ConfinementGap`].
 
 #![cfg_attr(
     any(not(target_os = "linux"), feature = "portable"),
@@ -25,7 +25,7 @@ pub(crate) use portable::*;
 pub(crate) const UNSUPPORTED_REASON: &str =
     "djdns cannot confine programs on this system, so an agent can run a program only on Linux";
 
-/// A means of confinement that this machine lacks. `can_signal` means that tasks can also signal the daemon.
+/// A means of confinement that this machine lacks, so that no task runs. `can_signal` means that a task could also signal the daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ConfinementGap {
@@ -35,7 +35,7 @@ pub enum ConfinementGap {
     Filter { can_signal: bool },
     /// The supervision of system calls.
     Supervision { can_signal: bool },
-    /// The system call with which the supervisor connects the sockets of a task.
+    /// The system call with which the supervisor connects the sockets of a task. Tasks without the network still run.
     Connections,
     /// The system has no means at all.
     System,

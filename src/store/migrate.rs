@@ -68,7 +68,6 @@ impl Store {
     }
 
     /// Stores the new form of a choice or a secret. If the disk is full or read-only, this process uses it from memory.
-    #[allow(dead_code, reason = "for the first step")]
     pub(crate) fn save_migrated(&self, file: &'static FileSpec, content: &[u8]) {
         if self.save(file, content).is_err() {
             self.save_later(file, content);

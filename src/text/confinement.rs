@@ -1,44 +1,54 @@
-//! The sentences about gaps in the confinement of agents' tasks.
+//! The sentences about agents whose tasks do not run, or that an update has closed.
 
 use super::advice::{Advice, advice, display_advice};
 use crate::os::confinement::{ConfinementGap, UNSUPPORTED_REASON};
 
 display_advice!(ConfinementGap);
 
-/// The access that tasks have although confinement should prevent it, with cause and remedy.
 impl ConfinementGap {
     pub(crate) fn advice(&self) -> Advice {
-        let signals = |can_signal: bool| if can_signal { "signal the daemon, " } else { "" };
-        match *self {
-            ConfinementGap::Landlock { is_forbidden } => advice!(
-                "agents' tasks can read and change all files of the daemon's user, including keys";
-                "{}", if is_forbidden {
-                    "The service or container forbids Landlock. Install the djdns.service of this version, or allow the \
-                     landlock_* system calls"
-                } else {
-                    "This kernel has no Landlock. It needs Linux 5.13 or newer, with landlock in the boot option lsm="
-                }
-            ),
-            ConfinementGap::Filter { can_signal } => advice!(
-                "agents' tasks can use the control socket and stop the daemon, and --no-network has no effect";
-                "They can also {}change the modes and times of files, and connect to the daemon's ports\n\
-                 seccomp filters are not available. They need x86-64 or 64-bit ARM, and a service or container \
-                 that allows the seccomp system call", signals(can_signal)
-            ),
-            ConfinementGap::Supervision { can_signal } => advice!(
-                "agents' tasks can {}change modes and times of files, and use the daemon's ports", signals(can_signal);
-                "djdns cannot supervise their system calls. That needs Linux 5.6, kernel.yama.ptrace_scope below 2, \
-                 and no other seccomp supervisor"
-            ),
-            ConfinementGap::Connections => advice!(
-                "agents' tasks can connect to the daemon's TCP ports, unless they have --no-network";
-                "The service or container forbids the system call pidfd_getfd"
-            ),
-            ConfinementGap::System => {
-                advice!("the tasks of this node's agents fail"; "{UNSUPPORTED_REASON}")
+        let cause = match *self {
+            ConfinementGap::Landlock { is_forbidden: true } => {
+                "The service or container forbids Landlock. Install the djdns.service of this version, or allow the \
+                 landlock_* system calls"
             }
-        }
+            ConfinementGap::Landlock { is_forbidden: false } => {
+                "This kernel has no Landlock. It needs Linux 5.13 or newer, with landlock in the boot option lsm="
+            }
+            ConfinementGap::Filter { .. } => {
+                "seccomp filters are not available. They need x86-64 or 64-bit ARM, and a service or container \
+                 that allows the seccomp system call"
+            }
+            ConfinementGap::Supervision { .. } => {
+                "djdns cannot supervise system calls. That needs kernel.yama.ptrace_scope below 2, \
+                 and no other seccomp supervisor"
+            }
+            ConfinementGap::Connections => {
+                return advice!(
+                    "this machine runs no task that may use the network, because it cannot confine its connections";
+                    "Give the agent --no-network, or let the service or container allow the system call pidfd_getfd"
+                );
+            }
+            ConfinementGap::System => UNSUPPORTED_REASON,
+        };
+        advice!("this machine runs no tasks, because it cannot confine the programs of agents"; "{cause}")
     }
+}
+
+pub(super) fn describe_paused_agents(names: &[String]) -> Advice {
+    advice!(
+        "these agents run no tasks until you choose what they may write: {}", names.join(", ");
+        "They were made with djdns 0.2, whose tasks could write all your files\n\
+         `djdns agent restrict NAME` confines an agent like a new one. Add --allow-read or --allow-write for further folders"
+    )
+}
+
+pub(super) fn describe_closed_agents(names: &[String]) -> Advice {
+    advice!(
+        "since the update, these agents no longer work for strangers: {}", names.join(", ");
+        "An agent now works for the members of its page, or without a page for this machine\n\
+         To open an agent again: `djdns agent restrict NAME --only-from anyone`"
+    )
 }
 
 #[cfg(test)]
@@ -46,18 +56,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warnings_name_only_what_is_missing() {
+    fn a_gap_names_what_is_missing() {
         for (gap, expect) in [
             (ConfinementGap::Landlock { is_forbidden: false }, "Linux 5.13"),
             (ConfinementGap::Landlock { is_forbidden: true }, "djdns.service"),
-            (ConfinementGap::Filter { can_signal: true }, "control socket"),
-            (ConfinementGap::Supervision { can_signal: true }, "signal the daemon"),
+            (ConfinementGap::Filter { can_signal: true }, "seccomp filters"),
+            (ConfinementGap::Supervision { can_signal: true }, "ptrace_scope"),
             (ConfinementGap::Connections, "pidfd_getfd"),
         ] {
-            let warning = gap.to_string();
-            assert!(warning.contains(expect), "{warning}");
-            assert!(warning.lines().next().unwrap().len() <= 100, "{warning}");
+            let message = gap.to_string();
+            assert!(message.contains(expect), "{message}");
+            assert!(message.lines().next().unwrap().len() <= 100, "{message}");
         }
-        assert!(!ConfinementGap::Supervision { can_signal: false }.to_string().contains("signal"));
     }
 }

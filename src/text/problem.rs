@@ -207,6 +207,8 @@ fn describe_internal_problem(
             super::tree::explain_missing_linked_page(name, page, progress.as_ref())
         }
         Grants(problem) => problem.advice(command, people),
+        AgentsPaused { names } => super::confinement::describe_paused_agents(names),
+        AgentsClosed { names } => super::confinement::describe_closed_agents(names),
         Seats(problem) => problem.advice(people),
         Trust(problem) => problem.advice(people),
         NotCarriedOver(problem) => {

@@ -9,6 +9,7 @@ use std::{
 };
 
 use crate::{
+    api::problem::{InternalProblem, Problem},
     cli::{
         context::{CommandContext, commands},
         hooks::CliHooks,
@@ -84,6 +85,16 @@ impl CliHooks for Features {
 
     fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)> {
         gateway::text::status_rows(status.web, status.https.as_ref())
+    }
+
+    fn on_problems_shown(client: &mut Client, problems: &[Problem]) {
+        let is_closing = |problem: &Problem| {
+            matches!(problem.as_internal(), Some(InternalProblem::AgentsClosed { .. }))
+        };
+        if problems.iter().any(is_closing) {
+            // After a failure, as on a full disk, the next `status` says it again.
+            let _ = client.mark_agent_closings_reported();
+        }
     }
 
     fn web_url(client: &mut Client, name: &Name) -> Result<String> {

@@ -103,7 +103,7 @@ class Crowd(lab.Club):
         # The founder's key proposes the name from there. The machine stays a reader.
         founder = self.members[0]
         reader.run("key", "import", founder.name, "-", input=founder.run("key", "export", founder.name))
-        reader.run("agent", "new", name, "--page", PAGE, "--capability", name, "--run", program, "--as", founder.name)
+        reader.run("agent", "new", name, "--page", PAGE, "--capability", name, "--run", program, "--only-from", "anyone", "--as", founder.name)
         for row in reader.json("proposals", PAGE)["operations"]:
             if row["state"] == "open":
                 self.approve(row["id"])

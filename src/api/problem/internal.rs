@@ -49,6 +49,14 @@ pub(crate) enum InternalProblem {
     ///
     /// Remedy: Run the command in the message, such as `djdns people end`.
     Grants(GrantProblem),
+    /// Agents of version 0.2 run no tasks, because their owner has not chosen their permissions.
+    ///
+    /// Remedy: Run `djdns agent restrict NAME`.
+    AgentsPaused { names: Vec<String> },
+    /// An update has closed agents that worked for anyone. `djdns status` shows this once.
+    ///
+    /// Remedy: To open an agent again, run `djdns agent restrict NAME --only-from anyone`.
+    AgentsClosed { names: Vec<String> },
     /// A lent seat does not work, or gives one machine too much power.
     ///
     /// Remedy: Follow the message, which names the seat and the machine.

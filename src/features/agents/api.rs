@@ -4,8 +4,11 @@ pub(crate) mod internal;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Attachment, policy::Policy};
-use crate::{id::Id, key::RawKey, os::confinement::ConfinementGap, page::name::Name};
+use super::{
+    Attachment,
+    policy::{Policy, PolicyChange},
+};
+use crate::{id::Id, key::RawKey, page::name::Name};
 
 /// The values of [`Delivery::state`].
 pub(crate) const DELIVERY_STATE_DELIVERED: &str = "delivered";
@@ -46,8 +49,6 @@ pub(crate) enum AgentError {
 /// A remark of the client about an agent.
 #[derive(Debug)]
 pub(crate) enum AgentNote<'a> {
-    /// Anyone may give tasks to the agent.
-    OpenToAnyone { name: &'a str },
     /// The command that requests an AGENT record with these strings.
     RequestListing { page: &'a str, name: &'a str, strings: Vec<String> },
 }
@@ -55,7 +56,8 @@ pub(crate) enum AgentNote<'a> {
 /// A request about agents.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum AgentRequest {
-    New(NewAgent),
+    /// The change applies to the default policy.
+    New(NewAgent, PolicyChange),
     /// The agents of this node.
     List,
     Remove {
@@ -102,13 +104,13 @@ pub enum AgentRequest {
         to: Option<String>,
         capability: String,
     },
-    /// A new agent whose program has another policy than the default.
-    NewWithPolicy(NewAgent, Policy),
-    /// The policy of an agent with a program, after `new` has replaced it.
+    /// The policy of an agent with a program, after a change.
     Policy {
         name: String,
-        new: Option<Policy>,
+        change: Option<PolicyChange>,
     },
+    /// `status` has named the agents that a migration has closed.
+    ClosingsReported,
     /// The known facts about these senders of messages and tasks.
     Senders(Vec<RawKey>),
 }
@@ -167,16 +169,14 @@ pub enum AgentAnswer {
     Policy(PolicyReport),
     /// In the order of the request.
     Senders(Vec<SenderReport>),
-    /// [`AgentAnswer::Policy`] as data.
-    PolicyWithGaps(Policy, Vec<ConfinementGap>),
 }
 
 /// The permissions of an agent's tasks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PolicyReport {
     pub policy: Policy,
-    /// Warnings about access that this machine cannot confine.
-    pub warnings: Vec<String>,
+    /// Whether tasks read the folder of the program, and not only its file.
+    pub reads_program_folder: bool,
 }
 
 /// The sender of a message or a task.

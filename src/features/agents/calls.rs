@@ -1,6 +1,6 @@
 //! The calls about agents, their messages and their tasks.
 
-use super::{api::*, policy::Policy};
+use super::{api::*, policy::PolicyChange};
 use crate::{
     api::{
         internal::{InternalAnswer, InternalRequest},
@@ -10,14 +10,14 @@ use crate::{
     features::agents::api::internal::{InternalAgentAnswer, InternalAgentRequest},
     id::Id,
     key::RawKey,
-    util::plural::to_strings,
 };
 
 declare_calls! {
     within Request::Agent, Answer::Agent;
-    create(new: NewAgent) -> AgentReport = AgentRequest::New(new), AgentAnswer::Agent(agent) => *agent;
-    create_with_policy(new: NewAgent, policy: Policy) -> AgentReport
-        = AgentRequest::NewWithPolicy(new, policy), AgentAnswer::Agent(agent) => *agent;
+    create(new: NewAgent, policy: PolicyChange) -> AgentReport = AgentRequest::New(new, policy), AgentAnswer::Agent(agent) => *agent;
+    policy(name: String, change: Option<PolicyChange>) -> PolicyReport
+        = AgentRequest::Policy { name, change }, AgentAnswer::Policy(report) => report;
+    mark_closings_reported() -> () = AgentRequest::ClosingsReported, AgentAnswer::Done => ();
     list() -> Vec<AgentReport> = AgentRequest::List, AgentAnswer::Agents(agents) => agents;
     remove(name: &str) -> () = AgentRequest::Remove { name: name.into() }, AgentAnswer::Done => ();
     find(capability: Option<&str>) -> Vec<Offer>
@@ -38,11 +38,6 @@ declare_calls! {
     cancel_task(prefix: &str) -> TaskReport = AgentRequest::Cancel { prefix: prefix.into() }, AgentAnswer::Task(task) => *task;
     tasks() -> Vec<TaskReport> = AgentRequest::Tasks, AgentAnswer::Tasks(tasks) => tasks;
     clear_tasks() -> usize = AgentRequest::ClearTasks, AgentAnswer::Cleared(count) => count;
-}
-
-declare_calls! {
-    policy(name: String, new: Option<Policy>) -> PolicyReport = Request::Agent(AgentRequest::Policy { name, new }),
-        Answer::Agent(AgentAnswer::PolicyWithGaps(policy, gaps)) => PolicyReport { policy, warnings: to_strings(gaps) };
 }
 
 declare_calls! {

@@ -74,16 +74,18 @@ enum AgentSubcommand {
     /// standard output, and exits with status 0. Status 65 means that it needs a different input, and its output says
     /// why.
     ///
-    /// Each task is confined: it reads the system and the program's folder, and writes only its own temporary folder. It
-    /// never gets the keys or data of djdns. Anyone may give tasks, unless you add --only-from. Only Linux can confine
-    /// tasks, so --run is refused on other systems.
+    /// The agent works for the members of its page, or without a page for this machine. --only-from changes that.
+    ///
+    /// Each task is confined: it reads the system and the program's folder, and writes only its own temporary folder. In or
+    /// above a home folder it reads only the program's file. It never gets the keys or data of djdns. Only Linux with Landlock and
+    /// seccomp can confine tasks, so --run is refused elsewhere.
     #[command(
         after_help = "EXAMPLE\n  djdns agent new modeller --page lab.ct --capability cad.model --run ./model.sh"
     )]
     New {
         /// The agent's name: modeller is modeller.lab.ct in the page lab.ct
         name: String,
-        /// The page that lists the agent. Without a page, only agents that know its key can reach it
+        /// The page that lists the agent. Without a page, it is reached by its key
         #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector)]
         page: Option<PageSelector>,
         /// A capability by which other agents find it; may be repeated
@@ -116,18 +118,7 @@ enum AgentSubcommand {
         /// Its name on this node
         name: String,
     },
-    /// Change what the tasks of an agent may do, and who may give them.
-    ///
-    /// The options replace all previous ones, so repeat the options that should stay. The agent keeps its key and its name.
-    #[command(
-        after_help = "EXAMPLE\n  djdns agent restrict modeller --no-network --only-from participants"
-    )]
-    Restrict {
-        /// Its name on this node
-        name: String,
-        #[command(flatten)]
-        permissions: PermissionArgs,
-    },
+    Restrict(permissions::RestrictCommand),
     /// List the agents of this node.
     #[command(after_help = "EXAMPLE\n  djdns agent list")]
     List,
@@ -267,13 +258,10 @@ impl AgentCommand {
                 create_agent(context, &name, &options, &casting)
             }
             AgentSubcommand::Show { name } => {
-                let permissions = context.agent_permissions(&name)?;
-                permissions::print_permissions(context, &permissions)
+                let report = context.send_policy_request(&name, None)?;
+                permissions::print_permissions(context, report)
             }
-            AgentSubcommand::Restrict { name, permissions } => {
-                let permissions = context.restrict_agent(&name, &permissions.into())?;
-                permissions::print_permissions(context, &permissions)
-            }
+            AgentSubcommand::Restrict(restrict) => restrict.run(context),
             AgentSubcommand::Edit(edit) => edit.run(context),
             AgentSubcommand::List => list_agents(context),
             AgentSubcommand::Remove { name, yes } => remove_agent(context, &name, yes),
@@ -409,7 +397,7 @@ fn create_agent(
         }
         None if agent.program.is_some() && new.page.is_none() => context.show_note(
             "no page lists the agent, so it can be reached only by this key\n\
-                 To propose a name for it, repeat the command with --page",
+                 To offer it to the members of a page, repeat the command with --page",
         ),
         None => {}
     }

@@ -5,10 +5,11 @@ use std::{path::PathBuf, time::Duration};
 use super::{
     api::{AgentReport, NewAgent, NewProgram, Offer},
     limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME},
+    policy::PolicyChange,
 };
 use crate::{
     client::{
-        QuestionKind,
+        Risk,
         error::{ClientError, Result},
         report_fields as field,
         session::Client,
@@ -130,7 +131,7 @@ impl Client {
     /// Creates an agent on this node. Other nodes find it by name once a page has its AGENT record.
     ///
     /// # Errors
-    /// If the name, a capability or the program is unusable, or the page is not stored here.
+    /// If the name, a capability or the program is unusable, the page is not stored here, or this machine cannot confine the program.
     pub fn new_agent(&mut self, name: &str, options: &AgentOptions) -> Result<Agent> {
         let new = NewAgent {
             name: name.to_owned(),
@@ -142,25 +143,11 @@ impl Client {
             words: options.description.clone(),
             program: options.program.as_ref().map(AgentProgram::to_request).transpose()?,
         };
-        let Some(program) = &options.program else {
-            return agent_from_report(self.call(super::calls::create(new))?);
+        let policy = match &options.program {
+            Some(program) => self.resolve_permission_change(program.permissions.to_change())?,
+            None => PolicyChange::default(),
         };
-        let call = super::calls::create_with_policy(
-            new,
-            self.permissions_to_policy(&program.permissions)?,
-        );
-        let created = agent_from_report(self.call(call)?)?;
-        let report = self.send_policy_request(name, None)?;
-        self.warn_about_policy_gaps(&created.name, &report);
-        let home = std::env::home_dir().and_then(|home| file_names::real_path(&home).ok());
-        let folder = created.program.as_ref().and_then(|program| program.parent());
-        if folder.is_some() && folder == home.as_deref() {
-            self.warn(
-                "the program is in your home folder, so its tasks can read your files, except djdns's own\n\
-                 To prevent that, give the program a folder of its own",
-            );
-        }
-        Ok(created)
+        agent_from_report(self.call(super::calls::create(new, policy))?)
     }
 
     /// Returns the agents of this node.
@@ -188,14 +175,12 @@ impl Client {
     pub fn remove_agent(&mut self, name: &str, is_confirmed: bool) -> Result<Vec<AgentOffer>> {
         let key =
             self.agents()?.into_iter().find(|agent| agent.name == name).map(|agent| agent.key);
-        let question = format!(
-            "Remove the agent {name} with its key, messages and tasks? Its key cannot be recovered"
+        let risk = Risk::new(
+            format!("the key, messages and tasks of the agent {name} cannot be recovered"),
+            format!("Remove the agent {name}?"),
         );
-        if !(is_confirmed || self.may_ask(QuestionKind::Consent) && self.confirm(&question)?) {
-            return Err(ClientError::refused(
-                "nothing was removed. Add --yes to remove the agent without a prompt",
-            ));
-        }
+        self.require_consent(&risk, is_confirmed)?;
+
         let mut listed = self.find_agents(None)?;
         listed.retain(|offer| Some(offer.key) == key);
         self.call(super::calls::remove(name))?;

@@ -27,7 +27,10 @@ use crate::{
     key::PublicKey,
     limits::*,
     node::Node,
-    os::{confinement, permissions},
+    os::{
+        confinement::{self, ConfinementSupport},
+        permissions,
+    },
     page::entry::Rdata,
     peers::{content::download::DownloadError, handle::PeersHandle},
     runtime::spawn_blocking,
@@ -201,9 +204,11 @@ fn run_job_in_folder(
         let words = words.to_owned();
         Ok(Outcome { state: TaskState::Failed, words, note, result: None })
     };
-    // The agent has come from Linux, with its data directory.
-    if let Some(refusal) = confinement::refusal() {
-        return failed(&refusal);
+    // The agent may have come from another machine, or the kernel may have changed.
+    let agent = PublicKey::from_prevalidated(job.agent);
+    let policy = node.with_agents(|agents| agents.policy(&agent)).map_err(io::Error::other)?;
+    if let Some(gap) = ConfinementSupport::get().find_gap(!policy.is_offline) {
+        return failed(&confinement::refusal().unwrap_or_else(|| gap.advice().fact));
     }
     let is_wanted = || node.with_agents(|agents| agents.is_wanted(id)).unwrap_or(true);
     let _ = remove_folder(folder);

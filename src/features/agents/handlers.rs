@@ -8,14 +8,15 @@ use super::{
     api::{
         AgentAnswer, AgentError, AgentInbox, AgentReport, AgentRequest, DELIVERY_STATE_DELIVERED,
         DELIVERY_STATE_PENDING, DELIVERY_STATE_STORED, Delivery, Letter, NewAgent, NewProgram,
-        NewTask, Offer, TASK_STATE_FETCHING, TaskReport,
+        NewTask, Offer, PolicyReport, TASK_STATE_FETCHING, TaskReport,
     },
     asked::Task,
     attachment::PLAIN_BYTES_MAX,
+    daemon::launch::find_program_folder,
     limits::{JOB_BYTES_MIN, JOB_OUTPUT},
     node::ListedAgent,
     own::Program,
-    policy::Policy,
+    policy::{PolicyChange, Sender},
 };
 use crate::{
     api::request::Failure,
@@ -83,16 +84,16 @@ pub(crate) fn handle(
 ) -> Result<AgentAnswer, Failure> {
     let user = RequestingUser(user);
     Ok(match request {
-        AgentRequest::New(new) => {
-            AgentAnswer::Agent(Box::new(create_agent(node, user, new, Policy::default())?))
-        }
-        AgentRequest::NewWithPolicy(new, policy) => {
+        AgentRequest::New(new, policy) => {
             AgentAnswer::Agent(Box::new(create_agent(node, user, new, policy)?))
         }
-        AgentRequest::Policy { name, new } => AgentAnswer::PolicyWithGaps(
-            get_or_replace_policy(node, user, &name, new)?,
-            policy::find_confinement_gaps(node),
-        ),
+        AgentRequest::Policy { name, change } => {
+            AgentAnswer::Policy(get_or_change_policy(node, user, &name, change)?)
+        }
+        AgentRequest::ClosingsReported => {
+            node.with_agents(Agents::mark_closings_reported)?;
+            AgentAnswer::Done
+        }
         AgentRequest::Senders(senders) => {
             AgentAnswer::Senders(policy::report_senders(node, &senders)?)
         }
@@ -186,7 +187,7 @@ pub(crate) fn add_descriptions(api: Api<'_>, answer: &mut AgentAnswer) {
 /// Fetches the linked pages on the way to the page or agent that a request names.
 pub(crate) fn fetch_pages_for_request(api: Api<'_>, request: &AgentRequest) -> Result<(), Failure> {
     let name = match request {
-        AgentRequest::New(new) | AgentRequest::NewWithPolicy(new, _) => {
+        AgentRequest::New(new, _) => {
             return new.page.as_deref().map_or(Ok(()), |page| api.fetch_linked_pages(page));
         }
         AgentRequest::Send { to, .. } => Some(to),
@@ -202,7 +203,7 @@ fn create_agent(
     node: &Node,
     user: RequestingUser,
     new: NewAgent,
-    policy: Policy,
+    change: PolicyChange,
 ) -> Result<AgentReport, Failure> {
     let NewAgent { name, page, capabilities, words, program } = new;
     let name = name.to_lowercase();
@@ -212,18 +213,28 @@ fn create_agent(
     }
     let page = page.map(|page| page.page().id());
     let program = program.map(|program| authorize_program(user, program)).transpose()?;
-    let policy = program.as_ref().map(|_| policy);
-    policy.iter().try_for_each(|policy| policy::check_policy(node, policy, page.is_some()))?;
+    let has_page = page.is_some();
+    let has_program = program.is_some();
+    policy::check_change(node, &change, has_page)?;
     let mut agent = OwnAgent::new(name.clone(), user.0, node.random(), node.now());
     agent.page = page;
     let capability = |name: String| Capability { name, words: words.clone() };
     agent.capabilities = capabilities.into_iter().map(capability).collect();
     agent.program = program;
     update_agents(node, |agents| {
+        // An agent that no page lists yet keeps its key, and what its owner has chosen.
+        let key = agents.named(&name).map_or(agent.public(), OwnAgent::public);
+        let mut policy = agents.policy(&key);
+        if policy.only_from == [Sender::default_for(false)] {
+            policy.only_from.clear();
+        }
+        let policy = policy.with_change(change, has_page);
+        if has_program {
+            policy::check_confinement(&policy)?;
+        }
+
         agents.add(agent).map_err(Failure::refused)?;
-        // An agent that no page listed has kept its key.
-        let key = find_owned_agent(agents, user, &name)?.public();
-        if let Some(policy) = policy {
+        if has_program {
             agents.set_policy(&key, policy);
         }
         Ok(())
@@ -235,32 +246,38 @@ fn create_agent(
         .ok_or_else(|| Failure::refused("it was removed"))
 }
 
-/// Reports the policy of an agent, after replacing it with `new`.
-fn get_or_replace_policy(
+/// Reports the policy of an agent, after a change.
+fn get_or_change_policy(
     node: &Node,
     user: RequestingUser,
     name: &str,
-    new: Option<Policy>,
-) -> Result<Policy, Failure> {
+    change: Option<PolicyChange>,
+) -> Result<PolicyReport, Failure> {
     let name = find_local_name(node, name)?;
     let agent = update_agents(node, |agents| find_owned_agent(agents, user, &name).cloned())?;
-    if agent.program.is_none() {
+    let Some(program) = &agent.program else {
         return Err(Failure::refused(format!(
             "the agent `{name}` has no program, so it takes no tasks"
         )));
-    }
-    if let Some(new) = new {
-        check_confinement_supported()?;
+    };
+    let key = agent.public();
+    if let Some(change) = change {
+        check_system_supported()?;
         if !user.is_operator() {
             return Err(Failure::refused(
                 "only root and the daemon's user may change what an agent's program can do. Run this with `sudo`",
             ));
         }
-        policy::check_policy(node, &new, agent.page.is_some())?;
-        node.with_agents(|agents| agents.set_policy(&agent.public(), new))?;
+        let has_page = agent.page.is_some();
+        policy::check_change(node, &change, has_page)?;
+        node.with_agents(|agents| {
+            agents.set_policy(&key, agents.policy(&key).with_change(change, has_page));
+        })?;
     }
-    let policy = node.with_agents(|agents| agents.policy(&agent.public()).cloned())?;
-    Ok(policy.unwrap_or_else(Policy::for_legacy_agent))
+
+    let policy = node.with_agents(|agents| agents.policy(&key))?;
+    let reads_program_folder = find_program_folder(&program.path, &policy).is_some();
+    Ok(PolicyReport { policy, reads_program_folder })
 }
 
 /// A page lists one agent at a name.
@@ -288,14 +305,14 @@ fn check_name_is_free(
 }
 
 /// Fails on a system that cannot confine programs.
-fn check_confinement_supported() -> Result<(), Failure> {
+fn check_system_supported() -> Result<(), Failure> {
     confinement::refusal().map_or(Ok(()), |refusal| Err(Failure::refused(refusal)))
 }
 
 /// Only the daemon's own user and root may choose programs, because they run with the daemon's rights.
 fn authorize_program(user: RequestingUser, new: NewProgram) -> Result<Program, Failure> {
     let NewProgram { path, time, memory, files } = new;
-    check_confinement_supported()?;
+    check_system_supported()?;
     if !user.is_operator() {
         return Err(AgentError::ProgramNeedsOperator { path }.into());
     }

@@ -129,7 +129,8 @@ impl Node {
         if !own.is_empty() {
             agents.restore_own(&own).map_err(|why| {
                 Failure::refused(format!(
-                    "the file `agents` cannot be read: {why}. A newer version of djdns may have written it"
+                    "the file `agents` cannot be read: {why}\n\
+                     If an older djdns wrote it, delete the file `format` beside it, and restart djdns"
                 ))
             })?;
         }

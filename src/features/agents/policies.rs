@@ -16,9 +16,23 @@ use crate::{
 };
 
 impl Agents {
-    /// The policy of an own agent. `None` if an older version has made the agent.
-    pub(crate) fn policy(&self, agent: &PublicKey) -> Option<&Policy> {
-        self.policies.get(&agent.raw()).map(|policy| &**policy)
+    /// The policy of an own agent. Without a program, it admits nobody.
+    pub(crate) fn policy(&self, agent: &PublicKey) -> Policy {
+        self.policies.get(&agent.raw()).map(|policy| Policy::clone(policy)).unwrap_or_default()
+    }
+
+    /// The own agents that have a program, each with its policy.
+    pub(crate) fn workers(&self) -> impl Iterator<Item = (&OwnAgent, Policy)> {
+        let workers = self.own().filter(|agent| agent.program.is_some());
+        workers.map(|agent| (agent, self.policy(&agent.public())))
+    }
+
+    /// Notes that `status` has named the agents that a migration has closed.
+    pub(crate) fn mark_closings_reported(&mut self) {
+        for policy in self.policies.values_mut().filter(|policy| policy.is_closing_unreported) {
+            Arc::make_mut(policy).is_closing_unreported = false;
+            self.changes.push(Change::Own);
+        }
     }
 
     pub(crate) fn set_policy(&mut self, agent: &PublicKey, policy: Policy) {
@@ -52,14 +66,15 @@ impl Agents {
         let mut stored: Option<Vec<Governance>> = None;
         let mut refusal = |job: &Job| {
             let agent = self.own_agent(&PublicKey::from_prevalidated(job.agent))?;
-            let senders = &self.policies.get(&job.agent)?.only_from;
-            let mut admits = |sender: &Sender| {
+            let policy = self.policy(&agent.public());
+            let admits = |sender: &Sender| {
                 self.is_sender_allowed(agent, *sender, job.from, stored.get_or_insert_with(pages))
             };
-            match &senders[..] {
-                all if all.is_empty() || all.iter().any(&mut admits) => None,
-                [Sender::Participants] => Some(SenderRefusal::NotParticipant),
-                _ => Some(SenderRefusal::NotChosen),
+            match (policy.only_from.iter().any(admits), &policy.only_from[..]) {
+                (true, _) => policy.is_paused.then_some(SenderRefusal::Paused),
+                (false, [Sender::Participants]) => Some(SenderRefusal::NotParticipant),
+                (false, [Sender::ThisMachine]) => Some(SenderRefusal::OtherMachine),
+                (false, _) => Some(SenderRefusal::NotChosen),
             }
         };
         let open = self.jobs.iter().filter(|(_, job)| !job.state.is_final());
@@ -80,6 +95,8 @@ impl Agents {
         let from = PublicKey::from_prevalidated(from);
         let home = self.sender_home_node(&from);
         match sender {
+            Sender::Anyone => true,
+            Sender::ThisMachine => self.own_agent(&from).is_some(),
             Sender::Participants => {
                 let page = pages.iter().find(|page| Some(page.page().id()) == agent.page);
                 let page = page.filter(|page| !page.page().is_demonstration());

@@ -10,19 +10,23 @@ use crate::{
     util::sort::CompactSort as _,
 };
 
-/// The choices of an agent's owner. The default adds no path, and permits the network and all senders.
+/// The choices of an agent's owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Policy {
-    /// Absolute paths that tasks may read, besides the system and the program's folder.
+    /// Absolute paths that tasks may read, besides the system and the program.
     pub read: Vec<PathBuf>,
     /// Absolute paths that tasks may read and write, besides their own folder.
     pub write: Vec<PathBuf>,
     pub is_offline: bool,
-    /// Who may give tasks. Empty: anyone.
+    /// Who may give tasks. An empty list admits nobody.
     pub only_from: Vec<Sender>,
     /// Where the owner keeps identity keys, which the daemon may not know otherwise.
     pub key_dir: Option<PathBuf>,
+    /// No task runs, because the agent is older than confinement, and its owner has not chosen its permissions since.
+    pub is_paused: bool,
+    /// A migration has closed the agent to strangers, and `status` has not said so yet.
+    pub is_closing_unreported: bool,
 }
 
 /// Who may give tasks to an agent.
@@ -33,12 +37,47 @@ pub enum Sender {
     Participants,
     /// The agent with this key, the agents of the node with this key, or of a node that the person with this key has named.
     Key(RawKey),
+    /// The agents of this node.
+    ThisMachine,
+    Anyone,
+}
+
+/// The settings of a [`Policy`] that its owner names. The other settings stay.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct PolicyChange {
+    pub read: Option<Vec<PathBuf>>,
+    pub write: Option<Vec<PathBuf>>,
+    pub is_offline: Option<bool>,
+    /// An empty list stands for [`Sender::default_for`].
+    pub only_from: Option<Vec<Sender>>,
+    pub key_dir: Option<PathBuf>,
 }
 
 impl Policy {
-    /// The policy of an agent from before there were policies: all files but djdns's own.
-    pub(crate) fn for_legacy_agent() -> Policy {
-        Policy { write: vec!["/".into()], ..Policy::default() }
+    /// This policy after a choice of its owner.
+    pub(crate) fn with_change(self, change: PolicyChange, has_page: bool) -> Policy {
+        let is_closing_unreported = self.is_closing_unreported && change.only_from.is_none();
+        let mut only_from = change.only_from.unwrap_or(self.only_from);
+        if only_from.is_empty() {
+            only_from.push(Sender::default_for(has_page));
+        }
+
+        Policy {
+            read: change.read.unwrap_or(self.read),
+            write: change.write.unwrap_or(self.write),
+            is_offline: change.is_offline.unwrap_or(self.is_offline),
+            only_from,
+            key_dir: change.key_dir.or(self.key_dir),
+            is_paused: false,
+            is_closing_unreported,
+        }
+    }
+}
+
+impl Sender {
+    /// For whom an agent works unless its owner chooses.
+    pub(crate) fn default_for(has_page: bool) -> Sender {
+        if has_page { Sender::Participants } else { Sender::ThisMachine }
     }
 }
 

@@ -75,6 +75,9 @@ pub enum AgentRefusal {
 pub(super) enum SenderRefusal {
     NotParticipant,
     NotChosen,
+    OtherMachine,
+    /// Its owner has to choose its permissions first.
+    Paused,
 }
 
 impl Row {

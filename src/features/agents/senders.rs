@@ -79,7 +79,6 @@ mod tests {
             Attachment, Body, Capability, Message, NodeContact, TaskState,
             own::Program,
             policy::{Policy, Sender},
-            rows::decode_row,
             task::Order,
         },
         page::entry::Rdata,
@@ -170,18 +169,19 @@ mod tests {
         assert_eq!(agents.sender_home_node(&copier.public()), None);
     }
 
+    /// A8 refuses: an agent of another node, unless the owner has opened the agent. A paused agent refuses everybody.
     #[test]
-    fn the_stored_agents_open_in_both_versions() {
-        let agents = receiver(key(4).public());
-        let own = key(1).public();
-        let stored = agents.encode_own();
-        let as_before: Vec<OwnAgent> = decode_row(&stored).unwrap();
-        let mut reopened = Agents::default();
-        reopened.restore_own(&stored).unwrap();
-        assert_eq!(reopened.policy(&own), agents.policy(&own));
-        let before = rmp_serde::to_vec(&as_before).unwrap();
-        reopened.restore_own(&before).unwrap();
-        assert_eq!(reopened.policy(&own), None);
-        assert_eq!(reopened.encode_own(), before);
+    fn only_an_opened_agent_works_for_strangers() {
+        let check = |only_from: &[Sender], is_paused: bool, expect: TaskState| {
+            let mut agents = receiver(key(4).public());
+            let policy = Policy { only_from: only_from.to_vec(), is_paused, ..Policy::default() };
+            agents.set_policy(&key(1).public(), policy);
+            assert_eq!(give(&mut agents, &agent(5, 6, 6)), expect, "{only_from:?}");
+        };
+        check(&[], false, TaskState::Rejected);
+        check(&[Sender::ThisMachine], false, TaskState::Rejected);
+        check(&[Sender::Participants], false, TaskState::Rejected);
+        check(&[Sender::Anyone], false, TaskState::Submitted);
+        check(&[Sender::Anyone], true, TaskState::Rejected);
     }
 }

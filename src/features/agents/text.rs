@@ -59,10 +59,6 @@ impl Display for AgentError {
 impl Display for AgentNote<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            AgentNote::OpenToAnyone { name } => write!(
-                f,
-                "anyone may give tasks to {name}. `djdns agent restrict` with --only-from limits that"
-            ),
             AgentNote::RequestListing { page, name, strings } => {
                 write!(f, "djdns request {} set {} AGENT", shell_quote(page), shell_quote(name))?;
                 strings.iter().try_for_each(|string| write!(f, " {}", shell_quote(string)))
@@ -120,6 +116,10 @@ impl Display for SenderRefusal {
             }
             SenderRefusal::NotChosen => {
                 "the agent takes tasks only from senders that its owner has chosen"
+            }
+            SenderRefusal::OtherMachine => "the agent takes tasks only from its own machine",
+            SenderRefusal::Paused => {
+                "the agent is paused until its owner chooses its permissions with `djdns agent restrict`"
             }
         })
     }

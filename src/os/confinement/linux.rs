@@ -6,11 +6,11 @@
 //! - A seccomp filter refuses the system calls that lead around Landlock ([`filter`]).
 //! - The filter hands this process the calls that depend on a path, an address or a process id ([`supervisor`]).
 //!
-//! So the first version of Landlock gives the same guarantees as the newest. [`ConfinementSupport`] reports what a kernel cannot do.
+//! So the first version of Landlock gives the same guarantees as the newest. If [`ConfinementSupport`] misses a mechanism, no program starts.
 //!
 //! The program can connect to a Unix socket only where it may write, and never to an abstract socket. It cannot use namespaces,
-//! io_uring, System V IPC, extended attributes, fanotify, Unix datagram sockets or 32-bit programs. In a container that does not allow
-//! the supervisor, it cannot use Unix sockets or named semaphores either.
+//! io_uring, System V IPC, extended attributes, fanotify, Unix datagram sockets or 32-bit programs. In a container that does not let
+//! the supervisor connect sockets, it has no network and no Unix sockets.
 //!
 //! Some things cannot be hidden: the mounted file systems, the command lines and sockets of other processes, and the size, owner, times
 //! and link target of a path that the program guesses.
@@ -54,7 +54,7 @@ pub(crate) use support::ConfinementSupport;
 
 use super::ConfinementRules;
 
-/// Why no program can run here. Linux runs them, despite the [`ConfinementSupport::gaps`].
+/// Why this operating system runs no program. [`ConfinementSupport::find_gap`] checks the kernel.
 pub(crate) fn refusal() -> Option<String> {
     None
 }
@@ -70,7 +70,7 @@ const NICENESS: i32 = 10;
 /// Starts a confined program. This process must have no other threads and no other children.
 ///
 /// # Errors
-/// If the program cannot be started, or a mechanism that the kernel supports fails.
+/// If the program cannot be started, or a mechanism is missing or fails.
 #[expect(unsafe_code, reason = "the child confines itself between fork and exec")]
 pub(crate) fn start(
     command: &mut Command,
@@ -79,16 +79,15 @@ pub(crate) fn start(
     // Processes whose parent ends become children of this one, so that none escapes.
     set_child_subreaper(Some(getpid()))?;
     let support = ConfinementSupport::get();
-    let mut ruleset =
-        support.landlock.map(|version| rules.files.build_landlock_ruleset(version)).transpose()?;
-    let filter = support.has_filter.then(|| {
-        filter::SeccompFilter::new(&filter::FilterRequirements {
-            landlock: support.landlock.unwrap_or(0),
-            can_supervise: support.can_supervise,
-            can_connect: support.can_connect,
-            has_network: rules.has_network,
-            has_split_folders: rules.files.has_split_folders(),
-        })
+    let (None, Some(landlock)) = (support.find_gap(rules.has_network), support.landlock) else {
+        return Err(io::Error::other("this machine cannot confine it"));
+    };
+    let mut ruleset = Some(rules.files.build_landlock_ruleset(landlock)?);
+    let filter = filter::SeccompFilter::new(&filter::FilterRequirements {
+        landlock,
+        can_connect: support.can_connect,
+        has_network: rules.has_network,
+        has_split_folders: rules.files.has_split_folders(),
     });
     let limits = [
         (Resource::Core, 0),
@@ -112,7 +111,7 @@ pub(crate) fn start(
         if let Some(ruleset) = ruleset.take() {
             ruleset.restrict_self().map_err(io::Error::other)?;
         }
-        match filter.as_ref().map(filter::SeccompFilter::install).transpose()?.flatten() {
+        match filter.install()? {
             Some(listener) => send_descriptor(&sender, &listener),
             None => Ok(()),
         }
@@ -120,11 +119,9 @@ pub(crate) fn start(
     // SAFETY: this process has one thread, so the child inherits no lock that is held, and may allocate.
     let child = unsafe { command.pre_exec(confine) }.spawn()?;
     let processes = ConfinedProcesses::for_program(&child);
-    if support.can_supervise {
-        let ConfinementRules { files, open_ports, file_bytes, .. } = rules;
-        let listener = receive_descriptor(&receiver)?;
-        supervisor::start(listener, supervisor::SupervisorRules { files, open_ports, file_bytes })?;
-    }
+    let ConfinementRules { files, open_ports, file_bytes, .. } = rules;
+    let listener = receive_descriptor(&receiver)?;
+    supervisor::start(listener, supervisor::SupervisorRules { files, open_ports, file_bytes })?;
     Ok(processes)
 }
 

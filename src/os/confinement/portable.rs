@@ -39,8 +39,8 @@ impl ConfinementSupport {
     }
 
     /// For a node whose agents got their programs on Linux.
-    pub(crate) fn gaps(&self) -> Vec<ConfinementGap> {
-        vec![ConfinementGap::System]
+    pub(crate) fn find_gap(&self, _has_network: bool) -> Option<ConfinementGap> {
+        Some(ConfinementGap::System)
     }
 }
 

@@ -123,7 +123,8 @@ fn agents_in_three_homes_work_together() {
         fs::write(&program, "#!/bin/sh\ncat input input\n").expect("it is written");
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("it is there");
         let new = ["agent", "new", name, "--page", "lab", "--capability", "twice", "--json"];
-        let said = node.types(&[&new[..], &["--run", &program, "--as", "demo:alice"]].concat());
+        let options = ["--run", &program, "--only-from", "anyone", "--as", "demo:alice"];
+        let said = node.types(&[&new[..], &options].concat());
         let (_, operation) = said.split_once("\"operation\":{\"id\":\"").expect("it is proposed");
         node.types(&["vote", "lab", &operation[..8], "--as", "demo:bob"]);
         // Its card is at both nodes.

@@ -101,7 +101,8 @@ fn everything_works_through_a_stranger() {
         fs::write(&program, "#!/bin/sh\ncat input input\n").expect("it is written");
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("it is there");
         fs::write(&input, "ha").expect("it is written");
-        decide(eve, &["agent", "new", "eve", "--capability", "twice", "--run", &program]);
+        let new = ["agent", "new", "eve", "--only-from=anyone", "--capability", "twice"];
+        decide(eve, &[&new[..], &["--run", &program]].concat());
         ann.types_until(&["agent", "find", "twice"], "eve.club");
         assert_eq!(ann.types(&["agent", "ask", "twice", "--input", &input]), "haha");
     }

@@ -24,7 +24,7 @@ class Absence(lab.Test):
         program.parent.mkdir()
         program.write_text(CAT)
         program.chmod(0o755)
-        for name, options in ("ben", []), ("cat", ["--run", program, "--capability", "cat"]):
+        for name, options in ("ben", []), ("cat", ["--run", program, "--capability", "cat", "--only-from", "anyone"]):
             ben.run("agent", "new", name, "--page", "ourclub", *options)
         lab.wait_for(lambda: all(agent["nodes"] for agent in ben.json("agent", "list")), "the cards at the host")
         lab.wait_for(lambda: len(ann.json("agent", "find")) == 2, "both agents at Ann's")

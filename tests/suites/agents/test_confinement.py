@@ -27,7 +27,7 @@ class Forbidden(lab.Test):
     def test_a_task_of_a_user_fails_in_everything(self):
         ann = Machine("ann")
         self.assertAllRefused(attempts(ann))
-        self.assertNotIn("tasks can", ann.run("status"))
+        self.assertNotIn("cannot confine", ann.run("status"))
         # Without confinement the same attempts succeed.
         target = ann.target(victim=ann.folder / "letters/private", parent=ann.json("status")["daemon"])
         free = ann.execute("sh", "-c", "mkdir free && cd free && exec ../agent/forbidden.py", input=target)
@@ -56,10 +56,10 @@ class Forbidden(lab.Test):
                 machine = Machine("old", **older_kernel(LANDLOCK=version))
                 self.assertAllRefused(attempts(machine))
                 self.assertAllRefused(attempts(machine, "--allow-write", "/", has_victim=False, name="everywhere"))
-                self.assertNotIn("tasks can", machine.run("status"))
+                self.assertNotIn("cannot confine", machine.run("status"))
                 machine.stop()
 
-    def test_keys_below_the_program_stay_hidden(self):
+    def test_keys_in_an_allowed_folder_stay_hidden(self):
         ben = Machine("ben")
         ben.run("backup", "--keys", "djdns.backup")
         ben.write("copies/README", "")
@@ -69,30 +69,41 @@ class Forbidden(lab.Test):
         ben.environment["DJDNS_KEYS"] = str(ben.folder / "elsewhere")
         strays = [ben.write("elsewhere/people", ""), *(ben.folder / it for it in ("djdns.backup", "copies/ben.key", "nodes/second/node.key"))]
         self.assertTrue(all(path.exists() for path in strays))
-        self.assertAllRefused(attempts(ben, folder=".", secrets=strays, has_victim=False))
+        self.assertAllRefused(attempts(ben, "--allow-read", ben.folder, secrets=strays, has_victim=False))
         self.assertAllRefused(attempts(ben, "--allow-write", ben.folder, secrets=strays, has_victim=False, name="writer"))
-        ben.write("helper.py", "WORD = 'imported'")
-        said = ben.agent("importer", ben.write("main.py", "#!/usr/bin/python3\nimport helper\nprint(helper.WORD)", 0o755))
-        self.assertIn("the program is in your home folder", said)
-        self.assertEqual(ben.succeeds("importer", ""), "imported")
         ben.stop()
 
-    def test_a_kernel_without_the_means_gets_a_warning(self):
-        def check(environment, warning, possible):
-            """`possible` says which kinds of attempts the warning covers."""
-            machine = Machine("bare", **older_kernel(**environment))
-            self.assertNotIn("tasks can", machine.run("status"))
-            self.assertIn(warning, machine.agent("cat", "/bin/cat"))
-            self.assertIn(warning, " ".join(machine.json("status")["notices"]))
-            succeeded = attempts(machine)["succeeded"]
-            self.assertTrue(succeeded)
-            self.assertEqual([name for name in succeeded if not name.startswith(possible)], [])
-            machine.stop()
+    def test_in_or_above_a_home_only_the_program_is_readable(self):
+        cleo = Machine("cleo")
+        letter, beside = cleo.write("letters/private", "secret"), cleo.write("tool/data", "data")
+        script = '#!/bin/sh\nread -r path\ncat "$path" || echo refused\n'
+        above = cleo.folder.parent / "above.sh"
+        above.write_text(script)
+        above.chmod(0o755)
+        for name, program in ("home", cleo.write("show.sh", script, 0o755)), ("above", above):
+            cleo.agent(name, program)
+            self.assertEqual(cleo.succeeds(name, f"{letter}\n"), "refused")
+            self.assertIn("the program's file", cleo.run("agent", "show", name))
+        cleo.agent("tool", cleo.write("tool/show.sh", script, 0o755))
+        self.assertEqual([cleo.succeeds("tool", f"{path}\n") for path in (beside, letter)], ["data", "refused"])
+        cleo.stop()
 
-        files = ("read", "write", "rename", "list", "create", "link", "raise")
-        check({"LANDLOCK": "0"}, "can read and change all files", files)
-        check({"LANDLOCK": "2", "FORBIDDEN": "listener"}, "can signal the daemon, change modes", ("signal", "attributes", "port"))
-        check({"LANDLOCK": "4", "FORBIDDEN": "seccomp"}, "can use the control socket", ("signal", "attributes", "port", "socket", "process", "open"))
+    def test_a_kernel_without_the_means_runs_no_task(self):
+        machine = Machine("bare")
+        machine.agent("cat", "/bin/cat")
+        for environment, cause in (({"LANDLOCK": "0"}, "no Landlock"), ({"FORBIDDEN": "listener"}, "cannot supervise"),
+                                   ({"FORBIDDEN": "seccomp"}, "seccomp filters")):
+            with self.subTest(cause):
+                machine.stop()
+                machine.environment.pop("LANDLOCK", None)
+                machine.environment |= older_kernel(**environment)
+                machine.start()
+                self.assertIn("cannot confine", machine.ask("cat", "hello"))
+                self.assertIn(cause, " ".join(machine.json("status")["notices"]))
+                refused = machine.execute("djdns", "agent", "new", "other", "--capability", "work", "--run", "/bin/cat", check=False)
+                self.assertIn(cause, refused.stderr)
+                self.assertNotIn("other", machine.run("agent", "list"))
+        machine.stop()
 
 
 lab.main()

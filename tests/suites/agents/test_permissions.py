@@ -36,6 +36,25 @@ class Permissions(lab.Test):
         self.assertEqual(self.ann.succeeds("shell", CHANGES.format(folder=self.cache)).split()[:2], ["one", "t1"])
         self.assertFalse(self.can("shell", f"rm -r {self.cache}"))
 
+    def test_restrict_changes_only_what_it_names(self):
+        def check(options, **changed):
+            expected.update(changed)
+            self.assertEqual(self.ann.json("agent", "restrict", "sum", *options), expected, options)
+
+        self.ann.agent("sum", "/bin/cat")
+        expected = self.ann.json("agent", "show", "sum")
+        gone = self.ann.write("gone/README", "").parent
+        check(["--no-network"], no_network=True)
+        check(["--allow-read", gone], allow_read=[str(gone)])
+        self.ann.execute("rm", "-r", gone)
+        check(["--only-from", "anyone"], only_from=["anyone"])
+        check(["--allow-write", self.cache], allow_write=[str(self.cache)])
+        check([])
+        check(["--allow-read", self.model], allow_read=[str(self.model)])
+        check(["--no-allow-write"], allow_write=[])
+        check(["--network"], no_network=False)
+        check(["--no-allow-read"], allow_read=[])
+
     def test_keys_and_missing_paths_cannot_be_allowed(self):
         for path, error in [(self.ann.data, "has keys or data"), (".config/djdns/keys", "has keys or data"), ("absent", "absent")]:
             done = self.ann.execute("djdns", "agent", "restrict", "shell", "--allow-read", path, check=False)
@@ -73,30 +92,64 @@ class Permissions(lab.Test):
         for runtime in "make", "python", "node", "java":
             self.assertEqual(self.ann.succeeds("runtimes", runtime), f"{runtime} works")
 
-    def test_an_older_agent_keeps_its_files_but_no_keys(self):
+    def test_an_agent_of_0_2_waits_for_its_owner(self):
         ann = self.ann
         ann.agent("intruder", ann.install("forbidden.py"))
         ann.stop()
         forget_policies(ann.data / "agents")
+        (ann.data / "format").unlink()
         ann.start()
-        self.assertEqual(ann.json("agent", "show", "shell")["allow_write"], ["/"])
+        self.assertIn("until its owner chooses", ann.ask("shell", "true"))
+        self.assertIn("no longer work for strangers", ann.run("status"))
+        ann.stop()
+        ann.start()
+        status = ann.run("status")
+        self.assertNotIn("no longer work for strangers", status)
+        self.assertIn("run no tasks until you choose", status)
+
+        ann.run("agent", "restrict", "runtimes")
+        self.assertEqual(ann.succeeds("runtimes", "python"), "python works")
+        for agent in "shell", "intruder":
+            ann.run("agent", "restrict", agent, "--allow-write", "/")
         self.assertTrue(self.can("shell", f"cat {self.model} && echo more >> {self.model} && ls / /sys /var /dev/shm"))
         # Both folders have the keys or the data directory below them.
         for folder in ann.folder, ann.data.parent:
             self.assertEqual(ann.succeeds("shell", "umask 027\n" + CHANGES.format(folder=folder)).split(), ["one", "t1", "640", "750"])
         self.assertEqual(json.loads(ann.succeeds("intruder", ann.target()))["succeeded"], [])
-        ann.run("agent", "restrict", "shell")
+        ann.run("agent", "restrict", "shell", "--no-allow-write")
         self.assertFalse(self.can("shell", f"cat {self.model}"))
+
+    def test_an_older_backup_is_migrated_by_restore_and_repair(self):
+        ben = Machine("ben")
+        ben.run("page", "create", "notes", "--participant", "ben")
+        ben.agent("echo", "/bin/cat")
+        ben.stop()
+        forget_policies(ben.data / "agents")
+        (ben.data / "format").unlink()
+        ben.run("backup", "--keys", "old.backup")
+        is_paused = lambda *options: ben.json(*options, "agent", "show", "echo")["paused"]
+        ben.run("--data-dir", "restored", "restore", "old.backup", "--yes")
+        self.assertTrue(is_paused("--data-dir", "restored"))
+
+        ben.run("agent", "restrict", "echo")
+        self.assertFalse(is_paused())
+        (ben.data / "agents").unlink()
+        ben.run("repair", "--from", "old.backup", "--yes")
+        self.assertTrue(is_paused())
+
+        number = b"11\n"
+        (ben.data / "format").write_bytes(b"djdnsfo1" + hashlib.sha256(number).digest() + number)
+        self.assertIn("only a newer djdns", ben.execute("djdns", "serve", check=False).stderr)
 
 
 def forget_policies(path):
-    """Rewrites the file `agents` as older versions write it: without the map that follows the array of agents."""
+    """Rewrites the file `agents` as 0.2 wrote it: the array of agents alone, and not in a pair with the map of policies."""
     stored = path.read_bytes()
     magic, content = stored[:8], stored[40:]
     assert hashlib.sha256(content).digest() == stored[8:40]
     # The map has fewer than 16 entries, and its keys have 32 bytes.
     count = content.count(b"/.config/djdns/keys")
-    content = content[: content.rindex(bytes([0x80 + count, 0xC4, 32]))]
+    content = content[1 : content.rindex(bytes([0x80 + count, 0xC4, 32]))]
     path.write_bytes(magic + hashlib.sha256(content).digest() + content)
 
 

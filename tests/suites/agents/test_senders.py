@@ -11,16 +11,26 @@ class Senders(lab.Test):
         cls.club = lab.Club("ourclub", cls.ann, cls.ben)
         cls.club.follow(cls.eve)
 
-    def test_without_the_option_anyone_may_give_tasks(self):
-        self.assertIn("anyone may give tasks to open", self.ann.agent("open", "/bin/cat"))
-
-    def test_only_participants_may_give_tasks(self):
-        said = self.ann.agent("echo", "/bin/cat", "--page", "ourclub", "--only-from", "participants")
-        self.assertNotIn("anyone", said)
+    def test_an_agent_of_a_page_works_for_its_members(self):
+        self.ann.agent("echo", "/bin/cat", "--page", "ourclub")
+        self.assertEqual(self.ann.json("agent", "show", "echo")["only_from"], ["participants"])
         self.club.approve(next(row["id"] for row in self.ann.json("proposals", "ourclub")["operations"] if row["state"] == "open"))
         for home in self.ann, self.ben:
             self.assertEqual(home.ask("echo.ourclub", "hello"), "hello")
         self.assertIn("only from participants of its page", self.eve.ask("echo.ourclub", "hello"))
+
+    def test_an_agent_without_a_page_works_for_this_machine(self):
+        self.ann.agent("local", "/bin/cat")
+        self.assertEqual(self.ann.ask("local", "hello"), "hello")
+        # Its message tells Ben's machine where the agent is.
+        self.ben.run("agent", "new", "mail", "--page", "ourclub")
+        self.club.approve(next(row["id"] for row in self.ben.json("proposals", "ourclub")["operations"] if row["state"] == "open"), self.ben)
+        self.ann.run("agent", "send", "mail.ourclub", "here I am", "--from", "local")
+        key = lab.wait_for(lambda: self.ben.json("agent", "inbox", "--all")["messages"], "the message")[0]["from"]
+        self.assertIn("only from its own machine", self.ben.ask(key, "hello"))
+        self.ann.run("agent", "restrict", "local", "--only-from", "anyone")
+        self.assertEqual(self.ben.ask(key, "hello"), "hello")
+        self.ann.run("agent", "restrict", "local", "--only-from", "this-machine")
 
     def test_tasks_and_messages_name_their_sender(self):
         for home in self.ben, self.eve:
@@ -43,10 +53,15 @@ class Senders(lab.Test):
             self.assertIn("only from senders that its owner has chosen", other.ask("echo.ourclub", "hello"))
 
     def test_unusable_senders_are_refused(self):
-        refusal = lambda sender: self.ann.execute("djdns", "agent", "restrict", "open", "--only-from", sender, check=False).stderr
+        refusal = lambda sender: self.ann.execute("djdns", "agent", "restrict", "local", "--only-from", sender, check=False).stderr
         self.assertIn("needs a page", refusal("participants"))
         self.assertIn("stranger", refusal("stranger"))
-        self.assertEqual(self.ann.json("agent", "show", "open")["only_from"], [])
+        self.assertIn("cannot be combined", refusal("anyone,this-machine"))
+        self.assertEqual(self.ann.json("agent", "show", "local")["only_from"], ["this-machine"])
+
+    def test_anyone_opens_an_agent_of_a_page(self):
+        self.ann.run("agent", "restrict", "echo", "--only-from", "anyone")
+        self.assertEqual(self.eve.ask("echo.ourclub", "hello"), "hello")
 
 
 lab.main()

@@ -217,7 +217,7 @@ class SmallDisks(lab.Test):
         program.parent.mkdir()
         program.write_text("#!/bin/sh\nhead -c 3000000 /dev/urandom\n")
         program.chmod(0o755)
-        self.ann.run("agent", "new", "modeller", "--page", "valley", "--capability", "cad.model", "--run", program)
+        self.ann.run("agent", "new", "modeller", "--page", "valley", "--capability", "cad.model", "--run", program, "--only-from", "anyone")
         eve.run("key", "new", "eve", check=False)
         lab.wait_for(lambda: "modeller" in eve.run("agent", "find", "cad.model", check=False), "the agent")
         task = eve.run("agent", "ask", "cad.model", "--no-wait")

@@ -10,7 +10,7 @@ use crate::{
         output::{self, sanitize},
     },
     client::{Result, signing::KeyNames},
-    features::agents::client::permissions::AgentPermissions,
+    features::agents::{api::PolicyReport, client::permissions::AgentPermissions},
 };
 
 /// The permissions of an agent's tasks, and who may give tasks.
@@ -25,29 +25,67 @@ pub struct PermissionArgs {
     /// Deny tasks the network, including this machine's ports
     #[arg(long)]
     no_network: bool,
-    /// Take tasks only from the page's members (the word `participants`), or from these people, nodes or agents [default: anyone]
-    #[arg(long, value_name = "participants|KEY", num_args = 1.., value_delimiter = ',')]
+    /// Take tasks from `participants` (the page's members), `this-machine`, `anyone`, or these people, nodes or agents. A new agent has
+    /// `participants`, or `this-machine` without a page
+    #[arg(long, value_name = "WHO", num_args = 1.., value_delimiter = ',')]
     only_from: Vec<String>,
 }
 
 impl From<PermissionArgs> for AgentPermissions {
     fn from(given: PermissionArgs) -> AgentPermissions {
-        let PermissionArgs { allow_read, allow_write, no_network, only_from } = given;
-        AgentPermissions { allow_read, allow_write, no_network, only_from }
+        let mut permissions = AgentPermissions::default();
+        permissions.allow_read = given.allow_read;
+        permissions.allow_write = given.allow_write;
+        permissions.no_network = given.no_network;
+        permissions.only_from = given.only_from;
+        permissions
     }
 }
 
-pub(crate) fn print_permissions(
-    context: &mut CommandContext,
-    permissions: &AgentPermissions,
-) -> Result<()> {
-    let AgentPermissions { allow_read, allow_write, no_network, only_from } = permissions;
+/// Change what the tasks of an agent may do, and who may give them.
+///
+/// Each option replaces its own setting, and the other settings stay. The agent keeps its key and its name.
+#[derive(Args)]
+#[command(after_help = "EXAMPLE\n  djdns agent restrict modeller --no-network")]
+pub(super) struct RestrictCommand {
+    /// Its name on this node
+    name: String,
+    #[command(flatten)]
+    permissions: PermissionArgs,
+    /// Take back all paths of --allow-read
+    #[arg(long, conflicts_with = "allow_read")]
+    no_allow_read: bool,
+    /// Take back all paths of --allow-write
+    #[arg(long, conflicts_with = "allow_write")]
+    no_allow_write: bool,
+    /// Give tasks the network again
+    #[arg(long, conflicts_with = "no_network")]
+    network: bool,
+}
+
+impl RestrictCommand {
+    pub(super) fn run(self, context: &mut CommandContext) -> Result<()> {
+        let mut change = AgentPermissions::from(self.permissions).to_change();
+        change.allow_read = change.allow_read.or(self.no_allow_read.then(Vec::new));
+        change.allow_write = change.allow_write.or(self.no_allow_write.then(Vec::new));
+        change.no_network = change.no_network.or(self.network.then_some(false));
+
+        let report = context.change_agent_permissions(&self.name, change)?;
+        print_permissions(context, report)
+    }
+}
+
+pub(super) fn print_permissions(context: &mut CommandContext, report: PolicyReport) -> Result<()> {
+    let is_paused = report.policy.is_paused;
+    let AgentPermissions { allow_read, allow_write, no_network, only_from, .. } =
+        &AgentPermissions::from_policy(report.policy);
     if context.json {
         return output::print_json(&serde_json::json!({
             "allow_read": allow_read,
             "allow_write": allow_write,
             "no_network": no_network,
             "only_from": only_from,
+            "paused": is_paused,
         }));
     }
     let list = |first: &str, paths: &[PathBuf]| {
@@ -59,12 +97,16 @@ pub(crate) fn print_permissions(
     };
     let known = KeyNames::load_with_key_suffixes(context);
     let senders = only_from.iter().map(|sender| sanitize(known.name(sender).unwrap_or(sender)));
-    let senders = senders.collect::<Vec<_>>().join(", ");
+    let mut senders = senders.collect::<Vec<_>>().join(", ");
+    if is_paused {
+        senders +=
+            ", but no task runs until you confirm these permissions with `djdns agent restrict`";
+    }
+    let program = if report.reads_program_folder { "folder" } else { "file" };
     output::print(&format!(
-        "reads       {}\nwrites      {}\nnetwork     {}\ntasks from  {}\n",
-        list("the system, the program's folder", allow_read),
+        "reads       {}\nwrites      {}\nnetwork     {}\ntasks from  {senders}\n",
+        list(&format!("the system, the program's {program}"), allow_read),
         list("the task's folder", allow_write),
         if *no_network { "no" } else { "yes" },
-        if senders.is_empty() { "anyone" } else { &senders },
     ))
 }

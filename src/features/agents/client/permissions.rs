@@ -5,21 +5,25 @@ use std::{fs, path::PathBuf};
 use crate::{
     client::{Client, ClientError, Result, signing},
     features::agents::{
-        api::{AgentError, AgentNote, PolicyReport},
+        api::{AgentError, PolicyReport},
         calls,
-        policy::{Policy, Sender},
+        policy::{Policy, PolicyChange, Sender},
     },
     key::PublicKey,
 };
 
-/// The word for the participants of an agent's page.
-const PARTICIPANTS_KEYWORD: &str = "participants";
+/// The senders that have a word.
+const SENDER_KEYWORDS: [(&str, Sender); 3] = [
+    ("participants", Sender::Participants),
+    ("this-machine", Sender::ThisMachine),
+    ("anyone", Sender::Anyone),
+];
 
 /// The permissions of an agent's tasks, and who may give tasks.
 ///
-/// By default a task reads the system and its program's folder, writes its own folder and uses the network, and anyone may
-/// give tasks. No setting gives it the keys and data of djdns.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// By default a task reads the system and its program's folder, writes its own folder and uses the network. In or above a home
+/// folder it reads only the program's file. No setting gives it the keys and data of djdns.
+#[derive(Clone, Debug, Default, Eq)]
 #[non_exhaustive]
 pub struct AgentPermissions {
     /// Further files and folders that tasks may read.
@@ -28,20 +32,72 @@ pub struct AgentPermissions {
     pub allow_write: Vec<PathBuf>,
     /// Whether tasks are denied the network.
     pub no_network: bool,
-    /// Who may give tasks: `participants` of the agent's page, or keys or names of people, nodes and agents. Empty: anyone.
+    /// Who may give tasks: `participants` of the agent's page, `this-machine`, `anyone`, or keys or names of people, nodes and
+    /// agents. The default is `participants`, and `this-machine` for an agent without a page.
     pub only_from: Vec<String>,
+    /// Whether the value was read from an agent, so that an empty field is meant too.
+    is_complete: bool,
+}
+
+impl PartialEq for AgentPermissions {
+    fn eq(&self, other: &AgentPermissions) -> bool {
+        (&self.allow_read, &self.allow_write, self.no_network, &self.only_from)
+            == (&other.allow_read, &other.allow_write, other.no_network, &other.only_from)
+    }
+}
+
+impl AgentPermissions {
+    pub(crate) fn from_policy(policy: Policy) -> AgentPermissions {
+        let word = |sender: &Sender| match sender {
+            Sender::Key(key) => Some(PublicKey::from_prevalidated(*key).to_string()),
+            _ => SENDER_KEYWORDS
+                .iter()
+                .find(|(_, known)| known == sender)
+                .map(|(word, _)| (*word).to_owned()),
+        };
+        AgentPermissions {
+            only_from: policy.only_from.iter().filter_map(word).collect(),
+            allow_read: policy.read,
+            allow_write: policy.write,
+            no_network: policy.is_offline,
+            is_complete: true,
+        }
+    }
+
+    /// The settings that this value names.
+    pub(crate) fn to_change(&self) -> PermissionChange {
+        let AgentPermissions { allow_read, allow_write, no_network, only_from, is_complete } =
+            self.clone();
+        PermissionChange {
+            allow_read: (is_complete || !allow_read.is_empty()).then_some(allow_read),
+            allow_write: (is_complete || !allow_write.is_empty()).then_some(allow_write),
+            no_network: (is_complete || no_network).then_some(no_network),
+            only_from: (is_complete || !only_from.is_empty()).then_some(only_from),
+        }
+    }
+}
+
+/// The fields of [`AgentPermissions`] that are to change.
+pub(crate) struct PermissionChange {
+    pub allow_read: Option<Vec<PathBuf>>,
+    pub allow_write: Option<Vec<PathBuf>>,
+    pub no_network: Option<bool>,
+    pub only_from: Option<Vec<String>>,
 }
 
 impl Client {
-    /// Returns the permissions of an agent with a program. An agent that an older version has made may write `/`.
+    /// Returns the permissions of an agent with a program.
     ///
     /// # Errors
     /// If there is no such agent, or it has no program.
     pub fn agent_permissions(&mut self, name: &str) -> Result<AgentPermissions> {
-        Ok(policy_to_permissions(self.send_policy_request(name, None)?.policy))
+        Ok(AgentPermissions::from_policy(self.send_policy_request(name, None)?.policy))
     }
 
-    /// Replaces the permissions of an agent with a program, and returns them. Running tasks keep their access to files.
+    /// Changes the permissions of an agent with a program, and returns all of them. Running tasks keep their access to files.
+    ///
+    /// A value that began as [`AgentPermissions::default`] changes only the fields that you have set. To lift a restriction or to
+    /// empty a list, edit the value from [`Client::agent_permissions`], which replaces every field.
     ///
     /// # Errors
     /// As [`Client::agent_permissions`], and if a path or a sender is unusable.
@@ -50,78 +106,76 @@ impl Client {
         name: &str,
         permissions: &AgentPermissions,
     ) -> Result<AgentPermissions> {
-        let policy = self.permissions_to_policy(permissions)?;
-        let report = self.send_policy_request(name, Some(policy))?;
-        self.warn_about_policy_gaps(name, &report);
-        Ok(policy_to_permissions(report.policy))
+        let report = self.change_agent_permissions(name, permissions.to_change())?;
+        Ok(AgentPermissions::from_policy(report.policy))
+    }
+
+    pub(crate) fn change_agent_permissions(
+        &mut self,
+        name: &str,
+        change: PermissionChange,
+    ) -> Result<PolicyReport> {
+        let change = self.resolve_permission_change(change)?;
+        self.send_policy_request(name, Some(change))
     }
 
     /// Takes a key off the senders from which an agent takes tasks.
     pub(crate) fn remove_allowed_sender(&mut self, name: &str, sender: &PublicKey) -> Result<()> {
-        let mut policy = self.send_policy_request(name, None)?.policy;
-        policy.only_from.retain(|other| *other != Sender::Key(sender.raw()));
+        let mut senders = self.send_policy_request(name, None)?.policy.only_from;
+        senders.retain(|other| *other != Sender::Key(sender.raw()));
 
-        // An empty list would admit anyone.
-        if policy.only_from.is_empty() {
-            let own = self.agents()?.into_iter().find(|agent| agent.name == name);
-            let own = own.ok_or(ClientError::UnexpectedResponse)?;
-            policy.only_from.push(Sender::Key(own.key.raw()));
+        // An empty list would bring back the default, which admits all members.
+        if senders.is_empty() {
+            senders.push(Sender::ThisMachine);
         }
 
-        self.send_policy_request(name, Some(policy)).map(drop)
+        let change = PolicyChange { only_from: Some(senders), ..PolicyChange::default() };
+        self.send_policy_request(name, Some(change)).map(drop)
     }
 
-    pub(super) fn send_policy_request(
+    /// Keeps `status` from naming the agents again that an update has closed.
+    pub(crate) fn mark_agent_closings_reported(&mut self) -> Result<()> {
+        self.call(calls::mark_closings_reported())
+    }
+
+    pub(crate) fn send_policy_request(
         &mut self,
         name: &str,
-        new: Option<Policy>,
+        change: Option<PolicyChange>,
     ) -> Result<PolicyReport> {
-        self.call(calls::policy(name.to_lowercase(), new))
+        self.call(calls::policy(name.to_lowercase(), change))
     }
 
-    /// Warns the owner about what the policy does not prevent.
-    pub(super) fn warn_about_policy_gaps(&self, name: &str, report: &PolicyReport) {
-        for warning in &report.warnings {
-            self.warn(warning);
-        }
-        if report.policy.only_from.is_empty() {
-            self.show_hint(AgentNote::OpenToAnyone { name });
-        }
-    }
-
-    /// The permissions with absolute paths, and with keys for names.
-    pub(super) fn permissions_to_policy(
+    /// The change with absolute paths, and with keys for names.
+    pub(super) fn resolve_permission_change(
         &mut self,
-        permissions: &AgentPermissions,
-    ) -> Result<Policy> {
-        let real = |path: &PathBuf| {
-            let real = fs::canonicalize(path)
-                .map_err(|error| ClientError::from_file_error("read", path, &error))?;
-            match real.to_str() {
-                Some(_) => Ok(real),
-                None => Err(ClientError::invalid(format!("{} is not UTF-8", path.display()))),
-            }
-        };
+        change: PermissionChange,
+    ) -> Result<PolicyChange> {
         let key_dir = self.key_dir().ok().and_then(|dir| std::path::absolute(dir).ok());
-        let mut only_from = Vec::new();
-        for text in &permissions.only_from {
-            let sender = self.resolve_allowed_sender(text)?;
-            if !only_from.contains(&sender) {
-                only_from.push(sender);
-            }
-        }
-        Ok(Policy {
-            read: permissions.allow_read.iter().map(real).collect::<Result<_>>()?,
-            write: permissions.allow_write.iter().map(real).collect::<Result<_>>()?,
-            is_offline: permissions.no_network,
-            only_from,
+        let only_from = change.only_from.map(|texts| self.resolve_allowed_senders(&texts));
+        Ok(PolicyChange {
+            read: change.allow_read.as_deref().map(resolve_paths).transpose()?,
+            write: change.allow_write.as_deref().map(resolve_paths).transpose()?,
+            is_offline: change.no_network,
+            only_from: only_from.transpose()?,
             key_dir: key_dir.filter(|dir| dir.to_str().is_some()),
         })
     }
 
+    fn resolve_allowed_senders(&mut self, texts: &[String]) -> Result<Vec<Sender>> {
+        let mut senders = Vec::new();
+        for text in texts {
+            let sender = self.resolve_allowed_sender(text)?;
+            if !senders.contains(&sender) {
+                senders.push(sender);
+            }
+        }
+        Ok(senders)
+    }
+
     fn resolve_allowed_sender(&mut self, text: &str) -> Result<Sender> {
-        if text == PARTICIPANTS_KEYWORD {
-            return Ok(Sender::Participants);
+        if let Some((_, sender)) = SENDER_KEYWORDS.iter().find(|(word, _)| *word == text) {
+            return Ok(*sender);
         }
         let unknown = match signing::resolve_key_with_demo_note(self, text) {
             Ok(key) => return Ok(Sender::Key(key.raw())),
@@ -162,15 +216,14 @@ impl Client {
     }
 }
 
-fn policy_to_permissions(policy: Policy) -> AgentPermissions {
-    let word = |sender: &Sender| match sender {
-        Sender::Participants => PARTICIPANTS_KEYWORD.to_owned(),
-        Sender::Key(key) => PublicKey::from_prevalidated(*key).to_string(),
+fn resolve_paths(paths: &[PathBuf]) -> Result<Vec<PathBuf>> {
+    let resolve = |path: &PathBuf| {
+        let real = fs::canonicalize(path)
+            .map_err(|error| ClientError::from_file_error("read", path, &error))?;
+        match real.to_str() {
+            Some(_) => Ok(real),
+            None => Err(ClientError::invalid(format!("{} is not UTF-8", path.display()))),
+        }
     };
-    AgentPermissions {
-        only_from: policy.only_from.iter().map(word).collect(),
-        allow_read: policy.read,
-        allow_write: policy.write,
-        no_network: policy.is_offline,
-    }
+    paths.iter().map(resolve).collect()
 }

@@ -17,7 +17,7 @@ use crate::{
     features::agents::{jobs::Assignment, limits::JOB_MEASURED_EVERY, policy::Policy},
     key::PublicKey,
     node::Node,
-    os::{permissions, process},
+    os::{permissions, process, users},
     util::sort::CompactSort as _,
 };
 
@@ -25,6 +25,8 @@ use crate::{
 const CONFINE_SUBCOMMAND: &str = "confine";
 /// Folders that are not searched for keys: they are large, and only root can put files there.
 const SYSTEM_FOLDERS: [&str; 3] = ["/usr/bin", "/usr/sbin", "/bin"];
+/// Folders in which all programs leave files.
+const TEMP_FOLDERS: [&str; 2] = ["/tmp", "/var/tmp"];
 
 /// Starts the programs of tasks.
 pub(crate) struct TaskLauncher {
@@ -64,15 +66,10 @@ impl TaskLauncher {
         let Assignment { job, program, .. } = assignment;
         let agent = PublicKey::from_prevalidated(job.agent);
         let (policy, key_dirs) = node
-            .with_agents(|agents| match agents.own_agent(&agent) {
-                Some(_) => (agents.policy(&agent).cloned(), agents.key_dirs()),
-                None => (Some(Policy::default()), agents.key_dirs()),
-            })
+            .with_agents(|agents| (agents.policy(&agent), agents.key_dirs()))
             .map_err(io::Error::other)?;
-        let Policy { mut read, write, is_offline, .. } =
-            policy.unwrap_or_else(Policy::for_legacy_agent);
-        // The root is not the program's own folder.
-        let own_folder = program.path.parent().filter(|folder| folder.parent().is_some());
+        let own_folder = find_program_folder(&program.path, &policy);
+        let Policy { mut read, write, is_offline, .. } = policy;
         read.extend(own_folder.map(Path::to_owned));
         let hidden = self.find_paths_to_hide(node, key_dirs, &[&read[..], &write[..]].concat());
         let mut command = process::command_for_this_program();
@@ -119,6 +116,25 @@ impl TaskLauncher {
         hidden.extend(known);
         hidden
     }
+}
+
+/// The folder of a program, if its tasks may read it. A home folder, and any folder above one, has more than the program's files.
+pub(crate) fn find_program_folder<'a>(program: &'a Path, policy: &Policy) -> Option<&'a Path> {
+    let folder = program.parent()?;
+    let real = folder.canonicalize().ok()?;
+
+    // The owner's home is not the daemon's under sudo, and the list of users lacks those of a directory service.
+    let key_dir_parents = policy.key_dir.iter().flat_map(|dir| dir.ancestors());
+    let owner_home =
+        key_dir_parents.filter(|dir| dir.ends_with(".config")).filter_map(Path::parent);
+    let mut shared: Vec<PathBuf> = users::all().into_iter().map(|user| user.home).collect();
+    shared.extend(std::env::home_dir());
+    shared.extend(owner_home.map(Path::to_owned));
+    shared.extend(TEMP_FOLDERS.map(PathBuf::from));
+
+    let is_shared = real.join(".ssh").exists()
+        || shared.iter().flat_map(|path| path.canonicalize()).any(|path| path.starts_with(&real));
+    (!is_shared).then_some(folder)
 }
 
 /// Removes a folder, whatever modes a program has left in it, and however deeply it has nested folders.

@@ -65,24 +65,21 @@ pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
 
     let found = api.node.with_agents(|agents| {
         let mut found = Vec::new();
-        for agent in agents.own().filter(|agent| agent.program.is_some() && agent.removed.is_none())
-        {
-            let policy = agents.policy(&agent.public());
-            let senders = policy.map(|policy| policy.only_from.clone()).unwrap_or_default();
-            found.push((agent.name.clone(), agent.public(), agent.page, senders));
+        for (agent, policy) in agents.workers() {
+            found.push((agent.name.clone(), agent.public(), agent.page, policy.only_from));
         }
         found
     });
 
     // A file that cannot be read is a problem of its own.
     for (agent, own, page, senders) in found.unwrap_or_default() {
-        let named = senders.iter().filter_map(|sender| match sender {
+        let holders = senders.iter().filter_map(|sender| match sender {
             Sender::Key(key) => {
                 PublicKey::admit(*key).ok().filter(|key| *key != own).map(GrantHolder::Key)
             }
-            Sender::Participants => None,
+            Sender::Anyone => Some(GrantHolder::Anyone),
+            Sender::Participants | Sender::ThisMachine => None,
         });
-        let holders = if senders.is_empty() { vec![GrantHolder::Anyone] } else { named.collect() };
 
         for holder in holders {
             search.add_local(page, GrantedRight::AgentTasks { agent: agent.clone() }, holder, None);

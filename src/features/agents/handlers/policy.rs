@@ -4,19 +4,19 @@ use std::path::Path;
 
 use crate::{
     api::{
-        problem::{Problem, ProblemKind},
+        problem::{InternalProblem, Problem, ProblemKind},
         request::Failure,
     },
     features::agents::{
         api::SenderReport,
         daemon::secrets,
         limits::{POLICY_PATHS_MAX, POLICY_SENDERS_MAX},
-        policy::{Policy, Sender, find_node_owners},
+        policy::{Policy, PolicyChange, Sender, find_node_owners},
     },
     key::{PublicKey, RawKey},
     node::Node,
     os::{
-        confinement::{self, ConfinementGap, ConfinementSupport},
+        confinement::{self, ConfinementSupport},
         permissions,
     },
 };
@@ -24,28 +24,38 @@ use crate::{
 /// People who are reported for one node (choice: a household).
 const PEOPLE_MAX: usize = 8;
 
-/// Checks the policy of an agent, which is listed in a page or not.
-pub(crate) fn check_policy(node: &Node, policy: &Policy, has_page: bool) -> Result<(), Failure> {
-    if policy.read.len() + policy.write.len() > POLICY_PATHS_MAX {
+/// Checks the settings that an owner names. The others are left alone, so that a path that has gone does not keep an agent open.
+pub(crate) fn check_change(
+    node: &Node,
+    change: &PolicyChange,
+    has_page: bool,
+) -> Result<(), Failure> {
+    let read = change.read.as_deref().unwrap_or_default();
+    let write = change.write.as_deref().unwrap_or_default();
+    let only_from = change.only_from.as_deref().unwrap_or_default();
+    if read.len() + write.len() > POLICY_PATHS_MAX {
         return Err(Failure::refused(format!(
             "an agent can be allowed at most {POLICY_PATHS_MAX} paths. Allow a folder that has several of them"
         )));
     }
-    if policy.only_from.len() > POLICY_SENDERS_MAX {
+    if only_from.len() > POLICY_SENDERS_MAX {
         return Err(Failure::refused(format!(
             "--only-from takes at most {POLICY_SENDERS_MAX} keys. For a whole page, use `participants`"
         )));
     }
-    if !has_page && policy.only_from.contains(&Sender::Participants) {
+    if only_from.len() > 1 && only_from.contains(&Sender::Anyone) {
+        return Err(Failure::refused("`--only-from anyone` cannot be combined with other senders"));
+    }
+    if !has_page && only_from.contains(&Sender::Participants) {
         return Err(Failure::refused(
             "`--only-from participants` needs a page, and the agent has none\n\
              Create the agent with --page, or name the senders by their keys",
         ));
     }
     let mut secrets = secrets::known_secret_paths(node.data_dir());
-    secrets.extend(policy.key_dir.clone());
+    secrets.extend(change.key_dir.clone());
     let secrets: Vec<_> = secrets.iter().flat_map(|path| path.canonicalize()).collect();
-    for path in policy.read.iter().chain(&policy.write) {
+    for path in read.iter().chain(write) {
         let shown = path.display();
         let Some(real) = path.canonicalize().ok().filter(|_| path.is_absolute()) else {
             return Err(Failure::refused(format!(
@@ -61,7 +71,7 @@ pub(crate) fn check_policy(node: &Node, policy: &Policy, has_page: bool) -> Resu
             )));
         }
     }
-    policy.write.iter().try_for_each(|path| check_writable(path))
+    write.iter().try_for_each(|path| check_writable(path))
 }
 
 fn check_writable(path: &Path) -> Result<(), Failure> {
@@ -82,20 +92,42 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(crate) fn collect_problems(node: &Node) -> Vec<Problem> {
-    find_confinement_gaps(node)
-        .into_iter()
-        .map(|gap| Problem::new(ProblemKind::AgentsUnconfined(gap)))
-        .collect()
+/// Fails if this machine cannot confine the tasks of an agent with this policy.
+pub(crate) fn check_confinement(policy: &Policy) -> Result<(), Failure> {
+    let gap = ConfinementSupport::get().find_gap(!policy.is_offline);
+    gap.map_or(Ok(()), |gap| Err(Failure::refused(gap)))
 }
 
-/// The means of confinement that this machine lacks, if it has an agent with a program.
-pub(crate) fn find_confinement_gaps(node: &Node) -> Vec<ConfinementGap> {
-    let has_program = || node.with_agents(|agents| agents.own().any(|own| own.program.is_some()));
-    match node.has_agents() && has_program().unwrap_or(false) {
-        true => ConfinementSupport::get().gaps(),
-        false => Vec::new(),
+/// The agents whose tasks do not run, and those that a migration has closed.
+pub(crate) fn collect_problems(node: &Node) -> Vec<Problem> {
+    if !node.has_agents() {
+        return Vec::new();
     }
+
+    // A file that cannot be read is a problem of its own.
+    let workers: Vec<(String, Policy)> = node
+        .with_agents(|agents| {
+            agents.workers().map(|(agent, policy)| (agent.name.clone(), policy)).collect()
+        })
+        .unwrap_or_default();
+    let names = |is_meant: fn(&Policy) -> bool| {
+        let meant = workers.iter().filter(|(_, policy)| is_meant(policy));
+        let names: Vec<String> = meant.map(|(name, _)| name.clone()).collect();
+        (!names.is_empty()).then_some(names)
+    };
+
+    let gap = workers
+        .iter()
+        .find_map(|(_, policy)| ConfinementSupport::get().find_gap(!policy.is_offline));
+    let mut problems =
+        Vec::from_iter(gap.map(|gap| Problem::new(ProblemKind::AgentsUnconfined(gap))));
+    if let Some(names) = names(|policy| policy.is_paused) {
+        problems.push(InternalProblem::AgentsPaused { names }.into());
+    }
+    if let Some(names) = names(|policy| policy.is_closing_unreported) {
+        problems.push(InternalProblem::AgentsClosed { names }.into());
+    }
+    problems
 }
 
 /// The known facts about the senders of messages and tasks.

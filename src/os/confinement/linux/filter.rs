@@ -52,9 +52,8 @@ older_calls! {
 
 /// The system calls that the filter has to cover.
 pub(super) struct FilterRequirements {
-    /// The version of Landlock; 0 without it.
+    /// The version of Landlock.
     pub landlock: u32,
-    pub can_supervise: bool,
     pub can_connect: bool,
     pub has_network: bool,
     /// Whether a permitted folder has a hidden path below it.
@@ -125,7 +124,7 @@ impl SeccompFilter {
     }
 
     pub(crate) fn new(needs: &FilterRequirements) -> SeccompFilter {
-        let mut filter = SeccompFilter::empty(needs.can_supervise);
+        let mut filter = SeccompFilter::empty(true);
         filter.add_bypass_rules();
         filter.add_socket_rules(needs);
         filter.add_process_rules(needs);
@@ -227,7 +226,6 @@ impl SeccompFilter {
         const FIOSETOWN: c_int = 0x8901;
         const SIOCSPGRP: c_int = 0x8902;
         let refused = SeccompAction::Fail(libc::EPERM);
-        let checked = if needs.can_supervise { SeccompAction::Supervise } else { refused };
         let calls = [
             libc::SYS_prlimit64,
             libc::SYS_sched_setaffinity,
@@ -235,14 +233,14 @@ impl SeccompFilter {
             libc::SYS_sched_setparam,
             libc::SYS_sched_setscheduler,
         ];
-        self.rules(&calls, &[argument_differs(0, 0)], checked);
+        self.rules(&calls, &[argument_differs(0, 0)], SeccompAction::Supervise);
         for (call, one_process) in
             [(libc::SYS_setpriority, 0), (libc::SYS_ioprio_set, IOPRIO_WHO_PROCESS)]
         {
             self.rule(call, &[argument_differs(0, one_process)], refused);
-            self.rule(call, &[argument_differs(1, 0)], checked);
+            self.rule(call, &[argument_differs(1, 0)], SeccompAction::Supervise);
         }
-        if needs.landlock >= LANDLOCK_SIGNAL_VERSION || !needs.can_supervise {
+        if needs.landlock >= LANDLOCK_SIGNAL_VERSION {
             return;
         }
         let signals = [
@@ -310,15 +308,7 @@ impl SeccompFilter {
                 refused,
             );
         }
-        let checks_truncation =
-            needs.landlock < LANDLOCK_TRUNCATE_VERSION || needs.has_split_folders;
-        if !needs.can_supervise {
-            if needs.landlock < LANDLOCK_TRUNCATE_VERSION {
-                self.rule(libc::SYS_truncate, &[], refused);
-            }
-            return;
-        }
-        if checks_truncation {
+        if needs.landlock < LANDLOCK_TRUNCATE_VERSION || needs.has_split_folders {
             self.rule(libc::SYS_truncate, &[], SeccompAction::Supervise);
         }
         let attributes = [
@@ -336,9 +326,6 @@ impl SeccompFilter {
             libc::SYS_utimensat,
         ];
         self.rules(&attributes, &[], SeccompAction::Supervise);
-        if needs.landlock == 0 {
-            return;
-        }
         // sem_open and shm_open use these calls and flags in /dev/shm.
         let links = [SYS_LINK, libc::SYS_linkat, SYS_UNLINK, libc::SYS_unlinkat];
         self.rules(&links, &[], SeccompAction::Supervise);

@@ -23,9 +23,9 @@ pub(crate) struct ConfinementSupport {
     /// Whether a filter of a service manager or container refuses Landlock.
     is_landlock_forbidden: bool,
     /// Whether a seccomp filter can be installed.
-    pub(super) has_filter: bool,
+    has_filter: bool,
     /// Whether a filter can hand system calls to this process, which can read their arguments.
-    pub(super) can_supervise: bool,
+    can_supervise: bool,
     /// Whether this process can connect the sockets of a child.
     pub(super) can_connect: bool,
 }
@@ -51,22 +51,18 @@ impl ConfinementSupport {
         })
     }
 
-    /// The means that are missing.
-    pub(crate) fn gaps(&self) -> Vec<ConfinementGap> {
-        let is_forbidden = self.is_landlock_forbidden;
-        let files = self.landlock.is_none().then_some(ConfinementGap::Landlock { is_forbidden });
+    /// The first missing means that a task needs.
+    pub(crate) fn find_gap(&self, has_network: bool) -> Option<ConfinementGap> {
         let can_signal = self.landlock < Some(LANDLOCK_SIGNAL_VERSION);
-        let calls = match self {
-            ConfinementSupport { has_filter: false, .. } => {
-                Some(ConfinementGap::Filter { can_signal })
-            }
-            ConfinementSupport { can_supervise: false, .. } => {
-                Some(ConfinementGap::Supervision { can_signal })
-            }
-            ConfinementSupport { can_connect: false, .. } => Some(ConfinementGap::Connections),
-            _ => None,
-        };
-        files.into_iter().chain(calls).collect()
+        if self.landlock.is_none() {
+            Some(ConfinementGap::Landlock { is_forbidden: self.is_landlock_forbidden })
+        } else if !self.has_filter {
+            Some(ConfinementGap::Filter { can_signal })
+        } else if !self.can_supervise {
+            Some(ConfinementGap::Supervision { can_signal })
+        } else {
+            (has_network && !self.can_connect).then_some(ConfinementGap::Connections)
+        }
     }
 }
 
@@ -124,24 +120,22 @@ mod tests {
             can_supervise: true,
             can_connect: true,
         };
-        assert_eq!(full.gaps(), []);
+        assert_eq!(full.find_gap(true), None);
         let forbidden = ConfinementSupport { landlock: None, is_landlock_forbidden: true, ..full };
-        assert_eq!(forbidden.gaps(), [ConfinementGap::Landlock { is_forbidden: true }]);
         assert_eq!(
-            ConfinementSupport { can_connect: false, ..full }.gaps(),
-            [ConfinementGap::Connections]
+            forbidden.find_gap(false),
+            Some(ConfinementGap::Landlock { is_forbidden: true })
         );
-        let unsupervised = ConfinementSupport { can_supervise: false, can_connect: false, ..full };
-        assert_eq!(unsupervised.gaps(), [ConfinementGap::Supervision { can_signal: true }]);
-        let scoped = ConfinementSupport { landlock: Some(6), ..unsupervised };
-        assert_eq!(scoped.gaps(), [ConfinementGap::Supervision { can_signal: false }]);
-        let bare = ConfinementSupport { landlock: None, has_filter: false, ..unsupervised };
+        let unconnected = ConfinementSupport { can_connect: false, ..full };
+        assert_eq!(unconnected.find_gap(true), Some(ConfinementGap::Connections));
+        assert_eq!(unconnected.find_gap(false), None);
+        let unsupervised = ConfinementSupport { can_supervise: false, ..unconnected };
         assert_eq!(
-            bare.gaps(),
-            [
-                ConfinementGap::Landlock { is_forbidden: false },
-                ConfinementGap::Filter { can_signal: true }
-            ]
+            unsupervised.find_gap(false),
+            Some(ConfinementGap::Supervision { can_signal: true })
         );
+        let unfiltered =
+            ConfinementSupport { landlock: Some(6), has_filter: false, ..unsupervised };
+        assert_eq!(unfiltered.find_gap(false), Some(ConfinementGap::Filter { can_signal: false }));
     }
 }
