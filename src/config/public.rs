@@ -83,7 +83,13 @@ impl PublicSettings {
 
     /// The pages that the transfer key may copy. `None`: all pages.
     pub(super) fn transferable_pages(&self) -> Option<BTreeSet<Name>> {
-        self.transfer.pages.as_ref().map(|pages| pages.0.clone())
+        if let Some(pages) = &self.transfer.pages {
+            return Some(pages.0.clone());
+        }
+
+        // The nameservers of a public domain have the key, and often belong to a provider.
+        let domains = self.public.keys().map(|domain| domain.0.clone());
+        (!self.public.is_empty()).then(|| domains.collect_tree())
     }
 
     pub(super) fn soa(&self, domain: &Domain) -> SoaFields {
@@ -109,7 +115,7 @@ impl PublicSettings {
     pub(crate) fn pages_row(&self) -> SettingRow {
         let name = format!("transfer.{TRANSFER_PAGES_SETTING}");
         let pages = self.transferable_pages();
-        let is_set = pages.is_some();
+        let is_set = self.transfer.pages.is_some();
         SettingRow { name, value: pages.map_or_else(|| vec!["all".to_owned()], to_strings), is_set }
     }
 }
@@ -120,7 +126,7 @@ impl TryFrom<Vec<Domain>> for TransferablePages {
     fn try_from(names: Vec<Domain>) -> Result<TransferablePages, &'static str> {
         if names.is_empty() {
             return Err(
-                "`pages` is empty. List the pages that the key may copy, or remove the line for all pages",
+                "`pages` is empty. List the pages that the key may copy, or remove the line",
             );
         }
         Ok(TransferablePages(names.into_iter().map(|name| name.0).collect_tree()))

@@ -78,6 +78,35 @@ fn secondaries_are_notified_and_may_transfer() {
     }
 }
 
+#[test]
+fn the_key_of_a_public_domain_copies_no_other_page() {
+    let home = Home::new();
+    let secret = home.write("mirror.key", &data_encoding::BASE64.encode(&SECRET));
+    fs::set_permissions(&secret, fs::Permissions::from_mode(0o600)).expect("it is ours");
+    let settings = "[public]\n'ff.ct' = ['ns.example.net']\n\
+                    [transfer]\nkey = 'mirror'\nsecret-file = 'mirror.key'\n";
+    let daemon =
+        home.start_as(home.serve().arg("--config").arg(home.write("djdns.toml", settings)));
+    let rcode = |page: &str| {
+        let request = signed(axfr(&Name::parse(page).expect("a name")), key(), system::now());
+        messages(daemon.dns(), &request, 2)[0][3] & 15
+    };
+    let wait_for_transfer = |page: &str| {
+        let begun = system::ticks();
+        while rcode(page) != 0 {
+            assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "{page} is never given");
+            system::pause(Duration::from_millis(10));
+        }
+    };
+
+    wait_for_transfer("ff.ct");
+    assert_eq!(rcode("ct"), 9);
+
+    home.write("djdns.toml", &format!("{settings}pages = ['ff.ct', 'ct']\n"));
+    daemon.signal(Signal::HUP);
+    wait_for_transfer("ct");
+}
+
 /// Answers as the secondary of one page until it was notified of all four pages of the demonstration.
 fn answer_as_mirror_of(page: &str, mirror: &UdpSocket) {
     let key = Arc::new(key());
