@@ -1,6 +1,9 @@
 //! `djdns mcp`: the tools for an assistant, on standard input and output.
 
-use std::io::{self, IsTerminal};
+use std::{
+    io::{self, IsTerminal},
+    sync::Mutex,
+};
 
 use clap::Args;
 
@@ -13,16 +16,17 @@ use crate::{
 /// Let an assistant use djdns (Model Context Protocol).
 ///
 /// An assistant starts this command, and talks to it on standard input and output. The assistant can resolve and explain
-/// names, read pages and proposals, find agents, send and read messages, give tasks and get their results.
+/// names, read pages and proposals, find agents, send messages, give tasks and get their results.
 ///
-/// It signs nothing with your keys unless you give --propose-as, and it never votes.
+/// It signs nothing with your keys unless you give --propose-as, and it never votes. It reads messages, and tasks that
+/// it did not start, only of the agent that you name with --from.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns mcp")]
 pub(crate) struct McpCommand {
     /// Let the assistant propose changes of names with this key, without a vote
     #[arg(long, value_name = "KEY")]
     propose_as: Option<String>,
-    /// The agent that sends and receives the assistant's messages, and gives its tasks [default: your own agent]
+    /// The agent that sends and receives the assistant's messages, and gives its tasks [default: your own agent, only to send]
     #[arg(long, value_name = "AGENT")]
     from: Option<String>,
 }
@@ -36,7 +40,12 @@ impl McpCommand {
                 "Waiting for MCP requests. An assistant should start this command. Ctrl-D ends it",
             );
         }
-        let toolbox = Toolbox { options: context.options().clone(), proposer, agent: self.from };
+        let toolbox = Toolbox {
+            options: context.options().clone(),
+            proposer,
+            agent: self.from,
+            started_tasks: Mutex::default(),
+        };
         mcp::serve(&toolbox, &mut io::stdin().lock(), &mut io::stdout())
             .map_err(|error| ClientError::refused(format!("the MCP server cannot go on: {error}")))
     }

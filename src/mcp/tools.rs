@@ -10,6 +10,7 @@ use serde_json::{Map, Value, json};
 use crate::{
     client::{Client, ClientError, Options, Result, Ui},
     hooks::Features,
+    id::Id,
     key::SecretKey,
     text::plain_text::is_bidi_control,
     util::mutex::lock,
@@ -20,8 +21,10 @@ pub(crate) struct Toolbox {
     pub options: Options,
     /// The key that signs proposals. Without it, no tool signs anything.
     pub proposer: Option<SecretKey>,
-    /// The agent that sends messages and gives tasks. Default: the user's own agent.
+    /// The agent whose messages and tasks the assistant may read. Without one it sends as the user's own agent, and reads no messages.
     pub agent: Option<String>,
+    /// The tasks that the assistant has started since the server did.
+    pub started_tasks: Mutex<Vec<Id>>,
 }
 
 /// A tool.

@@ -29,6 +29,7 @@ use crate::{
         required_parameter,
     },
     time::date,
+    util::mutex::lock,
 };
 
 const TASK_ID_PARAMETER: ToolParameter =
@@ -67,7 +68,7 @@ pub(crate) const TOOLS: &[Tool] = &[
     },
     Tool {
         name: "read_messages",
-        description: "Read the user's unread messages from other agents, and mark them as read. Call again while `unread` is above 0.",
+        description: "Read the unread messages in the mailbox that the user has given you, and mark them as read. Call again while `unread` is above 0.",
         effect: ToolEffect::Acts,
         parameters: &[optional_parameter(
             "include_read",
@@ -133,14 +134,14 @@ pub(crate) const TOOLS: &[Tool] = &[
     },
     Tool {
         name: "list_tasks",
-        description: "List the tasks that the user gave to agents, newest first.",
+        description: "List the tasks that you gave to agents, newest first.",
         effect: ToolEffect::Reads,
         parameters: &[],
         run: list_tasks,
     },
     Tool {
         name: "cancel_task",
-        description: "Cancel a task that the user gave to an agent.",
+        description: "Cancel a task that you gave to an agent.",
         effect: ToolEffect::Destroys,
         parameters: &[TASK_ID_PARAMETER],
         run: cancel_task,
@@ -176,15 +177,17 @@ fn send_message(call: &mut ToolCall) -> Result<Value> {
 }
 
 fn read_messages(call: &mut ToolCall) -> Result<Value> {
-    let agent = call.toolbox.agent.as_deref();
+    let agent = call.toolbox.agent.as_deref().ok_or_else(|| {
+        ClientError::refused(
+            "the user has given this assistant no mailbox\n\
+             The user can run `djdns agent new assistant`, and add `--from assistant` to `djdns mcp`",
+        )
+    })?;
     let include_read = call.flag_argument("include_read");
-    let mailbox = call.client.read_messages_up_to(agent, include_read, MCP_RESULT_BYTES_MAX)?;
+    let mailbox =
+        call.client.read_messages_up_to(Some(agent), include_read, MCP_RESULT_BYTES_MAX)?;
     let own = call.client.agents()?;
-    let unread: usize = own
-        .iter()
-        .filter(|own| agent.is_none_or(|name| name == own.name))
-        .map(|own| own.unread)
-        .sum();
+    let unread: usize = own.iter().filter(|own| own.name == agent).map(|own| own.unread).sum();
 
     let messages = mailbox.messages.iter().map(|message| {
         json!({
@@ -215,6 +218,7 @@ fn start_task(call: &mut ToolCall) -> Result<Value> {
     };
     let capability = call.required_argument("capability");
     let task = call.client.start_task(capability, TaskInput::Bytes(&input), &options)?;
+    lock(&call.toolbox.started_tasks).push(task.id);
     wait_and_describe_task(call, task)
 }
 
@@ -222,7 +226,18 @@ fn start_task(call: &mut ToolCall) -> Result<Value> {
 fn find_task_from_argument(call: &mut ToolCall) -> Result<Task> {
     let id = crate::client::parse::parse_id_prefix(call.required_argument("id"))
         .map_err(ClientError::invalid)?;
-    call.client.task(&id)
+    let task = call.client.task(&id)?;
+    if !may_see_task(call, &task) {
+        return Err(ClientError::refused(
+            "this task is the user's, and was not started by this assistant",
+        ));
+    }
+    Ok(task)
+}
+
+fn may_see_task(call: &ToolCall, task: &Task) -> bool {
+    call.toolbox.agent.as_ref() == Some(&task.agent)
+        || lock(&call.toolbox.started_tasks).contains(&task.id)
 }
 
 fn get_task(call: &mut ToolCall) -> Result<Value> {
@@ -232,7 +247,11 @@ fn get_task(call: &mut ToolCall) -> Result<Value> {
 
 fn list_tasks(call: &mut ToolCall) -> Result<Value> {
     let tasks = call.client.tasks()?;
-    let given = tasks.iter().rev().filter(|task| task.is_outgoing).take(MCP_ROWS_MAX);
+    let given = tasks
+        .iter()
+        .rev()
+        .filter(|task| task.is_outgoing && may_see_task(call, task))
+        .take(MCP_ROWS_MAX);
     Ok(json!({ "tasks": given.map(task_to_json).collect::<Vec<_>>() }))
 }
 

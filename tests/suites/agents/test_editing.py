@@ -40,7 +40,7 @@ class Editing(lab.Test):
         call = {"name": "read_messages", "arguments": {"include_read": ""}}
         request = json.dumps({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": call})
         for unread in [2, 1, 0]:
-            result = json.loads(json.loads(self.ann.run("mcp", input=request + "\n"))["result"]["content"][0]["text"])
+            result = json.loads(json.loads(self.ann.run("mcp", "--from", "shell", input=request + "\n"))["result"]["content"][0]["text"])
             self.assertEqual((len(result["messages"]), result["unread"]), (1, unread))
 
 

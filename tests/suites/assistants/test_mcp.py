@@ -133,8 +133,18 @@ class Tools(lab.Test):
         self.assertEqual((len(exported), read.splitlines()), (201, exported))
 
     @story
-    async def test_messages(self):
+    async def test_it_sees_nothing_of_the_user_by_default(self):
+        ann.run("agent", "ask", "shout", "--input", "-", input="private")
+        task = ann.json("agent", "tasks")[-1]["id"]
         async with assistant() as it:
+            self.assertIn("no mailbox", await it.error("read_messages"))
+            self.assertEqual((await it.call("list_tasks"))["tasks"], [])
+            self.assertIn("not started by this assistant", await it.error("get_task", id=task))
+
+    @story
+    async def test_messages(self):
+        ann.run("agent", "new", "assistant")
+        async with assistant("--from", "assistant") as it:
             await it.call("send_message", to="ben.ourclub", text="Is Friday fine?")
             letters = lab.wait_for(lambda: ben.json("agent", "inbox")["messages"], "the message")
             self.assertEqual([letter["text"] for letter in letters], ["Is Friday fine?"])
