@@ -73,8 +73,8 @@ enum SystemSubcommand {
 ///
 /// A service takes over your daemon with its pages and options, also for pages that you join later. Nothing
 /// is changed if it does not answer. The command also updates and starts the service, finishes an interrupted
-/// change, and ends a pause. Without options, the previous options stay in effect. To change an option,
-/// give all options again.
+/// change, and ends a pause. Without options, the previous options stay in effect. --split, --search and
+/// --fallback also stay when you give another option.
 ///
 /// With systemd-resolved, djdns gets only page names until you have a setting for other names, such as `upstreams`.
 /// Otherwise Linux sends it all names, and it asks the servers that the machine would ask.
@@ -97,7 +97,7 @@ struct SystemEnableCommand {
     /// Send only page names to djdns, whatever your settings are; on Linux it needs systemd-resolved
     #[arg(long)]
     split: bool,
-    /// Send all names to djdns, also with systemd-resolved. Only on Linux
+    /// Send all names to djdns, also with systemd-resolved, and undo --split. Only on Linux
     #[arg(long, conflicts_with = "split")]
     all: bool,
     /// A domain of your pages; may be repeated [default: the domains of the daemon]. The service needs this

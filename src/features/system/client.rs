@@ -628,8 +628,10 @@ impl NameserverOptions {
         served: Vec<String>,
     ) -> Result<DesiredSetup> {
         let is_default = !self.split && self.domains.is_empty() && self.addresses.is_empty();
-        if is_default && let Some(record) = record::ChangeRecord::load(root)? {
-            return Ok(DesiredSetup { split: record.desired.split && !all, ..record.desired });
+        let previous = record::ChangeRecord::load(root)?.map(|record| record.desired);
+        let split = self.split || !all && previous.as_ref().is_some_and(|previous| previous.split);
+        if is_default && let Some(previous) = previous {
+            return Ok(DesiredSetup { split, ..previous });
         }
         let domains = self.domain_strings()?;
         Ok(DesiredSetup {
@@ -638,7 +640,7 @@ impl NameserverOptions {
             } else {
                 self.addresses.clone()
             },
-            split: self.split,
+            split,
             by_link: false,
             search: Vec::new(),
             with_relay: false,

@@ -105,12 +105,14 @@ fn current_and_desired_records(
         .is_some_and(|server| writer::is_vpn_server(root, server));
     let by_link = link::is_supported(root, &found, is_hidden && !options.force);
 
-    let (split, mut domains) = match (&previous, held) {
-        (Some(previous), _) if is_default => (previous.split, previous.domains.clone()),
+    let (was_split, previous_domains) = match (&previous, held) {
+        (Some(previous), _) => (previous.split, previous.domains.clone()),
         // A set-up without the service is converted.
-        (None, Some(held)) if is_default => (held.desired.split, held.desired.domains),
-        _ => (nameserver.split, nameserver.domain_strings()?),
+        (None, Some(held)) => (held.desired.split, held.desired.domains),
+        (None, None) => (false, Vec::new()),
     };
+    let split = nameserver.split || was_split;
+    let mut domains = if is_default { previous_domains } else { nameserver.domain_strings()? };
     if let Some(domain) = domains.iter().find(|domain| !is_valid_suffix(domain)) {
         return Err(ClientError::invalid(format!("`{domain}` cannot be routed")));
     }
