@@ -467,7 +467,7 @@ fn each_node_resolves_a_fork_for_itself() {
     twin.says(&["status"], "club. is forked: at height 2");
     assert!(!three.types(&["status"]).contains("is forked"));
     // The chosen seal may come from the other node before this one answers.
-    let chosen = twin.types(&["page", "choose", "club", &seal]);
+    let chosen = twin.types(&["page", "choose", "club", &seal, "--yes"]);
     assert!(!chosen.contains("which this machine has"), "{chosen}");
     twin.answers("www.club.", "192.0.2.1");
     twin.says(&["page", "show", "club"], "height 2, ");

@@ -5,7 +5,10 @@ use clap::Args;
 use crate::{
     api::{report::Chosen, request::PageSelector},
     cli::{args, context::CommandContext, output},
-    client::{Result, pages::known_seal},
+    client::{
+        HistoryOptions, Result, Risk,
+        pages::{history::HistoryPager, known_seal},
+    },
     governance::known_seal::{KnownSeal, KnownSealAgreement},
     text::shell_word::shell_quote,
 };
@@ -23,9 +26,7 @@ use crate::{
 ///
 /// If you choose the seal that this machine has, the page resumes immediately. If you choose the other seal:
 ///
-/// - The seals from that height on are removed here. Keep a copy first, with `djdns page export PAGE
-///   --format
-///   bundle -o FILE`. The first removed seal is kept as evidence, and you can choose it later.
+/// - The seals from that height on are removed here, so the command asks first. The first removed seal is kept as evidence, and you can choose it later.
 ///
 /// - The page resumes when a peer or a bundle brings the chosen history. Changes that were proposed
 ///   after the
@@ -45,6 +46,9 @@ pub(crate) struct ChooseHistoryCommand {
     /// The seal to keep: at least the first six digits of its id, or a known seal as HEIGHT:SEAL
     #[arg(value_name = "SEAL", value_parser = parse_seal)]
     seal: SealArgument,
+    /// Do not ask before deleting the history that this machine has
+    #[arg(long)]
+    yes: bool,
 }
 
 #[derive(Clone)]
@@ -70,8 +74,13 @@ struct KnownSealChoiceJson {
     replaced: bool,
 }
 
-fn choose_by_known_seal(context: &mut CommandContext, page: &str, known: KnownSeal) -> Result<()> {
-    let before = known_seal::choose_history(context, page, known)?;
+fn choose_by_known_seal(
+    context: &mut CommandContext,
+    page: &str,
+    known: KnownSeal,
+    yes: bool,
+) -> Result<()> {
+    let before = known_seal::choose_history(context, page, known, yes)?;
     let replaced = before.as_ref().is_some_and(|copy| copy.agreement != KnownSealAgreement::Agrees);
     if context.json {
         return output::print_json(&KnownSealChoiceJson {
@@ -89,11 +98,41 @@ fn choose_by_known_seal(context: &mut CommandContext, page: &str, known: KnownSe
     })
 }
 
+/// Gets consent if the digits name a seal that contradicts the stored history.
+fn confirm_other_seal(
+    context: &mut CommandContext,
+    page: &str,
+    digits: &str,
+    yes: bool,
+) -> Result<()> {
+    let rows = HistoryPager::new(page, &HistoryOptions::default()).fetch_remaining(context)?;
+    let chosen = rows.iter().filter(|row| row.id.has_hex_prefix(digits));
+    let Some(seal) =
+        chosen.filter_map(|row| row.seal.as_ref()).find(|seal| seal.contradicts.is_some())
+    else {
+        return Ok(());
+    };
+
+    let facts = format!(
+        "choosing this seal deletes this machine's seals from height {} on\n\
+         Changes that only those seals made final are lost.\n\
+         To keep a copy: `djdns page export {} --format bundle -o FILE`",
+        seal.height,
+        shell_quote(page)
+    );
+    context.require_consent(&Risk::new(facts, "Delete them?"), yes)
+}
+
 impl ChooseHistoryCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let chosen = match &self.seal {
-            SealArgument::OfFork(digits) => context.choose_fork_with_report(&self.page, digits)?,
-            SealArgument::Known(known) => return choose_by_known_seal(context, &self.page, *known),
+            SealArgument::OfFork(digits) => {
+                confirm_other_seal(context, &self.page, digits, self.yes)?;
+                context.choose_fork_with_report(&self.page, digits)?
+            }
+            SealArgument::Known(known) => {
+                return choose_by_known_seal(context, &self.page, *known, self.yes);
+            }
         };
         if context.json {
             output::print_json(&chosen)?;

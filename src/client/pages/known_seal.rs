@@ -69,8 +69,14 @@ pub(crate) fn choose_history(
     client: &mut Client,
     page: &str,
     known: KnownSeal,
+    has_consent: bool,
 ) -> Result<Option<KnownSealComparison>> {
     let Some(copy) = client.call(trust::offer(page, known))? else { return Ok(None) };
+    if copy.agreement == KnownSealAgreement::Contradicts {
+        let risk =
+            Risk::new(warn_before_history_switch(&copy), "Replace the history on this machine?");
+        client.require_consent(&risk, has_consent)?;
+    }
 
     client.call(trust::switch(copy.page, known))?;
     Ok(Some(copy))

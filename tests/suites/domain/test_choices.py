@@ -65,7 +65,7 @@ class Choices(lab.Test):
         serial = self.ann.serial()
         self.ann.run("page", "carry", "other.bundle", check=False)
         received = next(line for line in self.ann.run("page", "history", DOMAIN, "--details").splitlines() if "(received)" in line)
-        self.ann.run("page", "choose", DOMAIN, re.search(r"[0-9a-f]{12}", received)[0])
+        self.ann.run("page", "choose", DOMAIN, re.search(r"[0-9a-f]{12}", received)[0], "--yes")
         self.ann.run("page", "carry", "other.bundle")
         self.expect("www", "192.0.2.20")
         self.assertGreater(self.ann.serial(), serial)

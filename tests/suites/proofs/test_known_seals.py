@@ -69,7 +69,8 @@ class KnownSeals(machines.Test):
         zoe.meet(ben)
         ben.wait_for_text("has another history", "status")
 
-        self.assertTrue(zoe.json("page", "choose", CLUB, self.known)["replaced"])
+        self.assertIn("add --yes", zoe.execute("djdns", "page", "choose", CLUB, self.known, check=False).stderr)
+        self.assertTrue(zoe.json("page", "choose", CLUB, self.known, "--yes")["replaced"])
         self.wait_for_address(zoe, TRUE)
         self.assertFalse(ben.json("page", "choose", CLUB, self.known)["replaced"])
         self.assertNotIn("another history", ben.says("status"))
