@@ -2,8 +2,8 @@
 //!
 //! Commands take turns, so that no command loses the settings of another. A change is checked before it is saved.
 //!
-//! The file keeps its owner, group, permissions and links, and on Linux its access control list. A file that is mounted into a
-//! container cannot be replaced, so it is written in place.
+//! The file keeps its owner, group, permissions and links, and on Linux its access control list. Only a password makes it private.
+//! A file that is mounted into a container cannot be replaced, so it is written in place.
 
 mod checks;
 
@@ -23,6 +23,7 @@ use crate::{
         pending_file::{self, CreateFileFn, parent_folder},
         permissions, privileges,
     },
+    text::settings_file::describe_exposed_password,
 };
 
 /// Attempts to get the lock, and the pause between them (choice: 30 s, for many commands that each sync a slow disk).
@@ -94,9 +95,35 @@ impl SettingsFile {
 
         let draft = checks::SettingsDraft { path: &self.path, before, text: &text, changes };
         let config = draft.check(client)?;
+        if draft.sets_password() {
+            self.protect_password(client)?;
+        }
         self.save(&text)?;
-        draft.warn_of_faults(client, &config, self.is_shared);
+        draft.warn_of_faults(client, &config);
         Ok(true)
+    }
+
+    /// Makes the user's own file private, and refuses any other file that every user can read.
+    fn protect_password(&self, client: &Client) -> Result<()> {
+        let is_world_readable = || match permissions::exposed_mode(&self.path) {
+            Ok(mode) => mode.is_some_and(|mode| mode & 0o004 != 0),
+            // A new file of the machine is created for every user to read.
+            Err(_) => self.is_shared,
+        };
+
+        // Another account's daemon may read the machine's file, or a file that an option names.
+        if !self.is_shared && client.options().config_file.is_none() && is_world_readable() {
+            File::open(&self.path)
+                .and_then(|file| permissions::set_mode(&file, 0o600))
+                .inspect_err(|error| tracing::debug!(%error, "the configuration stays readable"))
+                .ok();
+        }
+        if !is_world_readable() {
+            return Ok(());
+        }
+
+        let command = (!self.is_shared).then(|| permissions::private_command(&self.path));
+        Err(ClientError::refused(describe_exposed_password(&self.path, command.as_deref())))
     }
 
     /// Writes the first text of the file.

@@ -33,12 +33,15 @@ pub(crate) fn describe_port_in_use(address: SocketAddr, holder: &str) -> String 
 }
 
 /// `command` makes the file private. The machine's file has no such command, because the daemon reads it as another user.
-pub(crate) fn warn_of_exposed_password(file: &Path, command: Option<&str>) -> String {
+pub(crate) fn describe_exposed_password(file: &Path, command: Option<&str>) -> String {
     let remedy = match command {
         Some(command) => format!("Run {command}"),
         None => "Give the file to the daemon's group, and let only that group read it".to_owned(),
     };
-    format!("every user can read the proxy's password in {}\n{remedy}", file.display())
+    format!(
+        "the proxy's password was not saved, because every user could read it in {}\n{remedy}. Then repeat this command",
+        file.display()
+    )
 }
 
 pub(crate) fn describe_unusable_data_dir(dir: &Path, cause: &str) -> String {

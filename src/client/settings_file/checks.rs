@@ -91,7 +91,7 @@ impl SettingsDraft<'_> {
     }
 
     /// Warns of faults that the user may be about to fix.
-    pub(super) fn warn_of_faults(&self, client: &Client, config: &Config, is_shared: bool) {
+    pub(super) fn warn_of_faults(&self, client: &Client, config: &Config) {
         let mut taken = Vec::new();
         for ConfiguredListener { setting, transport, address } in dns_listeners(config) {
             if !self.changes_setting(setting) || address.port() == 0 || taken.contains(&address) {
@@ -106,15 +106,12 @@ impl SettingsDraft<'_> {
                 taken.push(address);
             }
         }
+    }
 
-        let sets_password = self.changes.iter().any(|(name, value)| {
+    pub(super) fn sets_password(&self) -> bool {
+        self.changes.iter().any(|(name, value)| {
             name.matches_row("peers.proxy") && value.is_some_and(|url| url.contains('@'))
-        });
-        let mode = permissions::exposed_mode(self.path).ok().flatten();
-        if sets_password && mode.is_some_and(|mode| mode & 0o004 != 0) {
-            let command = (!is_shared).then(|| permissions::private_command(self.path));
-            client.warn(text::warn_of_exposed_password(self.path, command.as_deref()));
-        }
+        })
     }
 
     fn changes_setting(&self, setting: &str) -> bool {

@@ -141,7 +141,8 @@ class Settings(lab.Test):
 
         self.write("")
         self.file.chmod(0o644)
-        self.assertIn(f"chmod 600 {self.file}", self.config(*proxy))
+        self.config(*proxy)
+        self.assertEqual(identity(self.file)[2], 0o600)
 
     def test_the_service_can_read_a_new_file_of_the_machine(self):
         self.ann.execute("sh", "-c", "umask 077 && djdns --config /etc/djdns/djdns.toml config set hosts false")
