@@ -135,6 +135,7 @@ impl WatchCommand {
         let mut channels = vec![NoticeChannel::Output];
         channels.extend((!self.no_desktop).then_some(NoticeChannel::Desktop));
         let settings = self.targets.apply_to(NoticeSettings::default())?;
+        settings.check_new_topic(&NoticeSettings::default())?;
         let approver =
             self.approve_owners.map(|page| AutoApprover::new(context, &page, self.key.as_deref()));
         let approver = approver.transpose()?;

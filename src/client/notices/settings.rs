@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -12,6 +13,7 @@ use crate::{
     api::user_files::{NOTICES_DIR, UserFile},
     client::{Client, ClientError, Result, user_files::lock::UserFilesLock},
     os::permissions,
+    random,
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,6 +27,17 @@ pub(crate) struct NoticeSettings {
     pub command: Option<String>,
     /// The club whose members all get the notices. `None`: the notices are for the user.
     pub club: Option<String>,
+}
+
+/// The server on which anyone can subscribe to any topic that no account has reserved.
+const PUBLIC_SERVER: &str = "ntfy.sh";
+/// Characters that a topic there needs, and that it needs if it has no digit (choice: more than most names of clubs have).
+const TOPIC_CHARS_MIN: usize = 14;
+const WORDS_TOPIC_CHARS_MIN: usize = 20;
+
+fn is_guessable(topic: &str) -> bool {
+    let has_digit = topic.bytes().any(|byte| byte.is_ascii_digit());
+    topic.len() < if has_digit { TOPIC_CHARS_MIN } else { WORDS_TOPIC_CHARS_MIN }
 }
 
 /// Stands for a secret in output.
@@ -67,6 +80,26 @@ impl NoticeSettings {
             self.token = None;
         }
         self.url = url;
+    }
+
+    /// Refuses a new topic of the public ntfy server that strangers could guess, and then read. A stored topic stays.
+    pub(crate) fn check_new_topic(&self, before: &NoticeSettings) -> Result<()> {
+        let Some(url) = self.url.as_deref().filter(|_| self.url != before.url) else {
+            return Ok(());
+        };
+        let has_account = self.token.is_some() || redact_url(url) != url;
+        let url = post::parse_topic_url(url)?;
+        let topic = url.path().trim_matches('/');
+        let is_public = url.host().is_some_and(|host| host.eq_ignore_ascii_case(PUBLIC_SERVER));
+        if !is_public || has_account || !is_guessable(topic) {
+            return Ok(());
+        }
+
+        let suffix = HEXLOWER.encode(&random::bytes::<8>());
+        Err(ClientError::invalid(format!(
+            "strangers could guess this topic, and read your notices at {PUBLIC_SERVER}\n\
+             Choose a longer topic, such as https://{PUBLIC_SERVER}/{topic}-{suffix}"
+        )))
     }
 
     /// The channel for the address.
@@ -113,6 +146,7 @@ impl Client {
         if settings == before {
             return Ok(());
         }
+        settings.check_new_topic(before)?;
         let has_new_topic = settings.url != before.url || settings.token != before.token;
         if has_new_topic && let Some(channel) = settings.ntfy_channel()? {
             channel.send(&crate::text::news::Notice::test_notice(), &mut |_| Ok(()))?;
