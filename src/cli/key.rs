@@ -206,7 +206,9 @@ impl KeyCommand {
                 )
             }
             KeySubcommand::Export { name, output: None } => {
-                output::print(&context.export_key(&name)?)
+                let text = context.export_key(&name)?;
+                output::make_output_private();
+                output::print(&text)
             }
             KeySubcommand::Export { name, output: Some(path) } => {
                 context.export_key_to(&name, &path)?;

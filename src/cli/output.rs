@@ -20,7 +20,7 @@ use crate::{
     client::{self, ClientError, Result, json},
     daemon::{log_buffer::LogBuffer, log_output::LogOutput},
     node::flow,
-    os::{platform::Platform, process, stdio, terminal::TerminalOutput},
+    os::{permissions, platform::Platform, process, stdio, terminal::TerminalOutput},
     text::{shell_word::shell_quote, truncate_with_length},
 };
 
@@ -146,6 +146,16 @@ pub(crate) fn print_bytes(bytes: &[u8]) -> Result<()> {
             false => ClientError::refused(format!("cannot write to standard output: {error}")),
         }
     })
+}
+
+/// Closes the file to other users if standard output is redirected to one. Call it before a secret is printed.
+///
+/// A shell creates such a file with the user's umask, which usually lets everyone read it.
+pub(crate) fn make_output_private() {
+    let Ok(file) = stdio::output_file() else { return };
+    let Some(metadata) = file.metadata().ok().filter(|metadata| metadata.is_file()) else { return };
+    // The user has chosen the place, which may have no permissions, like a USB stick.
+    let _ = permissions::set_mode(&file, permissions::mode(&metadata) & 0o700);
 }
 
 /// Prints one JSON value on a line.

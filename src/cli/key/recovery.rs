@@ -17,6 +17,7 @@ use crate::{
 /// Prints the recovery code of a key.
 pub(crate) fn print_recovery_code(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
     let code = context.recovery_code(name)?;
+    output::make_output_private();
     if context.json {
         let key = code.key.to_string();
         let text = code.code.as_str();

@@ -106,6 +106,7 @@ impl CreateSecretCommand {
                 new.grant.zone
             ));
         }
+        output::make_output_private();
         if context.json {
             return output::print_json(&NewSecretJson {
                 grant: secret_to_json(&new.grant),

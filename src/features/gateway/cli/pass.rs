@@ -54,6 +54,7 @@ impl PassCommand {
         let link = pass.link.as_str();
         let expires = pass.expires;
         let header = pass.header.as_str();
+        output::make_output_private();
         if context.json {
             return output::print_json(&PassJson {
                 domain: domain.to_host(),
