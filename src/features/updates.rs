@@ -98,6 +98,8 @@ pub(crate) enum UpdateRefusal {
     TypeNotGranted(RecordType),
     Revoked,
     InSubpage(Name),
+    /// The daemon would overwrite the name's new addresses.
+    FollowsMachine(Name),
     NameMissing(Name),
     NameInUse(Name),
     SetMissing(Name, RecordType),
@@ -307,6 +309,7 @@ impl UpdateRefusal {
             | UpdateRefusal::TypeNotGranted(_)
             | UpdateRefusal::Revoked
             | UpdateRefusal::Entry(..)
+            | UpdateRefusal::FollowsMachine(_)
             | UpdateRefusal::TooManyNames { .. } => REFUSED,
         }
     }

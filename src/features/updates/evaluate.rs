@@ -76,6 +76,31 @@ impl<'p> PendingPageEdits<'p> {
         Ok(entries)
     }
 
+    /// Refuses entries that change the addresses of a name which follows this machine (U1).
+    pub(crate) fn check_followed_names<'n>(
+        &self,
+        entries: &UpdatedRecordSets,
+        followed: impl IntoIterator<Item = &'n Name>,
+    ) -> Result<(), UpdateRefusal> {
+        for name in followed {
+            let owner = self.owner_in_zone(name)?;
+            let Some(new) = entries.get(&owner) else { continue };
+            // The daemon leaves an alias alone.
+            if new.get(RecordType::CNAME).is_some() {
+                continue;
+            }
+
+            let old = self.record_sets(&owner);
+            if [RecordType::A, RecordType::AAAA]
+                .iter()
+                .any(|&rtype| old.get(rtype) != new.get(rtype))
+            {
+                return Err(UpdateRefusal::FollowsMachine(name.clone()));
+            }
+        }
+        Ok(())
+    }
+
     /// Accepts the result of [`PendingPageEdits::evaluate_update`]. Later updates are evaluated on it.
     pub(crate) fn accept_entries(&mut self, entries: UpdatedRecordSets) {
         self.accepted.extend(entries);

@@ -166,7 +166,13 @@ impl Node {
                 .map_or(Ok(()), |held| {
                     self.check_credential(&state, held, update.target_page_name(held)?)
                 })
-                .and_then(|()| edits.evaluate_update(update, credential));
+                .and_then(|()| edits.evaluate_update(update, credential))
+                .and_then(|entries| {
+                    if credential.is_some() {
+                        edits.check_followed_names(&entries, key.followed_names().keys())?;
+                    }
+                    Ok(entries)
+                });
             results.push(match evaluated {
                 Err(refusal) => Err(refusal),
                 Ok(entries) if entries.is_empty() => Ok(UpdateOutcome::Unchanged),

@@ -30,6 +30,10 @@ impl Display for UpdateRefusal {
             TypeNotGranted(rtype) => format!("the secret does not allow {rtype} records"),
             Revoked => "the secret was revoked, or its name was released".into(),
             InSubpage(name) => format!("{name} is in a subpage, which has its own participants"),
+            FollowsMachine(name) => format!(
+                "{name} follows this machine's addresses. To update it yourself: `djdns name follow {} --stop`",
+                shell_quote(name)
+            ),
             NameMissing(name) => format!("prerequisite failed: {name} has no records"),
             NameInUse(name) => format!("prerequisite failed: {name} has records"),
             SetMissing(name, rtype) => format!(

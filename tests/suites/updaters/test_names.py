@@ -45,6 +45,12 @@ class OneMachine(lab.Test):
         self.home.execute("ip", "address", "add", "fd00::2/64", "dev", "eth0")
         self.expect("nas.homelab", "192.168.1.2", "fd00::2")
 
+    def test_a_router_cannot_update_a_followed_name(self):
+        secret = Secret(self.home, "nas.homelab")
+        self.assertEqual(secret.dyndns("hostname=nas.homelab&myip=192.0.2.1").text.strip(), "nohost")
+        self.assertEqual(secret.nsupdate("update delete nas.homelab. AAAA"), "REFUSED")
+        self.assertEqual(secret.nsupdate("update add nas.homelab. 60 TXT other"), "NOERROR")
+
     def test_following_survives_a_restart(self):
         self.home.stop()
         move(self.home, "192.168.1.2", "192.168.1.3")
