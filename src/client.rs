@@ -70,6 +70,7 @@ pub(crate) mod bundle;
 mod configuration;
 mod consent;
 mod copied_home;
+pub(crate) mod demo_names;
 pub(crate) mod dht_entry;
 pub(crate) mod error;
 pub(crate) mod founding;

@@ -18,9 +18,9 @@ use super::{
 use crate::{
     api::{petition::PetitionOrigin, report::PetitionReport, request::PageSelector},
     client::{
-        Change, ClientError, NewRecord, Petition, RequestOptions, Result,
+        Change, ClientError, NewRecord, Petition, RequestOptions, Result, demo_names,
         petition::{RequestedChange, parse_page_id, zone::request_zone},
-        signing::{self, KeyNames},
+        signing::KeyNames,
     },
     id::Id,
     page::{change::ChangeKind, name::Name, record::RecordType},
@@ -356,7 +356,7 @@ impl RequestCommand {
                 message,
             ),
             (Some(page), RequestSubcommand::HandOver { name, heir, message }) => {
-                let heir = Some(signing::resolve_key_with_demo_note(context, &heir)?);
+                let heir = Some(demo_names::resolve_grantee(context, &heir, Some(&page))?);
                 send(context, &page, RequestedChange::Owner { name, heir }, author, message)
             }
             (Some(page), RequestSubcommand::GiveUp { name, message }) => {

@@ -10,7 +10,7 @@ pub(crate) use changes::RequestedChange;
 
 use super::{
     Change, Client, ClientError, Petition, PetitionList, PetitionState, ProposeOptions, Result,
-    dht_entry, parse,
+    demo_names, dht_entry, parse,
     propose::{
         entry::EntryRecordSets,
         plan::{EditPlan, RequestEdit},
@@ -79,7 +79,7 @@ impl Client {
         requested: &[RequestedChange],
         options: &RequestOptions,
     ) -> Result<Petition> {
-        let key = signing::unlock_signer(self, options.key.as_deref())?;
+        let key = demo_names::unlock_applicant(self, options.key.as_deref(), Some(page))?;
         let draft = self.draft_request(page, &key, Vec::new())?;
         let steps = changes::group_steps_by_name(self, &draft, requested)?;
         let options = ProposeOptions::default().reason(&options.message);

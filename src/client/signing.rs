@@ -64,14 +64,7 @@ pub(crate) fn unlock_signer(client: &Client, name: Option<&str>) -> Result<Secre
     let name = name.as_deref();
     let stored = match name {
         None => Some(ring.sole_key(CHOOSE_KEY_HINT)?),
-        Some(name) => match PublicKey::parse(name) {
-            Ok(public) => ring.find_by_public_key(&public)?,
-            Err(_) => match ring.find(name)? {
-                Some(stored) => Some(stored),
-                None => key_prefix::find_own_key(&ring, name)?
-                    .or_else(|| find_key_named_after(&ring, name)),
-            },
-        },
+        Some(name) => find_stored_key(client, name)?,
     };
 
     if let Some(stored) = stored {
@@ -95,6 +88,18 @@ pub(crate) fn unlock_signer(client: &Client, name: Option<&str>) -> Result<Secre
         }
         None => Err(ring.missing_key_error(Some(name))),
     }
+}
+
+/// The user's key that `--as` names.
+pub(super) fn find_stored_key(client: &Client, name: &str) -> Result<Option<StoredKey>> {
+    let ring = Keyring::open(client)?;
+    if let Ok(public) = PublicKey::parse(name) {
+        return ring.find_by_public_key(&public);
+    }
+    if let Some(stored) = ring.find(name)? {
+        return Ok(Some(stored));
+    }
+    Ok(key_prefix::find_own_key(&ring, name)?.or_else(|| find_key_named_after(&ring, name)))
 }
 
 /// The user's only key that is named after this person, such as `cleo-2` after `Cléo`.

@@ -18,7 +18,7 @@ use crate::{
         zone,
     },
     client::{
-        ClientError, CreatedPage, NewPage, Result, ZoneFile,
+        ClientError, CreatedPage, NewPage, Result, Risk, ZoneFile, demo_names,
         input::InputLimit,
         pages::{founders, lookup, survival::Survival},
         participant, signing,
@@ -28,7 +28,7 @@ use crate::{
     key::PublicKey,
     page::{genesis::Parameters, name::Name},
     text::shell_word::{quote_page_name, shell_quote},
-    util::plural::{format_count, singular_or_plural},
+    util::plural::{format_count, join_displayed, singular_or_plural},
 };
 
 /// Found a page with chosen keys, powers or parameters. Otherwise use `djdns found`.
@@ -67,6 +67,9 @@ pub(crate) struct CreatePageCommand {
     /// The parent page, in which the link is proposed
     #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector)]
     parent: Option<PageSelector>,
+    /// Found the page even if the file of --participants may mean other members or powers
+    #[arg(long)]
+    yes: bool,
     #[command(flatten)]
     author: SignerArgs,
 }
@@ -94,9 +97,9 @@ impl CreatePageCommand {
         }
         let mut new = NewPage::new(self.name.clone());
         new.parameters = parse_parameters(&self.param)?;
-        new.participants = resolve_participants(context, &self.participant)?;
+        new.participants = resolve_participants(context, &self.participant, &self.name)?;
         if let Some(file) = &self.participants {
-            new.participants.extend(read_founders(context, file)?);
+            new.participants.extend(read_founders(context, file, self.yes)?);
         }
         if let Some(file) = &self.zone {
             new.zone = Some(ZoneFile::new(file, zone::read(file)?));
@@ -149,11 +152,12 @@ fn parse_parameters(given: &[(String, String)]) -> Result<Parameters> {
 fn resolve_participants(
     context: &mut CommandContext,
     given: &[(String, u32)],
+    page: &Name,
 ) -> Result<Vec<(PublicKey, u32)>> {
     let mut participants: Vec<(PublicKey, u32)> = Vec::new();
     let mut seen = HashSet::new();
     for (key, power) in given {
-        let public = signing::resolve_public_key(context, key)?;
+        let public = demo_names::resolve_founder(context, key, page)?;
         if !seen.insert(public) {
             return Err(ClientError::invalid(format!(
                 "`{key}` is named twice. Name it once, as KEY=POWER"
@@ -172,7 +176,11 @@ fn resolve_participants(
 /// The bytes of a file of founders (choice: a million rows with a key, a power and some other columns).
 const FOUNDERS_BYTES_MAX: u64 = 256 << 20;
 
-fn read_founders(context: &CommandContext, file: &Path) -> Result<Vec<(PublicKey, u32)>> {
+fn read_founders(
+    context: &mut CommandContext,
+    file: &Path,
+    yes: bool,
+) -> Result<Vec<(PublicKey, u32)>> {
     let limit = InputLimit {
         bytes: FOUNDERS_BYTES_MAX,
         of: "a list of participants",
@@ -182,8 +190,10 @@ fn read_founders(context: &CommandContext, file: &Path) -> Result<Vec<(PublicKey
         ClientError::invalid(format!("nothing was founded: {}", sanitize(&refusal.to_string())))
     })?;
 
-    for warning in &founders.warnings {
-        context.warn(warning);
+    // A page's first members can be corrected only by their own vote.
+    if !founders.doubts.is_empty() {
+        let doubts = sanitize(&join_displayed(&founders.doubts, "\n"));
+        context.require_consent(&Risk::new(doubts, "Found the page as the file was read?"), yes)?;
     }
 
     for (name, key) in demo::participants() {

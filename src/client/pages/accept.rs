@@ -1,7 +1,7 @@
 //! Signs a new participant's consent (G4).
 
 use crate::{
-    client::{Client, Result, signing},
+    client::{Client, Result, demo_names, signing},
     governance::operation,
     id::Id,
     key::PublicKey,
@@ -28,7 +28,7 @@ impl Client {
     /// # Errors
     /// If the page is not found, or the key cannot be chosen or unlocked.
     pub fn accept_page(&mut self, page: &str, key: Option<&str>) -> Result<Acceptance> {
-        let key = signing::unlock_signer(self, key)?;
+        let key = demo_names::unlock_applicant(self, key, Some(page))?;
         let (page, name, takes_part) = match Id::from_hex(page) {
             Some(id) => {
                 let takes_part = self.daemon_runs().unwrap_or(false)

@@ -7,7 +7,7 @@
 //! A page is founded only once, so doubt is reported by line. A missing, damaged or repeated key and an invalid power are errors. So is
 //! another number or a percentage in a file that names no column of powers, because it may be meant as the power.
 //!
-//! These cause a warning: a key in a comment, a first line that may be a founder without a key, and a second column of powers. If no
+//! These cause a doubt: a key in a comment, a first line that may be a founder without a key, and a second column of powers. If no
 //! column of powers is named, so do a cell such as `50 shares` or `1/3`, and a gap among the powers.
 
 use std::collections::HashMap;
@@ -61,26 +61,26 @@ pub(crate) enum FoundersFileError {
 
 /// What a file may have meant otherwise than it is read. Lines count from 1.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum FoundersWarning {
+pub(crate) enum FoundersDoubt {
     #[error(
-        "line {line} begins with #, so its key is no founder{}\nIf it should be, remove the # and found the page again",
+        "line {line} begins with #, so its key is no founder{}\nIf it should be, remove the #",
         further_lines(*.others)
     )]
     KeyInComment { line: usize, others: usize },
     #[error(
-        "line {line} has no key, and is read as the names of the columns\nIf it is a founder, add the key and found the page again"
+        "line {line} has no key, and is read as the names of the columns\nIf it is a founder, add the key"
     )]
     RowAsHeader { line: usize },
     #[error(
-        "line {line} has `{cell}`, which is not read as a power\nIf it is one, name its column `power` in a first line, and found the page again"
+        "line {line} has `{cell}`, which is not read as a power\nIf it is one, name its column `power` in a first line"
     )]
     UnusedNumber { line: usize, cell: String },
     #[error(
-        "the powers are read from the column `{used}`, and not from `{unused}`\nTo use that, rename the first of them, and found the page again"
+        "the powers are read from the column `{used}`, and not from `{unused}`\nTo use that, rename the first of them"
     )]
     SecondPowerColumn { used: String, unused: String },
     #[error(
-        "line {line} has `{cell}` where other lines have a power, and gets the power 1\nIf that is wrong, write its power there and found the page again"
+        "line {line} has `{cell}` where other lines have a power, and gets the power 1\nIf that is wrong, write its power there"
     )]
     MissingPower { line: usize, cell: String },
 }
@@ -98,7 +98,7 @@ pub(crate) struct Founders {
     /// Each founder with her power, in the order of the file.
     pub members: Vec<(PublicKey, u32)>,
     /// At most one of each kind.
-    pub warnings: Vec<FoundersWarning>,
+    pub doubts: Vec<FoundersDoubt>,
 }
 
 /// A line of the file.
@@ -122,8 +122,8 @@ impl NumberedCells {
 #[derive(Default)]
 struct OtherCells {
     has_powers: bool,
-    missing_power: Option<FoundersWarning>,
-    unused_number: Option<FoundersWarning>,
+    missing_power: Option<FoundersDoubt>,
+    unused_number: Option<FoundersDoubt>,
 }
 
 impl OtherCells {
@@ -136,8 +136,8 @@ impl OtherCells {
     ) {
         self.has_powers |= power_column.is_some();
         if let (None, Some(cell)) = (power_column, cells.get(key_column + 1)) {
-            let warning = || FoundersWarning::MissingPower { line, cell: format_cell(cell) };
-            self.missing_power.get_or_insert_with(warning);
+            let doubt = || FoundersDoubt::MissingPower { line, cell: format_cell(cell) };
+            self.missing_power.get_or_insert_with(doubt);
         }
 
         let is_unused = |column: &usize| *column != key_column && Some(*column) != power_column;
@@ -146,12 +146,12 @@ impl OtherCells {
 
     fn note_unused<'c>(&mut self, mut cells: impl Iterator<Item = &'c String>, line: usize) {
         if let Some(cell) = cells.find(|cell| mentions_number(cell)) {
-            let warning = || FoundersWarning::UnusedNumber { line, cell: format_cell(cell) };
-            self.unused_number.get_or_insert_with(warning);
+            let doubt = || FoundersDoubt::UnusedNumber { line, cell: format_cell(cell) };
+            self.unused_number.get_or_insert_with(doubt);
         }
     }
 
-    fn warnings(self) -> impl Iterator<Item = FoundersWarning> {
+    fn doubts(self) -> impl Iterator<Item = FoundersDoubt> {
         let missing_power = self.missing_power.filter(|_| self.has_powers);
         missing_power.into_iter().chain(self.unused_number)
     }
@@ -166,13 +166,13 @@ pub(crate) fn parse_founders(bytes: &[u8]) -> Result<Founders, FoundersFileError
 
     // Keys and powers are ASCII, so the encoding of other columns does not matter.
     let mut rows = split_rows(&String::from_utf8_lossy(&text));
-    let mut warnings = Vec::from_iter(keys_in_comments(&rows));
+    let mut doubts = Vec::from_iter(keys_in_comments(&rows));
     rows.retain(|row| !row.is_comment);
 
     let header = rows.first().is_some_and(NumberedCells::may_be_header).then(|| rows.remove(0));
-    let power_column = header.as_ref().and_then(|header| power_column(header, &mut warnings));
+    let power_column = header.as_ref().and_then(|header| power_column(header, &mut doubts));
     if let (Some(header), Some(first), None) = (&header, rows.first(), power_column) {
-        warnings.extend(doubtful_header(header, first));
+        doubts.extend(doubtful_header(header, first));
     }
 
     let mut members = Vec::new();
@@ -199,30 +199,30 @@ pub(crate) fn parse_founders(bytes: &[u8]) -> Result<Founders, FoundersFileError
     if members.is_empty() {
         return Err(FoundersFileError::Empty);
     }
-    warnings.extend(other_cells.warnings());
-    Ok(Founders { members, warnings })
+    doubts.extend(other_cells.doubts());
+    Ok(Founders { members, doubts })
 }
 
-fn keys_in_comments(rows: &[NumberedCells]) -> Option<FoundersWarning> {
+fn keys_in_comments(rows: &[NumberedCells]) -> Option<FoundersDoubt> {
     let mut comments = rows.iter().filter(|row| row.is_comment && row.has_key());
     let line = comments.next()?.line;
-    Some(FoundersWarning::KeyInComment { line, others: comments.count() })
+    Some(FoundersDoubt::KeyInComment { line, others: comments.count() })
 }
 
 /// The first column that is named as the powers.
-fn power_column(header: &NumberedCells, warnings: &mut Vec<FoundersWarning>) -> Option<usize> {
+fn power_column(header: &NumberedCells, doubts: &mut Vec<FoundersDoubt>) -> Option<usize> {
     let is_power = |name: &String| POWER_HEADERS.contains(&name.to_lowercase().as_str());
     let column = header.cells.iter().position(is_power)?;
 
     if let Some(unused) = header.cells[column + 1..].iter().find(|name| is_power(name)) {
         let used = header.cells[column].clone();
-        warnings.push(FoundersWarning::SecondPowerColumn { used, unused: unused.clone() });
+        doubts.push(FoundersDoubt::SecondPowerColumn { used, unused: unused.clone() });
     }
     Some(column)
 }
 
 /// A first line that does not name the keys may be a founder whose key is missing.
-fn doubtful_header(header: &NumberedCells, first: &NumberedCells) -> Option<FoundersWarning> {
+fn doubtful_header(header: &NumberedCells, first: &NumberedCells) -> Option<FoundersDoubt> {
     let key_column = first.cells.iter().position(|cell| looks_like_key(cell))?;
 
     // In a plain list, the name `Public key` has become two cells.
@@ -231,7 +231,7 @@ fn doubtful_header(header: &NumberedCells, first: &NumberedCells) -> Option<Foun
     let name = name.map(|name| name.to_lowercase()).unwrap_or_default();
 
     let names_keys = name.contains("key") || name.contains("did");
-    (!names_keys).then_some(FoundersWarning::RowAsHeader { line: header.line })
+    (!names_keys).then_some(FoundersDoubt::RowAsHeader { line: header.line })
 }
 
 /// The rows that are not empty.
@@ -386,7 +386,7 @@ mod tests {
             "ann2@example.org,@1,1\nBen,@2,2",
         ] {
             let members = vec![(key(1), 1), (key(2), 2)];
-            assert_eq!(read_text(text), Ok(Founders { members, warnings: Vec::new() }), "{text:?}");
+            assert_eq!(read_text(text), Ok(Founders { members, doubts: Vec::new() }), "{text:?}");
         }
     }
 
@@ -409,23 +409,20 @@ mod tests {
             ("7,@1,1", "line 1 has `7`"),
             ("key,Votes,weight\n@1,1,5", "the powers are read from the column `Votes`, and not"),
         ] {
-            let Founders { members, warnings } = read_text(text).unwrap();
-            assert_eq!((members, warnings.len()), (vec![(key(1), 1)], 1), "{text:?}");
-            assert!(warnings[0].to_string().starts_with(start), "{text:?}: {}", warnings[0]);
+            let Founders { members, doubts } = read_text(text).unwrap();
+            assert_eq!((members, doubts.len()), (vec![(key(1), 1)], 1), "{text:?}");
+            assert!(doubts[0].to_string().starts_with(start), "{text:?}: {}", doubts[0]);
         }
     }
 
     #[test]
     fn a_gap_among_unnamed_powers_is_named() {
         for cell in ["", "n/a", "#REF!"] {
-            let warnings = read_text(&format!("Ann,@1,{cell}\nBen,@2,2")).unwrap().warnings;
-            assert_eq!(
-                warnings,
-                [FoundersWarning::MissingPower { line: 1, cell: cell.to_owned() }]
-            );
+            let doubts = read_text(&format!("Ann,@1,{cell}\nBen,@2,2")).unwrap().doubts;
+            assert_eq!(doubts, [FoundersDoubt::MissingPower { line: 1, cell: cell.to_owned() }]);
         }
-        assert_eq!(read_text("Public key\n@1").unwrap().warnings, []);
-        assert_eq!(read_text("@1,Ann\n@2,Ben").unwrap().warnings, []);
+        assert_eq!(read_text("Public key\n@1").unwrap().doubts, []);
+        assert_eq!(read_text("@1,Ann\n@2,Ben").unwrap().doubts, []);
     }
 
     #[test]

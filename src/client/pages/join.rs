@@ -6,7 +6,7 @@ use crate::{
         Code, Invitation, InvitationRefusal, hints::ConnectionHints, web_address::WebAddress,
     },
     client::{
-        Client, ClientError, NoteKind, Result, Silent, TrustedPage, dht_entry,
+        Client, ClientError, NoteKind, Result, Silent, TrustedPage, demo_names, dht_entry,
         keys::{
             copies,
             file::KeyFile,
@@ -362,7 +362,7 @@ pub(crate) fn load_or_create_signer(
 ) -> Result<(SecretKey, String)> {
     let ring = Keyring::open(client)?;
     if key.is_some() || !ring.names()?.is_empty() {
-        let key = signing::unlock_signer(client, key)?;
+        let key = demo_names::unlock_applicant(client, key, None)?;
         let name =
             ring.find_by_public_key(&key.public())?.map_or_else(String::new, |stored| stored.name);
         return Ok((key, name));

@@ -6,9 +6,9 @@ use super::RequestOptions;
 use crate::{
     api::error::request::{Objector, RequestError},
     client::{
-        Client, Petition, PetitionState, ProposalState, ProposeOptions, Result,
+        Client, Petition, PetitionState, ProposalState, ProposeOptions, Result, demo_names,
         propose::{apply::FileImport, diff::EntryDiff, hosts::SuffixPolicy, plan::EditPlan},
-        signing::{self, KeyNames},
+        signing::KeyNames,
     },
     clock,
     control::calls,
@@ -35,7 +35,7 @@ pub(crate) fn request_zone(
     text: &[u8],
     options: &RequestOptions,
 ) -> Result<Option<Petition>> {
-    let key = signing::unlock_signer(client, options.key.as_deref())?;
+    let key = demo_names::unlock_applicant(client, options.key.as_deref(), Some(page))?;
     client.draft_request(page, &key, Vec::new())?;
     let plan = EditPlan::with_key(client, page, &key, &ProposeOptions::default())?;
 

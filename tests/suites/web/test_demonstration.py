@@ -111,7 +111,7 @@ class StoredEarlier(lab.Test):
         self.assertEqual(log.read_bytes(), (HERE / "earlier-root.log").read_bytes())
 
         # Only a page of the demonstration gives way without --replace.
-        page = home.run("page", "create", "hello", "--participant", "alice").split()[0]
+        page = home.run("page", "create", "hello", "--participant", "demo:alice").split()[0]
         home.run("page", "join", "hello", page)
 
 

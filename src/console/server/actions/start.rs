@@ -7,7 +7,7 @@ use crate::{
     beacon::{Invitation, InvitationRefusal},
     client::{
         AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
-        JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile,
+        JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile, demo_names,
         founding::FoundingSpec,
         parse,
         presence::parse_person_name,
@@ -181,9 +181,9 @@ fn create_page(
     participants: &[(String, u32)],
 ) -> Result<(Id, String)> {
     client.allow_creating_data_dir();
-    let mut new = NewPage::new(name);
+    let mut new = NewPage::new(name.clone());
     for (text, power) in participants {
-        let key = signing::resolve_public_key(client, text)?;
+        let key = demo_names::resolve_founder(client, text, &name)?;
         if new.participants.iter().any(|(other, _)| *other == key) {
             return Err(ClientError::invalid(format!("`{text}` is listed twice")));
         }

@@ -3,7 +3,7 @@
 use std::{fs, path::PathBuf};
 
 use crate::{
-    client::{Client, ClientError, Result, signing},
+    client::{Client, ClientError, Result, demo_names, signing},
     features::agents::{
         api::{AgentError, PolicyReport},
         calls,
@@ -177,7 +177,7 @@ impl Client {
         if let Some((_, sender)) = SENDER_KEYWORDS.iter().find(|(word, _)| *word == text) {
             return Ok(*sender);
         }
-        let unknown = match signing::resolve_key_with_demo_note(self, text) {
+        let unknown = match demo_names::resolve_grantee(self, text, None) {
             Ok(key) => return Ok(Sender::Key(key.raw())),
             Err(error) => error,
         };
