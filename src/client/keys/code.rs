@@ -156,6 +156,27 @@ pub(crate) fn parse_recovery_code(text: &str) -> Result<SecretKey, RecoveryCodeE
     Err(find_wrong_length_group(&words).unwrap_or(error))
 }
 
+/// Whether a text has a whole recovery code with the right checksum, in groups or in one word. No typo is repaired.
+pub(crate) fn contains_recovery_code(text: &[u8]) -> bool {
+    let is_code = |words: &[&[u8]]| decode(&normalize_letters(words)).is_some();
+
+    let mut groups: Vec<&[u8]> = Vec::new();
+    for word in text.split(|letter| !letter.is_ascii_alphanumeric()) {
+        match word.len() {
+            0 => {}
+            GROUP_CHARS => {
+                groups.push(word);
+                if groups.last_chunk::<GROUP_COUNT>().is_some_and(|last| is_code(last)) {
+                    return true;
+                }
+            }
+            CODE_CHARS if is_code(&[word]) => return true,
+            _ => groups.clear(),
+        }
+    }
+    false
+}
+
 /// The runs of words that have about the length of a code.
 fn find_candidate_word_runs<'a>(words: &'a [&'a str]) -> Vec<&'a [&'a str]> {
     let mut runs = Vec::new();
@@ -187,9 +208,9 @@ fn find_wrong_length_group(words: &[&str]) -> Option<RecoveryCodeError> {
     is_plausible.then_some(RecoveryCodeError::Group { number: at + 1, length: groups[at].len() })
 }
 
-fn normalize_letters(words: &[&str]) -> Zeroizing<Vec<u8>> {
+fn normalize_letters<W: AsRef<[u8]>>(words: &[W]) -> Zeroizing<Vec<u8>> {
     let mut letters = Zeroizing::new(Vec::with_capacity(CODE_CHARS + 1));
-    letters.extend(words.iter().flat_map(|word| word.bytes()).map(|letter| {
+    letters.extend(words.iter().flat_map(|word| word.as_ref()).map(|letter| {
         match letter.to_ascii_uppercase() {
             b'O' => b'0',
             b'I' | b'L' => b'1',

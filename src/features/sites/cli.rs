@@ -44,7 +44,8 @@ enum SiteSubcommand {
     ///
     /// Voters see which files change, and can open a preview. Keep `djdns serve` running until another host of the page
     /// has fetched the files. Everything in the folder becomes public, except symbolic links, the files of file managers,
-    /// and names that begin with a dot; `.well-known` is included. Other records of the name stay.
+    /// and names that begin with a dot; `.well-known` is included. A folder with a private key or a recovery code is refused.
+    /// Other records of the name stay.
     ///
     /// The command names the other hosts that the files mention, links that lead nowhere, and the lines of `_redirects` and
     /// `_headers` that are not supported.
@@ -66,6 +67,9 @@ enum SiteSubcommand {
         /// Publish the folder even if that undoes the work of other members
         #[arg(long)]
         yes: bool,
+        /// Publish this file although it has a private key or a recovery code, such as an example. May be repeated
+        #[arg(long, value_name = "FILE")]
+        allow_secret: Vec<PathBuf>,
         #[command(flatten)]
         casting: ProposerArgs,
     },
@@ -113,7 +117,7 @@ struct LeftOutJson<'a> {
 impl SiteCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         match self.action {
-            SiteSubcommand::Publish { folder, name, dry_run, yes, casting } => {
+            SiteSubcommand::Publish { folder, name, dry_run, yes, allow_secret, casting } => {
                 if !folder.exists() && Path::new(&display_domain(&name)).is_dir() {
                     context.show_hint("the folder comes first: `djdns site publish FOLDER NAME`");
                 }
@@ -123,7 +127,12 @@ impl SiteCommand {
                 } else {
                     context.qualify_with_club(&name)
                 };
-                let options = PublishOptions { propose: casting.options(), dry_run, yes };
+                let options = PublishOptions {
+                    propose: casting.options(),
+                    dry_run,
+                    yes,
+                    allowed_secrets: allow_secret,
+                };
                 let published = context.publish_site(&folder, &name, &options)?;
                 match context.json {
                     true => output::print_json(&published_to_json(&name, &published)),

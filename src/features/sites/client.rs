@@ -2,8 +2,12 @@
 
 mod folder;
 mod get;
+mod secret_search;
 
-use std::{collections::HashSet, path::Path};
+use std::{
+    collections::HashSet,
+    path::{Path, PathBuf},
+};
 
 use folder::SiteFolder;
 pub use folder::{LeftOut, LeftOutReason};
@@ -52,6 +56,9 @@ pub struct PublishOptions {
     pub dry_run: bool,
     /// Consents to undoing the work of other members that the folder lacks.
     pub yes: bool,
+    /// Files that are published although they have a private key or a recovery code, such as an example. Each path is relative to the
+    /// folder, or to the working directory.
+    pub allowed_secrets: Vec<PathBuf>,
 }
 
 /// The result of [`Client::publish_site`].
@@ -117,7 +124,8 @@ impl Client {
     /// work, rules that are not supported, and files in which the folder undoes another member's change. A name that this machine has claimed needs no vote.
     ///
     /// # Errors
-    /// If the folder is empty, too large or unreadable, has paths that a site cannot have, or has keys or data of djdns.
+    /// If the folder is empty, too large or unreadable, has paths that a site cannot have, or has keys or data of djdns,
+    /// a private key or a recovery code.
     /// If the name is an alias or a
     /// service. Otherwise as [`Client::propose`].
     pub fn publish_site(
@@ -134,6 +142,7 @@ impl Client {
         check_conflicting_records(self, name, &place)?;
         // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
         self.release_data_dir();
+        folder.refuse_secret_files(&options.allowed_secrets)?;
         let findings = SiteFindings::from_files(&folder.files, &mut |file, range, bytes| {
             folder.read_file_range(file, range, bytes)
         });

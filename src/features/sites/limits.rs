@@ -12,6 +12,10 @@ pub(crate) const SITE_MANIFEST_BYTES_MAX: usize = CONTENT_PIECE_BYTES;
 pub(crate) const SITE_FILES_MAX: usize = 50_000;
 /// Bytes of all files of a site (choice: its parts fill less than half of a manifest).
 pub(crate) const SITE_BYTES_MAX: u64 = 2048 * MIB as u64;
+/// Bytes of an unpacked archive that are searched for secrets (choice: seconds of work for a file that unpacks without end).
+pub(crate) const SITE_UNPACKED_BYTES_MAX: u64 = 1024 * MIB as u64;
+/// Layers of archives and compression that are searched for secrets (choice: a compressed tar file in a ZIP archive).
+pub(crate) const SITE_ARCHIVE_DEPTH_MAX: usize = 3;
 /// Bytes of a file's path (choice: `PATH_MAX` of macOS).
 pub(crate) const SITE_PATH_BYTES_MAX: usize = 1024;
 /// Bytes of an index (choice: the most files, with paths of 120 bytes).

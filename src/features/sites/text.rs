@@ -5,7 +5,7 @@ use std::fmt;
 use super::{
     api::{
         MissingPart, SiteError, SiteVersion, VersionState,
-        error::{SiteActionError, SiteNote},
+        error::{SecretKind, SiteActionError, SiteNote},
     },
     findings::{BadLink, BasePath, MisnamedFile},
     hosts::ListExcerpt,
@@ -110,6 +110,7 @@ impl fmt::Display for SiteActionError {
                 folder.display(),
                 if *has_left_out { "Hidden files and links are not published. " } else { "" }
             ),
+            HasSecrets(files) => describe_secret_files(files),
             NoSite { name } => {
                 format!("{} has no site\n`djdns site list` shows all sites", display_domain(name))
             }
@@ -138,6 +139,26 @@ impl fmt::Display for SiteActionError {
         };
         f.write_str(&text)
     }
+}
+
+fn describe_secret_files(files: &[(String, SecretKind)]) -> String {
+    let mut text = "the folder has secrets, so nothing was published\n\
+        Everybody who has the page could read them, even before the vote:\n"
+        .to_owned();
+    for (path, kind) in files.iter().take(SITE_NOTE_ITEMS_MAX) {
+        let what = match kind {
+            SecretKind::PrivateKey => "a private key",
+            SecretKind::RecoveryCode => "a recovery code",
+            SecretKind::OwnData => "keys or data of djdns",
+        };
+        text += &format!("  {} has {what}\n", sanitize(path));
+    }
+    if files.len() > SITE_NOTE_ITEMS_MAX {
+        text += &format!("  and {} more\n", files.len() - SITE_NOTE_ITEMS_MAX);
+    }
+
+    text + "Move such files out of the folder\n\
+        If a file is meant to be public, name it with `djdns site publish --allow-secret FILE`"
 }
 
 display_advice!(SiteNote<'_>);

@@ -67,6 +67,18 @@ class Uploads(lab.Test):
         self.assertEqual([self.get(path).status for path in ("empty", "media/119.txt", ".env")], [200, 200, 404])
         self.assertEqual(self.left(), [])
 
+    def test_a_folder_with_a_recovery_code_is_refused(self):
+        ann, folder = self.ann, site(self.home, "With a secret")
+        (folder / "code.txt").write_text(self.home.run("key", "code"))
+        ann.go("page?id=ourclub")
+        ann.click("Add a site")
+        ann.drop(folder, ".drop")
+        ann.type("Name", "secret")
+        ann.click("Propose the site")
+        ann.sees("code.txt has a recovery code")
+        self.assertNotIn("secret.ourclub", self.home.run("site", "list"))
+        ann.go("page?id=ourclub")
+
     def test_a_chosen_folder_replaces_the_site(self):
         ann = self.ann
         ann.click("Edit www.ourclub")

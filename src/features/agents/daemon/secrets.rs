@@ -31,7 +31,7 @@ const SYSTEM_SECRET_PATHS: [&str; 4] =
 const HOME_SECRET_PATHS: [&str; 2] = [".config/djdns", ".local/share/djdns"];
 /// How a key file begins, the name with which a backup begins, and the files of name keys, update secrets, agents and the
 /// players' password.
-const SECRET_FILE_PREFIXES: [&[u8]; 6] =
+pub(crate) const SECRET_FILE_PREFIXES: [&[u8]; 6] =
     [b"djdns-key ", b"djdns-backup\0", b"djdnsnk1", b"djdnsus1", b"djdnsag1", b"djdnspl1"];
 /// Keys without a signature.
 const KEY_FILE_NAMES: [&str; 2] = ["node.key", "dns-key.pem"];

@@ -17,6 +17,15 @@ use crate::{
     },
 };
 
+/// What makes a file too secret to publish.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SecretKind {
+    PrivateKey,
+    RecoveryCode,
+    /// A key, a backup or a file of secrets of djdns.
+    OwnData,
+}
+
 /// Why a site cannot be published, removed or copied.
 #[derive(Clone, Debug)]
 pub(crate) enum SiteActionError {
@@ -31,6 +40,8 @@ pub(crate) enum SiteActionError {
         folder: PathBuf,
         has_left_out: bool,
     },
+    /// The paths of the files within the folder.
+    HasSecrets(Vec<(String, SecretKind)>),
     NoSite {
         name: Name,
     },
@@ -53,7 +64,9 @@ impl From<SiteActionError> for Failure {
     fn from(error: SiteActionError) -> Failure {
         use SiteActionError::*;
         match error {
-            Excluded { .. } | EmptyFolder { .. } | ArchiveTooLarge => Failure::refused(error),
+            Excluded { .. } | EmptyFolder { .. } | HasSecrets(_) | ArchiveTooLarge => {
+                Failure::refused(error)
+            }
             VersionMissing { .. } => Failure::unreachable(error),
             _ => Failure::not_found(error),
         }

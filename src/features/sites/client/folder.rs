@@ -10,6 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use super::secret_search::find_secret;
 use crate::{
     client::{ClientError, Result},
     console::server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX},
@@ -104,6 +105,27 @@ impl SiteFolder {
              Publish a folder that has only the site's files",
             found.display()
         )))
+    }
+
+    /// Refuses files with a private key or a recovery code, except the `allowed` files.
+    pub(super) fn refuse_secret_files(&self, allowed: &[PathBuf]) -> Result<()> {
+        let spellings = allowed.iter().flat_map(|path| [self.dir.join(path), path.clone()]);
+        let allowed: Vec<PathBuf> = spellings.filter_map(|path| path.canonicalize().ok()).collect();
+
+        let mut found = Vec::new();
+        for file in &self.files {
+            let path = self.dir.join(&file.path);
+            let secret = file_system::open_without_blocking(&path)
+                .and_then(|opened| find_secret(&mut opened.take(file.size)))
+                .map_err(|error| ClientError::from_file_error("read", &path, &error))?;
+
+            if let Some(kind) = secret
+                && !path.canonicalize().is_ok_and(|path| allowed.contains(&path))
+            {
+                found.push((file.path.clone(), kind));
+            }
+        }
+        if found.is_empty() { Ok(()) } else { Err(SiteActionError::HasSecrets(found).into()) }
     }
 
     /// Lists the subfolder whose paths begin with `prefix`, and adds the prefixes of its own subfolders.
