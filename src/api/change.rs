@@ -339,6 +339,8 @@ pub struct EntryEffect {
     pub linked_participants: Option<usize>,
     /// The nodes of changed services, each with the participant for whom it hosts the page.
     pub hosts: Vec<(RawKey, RawKey)>,
+    /// Whether the change gives a SERVICE record to a name that has lost one in its last sealed change.
+    pub restores_service: bool,
 }
 
 /// A change of participants or rules (G4).

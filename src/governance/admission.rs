@@ -320,7 +320,7 @@ impl Governance {
 
     /// The batches through which a row counts on an operation of this author: the author's own,
     /// each the one that counts in its slot (G5b).
-    pub(super) fn batches_containing(
+    pub(crate) fn batches_containing(
         &self,
         operation: &Id,
         author: &PublicKey,

@@ -6,11 +6,12 @@ use super::{
 };
 use crate::{
     api::{
-        change::WithdrawalKind,
+        change::{ChangeContent, EntryEffect, OperationEffect, WithdrawalKind},
         sentence::{ChangeReview, RichText, SentencePart},
         undo::{UndoBlocker, UndoCandidate, UndoStep},
     },
     key::{PublicKey, RawKey},
+    page::record::RecordType,
     util::plural::singular_or_plural,
 };
 
@@ -48,6 +49,33 @@ impl UndoCandidate {
 
     /// The effect of undoing it, or why that is impossible.
     pub fn plan(&self) -> RichText {
+        words![self.describe_step(), self.describe_effect_on_shares()]
+    }
+
+    /// A further sentence, if the proposal adds or removes the name of a service.
+    fn describe_effect_on_shares(&self) -> &'static str {
+        let ChangeContent::Operations(operations) = &self.proposal.content else { return "" };
+        let mut adds = false;
+        let mut removes = false;
+        for effect in &operations.listed {
+            let OperationEffect::Entry(EntryEffect { entry, .. }) = effect else { continue };
+            let before = entry.known_before().get(RecordType::SERVICE);
+            let after = entry.after.get(RecordType::SERVICE);
+            adds |= after.is_some() && before.is_none();
+            removes |= before.is_some() && after.is_none();
+        }
+
+        match (&self.step, adds, removes) {
+            (UndoStep::Impossible(_), ..) => "",
+            (_, true, false) => " If the service is yours, it is no longer shared from then on.",
+            (_, false, true) => {
+                " It shares nothing again: a service that has ended stays closed until its owner shares it."
+            }
+            _ => "",
+        }
+    }
+
+    fn describe_step(&self) -> RichText {
         match &self.step {
             UndoStep::Withdraw => "It is still open. Undoing takes it back, and no one is asked to vote on it.".into(),
             UndoStep::VoteAgainst => "It is still open, and other members have voted yes, so it cannot be withdrawn. \

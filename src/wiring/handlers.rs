@@ -98,6 +98,7 @@ impl HandlerHooks for Features {
             problems.extend(sites::daemon::hosting::collect_problems(sites));
         }
         problems.extend(services::handlers::collect_problems(api));
+        problems.extend(services::handlers::ended_share_problems(api));
         problems.extend(services::handlers::grants::refused_gateway_problems(api));
         problems.extend(gateway::handlers::public::collect_problems(api));
         problems.extend(music::handlers::collect_problems(api));

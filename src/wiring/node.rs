@@ -24,6 +24,9 @@ impl NodeHooks for Features {
     fn on_page_stored(node: &Node, state: &NodeState, id: &Id, page: Option<&Governance>) {
         node.mark_page_sites_changed(*id);
         node.replication_state().page_changed.notify_one();
+        if let Some(page) = page {
+            node.shared_services().follow_names(node, state.page(id), page);
+        }
         node.shared_services().on_page_changed(id, page);
         node.shared_services().refresh_successors(node, &|other| {
             if other == id { page } else { state.page(other) }.cloned()

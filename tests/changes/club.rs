@@ -53,7 +53,7 @@ impl Club {
         club
     }
 
-    fn path(&self, file: &str) -> PathBuf {
+    pub fn path(&self, file: &str) -> PathBuf {
         self.home.data_dir().with_file_name(file)
     }
 

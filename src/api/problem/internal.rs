@@ -57,6 +57,10 @@ pub(crate) enum InternalProblem {
     ///
     /// Remedy: To open an agent again, run `djdns agent restrict NAME --only-from anyone`.
     AgentsClosed { names: Vec<String> },
+    /// A name leads to this machine, but its service is no longer shared, because the name was withdrawn or removed meanwhile.
+    ///
+    /// Remedy: Share it again with the command in the message, or run `djdns unshare`.
+    ShareEnded { service: Name, cause: crate::features::services::api::ShareEnd },
     /// A lent seat does not work, or gives one machine too much power.
     ///
     /// Remedy: Follow the message, which names the seat and the machine.

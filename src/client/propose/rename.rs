@@ -12,7 +12,10 @@ use crate::{
     client::{Client, ClientError, ProposeOptions, Result},
     governance::owners::owned_name_for_record,
     page::{
+        entry::RecordSet,
         name::{Name, Owner},
+        rdata::ServiceRecord,
+        record::RecordType,
         renaming,
     },
     text::display_domain,
@@ -91,6 +94,10 @@ impl RenamePlan<'_> {
         }
 
         for set in &sets {
+            // The node shares its own service under the new name too, once it sees the batch.
+            if set.rtype == RecordType::SERVICE && leads_to_own_node(client, set) {
+                continue;
+            }
             if set.rtype.is_private() {
                 return Err(ClientError::refused(format!(
                     "`{from}` has a {} record, which belongs to this name\nSet it up again under the new name, or make the new name an alias",
@@ -160,6 +167,13 @@ impl RenamePlan<'_> {
             renaming::replace_name_in_set(set, &self.old, &self.new);
         }
     }
+}
+
+/// Whether a set of SERVICE records names only this machine.
+fn leads_to_own_node(client: &mut Client, set: &RecordSet) -> bool {
+    let Some(own) = client.node_key() else { return false };
+    let is_own = |record: ServiceRecord| record.node == own.raw();
+    set.rdata.iter().all(|data| ServiceRecord::from_rdata(&data.0).is_some_and(is_own))
 }
 
 /// Whether a name below `top` is its wildcard or one of its service names, and so no name of its own.

@@ -10,7 +10,7 @@ use super::{
     visit::{ServiceFault, Visit},
 };
 use crate::{
-    key::RawKey,
+    key::{PublicKey, RawKey},
     os::{
         interfaces,
         tcp_owner::{self, ListenerId},
@@ -56,6 +56,25 @@ pub(crate) enum ShareError {
     NotAService(Name),
 }
 
+/// Why a service is no longer shared, although its owner has not run `unshare`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum ShareEnd {
+    /// The owner has taken back her proposal of the name, or has proposed the name's removal.
+    Withdrawn,
+    NameRemoved,
+    /// The owner's proposal was replaced, or has failed.
+    NotProposed,
+    /// The name may have been removed and brought back in seals that this node has skipped.
+    HistoryMissing,
+}
+
+impl ShareEnd {
+    /// Whether only a new `share` brings the service back.
+    pub(crate) fn is_final(self) -> bool {
+        matches!(self, ShareEnd::Withdrawn | ShareEnd::NameRemoved)
+    }
+}
+
 /// Fails if a djdns process has the port. Both the daemon and the command check this, since a daemon without privileges
 /// cannot see the sockets of another user's console.
 pub(crate) fn reject_djdns_port(share: &Share) -> Result<(), ShareError> {
@@ -81,15 +100,16 @@ pub(crate) fn reject_djdns_port(share: &Share) -> Result<(), ShareError> {
 pub enum ServiceRequest {
     /// [`ServiceRequest::Prepare`] for a plain share, as version 0.3 has it.
     Check { name: Name, port: u16, is_public: bool },
-    /// Shares a port, in place of an earlier share of that name.
-    Share(Share),
+    /// Shares a service, in place of an earlier share of that name. `proposer` has proposed the name, and `visit` is the result of
+    /// [`ServiceRequest::Prepare`].
+    Share { share: Share, proposer: Option<PublicKey>, visit: Option<Visit> },
     /// Ends a share and its open streams. The answer has the removed share.
     Unshare { name: Name },
     /// All shares.
     List,
     /// Opens a stream to the service of a name. After the answer, the connection carries [`PipeMessage`]s.
     Pipe { name: Name },
-    /// Checks that a service can be shared, and fills in its page and its pin. Changes nothing.
+    /// Checks that a service can be shared, fills in its page and its pin, and tries it. Changes nothing.
     Prepare(Share),
     /// Tries one share, or all shares, as a visitor would.
     Try { name: Option<Name> },
@@ -109,7 +129,7 @@ pub struct ShareReport {
     pub(crate) is_named: bool,
     /// Whether a program listens on the port. For a URL: whether no connection is known to have failed.
     pub(crate) is_listening: bool,
-    /// The result of [`ServiceRequest::Try`]. `None` for other requests, and for a share that is never tried.
+    /// The result of a trial. `None` for requests without a trial, and for a share that is never tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) visit: Option<Visit>,
 }

@@ -7,7 +7,7 @@ use super::{
     api::{ShareError, reject_djdns_port},
     client::{ShareChange, ShareOptions, SharedService, forward::ServiceHooks},
     share::{self, AdmittedGateway, Proxy},
-    text::visit::{VISITORS_LOOK_LOCAL_WARNING, skipped_login_warning},
+    text::visit::VISITORS_LOOK_LOCAL_WARNING,
     url::ServiceUrl,
     visit::Visit,
 };
@@ -33,8 +33,11 @@ pub(crate) mod pipe;
 ///
 /// The nodes of the page's members then reach the service through routers and relays: with a browser, or with
 /// `djdns pipe`. The port or URL stays on this machine. The page gets a SERVICE record, which names only this machine's node.
-/// The command proposes that record, and prints the id of the proposal. It then tries the service as a visitor would, and
-/// says what to change if that fails.
+/// The command proposes that record, and prints the id of the proposal. The share ends when you undo that proposal, or
+/// when the club removes the name.
+///
+/// It first tries the service as a visitor would, and says what to change if that fails. If the application would let
+/// visitors in without its login, the command asks before it shares anything.
 ///
 /// A port carries any protocol, and its service sees every visitor as a connection from 127.0.0.1. A URL may lead to another
 /// machine, and its application gets the visitor's keys in the headers Djdns-Node and Djdns-Member. Run the command again to
@@ -69,6 +72,9 @@ pub(crate) struct ShareCommand {
     /// Never try the service, as for a program that accepts only one connection
     #[arg(long)]
     no_check: bool,
+    /// Do not ask: share the application even if it lets visitors in without its login
+    #[arg(long)]
+    yes: bool,
     /// Let this service and another name of the club use each other in a browser, as for one login. May be repeated
     #[arg(long, value_name = "NAME", value_parser = args::parse_name)]
     allow_origin: Vec<Name>,
@@ -197,7 +203,7 @@ impl ShareCommand {
         let propose = (!self.no_propose).then(|| self.casting.options());
         let earlier = context.shared_services().unwrap_or_default();
         let earlier = earlier.into_iter().find(|service| service.name == share.name);
-        let mut change = context.share_service(share, propose.as_ref()).inspect_err(|error| {
+        let change = context.share_service_with_consent(share, propose.as_ref(), self.yes).inspect_err(|error| {
             if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
                 context.show_note(
                     "note: with --no-propose, a member can propose the name on another machine\n\
@@ -205,10 +211,6 @@ impl ShareCommand {
                 );
             }
         })?;
-        let tried = try_services(context, Some(&change.service.name));
-        if let Some(service) = tried.and_then(|mut services| services.pop()) {
-            change.service = service;
-        }
         print_share_change(context, &change)?;
         let service = &change.service;
         let name = quote_page_name(&change.service.name);
@@ -309,16 +311,13 @@ impl ShareCommand {
 }
 
 /// Tries services. A failure is only a note, because the services are still shared and listed.
-fn try_services(context: &mut CommandContext, name: Option<&Name>) -> Option<Vec<SharedService>> {
-    let tried = context.try_services(name);
+fn try_services(context: &mut CommandContext) -> Option<Vec<SharedService>> {
+    let tried = context.try_services(None);
     tried.inspect_err(|error| context.show_note(format!("note: no visit was tried: {error}"))).ok()
 }
 
 /// Says why visitors do not get a service, and what mends that.
 fn print_service_advice(context: &CommandContext, service: &SharedService) {
-    if service.visit() == Some(&Visit::SkipsLogin) {
-        context.show_note(format!("warning: {}", skipped_login_warning(service.share())));
-    }
     let Some(fault) = service.visit().and_then(Visit::fault) else { return };
     context.show_note(format!("warning: {}", fault.advice(service.share())));
     if let Some(mended) = fault.suggest_fixed_share(service.share()) {
@@ -357,7 +356,7 @@ fn list_services(context: &mut CommandContext) -> Result<()> {
     let mut services = context.shared_services()?;
     context.note_unconfirmed(&|access| matches!(access, StoredAccess::Share { .. }))?;
     if !services.is_empty() {
-        services = try_services(context, None).unwrap_or(services);
+        services = try_services(context).unwrap_or(services);
     }
     if context.json {
         let rows: Vec<ServiceJson> =

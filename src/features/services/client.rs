@@ -9,11 +9,12 @@ use super::{
     control::{PipeEnd, PipeMessage},
     limits::SERVICE_BUFFER_BYTES,
     share::Share,
-    visit::Visit,
+    text::visit::describe_skipped_login,
+    visit::{ServiceFault, Visit},
 };
 use crate::{
     client::{
-        Client, ClientError, Proposal, ProposeOptions, Result,
+        Client, ClientError, Proposal, ProposeOptions, Result, Risk,
         propose::{
             entry::{self, EntryRecordSets},
             plan::{EditPlan, records_with_open_changes},
@@ -95,7 +96,7 @@ impl SharedService {
         &self.share
     }
 
-    /// The result of [`Client::try_services`]. `None` if the service was not tried, or nothing listens on its port.
+    /// The result of the trial in [`Client::share_service`] or [`Client::try_services`]. `None` if the service was not tried, or nothing listens on its port.
     pub fn visit(&self) -> Option<&Visit> {
         self.visit.as_ref()
     }
@@ -123,14 +124,34 @@ impl Client {
 
     /// Shares a service. With `propose`, also proposes the SERVICE record, unless the name leads here already.
     ///
+    /// It first tries the service as a visitor would. If the application then skips its login, the user is asked, unless
+    /// [`Share::allows_skipped_login`] is set. The share ends when the user takes its name back, or the name's removal is final.
+    ///
     /// # Errors
-    /// If no page has the name, if the port belongs to djdns, if the URL is not allowed, or as [`Client::propose`]. Nothing is shared then.
+    /// [`ClientError::NoConsent`]. If no page has the name, if the port belongs to djdns, if the URL is not allowed, or as [`Client::propose`]. Nothing is shared then.
     pub fn share_service(
         &mut self,
         share: Share,
         propose: Option<&ProposeOptions>,
     ) -> Result<ShareChange> {
-        let checked = self.call(super::calls::prepare(share))?;
+        self.share_service_with_consent(share, propose, false)
+    }
+
+    /// [`Client::share_service`]. `yes`: the user consents in advance, should the application skip its login now.
+    pub(crate) fn share_service_with_consent(
+        &mut self,
+        share: Share,
+        propose: Option<&ProposeOptions>,
+        yes: bool,
+    ) -> Result<ShareChange> {
+        let mut checked = self.call(super::calls::prepare(share))?;
+        if checked.visit == Some(Visit::Fails(ServiceFault::SkipsLogin)) {
+            let risk = Risk::new(describe_skipped_login(&checked.share), "Share it anyway?");
+            self.require_consent(&risk, yes)?;
+            let share = Share { allows_skipped_login: true, ..checked.share };
+            checked = self.call(super::calls::prepare(share))?;
+        }
+
         let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
         let edit = |sets: &mut EntryRecordSets| {
             if sets.iter().any(|set| set.rtype == RecordType::SITE) {
@@ -140,18 +161,20 @@ impl Client {
         };
 
         let mut proposal = None;
+        let mut proposer = None;
         if let Some(options) = propose
             && !(checked.is_named && will_name_lead_here(self, &checked, options))
         {
             let (plan, owner) = EditPlan::for_name(self, &checked.share.name, options)?;
             proposal = Some(plan.change_name(self, &owner, &edit)?);
+            proposer = plan.author();
         }
-        let shared = self.call(super::calls::share(checked.share))?;
+        let shared = self.call(super::calls::share(checked.share, proposer, checked.visit))?;
         Ok(ShareChange { service: SharedService::from_report(shared)?, proposal })
     }
 
     /// Stops sharing a service, which ends its open connections. Then proposes to delete the SERVICE record, if that names
-    /// this node. A failure of that proposal is only a note.
+    /// this node. A failure of that proposal is only a note or a warning.
     ///
     /// # Errors
     /// If nothing is shared under the name.
@@ -163,9 +186,18 @@ impl Client {
         {
             match propose_record_removal(self, &removed, options) {
                 Ok(proposed) => proposal = Some(proposed),
-                Err(error) => self.show_hint(format!(
-                    "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
-                )),
+                Err(error) => {
+                    let message = format!(
+                        "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
+                    );
+                    // Without a member's key, or on a full disk, closing is all that this machine can do.
+                    match error {
+                        ClientError::NoFreeSlot { .. } | ClientError::WrongPassphrase { .. } => {
+                            self.report_omission(message);
+                        }
+                        _ => self.show_hint(message),
+                    }
+                }
             }
         }
         Ok(ShareChange { service: SharedService::from_report(removed)?, proposal })
@@ -177,7 +209,7 @@ impl Client {
 
         for mut share in shares.filter(|share| share.name == *name) {
             share.gateways.retain(|admitted| admitted.node != *gateway);
-            self.call(super::calls::share(share))?;
+            self.call(super::calls::share(share, None, None))?;
         }
         Ok(())
     }

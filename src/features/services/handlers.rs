@@ -5,7 +5,7 @@ pub(crate) mod machine;
 pub(crate) mod shares;
 pub(crate) mod trials;
 
-use self::shares::{last_fault, look_up_name, report_share};
+use self::shares::{is_removal_proposed, last_fault, look_up_name, report_share};
 use super::{
     ServiceTarget,
     api::{ServiceRequest, ShareError, ShareReport, reject_djdns_port},
@@ -15,9 +15,10 @@ use super::{
 };
 use crate::{
     api::{
-        problem::{Problem, ProblemKind, Remedy, RestoreStep},
+        problem::{InternalProblem, Problem, ProblemKind, Remedy, RestoreStep},
         request::Failure,
     },
+    clock,
     control::server::Takeover,
     daemon::handlers::{Api, resolve},
     features::web::{WebDestination, WebLookupResult, WebName},
@@ -46,23 +47,30 @@ pub(crate) fn handle(
         ServiceRequest::Prepare(share) => {
             let share = validate_share(api, share)?;
             let connector = ShareConnector::new(node);
-            vec![trials::block_on(
+            let share = trials::block_on(
                 api,
                 Box::pin(trials::check_url_and_pin_key(node, &connector, share)),
-            )??]
+            )??;
+            let visit =
+                trials::block_on(api, Box::pin(trials::try_share(node, &connector, &share)))?;
+            return Ok(vec![ShareReport { visit, ..report_share(node, share) }]);
         }
         ServiceRequest::Try { name } => return try_shares(api, name),
-        ServiceRequest::Share(share) => {
+        ServiceRequest::Share { share, proposer, visit } => {
             if validate_share(api, share.clone())? != share {
                 return Err(ShareError::Moved(share.name).into());
             }
-            let previous =
-                node.shared_services().set_share(node, &share.name, Some(share.clone()))?;
+            let services = node.shared_services();
+            let previous = services.set_share(node, &share.name, Some(share.clone()), proposer)?;
             node.confirm_repeated_share(previous.as_ref(), &share)?;
-            vec![share]
+            if let Some(visit) = visit {
+                services.record_visit(&share, visit, clock::monotonic_now());
+            }
+            let visit = services.visits.for_share(&share);
+            return Ok(vec![ShareReport { visit, ..report_share(node, share) }]);
         }
         ServiceRequest::Unshare { name } => {
-            let removed = node.shared_services().set_share(node, &name, None)?;
+            let removed = node.shared_services().set_share(node, &name, None, None)?;
             vec![removed.ok_or(ShareError::NotShared(name))?]
         }
         ServiceRequest::List => node.shared_services().list(),
@@ -170,6 +178,20 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
     };
     let reports = shares.into_iter().map(|share| report_share(api.node, share));
     reports.filter(|report| report.is_named).filter_map(problem).collect()
+}
+
+/// The names that lead to this node, although their shares have ended.
+pub(crate) fn ended_share_problems(api: Api<'_>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for (share, cause) in api.node.shared_services().list_ended() {
+        let report = report_share(api.node, share);
+        if report.is_named && !is_removal_proposed(api.node, &report.share) {
+            let service = report.share.name.clone();
+            let problem = Problem::from(InternalProblem::ShareEnded { service, cause });
+            problems.push(problem.with_remedy(Remedy::Share(Box::new(report.share))));
+        }
+    }
+    problems
 }
 
 /// A step for each share whose name does not lead to this node after a restore.

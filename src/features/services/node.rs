@@ -3,17 +3,23 @@
 //! A SERVICE record names only a node. The port or URL is known here alone, for one name on one page, so no record can lead to
 //! another port.
 
+mod ending;
+mod lifetime;
 mod unconfirmed;
 pub(crate) mod visits;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
-    sync::{Arc, Mutex, OnceLock},
+    sync::{Arc, OnceLock},
 };
 
 use tokio::sync::watch;
 
-use self::visits::LastVisits;
+use self::{
+    ending::{SharingPage, encode_lifetimes, parse_lifetimes},
+    lifetime::ShareLifetime,
+    visits::LastVisits,
+};
 use super::{
     StreamRefusal, StreamRequest,
     api::ShareError,
@@ -34,19 +40,17 @@ use crate::{
     governance::{Governance, machines::MachineList, statement::Statement},
     id::Id,
     key::{PublicKey, RawKey},
-    node::{Node, sentence},
+    node::{Node, sentence, state::NodeState},
     page::{name::Name, renaming::rebase_name},
     store::Store,
     time::Tick,
-    util::{collect::CollectTree as _, mutex::lock},
+    util::collect::CollectTree as _,
 };
 
 /// The shared services of a node.
 pub(crate) struct SharedServices {
-    /// Open streams wait for its changes. It is written while the node's state is locked, so never lock the state under it.
+    /// Open streams wait for its changes. It and the file are written while the node's state is locked, so never lock the state under it.
     table: watch::Sender<AdmissionTable>,
-    /// Held while the file is written.
-    writing: Mutex<()>,
     pub visits: Arc<LastVisits>,
     /// For the host names of URLs. A daemon sets it.
     pub resolver: Arc<OnceLock<UpstreamResolveFn>>,
@@ -56,11 +60,35 @@ pub(crate) struct SharedServices {
 pub(crate) type UpstreamResolveFn =
     Box<dyn for<'v> Fn(&'v View, Answer<'v>, Wanted) -> Answer<'v> + Send + Sync>;
 
+/// The content of the file.
+#[derive(Clone, Default, PartialEq, Eq)]
+struct ShareTable {
+    /// The shares that are on.
+    shares: BTreeMap<Name, Share>,
+    owners: GatewayOwners,
+    /// Also for the shares that have ended.
+    lifetimes: BTreeMap<Name, ShareLifetime>,
+}
+
+impl ShareTable {
+    fn parse(text: &[u8]) -> ShareTable {
+        ShareTable {
+            shares: parse_shares(text),
+            owners: parse_gateway_owners(text),
+            lifetimes: parse_lifetimes(text),
+        }
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let ShareTable { shares, owners, lifetimes } = self;
+        [encode_shares(shares), encode_gateway_owners(owners), encode_lifetimes(lifetimes)].concat()
+    }
+}
+
 /// Everything that admission depends on. Reading it never waits for the node.
 #[derive(Default)]
 pub(crate) struct AdmissionTable {
-    shares: BTreeMap<Name, Share>,
-    owners: GatewayOwners,
+    stored: ShareTable,
     /// The shares from a backup that admit nobody yet.
     unconfirmed: BTreeSet<Name>,
     /// The current state of the stored pages that have a share.
@@ -129,7 +157,7 @@ impl AdmissionTable {
         };
 
         share.gateways.iter().any(|gateway| gateway.node == *node)
-            && (!self.owners.contains_key(&(share.name.clone(), *node)) || is_members())
+            && (!self.stored.owners.contains_key(&(share.name.clone(), *node)) || is_members())
     }
 
     /// The names that a service allows as origins, if the visitor is admitted.
@@ -144,7 +172,7 @@ impl AdmissionTable {
     /// Whether a node belongs to a participant of any page with a share, or is the gateway of a share.
     pub(crate) fn is_participant(&self, node: &PublicKey) -> bool {
         self.pages.keys().any(|page| self.is_member_machine(page, node))
-            || self.shares.values().any(|share| self.admits_gateway(share, node))
+            || self.stored.shares.values().any(|share| self.admits_gateway(share, node))
     }
 
     /// Who visits a share from a node. The visitors of a gateway are not its owner.
@@ -165,7 +193,7 @@ impl AdmissionTable {
 
     /// The share that a visitor means. During a renewal, only one of the two machines may have switched.
     fn share_for(&self, request: &StreamRequest) -> Option<&Share> {
-        if let Some(share) = self.shares.get(&request.name) {
+        if let Some(share) = self.stored.shares.get(&request.name) {
             let is_endorsed = |page: &Governance| {
                 page.endorsed_successors().iter().any(|successor| successor.page == request.page)
             };
@@ -177,7 +205,7 @@ impl AdmissionTable {
         let (new, old) = self.earlier.iter().find(|(_, old)| old.page().id() == request.page)?;
         let name =
             rebase_name(&request.name, old.page().name(), self.pages.get(new)?.page().name())?;
-        self.shares.get(&name).filter(|share| share.page == *new)
+        self.stored.shares.get(&name).filter(|share| share.page == *new)
     }
 
     /// Whether a node is a member's machine. Until a member has switched, the earlier page lists her machines.
@@ -226,7 +254,7 @@ impl AdmissionTable {
     }
 
     fn has_share_on_page(&self, page: &Id) -> bool {
-        self.shares.values().any(|share| share.page == *page)
+        self.stored.shares.values().any(|share| share.page == *page)
     }
 }
 
@@ -299,19 +327,10 @@ fn gateway_owners(node: &Node, share: &Share) -> GatewayOwners {
 impl SharedServices {
     /// Reads the file. If it is lost, nothing is shared.
     pub(crate) fn load(store: &Store) -> SharedServices {
-        let text = store.load(SERVICES);
-        let table = AdmissionTable {
-            shares: parse_shares(&text),
-            owners: parse_gateway_owners(&text),
-            ..AdmissionTable::default()
-        };
+        let stored = ShareTable::parse(&store.load(SERVICES));
+        let table = AdmissionTable { stored, ..AdmissionTable::default() };
         let table = watch::Sender::new(table);
-        SharedServices {
-            table,
-            writing: Mutex::default(),
-            visits: Arc::default(),
-            resolver: Arc::default(),
-        }
+        SharedServices { table, visits: Arc::default(), resolver: Arc::default() }
     }
 
     /// The table, with notification of its changes.
@@ -321,11 +340,11 @@ impl SharedServices {
 
     /// The shares, ordered by name.
     pub(crate) fn list(&self) -> Vec<Share> {
-        self.table.borrow().shares.values().cloned().collect()
+        self.table.borrow().stored.shares.values().cloned().collect()
     }
 
     pub(crate) fn get(&self, name: &Name) -> Option<Share> {
-        self.table.borrow().shares.get(name).cloned()
+        self.table.borrow().stored.shares.get(name).cloned()
     }
 
     /// Whether a share admits a gateway now.
@@ -335,13 +354,13 @@ impl SharedServices {
 
     /// The member whose machine a gateway was when the share admitted it.
     pub(crate) fn gateway_owner(&self, share: &Share, gateway: &PublicKey) -> Option<PublicKey> {
-        self.table.borrow().owners.get(&(share.name.clone(), *gateway)).copied()
+        self.table.borrow().stored.owners.get(&(share.name.clone(), *gateway)).copied()
     }
 
     /// Notes a visit, unless the share has changed meanwhile.
     pub(crate) fn record_visit(&self, share: &Share, visit: Visit, now: Tick) {
         let table = self.table.borrow();
-        if table.shares.get(&share.name) == Some(share) {
+        if table.stored.shares.get(&share.name) == Some(share) {
             self.visits.record_visit(share, visit, now);
         }
     }
@@ -374,55 +393,60 @@ impl SharedServices {
         self.table.send_if_modified(|table| table.update_successors(node, stored));
     }
 
-    /// Replaces or removes the share of a name, durably. Returns the previous share. Access is closed also if the disk fails.
+    /// Replaces or removes the share of a name, durably. Access is closed also if the disk fails.
+    ///
+    /// `proposer` has proposed the name. Returns the previous share, even if it had ended.
     pub(crate) fn set_share(
         &self,
         node: &Node,
         name: &Name,
         share: Option<Share>,
+        proposer: Option<PublicKey>,
     ) -> Result<Option<Share>, Failure> {
-        let _writing = lock(&self.writing);
-        let mut shares = self.table.borrow().shares.clone();
+        let found = share.as_ref().map(|share| gateway_owners(node, share)).unwrap_or_default();
+        let state = node.lock_state();
+        let mut stored = self.table.borrow().stored.clone();
+
         let previous = match &share {
-            Some(share) => shares.insert(name.clone(), share.clone()),
-            None => shares.remove(name),
+            Some(share) => stored.shares.insert(name.clone(), share.clone()),
+            None => stored.shares.remove(name),
         };
-        if shares.len() > SERVICES_MAX {
+        if previous.is_none() && share.is_some() && stored.shares.len() > SERVICES_MAX {
             return Err(ShareError::TooMany.into());
         }
         let closes = match (&previous, &share) {
             (Some(old), Some(new)) => new.only_restricts_access(old),
-            (old, _) => old.is_some(),
+            (_, new) => new.is_none(),
         };
 
-        let old_owners = self.table.borrow().owners.clone();
-        let mut owners = old_owners.clone();
-        // Repeating an old command must not admit the gateway of a removed member again.
-        let stays = |gateway: &PublicKey| {
-            share.iter().flat_map(|share| &share.gateways).any(|admitted| admitted.node == *gateway)
-        };
-        owners.retain(|(service, gateway), _| service != name || stays(gateway));
-        // A member who lists a gateway after its admission does not become its owner.
-        let is_new = |gateway: &PublicKey| {
-            previous
-                .iter()
-                .flat_map(|share| &share.gateways)
-                .all(|admitted| admitted.node != *gateway)
-        };
-        let found = share.iter().flat_map(|share| gateway_owners(node, share));
-        owners.extend(found.filter(|((_, gateway), _)| is_new(gateway)));
-
-        let text = [encode_shares(&shares), encode_gateway_owners(&owners)].concat();
-        let mut stored = Ok(());
-        if closes {
-            stored = node.save_restrictive_change(SERVICES, &text);
-        } else if previous != share || owners != old_owners {
-            node.store.save(SERVICES, &text).map_err(sentence)?;
+        let lifetime = stored.lifetimes.remove(name);
+        let owner = proposer.or(lifetime.as_ref().and_then(|lifetime| lifetime.owner));
+        let previous = previous.or_else(|| Some(lifetime?.end?.0));
+        if let Some(page) = share.as_ref().and_then(|share| state.page(&share.page)) {
+            // A new share has no earlier versions to examine.
+            let page = SharingPage { page, node: node.key().raw(), find_operation: &|_| None };
+            stored.start_lifetime(&page, name, owner);
         }
 
-        self.publish_admission_table(node, shares, owners);
+        // Repeating an old command must not admit the gateway of a removed member again.
+        let admits = |share: &Option<Share>, gateway: &PublicKey| {
+            share.iter().flat_map(|share| &share.gateways).any(|admitted| admitted.node == *gateway)
+        };
+        stored.owners.retain(|(service, gateway), _| service != name || admits(&share, gateway));
+        // A member who lists a gateway after its admission does not become its owner.
+        stored.owners.extend(found.into_iter().filter(|((_, node), _)| !admits(&previous, node)));
+
+        let is_changed = stored != self.table.borrow().stored;
+        let mut saved = Ok(());
+        if is_changed && closes {
+            saved = node.save_restrictive_change(SERVICES, &stored.encode());
+        } else if is_changed {
+            node.store.save(SERVICES, &stored.encode()).map_err(sentence)?;
+        }
+
+        self.publish_admission_table(node, &state, stored);
         self.visits.forget(name);
-        stored.map(|()| previous)
+        saved.map(|()| previous)
     }
 
     /// The shares of a page.
@@ -439,9 +463,9 @@ impl SharedServices {
         node: &Node,
         pages: &PageReplacement,
     ) -> Result<(), Failure> {
-        let _writing = lock(&self.writing);
-        let mut shares = self.table.borrow().shares.clone();
-        let mut owners = self.table.borrow().owners.clone();
+        let state = node.lock_state();
+        let mut stored = self.table.borrow().stored.clone();
+        let ShareTable { shares, owners, lifetimes } = &mut stored;
 
         let mut moved = Vec::new();
         for share in self.list().into_iter().filter(|share| share.page == pages.old.id) {
@@ -457,6 +481,10 @@ impl SharedServices {
                 origins.filter_map(|origin| pages.map_to_new_name(origin)).collect();
 
             node.keep_renamed_share_unconfirmed(&share.name, &name)?;
+            let lifetime = lifetimes.remove(&share.name);
+            lifetimes.remove(&name);
+            lifetimes.extend(lifetime.map(|lifetime| (name.clone(), lifetime.for_successor())));
+
             shares.remove(&share.name);
             moved.push(share.name.clone());
             shares
@@ -466,31 +494,29 @@ impl SharedServices {
             return Ok(());
         }
 
-        let stored = node.save_restrictive_change(
-            SERVICES,
-            &[encode_shares(&shares), encode_gateway_owners(&owners)].concat(),
-        );
-        self.on_predecessor_changed(pages.new.id, node.lock_state().page(&pages.old.id));
-        self.publish_admission_table(node, shares, owners);
+        let saved = node.save_restrictive_change(SERVICES, &stored.encode());
+        self.publish_admission_table(node, &state, stored);
+        // The successor may lack a name.
+        if let Some(page) = state.page(&pages.new.id) {
+            self.follow_names(node, None, page);
+        }
+
+        self.on_predecessor_changed(pages.new.id, state.page(&pages.old.id));
+        let stored = self.table.borrow().stored.clone();
+        self.publish_admission_table(node, &state, stored);
         for name in &moved {
             self.visits.forget(name);
         }
-        stored
+        saved
     }
 
-    fn publish_admission_table(
-        &self,
-        node: &Node,
-        shares: BTreeMap<Name, Share>,
-        owners: GatewayOwners,
-    ) {
-        let state = node.lock_state();
+    fn publish_admission_table(&self, node: &Node, state: &NodeState, stored: ShareTable) {
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
-        let pages = shares.values().filter_map(page).collect_tree();
+        let pages = stored.shares.values().filter_map(page).collect_tree();
         let earlier = self.table.borrow().earlier.clone();
-        let unconfirmed = node.select_unconfirmed_shares(&shares);
+        let unconfirmed = node.select_unconfirmed_shares(&stored.shares);
         let mut table =
-            AdmissionTable { shares, owners, unconfirmed, pages, earlier, later: HashMap::new() };
+            AdmissionTable { stored, unconfirmed, pages, earlier, later: HashMap::new() };
         table.update_successors(node, &|id| state.page(id).cloned());
         self.table.send_replace(table);
     }
@@ -513,7 +539,7 @@ mod tests {
         let text = format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public wiki.club.\n");
         let shares = parse_shares(text.as_bytes());
         assert_eq!(parse_shares(&encode_shares(&shares)), shares);
-        AdmissionTable { shares, ..AdmissionTable::default() }
+        AdmissionTable { stored: ShareTable::parse(text.as_bytes()), ..AdmissionTable::default() }
     }
 
     fn admit(is_local: bool, name: &str, page: Id, is_guest: bool) -> Result<u16, StreamRefusal> {
@@ -530,12 +556,12 @@ mod tests {
     fn a_gateway_needs_the_consent_of_the_sharer() {
         let [named, other] = [8, 9].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
         let mut table = table();
-        for share in table.shares.values_mut() {
+        for share in table.stored.shares.values_mut() {
             let before = share.clone();
             share.gateways.extend(AdmittedGateway::parse(&format!("club.example={named}")));
             assert!(before.only_restricts_access(share) && !share.only_restricts_access(&before));
         }
-        assert_eq!(parse_shares(&encode_shares(&table.shares)), table.shares);
+        assert_eq!(parse_shares(&encode_shares(&table.stored.shares)), table.stored.shares);
         for (visitor, name, is_guest, expect) in [
             (VisitingNode::Other(named), "wiki.club", true, Ok(80)),
             (VisitingNode::Own(named), "films.club", false, Ok(8096)),
@@ -558,12 +584,14 @@ mod tests {
         let name = Name::parse("films.club").unwrap();
         let mut table = table();
         let admitted = AdmittedGateway::parse(&format!("club.example={gateway}"));
-        table.shares.get_mut(&name).unwrap().gateways.extend(admitted);
-        table.owners.insert((name.clone(), gateway), member);
+        table.stored.shares.get_mut(&name).unwrap().gateways.extend(admitted);
+        table.stored.owners.insert((name.clone(), gateway), member);
 
-        let text = [encode_shares(&table.shares), encode_gateway_owners(&table.owners)].concat();
-        assert_eq!(parse_shares(&text), table.shares);
-        assert_eq!(parse_gateway_owners(&text), table.owners);
+        let text =
+            [encode_shares(&table.stored.shares), encode_gateway_owners(&table.stored.owners)]
+                .concat();
+        assert_eq!(parse_shares(&text), table.stored.shares);
+        assert_eq!(parse_gateway_owners(&text), table.stored.owners);
 
         let request = StreamRequest { page: PAGE, name, is_guest: false, is_gateway: true };
         assert_eq!(

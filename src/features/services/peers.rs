@@ -14,7 +14,7 @@ use tokio::{
     time::timeout,
 };
 
-use self::connector::ShareConnector;
+use self::{connector::ShareConnector, trial::ShareTrial};
 use super::{
     CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
     http::{self, ProxiedApplication},
@@ -51,6 +51,7 @@ pub(crate) struct LocalServiceHost {
     strangers: Arc<Semaphore>,
     gateway_guests: Arc<Semaphore>,
     connector: ShareConnector,
+    node: PublicKey,
 }
 
 impl LocalServiceHost {
@@ -62,7 +63,30 @@ impl LocalServiceHost {
             strangers: Arc::new(Semaphore::new(SERVICE_STRANGER_STREAMS_MAX)),
             gateway_guests: Arc::new(Semaphore::new(SERVICE_STRANGER_STREAMS_MAX)),
             connector: ShareConnector::new(node),
+            node: node.key(),
         }
+    }
+
+    /// Whether a share is closed because its application skips its login. An application that has not been reached yet is tried first.
+    async fn is_closed_for_login(&self, share: &Share) -> bool {
+        if share.is_unchecked || share.allows_skipped_login {
+            return false;
+        }
+
+        let last = self.visits.for_share(share);
+        let is_reached =
+            |visit: &Visit| !visit.fault().is_some_and(ServiceFault::is_connection_failure);
+        let visit = match last.filter(is_reached) {
+            Some(visit) => visit,
+            None => {
+                let connector = self.connector.clone();
+                let visit =
+                    ShareTrial { connector, share: share.clone(), node: self.node }.run().await;
+                self.visits.record_visit(share, visit.clone(), clock::monotonic_now());
+                visit
+            }
+        };
+        visit == Visit::Fails(ServiceFault::SkipsLogin)
     }
 
     /// Admits a stream and connects it.
@@ -82,6 +106,9 @@ impl LocalServiceHost {
             (false, false) => &self.strangers,
         };
         let permit = limit.clone().try_acquire_owned().map_err(|_| StreamRefusal::Busy)?;
+        if Box::pin(self.is_closed_for_login(&share)).await {
+            return Err(StreamRefusal::NotShared);
+        }
         let socket = match share.proxy.clone() {
             Some(proxy) => {
                 let (near, far) = duplex(SERVICE_BUFFER_BYTES);

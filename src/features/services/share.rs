@@ -37,6 +37,9 @@ pub struct Share {
     /// Whether this node never tries the service.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unchecked: bool,
+    /// Whether the owner consents that the application lets visitors in without its login. Otherwise such a service is closed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allows_skipped_login: bool,
     /// Other names of the page whose web pages may send requests to this service, and which its own web pages may reach.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed_origins: Vec<Name>,
@@ -144,6 +147,7 @@ impl Share {
             is_public: false,
             proxy: None,
             is_unchecked: false,
+            allows_skipped_login: false,
             allowed_origins: Vec::new(),
             gateways: Vec::new(),
         }

@@ -7,12 +7,13 @@ use std::fmt::{self, Display, Formatter};
 
 use super::{
     ServiceError,
-    api::ShareError,
+    api::{ShareEnd, ShareError},
     limits::{SERVICE_GATEWAYS_MAX, SERVICE_ORIGINS_MAX, SERVICES_MAX},
     share::Share,
 };
 use crate::{
     api::request::Failure,
+    page::name::Name,
     text::{
         advice::{Advice, advice},
         hooks::FileLossConsequences,
@@ -94,6 +95,27 @@ impl Share {
         self.proxy
             .as_ref()
             .map_or_else(|| format!("port {}", self.port), |proxy| proxy.url.to_string())
+    }
+}
+
+impl ShareEnd {
+    pub(crate) fn describe(self, service: &Name) -> String {
+        let cause = match self {
+            ShareEnd::Withdrawn => "its owner took the name back",
+            ShareEnd::NameRemoved => "the club removed the name",
+            ShareEnd::NotProposed => "the proposal of the name was given up",
+            ShareEnd::HistoryMissing => "this machine missed changes of the name",
+        };
+        format!("{} is no longer shared, because {cause}", quote_page_name(service))
+    }
+
+    /// For a name that leads to this machine all the same. `command` shares the service again.
+    pub(crate) fn advice(self, service: &Name, command: &str) -> Advice {
+        advice!(
+            "{}", self.describe(service);
+            "The name leads to this machine, but no vote can open the service. To share it again: {command}\n\
+             To leave it closed, and propose to remove the name: `djdns unshare {}`", quote_page_name(service)
+        )
     }
 }
 

@@ -15,7 +15,7 @@ use super::{
 pub enum Visit {
     /// The front page opens under both of the gateway's addresses.
     Works,
-    /// As [`Visit::Works`], but only https asks for a login. The application takes a name below `.localhost` for a local user's.
+    /// As [`Visit::Works`], but the application takes visitors for local users, who need no login. The owner has consented.
     SkipsLogin,
     /// A shared port speaks another protocol than HTTP.
     OtherProtocol,
@@ -53,6 +53,8 @@ pub enum ServiceFault {
     NeedsTls(ServiceUrl),
     /// The front page redirects to itself.
     RedirectLoop,
+    /// The application takes visitors for local users, who need no login, and the owner has not consented. No visitor is admitted.
+    SkipsLogin,
     /// The application responds with an error.
     Rejected(Rejection),
     /// The application responds with an error only under the host of an admitted public gateway.
@@ -159,13 +161,6 @@ impl Visit {
     }
 }
 
-impl Rejection {
-    /// Whether the application accepts a name below `.localhost` and no other name, as if its visitors were local users.
-    pub(crate) fn accepts_only_localhost(&self) -> bool {
-        self.checks_host && !self.below_localhost
-    }
-}
-
 impl ServiceFault {
     /// The share whose options mend this fault, if options can.
     pub(crate) fn suggest_fixed_share(&self, share: &Share) -> Option<Share> {
@@ -186,7 +181,12 @@ impl ServiceFault {
         use ServiceFault::*;
         !matches!(
             self,
-            NoResponse | NeedsTls(_) | RedirectLoop | Rejected(_) | RefusesGateway { .. }
+            NoResponse
+                | NeedsTls(_)
+                | RedirectLoop
+                | SkipsLogin
+                | Rejected(_)
+                | RefusesGateway { .. }
         )
     }
 }

@@ -158,6 +158,9 @@ impl<'a> EntryDescriber<'a> {
                 name,
                 " then follow the other domain, without a vote."
             ]),
+            RecordType::SERVICE if self.effect.restores_service => description.note(
+                "The name alone shares nothing. The service stays closed until its owner shares it again.",
+            ),
             RecordType::TLSA => {
                 description.note("TLSA records decide which certificates clients accept.");
             }

@@ -264,11 +264,9 @@ class Shares(lab.Test):
             return (200, "welcome") if host_of(request) == "localhost" else (403, "<title>Jupyter Server</title>")
 
         knows_no_proxy = lambda request: (400, "") if "X-Forwarded-For" in request.headers else (200, "welcome")
-        trusts_localhost = lambda request: (200, "welcome") if host_of(request).endswith("localhost") else (403, "Host check error")
         for port, respond, state, words in (
             (9001, checks_host, "status 403", "--ServerApp.allow_remote_access=True"),
             (9002, knows_no_proxy, "status 400", "trusted proxies"),
-            (9003, trusts_localhost, "status 403 with https", "may let them in without a password"),
         ):
             stand_in(self.ann, port, respond)
             advice = self.share(port)
@@ -278,10 +276,29 @@ class Shares(lab.Test):
             self.assertIn("for a local user", self.follow(advice))
             self.assertEqual((self.state(), self.ben.curl(APP, "-L").text), ("ready", "welcome"))
 
-    def test_a_login_that_localhost_skips_is_named(self):
-        stand_in(self.ann, 9008, lambda request: (200 if host_of(request).endswith("localhost") else 401, ""))
-        self.assertIn(f"takes visitors of {NAME}.localhost for local users", self.share(9008))
-        self.assertEqual(self.state(), "ready, no login below .localhost")
+    def test_a_skipped_login_needs_consent(self):
+        def skips(response):
+            return lambda request: (200, "welcome") if host_of(request).endswith("localhost") else response
+
+        before = self.ann.json("share", "list")
+        for port, response in ((9003, (403, "Host check error")), (9008, (401, "")), (9009, (200, "<input type=password>"))):
+            stand_in(self.ann, port, skips(response))
+            self.assertRefused("without a login", port, "--json")
+        stand_in(self.ann, 9010, lambda request: (401 if "X-Forwarded-For" in request.headers else 200, ""))
+        self.assertRefused("without a login", "http://localhost:9010", "--no-forwarded-headers")
+        self.assertEqual(self.ann.json("share", "list"), before)
+
+        self.assertNotIn("warning", self.share(9008, "--yes"))
+        self.assertEqual((self.state(), self.ben.curl(APP).text), ("ready, no login below .localhost", "welcome"))
+
+    def test_an_application_that_starts_later_is_tried_before_its_first_visitor(self):
+        has_password = []
+        self.share(9011)
+        stand_in(self.ann, 9011, lambda request: (200 if host_of(request).endswith("localhost") and not has_password else 401, ""))
+        self.assertEqual(self.ben.curl(APP).status, 503)
+        self.assertIn("would skip its login", self.status())
+        has_password.append(True)
+        self.assertEqual((self.state(), self.ben.curl(APP).status), ("ready", 401))
 
     def test_logins_and_other_protocols_raise_no_alarm(self):
         received = []

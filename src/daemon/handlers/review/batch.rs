@@ -8,16 +8,19 @@ use crate::{
     daemon::handlers::hooks::ReviewHooks,
     governance::{
         Governance,
+        operation::Change,
         owners::{OwnerRecord, owned_name_for_record},
         presence::Presence,
         statement::Statement,
     },
     hooks::Features,
+    id::Id,
     key::{PublicKey, RawKey},
     limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
     page::{
         entry::{RecordSets, rdata_for_type},
         name::Owner,
+        origin_version,
         rdata::ServiceRecord,
         record::RecordType,
     },
@@ -154,6 +157,33 @@ fn entry_effect(
         hosts: nodes
             .filter_map(|node| Some((node, find_node_owner(reviewer.page, author, node)?)))
             .collect(),
+        restores_service: after.get(RecordType::SERVICE).is_some()
+            && has_lost_service(reviewer, &entry.owner),
+    }
+}
+
+/// Whether the last sealed change of a name has removed a SERVICE record, or may have in a part of the history that is not stored.
+fn has_lost_service(reviewer: &ChangeDescriber<'_>, owner: &Owner) -> bool {
+    let page = reviewer.page.page();
+    if page.entry(owner).is_some_and(|entry| entry.sets.get(RecordType::SERVICE).is_some()) {
+        return false;
+    }
+
+    let origin = origin_version(&page.id(), owner);
+    let find_change = |version: Id| {
+        let statement = reviewer.api.node.stored_statement(&page.id(), &version)?;
+        Some(statement.as_operation()?.change.clone())
+    };
+    let last = page.version(owner);
+    match find_change(last).map(|change| change.parent()) {
+        Some(before) => match find_change(before) {
+            Some(Change::SetEntry(set)) => {
+                set.sets.iter().any(|set| set.rtype == RecordType::SERVICE)
+            }
+            Some(_) => false,
+            None => before != origin,
+        },
+        None => last != origin,
     }
 }
 

@@ -9,9 +9,10 @@ use crate::{
         },
         web::{WebDestination, WebLookupResult, WebName},
     },
+    governance::operation::Register,
     node::Node,
     os::tcp_owner,
-    page::name::Name,
+    page::{name::Name, record::RecordType},
 };
 
 pub(crate) fn report_share(node: &Node, share: Share) -> ShareReport {
@@ -37,6 +38,17 @@ pub(crate) fn report_share(node: &Node, share: Share) -> ShareReport {
         visit: None,
         share,
     }
+}
+
+/// Whether an open proposal removes the SERVICE record of a share.
+pub(super) fn is_removal_proposed(node: &Node, share: &Share) -> bool {
+    let Some(page) = node.page(&share.page) else { return false };
+    let Ok(owner) = share.name.relative_to(page.page().name()) else { return false };
+
+    page.proposals_on(&Register::Entry(owner)).any(|proposal| {
+        !page.is_abandoned(proposal)
+            && proposal.sets().is_some_and(|sets| sets.get(RecordType::SERVICE).is_none())
+    })
 }
 
 pub(super) fn look_up_name(node: &Node, name: &Name) -> WebLookupResult {

@@ -20,23 +20,37 @@ use crate::{
         limits::{CONCURRENT_TRIALS_MAX, TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_RETRY_PAUSE_MAX},
         peers::{connector::ShareConnector, trial::ShareTrial},
         share::Share,
-        visit::ServiceFault,
+        visit::{ServiceFault, Visit},
     },
     node::Node,
     runtime::Spawner,
     util::backoff::Backoff,
 };
 
+/// Tries a share, unless it is never tried.
+pub(super) async fn try_share(
+    node: &Node,
+    connector: &ShareConnector,
+    share: &Share,
+) -> Option<Visit> {
+    if share.is_unchecked {
+        return None;
+    }
+    Some(
+        ShareTrial { connector: connector.clone(), share: share.clone(), node: node.key() }
+            .run()
+            .await,
+    )
+}
+
 /// Tries shares, and notes the visits in the node.
 pub(super) async fn try_shares(node: &Node, connector: &ShareConnector, shares: Vec<Share>) {
     let trial = |share: Share| async move {
-        let trial =
-            ShareTrial { connector: connector.clone(), share: share.clone(), node: node.key() };
-        let visit = trial.run().await;
-        node.shared_services().record_visit(&share, visit, clock::monotonic_now());
+        if let Some(visit) = try_share(node, connector, &share).await {
+            node.shared_services().record_visit(&share, visit, clock::monotonic_now());
+        }
     };
-    let trials: Vec<_> =
-        shares.into_iter().filter(|share| !share.is_unchecked).map(trial).collect();
+    let trials: Vec<_> = shares.into_iter().map(trial).collect();
     let mut running = stream::iter(trials).buffer_unordered(CONCURRENT_TRIALS_MAX);
     while running.next().await.is_some() {}
 }

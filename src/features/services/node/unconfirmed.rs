@@ -17,14 +17,19 @@ fn to_access(name: &Name) -> StoredAccess {
 
 impl SharedServices {
     pub(crate) fn refresh_unconfirmed(&self, node: &Node) {
-        self.table
-            .send_modify(|table| table.unconfirmed = node.select_unconfirmed_shares(&table.shares));
+        self.table.send_modify(|table| {
+            table.unconfirmed = node.select_unconfirmed_shares(&table.stored.shares)
+        });
     }
 }
 
 impl Node {
     pub(crate) fn list_share_access(&self) -> AccessFile {
-        let shares = self.shared_services().list();
+        let mut shares = self.shared_services().list();
+        // A paused share can come back by itself.
+        let ended = self.shared_services().list_ended().into_iter();
+        shares.extend(ended.filter(|(_, cause)| !cause.is_final()).map(|(share, _)| share));
+
         let entries = shares.iter().map(|share| to_access(&share.name)).collect();
         AccessFile { file: SERVICES, entries: Some(entries) }
     }

@@ -35,9 +35,16 @@ type GatewayUrlForm<'a> = (&'static str, &'a str);
 /// The last response of a visit.
 struct FrontPageResponse {
     status: u16,
-    /// Whether it asks for a password, by its status or its path.
+    /// Whether it asks for a password.
     is_login: bool,
     application: Option<KnownApplication>,
+}
+
+impl FrontPageResponse {
+    /// Whether the visitor is in the application.
+    fn is_open(&self) -> bool {
+        !self.is_login && StatusClass::from_status(self.status) != StatusClass::Error
+    }
 }
 
 /// Why a visit has no page.
@@ -68,6 +75,7 @@ impl ShareTrial {
         let proxy = self.share.proxy.clone().unwrap_or_else(|| Proxy::to(self.share.url()));
         let visit = match self.visit_both_addresses(&proxy).await {
             Ok(visit) if visit.fault().is_none() => return visit,
+            Ok(visit @ Visit::Fails(ServiceFault::SkipsLogin)) => return visit,
             Ok(rejected) => rejected,
             Err(TrialFailure::Greeting) => {
                 return self.classify_missing_response(Visit::OtherProtocol);
@@ -111,6 +119,12 @@ impl ShareTrial {
             self.fetch_front_page(proxy, GATEWAY_URL_FORMS[0]).await?,
             self.fetch_front_page(proxy, GATEWAY_URL_FORMS[1]).await?,
         ];
+        let skips_login = self.skips_login(proxy, &pages).await;
+        if skips_login && !self.share.allows_skipped_login {
+            return Ok(Visit::Fails(ServiceFault::SkipsLogin));
+        }
+        let success = if skips_login { Visit::SkipsLogin } else { Visit::Works };
+
         let receptions = pages.each_ref().map(|page| StatusClass::from_status(page.status));
         let worse = usize::from(receptions[1] < receptions[0]);
         let reception = receptions[worse];
@@ -123,8 +137,7 @@ impl ShareTrial {
                     return Ok(Visit::Fails(ServiceFault::RefusesGateway { host, status }));
                 }
             }
-            let skips_login = pages[1].is_login && !pages[0].is_login;
-            return Ok(if skips_login { Visit::SkipsLogin } else { Visit::Works });
+            return Ok(success);
         }
         let mut rejection = Rejection {
             status: pages[worse].status,
@@ -146,9 +159,29 @@ impl ShareTrial {
             }
         }
         if reception == StatusClass::NoPage {
-            return Ok(Visit::Works);
+            return Ok(success);
         }
         Ok(Visit::Fails(ServiceFault::Rejected(rejection)))
+    }
+
+    /// Whether the application lets visitors in only because it takes them for local users. `pages` are its responses below
+    /// `.localhost` and with https.
+    async fn skips_login(&self, proxy: &Proxy, pages: &[FrontPageResponse; 2]) -> bool {
+        let [local, remote] = pages;
+        if !local.is_open() {
+            return false;
+        }
+        if remote.is_login || remote.status == 403 {
+            return true;
+        }
+
+        // The options of the share can hide that a visitor is remote.
+        let plain = Proxy { host: None, omits_forwarding: false, ..proxy.clone() };
+        proxy.hides_visitors()
+            && self
+                .fetch_front_page(&plain, GATEWAY_URL_FORMS[1])
+                .await
+                .is_ok_and(|page| page.is_login)
     }
 
     /// Fails if the server speaks first, as ssh and mail servers do. They would log a request as an attack.
@@ -239,7 +272,7 @@ impl ShareTrial {
                     let _ = timeout(TRIAL_GREETING_TIMEOUT * 4, read).await;
                     let application = KnownApplication::detect(&begin);
                     let status = head.status.as_u16();
-                    let is_login = status == 401 || path.to_ascii_lowercase().contains("login");
+                    let is_login = is_login_page(status, location.unwrap_or(&path), &begin);
                     return Ok(FrontPageResponse { status, is_login, application });
                 }
             }
@@ -252,6 +285,16 @@ impl ShareTrial {
         }
         Ok(Box::new(self.connector.open_port(self.share.port).await.map_err(TrialFailure::Fault)?))
     }
+}
+
+/// Whether a response asks for a password. `url` is its path, or the place outside the application to which it redirects.
+fn is_login_page(status: u16, url: &str, body: &[u8]) -> bool {
+    let url = url.to_ascii_lowercase().replace(['-', '_'], "");
+    let body = String::from_utf8_lossy(body).to_ascii_lowercase().replace(['"', '\''], "");
+
+    status == 401
+        || ["login", "logon", "signin", "auth"].iter().any(|word| url.contains(word))
+        || body.contains("type=password")
 }
 
 /// The path to which a redirect from `path` leads, unless it leaves the application. `own` is the rest of an absolute URL
@@ -290,6 +333,15 @@ fn strip_loopback_origin(url: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_login_is_known_by_its_status_its_address_or_its_form() {
+        assert!(is_login_page(401, "/", b""));
+        assert!(is_login_page(200, "/users/sign_in", b""));
+        assert!(is_login_page(302, "https://id.example/oauth/authorize", b""));
+        assert!(is_login_page(200, "/", b"<input TYPE='password'>"));
+        assert!(!is_login_page(200, "/web/", b"<h1>Films</h1>"));
+    }
 
     #[test]
     fn a_trial_stays_in_the_application() {

@@ -14,12 +14,14 @@ use crate::{
 pub(crate) const VISITORS_LOOK_LOCAL_WARNING: &str = "with --host or --no-forwarded-headers, the application may take every visitor \
     for a local user. Make sure that it asks for a password";
 
-/// The warning for [`Visit::SkipsLogin`].
-pub(crate) fn skipped_login_warning(share: &Share) -> String {
-    let name = share.name.to_host();
-    format!(
-        "the application asks visitors of https://{name} to log in, but takes visitors of {name}.localhost for local users\n\
-         Turn off the setting that lets local users in without a password"
+/// What a share exposes if its application takes visitors for local users.
+pub(crate) fn describe_skipped_login(share: &Share) -> Advice {
+    let visitors = if share.is_public { "Everybody who uses djdns" } else { "Every member" };
+    advice!(
+        "the application at {} lets visitors in without a login", share.describe_port_or_url();
+        "It takes visitors of {}.localhost for local users. {visitors} could use it as you do\n\
+         Set a password in the application, and turn off the setting that lets local users in without it",
+        share.name.to_host()
     )
 }
 
@@ -41,6 +43,7 @@ impl Visit {
             Visit::Fails(OtherKey(_)) => "its certificate has changed",
             Visit::Fails(NoResponse) => "no HTTP response",
             Visit::Fails(NeedsTls(_)) => "needs TLS",
+            Visit::Fails(SkipsLogin) => "closed, because it skips its login",
             Visit::Fails(RedirectLoop) => "redirects to itself",
             Visit::Fails(RefusesGateway { status, .. }) => {
                 return format!("status {status} at the gateway");
@@ -114,6 +117,10 @@ impl ServiceFault {
                 "{name} does not open in a browser, because its front page redirects to itself";
                 "Turn off the application's redirect to https, since djdns encrypts the visit already"
             ),
+            SkipsLogin => advice!(
+                "{name} is closed to visitors, because its application would skip its login";
+                "{}\nTo share it all the same: `{} --yes`", describe_skipped_login(share).remedy, share.to_command_line()
+            ),
             Rejected(rejection) => rejection.advice(share),
             RefusesGateway { host, status } => advice!(
                 "visitors of https://{host} get status {status}, because the application refuses this host name";
@@ -178,13 +185,7 @@ impl Rejection {
                 );
             }
         };
-        let mut lines = Vec::new();
-        if self.accepts_only_localhost() {
-            lines.push(format!(
-                "Warning: it takes visitors of {name}.localhost for local users, and may let them in without a password"
-            ));
-        }
-        lines.push(self.application_setting_hint(&name));
+        let mut lines = vec![self.application_setting_hint(&name)];
         lines.push(format!(
             "Or let djdns {effect}. The application may then take every visitor for a local user, so it needs a password:"
         ));
