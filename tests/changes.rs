@@ -25,7 +25,9 @@ mod changes {
     mod questions;
     mod random_stories;
     mod references;
+    mod removals;
     mod requests;
+    mod shares;
     mod subpages;
     mod taken_back;
     mod zone_files;

@@ -162,12 +162,15 @@ pub enum MemberGrantsRequest {
     Holdings { page: String, member: PublicKey },
     /// What the members who were removed lately still hold.
     Left { page: String },
+    /// Which of these proposals are no longer open.
+    Ended { page: Id, proposals: Vec<Id> },
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum MemberGrantsAnswer {
     Holdings(MemberGrants),
     Left(Vec<RemovedMemberGrants>),
+    Ended(Vec<Id>),
 }
 
 /// What one person holds in a page and below it.

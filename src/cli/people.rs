@@ -93,10 +93,10 @@ enum PeopleSubcommand {
     ///
     /// Several members become one batch, which takes one vote of each member. Each removal takes one of your slots.
     ///
-    /// The member's vote, machines, passes and gateways end with the removal. Names, services and agents need further
-    /// proposals, which the command offers.
+    /// The member's vote, machines, passes and gateways end with the removal. Once it is final, your next djdns command
+    /// proposes to end her names, services and agents too.
     #[command(
-        after_help = "EXAMPLE\n  djdns people remove dan\n  djdns people remove dan eve --end-grants\n  djdns people remove --file absent.txt"
+        after_help = "EXAMPLE\n  djdns people remove dan\n  djdns people remove dan eve --keep-grants\n  djdns people remove --file absent.txt"
     )]
     Remove {
         /// The members' names, or the first letters of their keys
@@ -105,8 +105,11 @@ enum PeopleSubcommand {
         /// A file with a name or key on each line; `-` is standard input
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
-        /// Once the removal is final, also propose to end the member's names, services and agents
+        /// Leave the member her names, services and agents
         #[arg(long)]
+        keep_grants: bool,
+        /// End the member's names, services and agents. This is the default
+        #[arg(long, conflicts_with = "keep_grants")]
         end_grants: bool,
         /// Do not ask if votes or seats are lent to them
         #[arg(long)]
@@ -121,6 +124,9 @@ enum PeopleSubcommand {
     /// as your free slots allow, and of at most 2,000 members. Removals that are proposed already get your vote.
     #[command(after_help = "EXAMPLE\n  djdns people prune")]
     Prune {
+        /// Leave the members their names, services and agents
+        #[arg(long)]
+        keep_grants: bool,
         #[command(flatten)]
         author: SignerArgs,
     },
@@ -175,20 +181,20 @@ impl PeopleCommand {
                 lending::show(context, &club, author.key.as_deref())
             }
             PeopleSubcommand::Show { name } => grants::show(context, &club, &name),
-            PeopleSubcommand::Remove { names, file, end_grants, yes, signing } => {
-                let options = signing.options();
+            PeopleSubcommand::Remove { names, file, keep_grants, end_grants: _, yes, signing } => {
+                let options = ProposeOptions { keep_grants, ..signing.options() };
                 match (&names[..], file) {
-                    ([name], None) => {
-                        grants::remove_member(context, &club, name, end_grants, yes, &options)
-                    }
+                    ([name], None) => grants::remove_member(context, &club, name, yes, &options),
                     (_, file) => {
                         let names = members::append_names_from_file(names, file.as_deref())?;
-                        grants::remove_members(context, &club, &names, end_grants, yes, &options)
+                        grants::remove_members(context, &club, &names, yes, &options)
                     }
                 }
             }
-            PeopleSubcommand::Prune { author } => {
-                super::seats::prune_vanished_members(context, &club, author.key.as_deref())
+            PeopleSubcommand::Prune { keep_grants, author } => {
+                let options =
+                    ProposeOptions { key: author.key, keep_grants, ..ProposeOptions::default() };
+                super::seats::prune_vanished_members(context, &club, &options)
             }
             PeopleSubcommand::End { name, only, signing } => {
                 grants::revoke_grants(context, &club, &name, &only, &signing.options())

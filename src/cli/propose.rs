@@ -98,7 +98,7 @@ impl ProposerArgs {
     pub(crate) fn options(&self) -> ProposeOptions {
         let key = self.author.key.clone();
         let reason = self.reason.clone();
-        ProposeOptions { key, reason, no_vote: self.no_vote, list_changes: false }
+        ProposeOptions { key, reason, no_vote: self.no_vote, ..ProposeOptions::default() }
     }
 }
 
@@ -275,6 +275,9 @@ enum ParticipantSubcommand {
         /// Do not ask if votes or seats are lent to them
         #[arg(long)]
         yes: bool,
+        /// Leave the members their names, services and agents
+        #[arg(long)]
+        keep_grants: bool,
     },
     /// Change the power of a member, which is the weight of her vote.
     #[command(
@@ -386,8 +389,10 @@ impl SingleOperationSubcommand {
 
 impl ParticipantSubcommand {
     fn run(self, context: &mut CommandContext, page: &str, options: &ProposeOptions) -> Result<()> {
+        let keep_grants = matches!(self, ParticipantSubcommand::Remove { keep_grants: true, .. });
+        let options = &ProposeOptions { keep_grants, ..options.clone() };
         let signer = options.key.as_deref();
-        if let ParticipantSubcommand::Remove { keys, yes } = &self
+        if let ParticipantSubcommand::Remove { keys, yes, .. } = &self
             && let [key] = &keys[..]
             && !seats::confirm_removal(context, page, LeavingMember::Key(key), signer, *yes)?
         {
@@ -399,7 +404,7 @@ impl ParticipantSubcommand {
                 let people = members::read_newcomers(context, &file)?;
                 context.add_members(page, people, options)?
             }
-            ParticipantSubcommand::Remove { keys, yes } if keys.len() > 1 => {
+            ParticipantSubcommand::Remove { keys, yes, .. } if keys.len() > 1 => {
                 let mut members = Vec::new();
                 for key in keys {
                     let key = KeyRef::from(key).resolve(context)?;

@@ -103,7 +103,8 @@ pub(super) fn confirm_departure(
             return Err(ClientError::refused("nothing was changed"));
         }
 
-        let summary = propose_removing_vanished(context, page, pruning.as_ref(), key)?;
+        let options = ProposeOptions { key: key.map(str::to_owned), ..ProposeOptions::default() };
+        let summary = propose_removing_vanished(context, page, pruning.as_ref(), &options)?;
         context.show_note(format!("{summary}\nRun this command again once that is final"));
         return Ok(false);
     }
@@ -119,9 +120,9 @@ pub(super) fn confirm_departure(
 pub(super) fn prune_vanished_members(
     context: &mut CommandContext,
     page: &str,
-    key: Option<&str>,
+    options: &ProposeOptions,
 ) -> Result<()> {
-    let pruning = context.plan_pruning(page, key, &[])?;
+    let pruning = context.plan_pruning(page, options.key.as_deref(), &[])?;
     if let Some(PruningPlan { members, size }) = &pruning
         && !members.is_empty()
         && context.may_ask(QuestionKind::Dialogue)
@@ -133,7 +134,7 @@ pub(super) fn prune_vanished_members(
         }
     }
 
-    let summary = propose_removing_vanished(context, page, pruning.as_ref(), key)?;
+    let summary = propose_removing_vanished(context, page, pruning.as_ref(), options)?;
     if context.json {
         let members = pruning.map(|pruning| pruning.members).unwrap_or_default();
         let report =
@@ -152,7 +153,7 @@ fn propose_removing_vanished(
     context: &mut CommandContext,
     page: &str,
     pruning: Option<&PruningPlan>,
-    key: Option<&str>,
+    options: &ProposeOptions,
 ) -> Result<String> {
     let Some(PruningPlan { members, size }) = pruning else {
         return Ok(member_batch::NONE_VANISHED.to_owned());
@@ -164,8 +165,7 @@ fn propose_removing_vanished(
         return Ok(summary);
     }
 
-    let options = ProposeOptions { key: key.map(str::to_owned), ..ProposeOptions::default() };
-    let mut described = context.remove_members(page, members, &options)?.vote_on;
+    let mut described = context.remove_members(page, members, options)?.vote_on;
 
     // The removals that were open are approved one by one, and the new removals come last.
     if described.len() > REVIEW_PARTS_MAX {

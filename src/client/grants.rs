@@ -1,14 +1,19 @@
 //! Lists what people and machines hold, and ends it.
 //!
-//! The grants of a removed member end only once her removal is final. The next command, the watcher or the console then proposes that, if
-//! the user's key has no passphrase. A member who is left out of a page's successor counts as removed.
+//! A removal ends the member's grants, unless its author keeps them. A change of records needs fewer votes than a removal, and would
+//! take effect alone. So the author's next command, watcher or console proposes these changes once the removal is final.
 
 pub(crate) mod pending;
 
+use std::collections::HashSet;
+
 use self::pending::PendingRemoval;
 use super::{
-    Change, Client, ClientError, ErrorKind, ProposeOptions, Result, hooks::ClientHooks,
-    keys::ring::Keyring, participant, propose::entry::EntryRecordSets, signing,
+    Change, Client, ClientError, ErrorKind, ProposeOptions, QuestionKind, Result,
+    hooks::ClientHooks,
+    keys::ring::Keyring,
+    propose::{self, entry::EntryRecordSets},
+    signing,
     user_files::lock::UserFilesLock,
 };
 use crate::{
@@ -21,14 +26,16 @@ use crate::{
     },
     client::propose::plan::EditPlan,
     control::calls,
+    governance::operation::RosterChange,
     hooks::Features,
     id::Id,
-    key::PublicKey,
+    key::{PublicKey, SecretKey},
+    limits::ROSTER_BATCH_MAX,
     page::{rdata::ServiceRecord, record::RecordType},
 };
 
-/// The most removals that wait to become final (choice: more than a page has open).
-const PENDING_REMOVALS_MAX: usize = 64;
+/// The most removals that wait to become final (choice: several of the largest batches).
+const PENDING_REMOVALS_MAX: usize = 4 * ROSTER_BATCH_MAX;
 
 /// The reason that voters read if the user gives none.
 const DEFAULT_REASON: &str = "its holder is no longer a member";
@@ -84,12 +91,22 @@ impl Client {
         grants: &[AccessGrant],
         options: &ProposeOptions,
     ) -> Vec<RevocationResult> {
+        self.revoke_grants_with_key(grants, None, options)
+    }
+
+    /// [`Client::revoke_grants`]. An unlocked `key` replaces `options.key`.
+    fn revoke_grants_with_key(
+        &mut self,
+        grants: &[AccessGrant],
+        key: Option<&SecretKey>,
+        options: &ProposeOptions,
+    ) -> Vec<RevocationResult> {
         let reason = options.reason.clone().unwrap_or_else(|| DEFAULT_REASON.to_owned());
         let options = ProposeOptions { reason: Some(reason), ..options.clone() };
 
         let end = |grant: &AccessGrant| RevocationResult {
             grant: grant.clone(),
-            outcome: self.revoke_grant(grant, &options),
+            outcome: self.revoke_grant(grant, key, &options),
         };
         grants.iter().map(end).collect()
     }
@@ -97,6 +114,7 @@ impl Client {
     fn revoke_grant(
         &mut self,
         grant: &AccessGrant,
+        key: Option<&SecretKey>,
         options: &ProposeOptions,
     ) -> Result<Option<Id>> {
         if Features::revoke_local_grant(self, grant)? {
@@ -106,6 +124,10 @@ impl Client {
         let only_holder = || ClientError::refused("only its holder can end it");
         let page = grant.page.as_ref().ok_or_else(only_holder)?;
         let selector = page.id.to_string();
+        let plan = match key {
+            Some(key) => EditPlan::with_key(self, &selector, key, options)?,
+            None => EditPlan::for_page(self, &selector, options)?,
+        };
 
         let change = match (&grant.right, grant.holder) {
             (GrantedRight::Vote { .. }, GrantHolder::Key(key)) => {
@@ -121,97 +143,142 @@ impl Client {
                     Ok(())
                 };
                 let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
-                let proposal = EditPlan::for_page(self, &selector, options)?
-                    .change_name(self, &owner, &remove)?;
+                let proposal = plan.change_name(self, &owner, &remove)?;
                 return Ok(Some(proposal.id));
             }
             (GrantedRight::OwnedName { name }, _) => {
                 let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
-                let batch = self.remove_name_recursively(&selector, &owner, options)?;
+                let batch = self.remove_name_by_plan(&plan, &owner)?;
                 let full = || ClientError::refused("you have too many open proposals");
                 return batch.vote_on.first().map(|id| Some(*id)).ok_or_else(full);
             }
             _ => return Err(only_holder()),
         };
 
-        Ok(Some(self.propose(&selector, &change, options)?.id))
+        Ok(Some(propose::submit_change(self, plan, &change)?.id))
     }
 
-    /// Notes that a member's grants are to end once her removal is final. A change of records needs fewer votes than a
-    /// removal, so it would otherwise take effect alone.
-    pub(crate) fn schedule_revocation(
-        &mut self,
-        holdings: &MemberGrants,
-        proposal: Id,
-        options: &ProposeOptions,
+    /// Notes the removals that `signer` has proposed, each with its member, so that the members' grants end once they are final.
+    pub(super) fn record_removals(
+        &self,
+        page: Id,
+        signer: PublicKey,
+        removals: &[(PublicKey, Id)],
+        keeps_grants: bool,
     ) -> Result<()> {
-        let page = holdings.page.id;
-        let signer = match &options.key {
-            Some(name) => signing::signer_public_key(self, Some(name))?,
-            None => {
-                let members = participant::own_participant_keys(self, &page.to_string())?;
-                members.first().ok_or(ClientError::UnexpectedResponse)?.file.public()
-            }
-        };
+        // A member who has left can propose nothing, and the keys of a demonstration are not the user's.
+        let removals = removals.iter().filter(|(member, _)| *member != signer);
+        let members: HashSet<PublicKey> = removals.clone().map(|(member, _)| *member).collect();
+        if members.is_empty() || signing::is_demo_key(&signer) {
+            return Ok(());
+        }
 
         self.update_pending_removals(|rows| {
-            rows.retain(|row| (row.page, row.member) != (page, holdings.member));
-            rows.insert(0, PendingRemoval { page, proposal, member: holdings.member, signer });
+            rows.retain(|row| row.page != page || !members.contains(&row.member));
+            let new = removals.map(|&(member, proposal)| PendingRemoval {
+                page,
+                proposal,
+                member,
+                signer,
+                keeps_grants,
+            });
+            rows.splice(..0, new);
             rows.truncate(PENDING_REMOVALS_MAX);
         })
     }
 
-    /// [`Client::schedule_revocation`] for several members, each with her own removal.
-    pub(crate) fn schedule_revocations(
-        &mut self,
-        page: &str,
-        members: &[PublicKey],
-        removals: &[Id],
-        options: &ProposeOptions,
+    /// [`Client::record_removals`] for the removals among retried changes. A choice to keep a member's grants stays.
+    pub(super) fn record_retried_removals(
+        &self,
+        page: Id,
+        signer: PublicKey,
+        changes: &[(&RosterChange, Id)],
     ) -> Result<()> {
-        for (member, removal) in members.iter().zip(removals) {
-            let holdings = self.call(calls::grants::holdings(page, *member))?;
-            self.schedule_revocation(&holdings, *removal, options)?;
+        let mut kept = self.pending_removals();
+        kept.retain(|row| row.keeps_grants && row.page == page);
+
+        let mut removals = Vec::new();
+        for (change, proposal) in changes {
+            if let RosterChange::Remove(key) = change
+                && kept.iter().all(|row| row.member.raw() != *key)
+                && let Ok(member) = PublicKey::admit(*key)
+            {
+                removals.push((member, *proposal));
+            }
         }
-        Ok(())
+        self.record_removals(page, signer, &removals, false)
     }
 
-    /// Ends the certain grants of the members whose removal has become final. Without such a wish, this sends no request.
+    /// Whether the grants of one of these members are still to end.
+    pub(crate) fn has_pending_removal(&self, members: &[PublicKey]) -> bool {
+        self.pending_removals().iter().any(|row| !row.keeps_grants && members.contains(&row.member))
+    }
+
+    /// Ends the certain grants of the members whose removal has become final. Without a pending removal, this sends no request.
     ///
-    /// This runs without a person, so unsure grants, and grants that need a passphrase, are left to `status`.
+    /// Unsure grants are left to `status`. A removal stays pending while the key is locked, or the user has no free slot.
     pub(crate) fn run_due_revocations(&mut self) -> Result<Vec<RevocationResult>> {
-        let mut ended = Vec::new();
+        let mut results = Vec::new();
+        let mut keys = Vec::new();
+        let mut finished = HashSet::new();
 
-        for row in self.pending_removals() {
-            let page = row.page.to_string();
-            // The list below has a batch in place of its operations.
-            let state = self.fetch_proposal(&page, row.proposal).map(|proposal| proposal.state);
-            if matches!(state, Ok(super::ProposalState::Open | super::ProposalState::Passed)) {
-                continue;
+        for row in self.list_due_removals()? {
+            let holdings = self.call(calls::grants::holdings(&row.page.to_string(), row.member))?;
+            let mut grants = holdings.revocable_grants();
+            grants.retain(|grant| grant.is_sure && !holdings.takes_part);
+
+            if !grants.is_empty() {
+                if keys.iter().all(|(signer, _)| *signer != row.signer) {
+                    keys.push((row.signer, self.unlock_for_revocations(&row.signer)));
+                }
+                let unlocked = keys.iter().find(|(signer, _)| *signer == row.signer);
+                let Some((_, Some(key))) = unlocked else { continue };
+
+                let ended =
+                    self.revoke_grants_with_key(&grants, Some(key), &ProposeOptions::default());
+                let lacks_slots = ended
+                    .iter()
+                    .any(|ended| matches!(ended.outcome, Err(ClientError::NoFreeSlot { .. })));
+                results.extend(ended);
+                if lacks_slots {
+                    break;
+                }
             }
-
-            let open = match self.proposals(&page, false) {
-                Err(error) if error.kind() == ErrorKind::NotFound => None,
-                open => Some(open?.proposals),
-            };
-            if open.iter().flatten().any(|proposal| proposal.id == row.proposal) {
-                continue;
-            }
-
-            let key = Keyring::open(self)?.find_by_public_key(&row.signer)?;
-            if let Some(key) = key.filter(|key| open.is_some() && !key.file.is_encrypted()) {
-                let holdings = self.call(calls::grants::holdings(&page, row.member))?;
-                let mut grants = holdings.revocable_grants();
-                grants.retain(|grant| grant.is_sure && !holdings.takes_part);
-
-                let options = ProposeOptions { key: Some(key.name), ..ProposeOptions::default() };
-                ended.extend(self.revoke_grants(&grants, &options));
-            }
-
-            self.update_pending_removals(|rows| rows.retain(|other| *other != row))?;
+            finished.insert(row.proposal);
         }
 
-        Ok(ended)
+        if !finished.is_empty() {
+            self.update_pending_removals(|rows| {
+                rows.retain(|row| !finished.contains(&row.proposal))
+            })?;
+        }
+        Ok(results)
+    }
+
+    /// The removals that are to end grants, and whose proposals have passed or failed.
+    fn list_due_removals(&mut self) -> Result<Vec<PendingRemoval>> {
+        let mut rows = self.pending_removals();
+        rows.retain(|row| !row.keeps_grants);
+
+        let mut ended = HashSet::new();
+        for page in rows.iter().map(|row| row.page).collect::<HashSet<Id>>() {
+            let proposals = rows.iter().filter(|row| row.page == page).map(|row| row.proposal);
+            ended.extend(self.call(calls::grants::ended_proposals(page, proposals.collect()))?);
+        }
+        rows.retain(|row| ended.contains(&row.proposal));
+        Ok(rows)
+    }
+
+    /// `None` if the key is gone, or has a passphrase that the user does not give now.
+    fn unlock_for_revocations(&self, signer: &PublicKey) -> Option<SecretKey> {
+        let stored = Keyring::open(self).ok()?.find_by_public_key(signer).ok()??;
+        if stored.file.is_encrypted() {
+            if !self.may_ask(QuestionKind::Dialogue) {
+                return None;
+            }
+            self.show_note("a removal that you proposed is final. Your key has to sign the end of that member's grants");
+        }
+        signing::unlock_signer(self, Some(&signer.to_string())).ok()
     }
 
     fn pending_removals(&self) -> Vec<PendingRemoval> {

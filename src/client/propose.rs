@@ -179,7 +179,11 @@ fn build_checked_link(
 }
 
 /// Turns a change into an operation, and submits it.
-fn submit_change(client: &mut Client, mut plan: EditPlan, change: &Change) -> Result<Proposal> {
+pub(super) fn submit_change(
+    client: &mut Client,
+    mut plan: EditPlan,
+    change: &Change,
+) -> Result<Proposal> {
     if let Change::Add(record) = change {
         plan.added_types.push(record.rtype);
     }
@@ -238,8 +242,18 @@ fn submit_change(client: &mut Client, mut plan: EditPlan, change: &Change) -> Re
             )
         }
         Change::RemoveParticipant { key } => {
-            let key = key.resolve(client)?.raw();
-            Proposer::from_plan(plan)?.propose_roster_change(client, &RosterChange::Remove(key))
+            let member = key.resolve(client)?;
+            let proposer = Proposer::from_plan(plan)?;
+            let removal =
+                proposer.propose_roster_change(client, &RosterChange::Remove(member.raw()))?;
+            let signer = proposer.key.public();
+            client.record_removals(
+                plan.page.id,
+                signer,
+                &[(member, removal.id)],
+                plan.options.keep_grants,
+            )?;
+            Ok(removal)
         }
         Change::SetPower { key, power } => {
             let key = key.resolve(client)?.raw();

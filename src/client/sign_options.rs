@@ -39,6 +39,9 @@ pub struct ProposeOptions {
     pub no_vote: bool,
     /// Reports the first changed records of a batch through [`Ui::note`](super::Ui::note).
     pub list_changes: bool,
+    /// For the removal of a member: leaves her the names, services and agents that she holds. By default, the user's next command after
+    /// the removal is final proposes to end them.
+    pub keep_grants: bool,
 }
 
 impl ProposeOptions {

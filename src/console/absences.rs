@@ -89,6 +89,7 @@ fn pruning_form(
         }
         form method="post" action="do" {
             (hidden_field("page", &standing.page_id.to_string()))
+            (super::membership::render_keep_grants_field(false))
             (render_signing_fields(seats))
             button .danger name="act" value="remove-vanished" { "Propose their removal" }
         }

@@ -28,16 +28,23 @@ pub(crate) fn render_remove_member_form(
                     (hidden_field("page", &page.summary.page_id)) (hidden_field("member", &member.key.to_string())) (form.render_form_name_field())
                     @if let Some(error) = form.show_field_error("member") { p role="alert" { (render_untrusted_text(error)) } }
                     (form.render_text_input(TextInput::new("reason", "Reason").with_hint(REASON_HINT)))
-                    label .check {
-                        input type="checkbox" name="end-grants" checked[form.has_value("end-grants", "on")];
-                        " Afterwards, propose to end their names, services and agents"
-                    }
+                    (render_keep_grants_field(form.has_value("keep-grants", "on")))
                     (super::seats::render_pruning_offer(&form))
                     (form.render_signing_fields(seats))
                     button .danger name="act" value="remove-member" { "Propose the removal" }
                 }
                 (equivalent_command(&["people", strip_root_dot(&page.summary.name), "remove", "NAME"]))
             }
+        }
+    }
+}
+
+/// The choice that a removal leaves the members' grants alone.
+pub(super) fn render_keep_grants_field(is_checked: bool) -> Markup {
+    html! {
+        label .check {
+            input type="checkbox" name="keep-grants" checked[is_checked];
+            " Let them keep their names, services and agents"
         }
     }
 }
@@ -108,10 +115,7 @@ pub(crate) fn render_bulk_removal_form(
                         }
                     }
                     div .fields { (form.render_text_input(reason)) }
-                    label .check {
-                        input type="checkbox" name="end-grants" checked[form.has_value("end-grants", "on")];
-                        " Also end what they hold, once that is final"
-                    }
+                    (render_keep_grants_field(form.has_value("keep-grants", "on")))
                     (super::seats::render_pruning_offer(&form))
                     (form.render_signing_fields(seats))
                     div .buttons { button .danger name="act" value="remove-members" { "Propose these removals" } }

@@ -101,7 +101,6 @@ pub(super) fn remove_members(
     context: &mut CommandContext,
     club: &str,
     names: &[String],
-    ends_grants: bool,
     yes: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
@@ -119,8 +118,8 @@ pub(super) fn remove_members(
     let proposed = context.remove_members(club, &keys, options)?;
     members::print_proposed_members(context, club, &proposed)?;
 
-    if ends_grants {
-        context.schedule_revocations(club, &keys, &proposed.proposals, options)?;
+    finish_removals(context);
+    if context.has_pending_removal(&keys) {
         context.show_note(
             "once a removal is final, your next djdns command proposes to end what that member holds",
         );
@@ -132,7 +131,6 @@ pub(super) fn remove_member(
     context: &mut CommandContext,
     club: &str,
     name: &str,
-    mut ends_grants: bool,
     yes: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
@@ -146,35 +144,15 @@ pub(super) fn remove_member(
         return Ok(());
     }
 
+    let holdings = context.list_member_grants(club, name)?;
+    let person = context.load_key_names().people().brief_name(&holdings.member);
     let proposal = context.remove_member(club, name, options)?;
     propose::print_proposal(context, club, &proposal)?;
 
-    let holdings = context.list_member_grants(club, name)?;
-    let grants = holdings.revocable_grants();
-    if grants.is_empty() && !ends_grants {
-        return Ok(());
-    }
-
-    let known = context.load_key_names();
-    let certain = grants.iter().filter(|grant| grant.is_sure);
-    let certain: Vec<String> = certain.map(|grant| describe(grant, known.people())).collect();
-    if !ends_grants && !certain.is_empty() && context.may_ask(QuestionKind::Dialogue) {
-        let list: String = certain.iter().map(|line| format_list_item(line)).collect();
-        ends_grants = context.confirm(&format!("{list}End these once the removal is final?"))?;
-    }
-
-    let person = known.people().brief_name(&holdings.member);
-    if ends_grants {
-        context.schedule_revocation(&holdings, proposal.id, options)?;
+    finish_removals(context);
+    if !holdings.revocable_grants().is_empty() && context.has_pending_removal(&[holdings.member]) {
         context.show_note(format!(
-            "once the removal is final, your next djdns command proposes to end what {person} holds\n\
-             `djdns status` names what is left then"
-        ));
-    } else {
-        context.show_note(format!(
-            "to end what {person} holds, run this once the removal is final: `djdns people {} end {}`",
-            quote_page_name(&holdings.page.name),
-            shell_quote(name)
+            "once the removal is final, your next djdns command proposes to end what {person} holds"
         ));
     }
     Ok(())
@@ -194,7 +172,7 @@ pub(super) fn revoke_grants(
     if holdings.takes_part {
         return Err(ClientError::refused(format!(
             "{person} is still a member, so nothing was ended\n\
-             To propose the removal first: `{command} remove {} --end-grants`",
+             To propose the removal first: `{command} remove {}`",
             shell_quote(name)
         )));
     }
@@ -247,7 +225,7 @@ pub(super) fn revoke_grants(
     Ok(())
 }
 
-/// Ends what the user wanted to end after a removal that has become final. After a failure, the next command tries again.
+/// Ends the grants of members whose removal has become final. After a failure, the next command tries again.
 pub(in crate::cli) fn finish_removals(context: &mut CommandContext) {
     let ended = context.run_due_revocations().unwrap_or_default();
     if !ended.is_empty() {

@@ -4,7 +4,10 @@ use std::fmt;
 
 use crate::{id::Id, key::PublicKey};
 
-/// A proposed removal, after which the user wants the member's grants to end.
+/// The last word of a row whose member keeps her grants.
+const KEEP_WORD: &str = "keep";
+
+/// A removal that the user has proposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PendingRemoval {
     pub page: Id,
@@ -12,6 +15,8 @@ pub(crate) struct PendingRemoval {
     pub member: PublicKey,
     /// The user's key that signs the further proposals.
     pub signer: PublicKey,
+    /// Whether the member keeps her grants. Such a row only preserves that choice for a retry.
+    pub keeps_grants: bool,
 }
 
 impl PendingRemoval {
@@ -23,12 +28,14 @@ impl PendingRemoval {
             proposal: Id::from_hex(words.next()?)?,
             member: PublicKey::parse(words.next()?).ok()?,
             signer: PublicKey::parse(words.next()?).ok()?,
+            keeps_grants: words.next() == Some(KEEP_WORD),
         })
     }
 }
 
 impl fmt::Display for PendingRemoval {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} {} {}", self.page, self.proposal, self.member, self.signer)
+        write!(f, "{} {} {} {}", self.page, self.proposal, self.member, self.signer)?;
+        if self.keeps_grants { write!(f, " {KEEP_WORD}") } else { Ok(()) }
     }
 }

@@ -91,6 +91,9 @@ impl Client {
 
         let ids: BTreeMap<PublicKey, Id> =
             ranked.iter().map(|(_, member)| *member).zip(proposed.proposals).collect();
+        let removals: Vec<_> = ids.iter().map(|(member, id)| (*member, *id)).collect();
+        self.record_removals(info.id, key.public(), &removals, options.keep_grants)?;
+
         let proposals = members.iter().filter_map(|member| ids.get(member).copied()).collect();
         Ok(ProposedMembers { proposals, ..proposed })
     }

@@ -52,7 +52,16 @@ impl Client {
         }
 
         let plan = EditPlan::for_page(self, page, options)?;
-        let mut names = served_or_open_names_below(self, &plan, name)?;
+        self.remove_name_by_plan(&plan, name)
+    }
+
+    /// [`Client::remove_name_recursively`] in the page of a plan.
+    pub(crate) fn remove_name_by_plan(
+        &mut self,
+        plan: &EditPlan,
+        name: &Owner,
+    ) -> Result<ProposedBatch> {
+        let mut names = served_or_open_names_below(self, plan, name)?;
         names.push(name.clone());
         names.sort_unstable();
 

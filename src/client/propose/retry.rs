@@ -118,17 +118,26 @@ impl Client {
         let reason = name.map(|name| Joining::format_vote_reason(&name, "")).unwrap_or_default();
         let key =
             signing::unlock_signer(self, Some(key.unwrap_or(&format_key(failed.change.author))))?;
+        let signer = key.public();
         let is_independent = failed.setback == ProposalSetback::Blocked;
         let proposer =
             Proposer { is_independent, ..Proposer::new(self, &page, key, Some(reason))? };
         let operation = match &changes[..] {
-            [ProposedChange::Roster(change)] => proposer.propose_roster_change(self, change)?,
+            [ProposedChange::Roster(change)] => {
+                let operation = proposer.propose_roster_change(self, change)?;
+                self.record_retried_removals(failed.page, signer, &[(change, operation.id)])?;
+                operation
+            }
             [ProposedChange::Link(link)] => {
                 proposer.propose_relink(self, link.owner.clone(), link.page.clone())?
             }
             [ProposedChange::Roster(_), _, ..] => {
                 let changes = unapplied_member_changes(self, &page, &changes)?;
-                return Ok(RetryOutcome::Members(proposer.change_members(self, &changes)?));
+                let proposed = proposer.change_members(self, &changes)?;
+                let changes = changes.iter().map(|member| &member.change);
+                let retried: Vec<_> = changes.zip(proposed.proposals.iter().copied()).collect();
+                self.record_retried_removals(failed.page, signer, &retried)?;
+                return Ok(RetryOutcome::Members(proposed));
             }
             _ => {
                 // A daemon before 0.9 knows no additions.

@@ -9,6 +9,7 @@ use crate::{
         internal::{InternalAnswer, InternalRequest},
     },
     control::calls::declare_calls,
+    id::Id,
     key::PublicKey,
 };
 
@@ -20,4 +21,6 @@ declare_calls! {
         InternalAnswer::MemberGrants(MemberGrantsAnswer::Holdings(holdings)) => holdings;
     left(page: &str) -> Vec<RemovedMemberGrants> = InternalRequest::MemberGrants(MemberGrantsRequest::Left { page: page.into() }),
         InternalAnswer::MemberGrants(MemberGrantsAnswer::Left(left)) => left;
+    ended_proposals(page: Id, proposals: Vec<Id>) -> Vec<Id> = InternalRequest::MemberGrants(MemberGrantsRequest::Ended { page, proposals }),
+        InternalAnswer::MemberGrants(MemberGrantsAnswer::Ended(ended)) => ended;
 }

@@ -26,6 +26,12 @@ pub(super) fn handle(
         MemberGrantsRequest::Holdings { page, member } => {
             MemberGrantsAnswer::Holdings(find_holdings(api, &api.node.select(&page)?, member))
         }
+        MemberGrantsRequest::Ended { page, mut proposals } => {
+            // A page that is missing may come back, as during a repair.
+            let page = api.node.page(&page);
+            proposals.retain(|id| page.as_ref().is_some_and(|page| page.proposal(id).is_none()));
+            MemberGrantsAnswer::Ended(proposals)
+        }
         MemberGrantsRequest::Left { page } => {
             MemberGrantsAnswer::Left(list_removed_members_grants(api, &api.node.select(&page)?))
         }

@@ -391,7 +391,7 @@ class Offer(lab.Test):
         eve.run("host", CLUB, "--node", zoe)
         lab.wait_for(lambda: zoe in says(ann, "people", "show", "eve", "--json"), "eve's new presence")
 
-        ann.run("people", "remove", "eve", "--end-grants")
+        ann.run("people", "remove", "eve")
         ann.run("status", check=False)
         self.assertEqual(len(ann.json("proposals", CLUB)["operations"]), 1)
         world.approve_all()

@@ -25,7 +25,6 @@ class People(lab.Test):
         ben.click("Actions for cleo")
         ben.click("Remove cleo")
         self.assertEqual(ben.faults(), [])
-        ben.click("Afterwards, propose to end")
         ben.click("Propose the removal")
         ben.sees("You proposed to remove cleo from ourclub")
         self.assertTrue((self.ben.folder / ".config/djdns/keys/removals").read_text())

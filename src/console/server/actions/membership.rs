@@ -1,7 +1,7 @@
 //! Actions that remove a member, end what she holds, and make a failed proposal again.
 
 use crate::{
-    client::{Id, propose::retry::RetryOutcome, seats::LeavingMember},
+    client::{Id, ProposeOptions, propose::retry::RetryOutcome, seats::LeavingMember},
     console::{
         build_url,
         server::{
@@ -20,16 +20,11 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             let page = form.page_field()?;
             let member = form.required_field("member")?;
             form.command.add_arguments(&["people", &page_word, "remove", &member]);
-            let ends_grants = form.is_checked("end-grants");
-            form.command.add_flag("end-grants", ends_grants);
+            let keep_grants = parse_keep_grants(form);
             accept_with_action(move |client, form| {
                 super::seats::check_departure(client, &page, LeavingMember::Member(&member))?;
-                let options = form.propose_options();
+                let options = ProposeOptions { keep_grants, ..form.propose_options() };
                 let proposal = client.remove_member(&page, &member, &options)?;
-                if ends_grants {
-                    let holdings = client.list_member_grants(&page, &member)?;
-                    client.schedule_revocation(&holdings, proposal.id, &options)?;
-                }
                 Ok(outcome::describe_new_proposal(client, &page, proposal.id))
             })
         }
@@ -87,6 +82,13 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     }
 }
 
+/// Whether the removed members are to keep their grants.
+pub(super) fn parse_keep_grants(form: &mut FormSubmission<'_>) -> bool {
+    let keep_grants = form.is_checked("keep-grants");
+    form.command.add_flag("keep-grants", keep_grants);
+    keep_grants
+}
+
 /// Proposes to remove the checked members, and the members whose names are typed.
 fn remove_members(form: &mut FormSubmission<'_>) -> FormParseResult {
     let page = form.page_field()?;
@@ -100,21 +102,17 @@ fn remove_members(form: &mut FormSubmission<'_>) -> FormParseResult {
     }
 
     let page_word = form.abbreviated_field("page");
-    let ends_grants = form.is_checked("end-grants");
     form.command.add_arguments(&["people", &page_word, "remove"]);
     for name in &names {
         form.command.add_arguments(&[name]);
     }
-    form.command.add_flag("end-grants", ends_grants);
+    let keep_grants = parse_keep_grants(form);
 
     accept_with_action(move |client, form| {
-        let options = form.propose_options();
+        let options = ProposeOptions { keep_grants, ..form.propose_options() };
         let members = client.find_members_by_name(&page, &names)?;
         super::seats::check_departure(client, &page, LeavingMember::Several(&members))?;
         let proposed = client.remove_members(&page, &members, &options)?;
-        if ends_grants {
-            client.schedule_revocations(&page, &members, &proposed.proposals, &options)?;
-        }
 
         let lines =
             proposed.vote_on.iter().map(|id| outcome::describe_new_proposal(client, &page, *id));

@@ -29,8 +29,10 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let page_word = form.abbreviated_field("page");
     form.back = build_url("page", &[("id", &page), ("show", "people")]);
     form.command.add_arguments(&["people", &page_word, "prune"]);
+    let keep_grants = super::membership::parse_keep_grants(form);
     accept_with_action(move |client, form| {
-        let options = form.propose_options();
+        let mut options = form.propose_options();
+        options.keep_grants = keep_grants;
         let Some(PruningPlan { members, size }) =
             client.plan_pruning(&page, options.key.as_deref(), &[])?
         else {
