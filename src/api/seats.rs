@@ -195,6 +195,12 @@ pub enum DepartureKind {
 }
 
 impl DepartureForecast {
+    /// Whether all votes and seats would remain, and nothing would pass because of it.
+    pub(crate) fn is_harmless(&self) -> bool {
+        self.votes_bp.min(self.seats_bp) >= u32::from(crate::limits::BASIS_POINTS)
+            && self.passing.is_empty()
+    }
+
     /// Whether the members could no longer be changed.
     pub(crate) fn locks_page(&self) -> bool {
         self.votes_bp.min(self.movable_seats_bp) < self.needed_bp

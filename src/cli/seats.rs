@@ -112,7 +112,7 @@ pub(super) fn confirm_departure(
     let command =
         format!("To propose that: `djdns people {} prune`", quote_page_name(&departure.page));
     let preview = advice.then(if has_vanished { &command } else { "" });
-    context.confirm_departure(Some(preview.to_string()), yes)?;
+    context.confirm_departure(Some(preview.to_string()), yes || departure.is_harmless())?;
     Ok(true)
 }
 

@@ -144,7 +144,7 @@ impl Client {
             client: self,
             file: name,
             same_node: options.same_node,
-            asks: options.asks && !options.same_node && self.may_ask(QuestionKind::Consent),
+            asks: options.asks && !options.same_node && self.may_ask(QuestionKind::Dialogue),
             machine: OldMachineSetup::default(),
             settings: None,
             settings_notes: Vec::new(),

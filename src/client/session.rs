@@ -330,7 +330,7 @@ impl Client {
     /// Connects to the node. If that is an older daemon, it offers the restart.
     fn connect_or_restart(&mut self) -> Result<()> {
         let result = self.connect_to_current_version();
-        if !matches!(result, Err(ClientError::OlderDaemon)) || !self.may_ask(QuestionKind::Consent)
+        if !matches!(result, Err(ClientError::OlderDaemon)) || !self.may_ask(QuestionKind::Dialogue)
         {
             return result;
         }
@@ -571,7 +571,6 @@ impl Client {
     /// Whether the user may be asked a question of this kind. An option that gives the answer, such as `--yes`, is up to the caller.
     pub(crate) fn may_ask(&self, question: QuestionKind) -> bool {
         let suits_output = match question {
-            QuestionKind::Consent => true,
             QuestionKind::Dialogue => self.output_mode != OutputMode::Json,
             QuestionKind::Optional => self.output_mode == OutputMode::Text,
         };

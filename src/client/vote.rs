@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{
     api::{
+        change::ChangeTense,
         draft::Draft,
         error::{action::ActionError, owner::OwnerNote},
         vote::{
@@ -327,11 +328,14 @@ impl Client {
                 reviews.get(*id),
                 known.reader(),
             );
-            if vote.yes {
+            // Another member may have made the proposal her own. This approval then reopens nothing.
+            let is_open = reviews.get(*id).is_some_and(|review| review.tense == ChangeTense::Wants);
+            if vote.yes || is_open {
                 self.show_note_of_kind(NoteKind::Result, &warning);
+                continue;
             }
             let question = format!("Approve {} anyway?", id.short());
-            self.require_consent(&Risk::new(warning, question), vote.yes)?;
+            self.require_consent(&Risk::new(warning, question), false)?;
         }
         Ok(())
     }

@@ -87,10 +87,10 @@ fn a_rename_that_lost_its_new_name_is_one_setback() {
         for line in ["proposals ourclub", "explain nas.ourclub"] {
             club.says(line, 0, &format!("{} is no longer offered", &rename[..8]));
         }
-        club.says(&format!("vote ourclub {rename} --as ben"), 0, "got no vote");
+        club.says(&format!("vote ourclub {rename} --as ben"), 1, "got no vote");
         assert_eq!(club.zone(), format!("{NAS}storage A 192.0.2.77\n"));
 
-        club.run(&format!("retry {rename} --as ann"));
+        club.run(&format!("retry {rename} --yes --as ann"));
         assert_eq!(club.inbox("host", "ann"), (vec![], vec![]));
         assert_eq!(club.approve_all("host", "ben"), 1);
         club.seal();
@@ -123,7 +123,7 @@ fn a_correction_takes_the_rest_of_its_batch_along() {
 
     // Ben's vote on the first version must not help the removal alone.
     assert_eq!(club.approve_all("host", "cleo"), 1);
-    club.says(&format!("vote ourclub {rename} --as dan"), 0, "got no vote");
+    club.says(&format!("vote ourclub {rename} --as dan"), 1, "got no vote");
     assert_eq!(club.zone(), NAS);
 
     assert_eq!(club.approve_all("host", "ben"), 1);
@@ -168,7 +168,7 @@ fn a_retry_after_a_withdrawn_correction_is_whole() {
     let correction = club.run("propose ourclub set storage A 192.0.2.22 --as ann");
     club.run(&format!("vote ourclub {correction} --withdraw --as ann"));
 
-    club.run(&format!("retry {rename} --as ann"));
+    club.run(&format!("retry {rename} --yes --as ann"));
     assert_eq!(club.approve_all("host", "ben"), 1);
     assert_eq!(club.zone(), "storage A 192.0.2.20\n");
 }
@@ -190,9 +190,9 @@ fn two_approved_imports_are_not_mixed() {
     let second = import(&mut club, "ben", 2, 30);
     club.says("inbox --as cleo", 0, &format!("conflicts with ann's proposal {}", &first[..8]));
 
-    club.says(&format!("vote ourclub {first} {second} --as cleo"), 0, "got no vote");
+    club.says(&format!("vote ourclub {first} {second} --as cleo"), 1, "got no vote");
     let (loser, lost) = if first < second { ("ben", second) } else { ("ann", first) };
-    club.says(&format!("vote ourclub {lost} --as cleo"), 0, "got no vote");
+    club.says(&format!("vote ourclub {lost} --as cleo"), 1, "got no vote");
     club.seal();
     let zone = club.zone();
     assert!(
@@ -201,7 +201,7 @@ fn two_approved_imports_are_not_mixed() {
     );
 
     assert_eq!(club.inbox("host", loser).1, [lost.as_str()]);
-    club.run(&format!("retry {lost} --as {loser}"));
+    club.run(&format!("retry {lost} --yes --as {loser}"));
     assert_eq!(club.approve_all("host", "cleo"), 1);
     assert_eq!(club.zone().matches(if loser == "ann" { "10.0.1." } else { "10.0.2." }).count(), 30);
     assert_eq!(club.zone().matches("10.0.").count(), 30);
@@ -219,7 +219,7 @@ fn a_rival_takes_no_name_from_a_served_rename() {
         assert_eq!(club.approve_all("host", voter), 0);
         club.says(
             &format!("vote ourclub {rival} --as {voter}"),
-            0,
+            1,
             "a batch has changed the same name",
         );
     }
@@ -293,7 +293,7 @@ fn a_retry_completes_a_split_batch() {
     assert_eq!(club.zone(), "storage A 192.0.2.77\n");
 
     club.says("inbox --as ann", 0, &format!("To complete it: `djdns retry {}`", &rename[..8]));
-    club.run("retry --as ann");
+    club.run("retry --yes --as ann");
     assert_eq!(club.approve_all("host", "ben"), 1);
     assert_eq!(club.zone(), "storage A 192.0.2.20\n");
 }
@@ -307,7 +307,7 @@ fn a_retry_merges_only_additions_and_deletions() {
         club.run(&format!("vote ourclub {winner} --as cleo"));
         club.seal();
 
-        club.run("retry --as ann");
+        club.run("retry --yes --as ann");
         assert_eq!(club.inbox("host", "ann"), (vec![], vec![]));
         assert_eq!(club.approve_all("host", "cleo"), 1);
         assert_eq!(club.zone(), expect);
@@ -338,7 +338,7 @@ fn a_retry_merges_a_first_record_only_after_add() {
         }
         let_cleo_win(&mut club, "add www.ourclub 192.0.2.9");
 
-        club.run("retry --as ann");
+        club.run("retry --yes --as ann");
         assert_eq!(club.inbox("host", "ann"), (vec![], vec![]));
         assert_eq!(club.approve_all("host", "ben"), 1);
         let expect: String = expect.iter().map(|last| format!("www A 192.0.2.{last}\n")).collect();
@@ -393,7 +393,7 @@ fn voters_do_not_see_the_mark_of_an_addition() {
 }
 
 #[test]
-fn a_retry_says_when_it_replaces_the_winner() {
+fn a_retry_needs_consent_to_replace_the_winner() {
     let mut club = Club::new(3, NAS, "");
     let alias = club.run("propose ourclub set storage CNAME nas.ourclub --as ann");
     let deletion = club.run("delete nas.ourclub --as ann");
@@ -405,8 +405,9 @@ fn a_retry_says_when_it_replaces_the_winner() {
 
     club.says(
         &format!("retry {alias} --as ann"),
-        0,
+        1,
         "replaces newer records: storage CNAME www.example.com.",
     );
+    club.run(&format!("retry {alias} --yes --as ann"));
     club.says(&format!("retry {deletion} --as ann"), 1, "nothing left to change");
 }

@@ -71,7 +71,7 @@ fn earlier_voters_are_shown_and_asked_again() {
     club.run(&format!("vote ourclub {typo} --reject --as cleo"));
     let correction = club.run("propose ourclub set www A 192.0.2.3 --as ann");
 
-    club.says(&format!("vote ourclub {typo} --as eve"), 0, "a later change has replaced it");
+    club.says(&format!("vote ourclub {typo} --as eve"), 1, "a later change has replaced it");
     for voter in ["ben", "cleo", "dan"] {
         assert_eq!(club.inbox("host", voter).0, [correction.as_str()]);
     }

@@ -186,10 +186,10 @@ fn an_older_export_names_the_changes_that_it_undoes() {
     pass(&mut club, "propose ourclub set mine A 192.0.2.5 --as ann", "ben");
 
     club.write("zone", &export);
-    for option in ["--dry-run", ""] {
+    for option in ["--dry-run", "", "--yes"] {
         let text = said(&mut club, &format!("propose ourclub apply zone {option} --as ann"));
         let bens = "undoes ben's changes of wiki.ourclub and www.ourclub";
-        assert_has(&text, &["warning: this file would undo", bens, "cleo's change of old.ourclub"]);
+        assert_has(&text, &["this file would undo", bens, "cleo's change of old.ourclub"]);
         assert_lacks(&text, "ann's");
     }
 
@@ -204,7 +204,7 @@ fn a_new_change_undoes_no_work() {
     pass(&mut club, "propose ourclub set nas A 192.0.2.3 --as ben", "ann");
 
     club.write("zone", "www A 192.0.2.4\nstorage A 192.0.2.3\n");
-    assert_lacks(&said(&mut club, "propose ourclub apply zone --as ann"), "undo");
+    assert_lacks(&said(&mut club, "propose ourclub apply zone --yes --as ann"), "undo");
     assert_lacks(&said(&mut club, "inbox --as ben"), "undo");
     club.approve_all("host", "ben");
     club.seal();
@@ -259,7 +259,8 @@ fn an_older_folder_names_the_files_that_it_undoes() {
     let line = publish(&mut club, "anns", &[("style.css", "green")], "ann");
     let work = "ben's change of “/index.html” and “/map.html” at blog.ourclub";
     club.says(&format!("{line} --dry-run"), 0, &format!("It undoes {work}"));
-    club.says(&line, 0, &format!("It undoes {work}"));
+    club.says(&line, 1, &format!("It undoes {work}"));
+    club.run(&format!("{line} --yes"));
     club.says("inbox --as cleo", 0, &format!("This undoes {work}."));
 }
 

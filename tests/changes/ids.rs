@@ -107,7 +107,7 @@ fn a_withdrawn_or_replaced_proposal_says_so() {
 
     let (_, question) = club.replying(&format!("vote {withdrawn} --as ben"), "n\n");
     let aim = question.find("It is to make nas.ourclub point to 192.0.2.67");
-    assert!(aim.is_some() && aim < question.find("Approve it anyway?"), "{question}");
+    assert!(aim.is_some() && aim < question.find("anyway? [y/N]"), "{question}");
 }
 
 #[test]

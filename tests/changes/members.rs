@@ -29,14 +29,14 @@ fn a_loan_names_the_proposal_that_it_completes() {
     for voter in ["ben", "cleo"] {
         club.run(&format!("vote ourclub {removal} --as {voter}"));
     }
-    club.says("delegate ourclub --to ann --as dan", 0, "1 open proposal would pass at once");
+    club.says("delegate ourclub --to ann --as dan", 1, "1 open proposal would pass at once");
 }
 
 #[test]
 fn a_circle_of_loans_casts_no_votes() {
     let mut club = Club::new(4, WWW, "");
     club.run("delegate ourclub --to ann --as ben");
-    club.says("delegate ourclub --to ben --as ann", 0, "50 % of the votes");
+    club.says("delegate ourclub --to ben --as ann", 1, "50 % of the votes");
 }
 
 #[test]

@@ -9,7 +9,7 @@ const IMPORT: &str = "names ourclub import file";
 fn imported(text: &str, options: &str) -> String {
     let mut club = Club::new(1, WWW, "");
     club.write("file", text);
-    club.run(&format!("{IMPORT} {options}"));
+    club.run(&format!("{IMPORT} --yes {options}"));
     club.zone().replace(WWW, "")
 }
 
@@ -19,7 +19,7 @@ fn an_soa_without_an_owner_is_the_origins() {
         "$TTL 1h\n\tIN SOA ns admin (\n 1 2 3 4 5 )\n\tNS ns\n\tMX 10 mail\nmail A 10.0.0.1\n";
     let mut club = Club::new(1, WWW, "");
     club.write("file", zone);
-    club.run(IMPORT);
+    club.run(&format!("{IMPORT} --yes"));
 
     assert_eq!(club.zone(), "mail A 10.0.0.1\n");
     club.says("resolve ourclub MX", 0, "mail.ourclub");
@@ -54,16 +54,16 @@ fn a_public_ending_is_replaced_on_request() {
     let mut club = Club::new(1, WWW, "");
     club.write("file", hosts);
 
-    club.says(IMPORT, 0, &format!("`djdns {IMPORT} --ending home.example.com`"));
+    club.says(IMPORT, 1, &format!("`djdns {IMPORT} --ending home.example.com`"));
     assert_eq!(club.zone(), format!("printer A 10.0.0.3\n{WWW}"));
 
     let replacing = format!("{IMPORT} --ending home.example.com");
-    club.says(&replacing, 0, "left out 1 name outside of ourclub.: vps.example.org");
+    club.says(&replacing, 1, "left out 1 name outside of ourclub.: vps.example.org");
     let added = "films CNAME nas.ourclub.\nnas A 10.0.0.1\nprinter A 10.0.0.3\ntv A 10.0.0.2\n";
     assert_eq!(club.zone(), format!("{added}{WWW}"));
 
     club.write("file", "10.0.0.1 nas.box\n10.0.0.2 tv.box\n");
-    club.says("found one --alone --zone file", 0, "--ending box`");
+    club.says("found first --alone --zone file", 1, "--ending box`");
     club.run("found two --alone --zone file --ending box");
     club.says("resolve tv.two", 0, "10.0.0.2");
 }
@@ -81,7 +81,7 @@ fn dnsmasq_gives_its_local_names() {
 
     let mut club = Club::new(1, WWW, "");
     club.write("file", "host-record=tv,10.0.0.2\ndhcp-host=02:00:00:00:00:01,cam,10.0.0.7\n");
-    club.says(IMPORT, 0, "names from these options are not read: dhcp-host");
+    club.says(IMPORT, 1, "names from these options are not read: dhcp-host");
 }
 
 #[test]

@@ -44,7 +44,7 @@ fn the_rest_of_an_import_gets_the_vote() {
 /// Ann's import adds three names, and removes `nas`.
 fn import_three(club: &mut Club) -> String {
     club.write("zone", "printer A 192.0.2.3\nradio A 192.0.2.2\ntv A 192.0.2.1\n");
-    club.run("propose ourclub apply zone --as ann")
+    club.run("propose ourclub apply zone --yes --as ann")
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn a_withdrawn_import_does_not_pass() {
             club.run(&format!("vote ourclub {import} --withdraw --as ann"));
         }
         assert_eq!(club.approve_all("host", "ben"), 0);
-        club.run(&format!("vote ourclub {import} --as ben"));
+        club.says(&format!("vote ourclub {import} --as ben"), 1, &import[..8]);
         assert_eq!(club.zone(), NAS);
     }
 }
@@ -88,7 +88,7 @@ fn a_dropped_name_stays_dropped_after_a_withdrawal() {
         club.run(&format!("vote ourclub {import} {choice} --as ann"));
 
         for voter in ["ann", "ben"] {
-            club.run(&format!("vote ourclub {import} --as {voter}"));
+            club.run(&format!("vote ourclub {import} --yes --as {voter}"));
         }
         let zone = club.zone();
         assert!(zone != NAS && !zone.contains("tv "), "{choice}: {zone}");
@@ -127,7 +127,7 @@ fn a_corrected_rename_without_its_name_is_replaced() {
     let correction = club.inbox("host", "ben").0.remove(0);
     club.run("delete storage.ourclub --as ann");
 
-    club.says(&format!("vote ourclub {correction} --as ben"), 0, "got no vote");
+    club.says(&format!("vote ourclub {correction} --as ben"), 1, "got no vote");
     assert_eq!(club.zone(), NAS);
 }
 
@@ -135,10 +135,10 @@ fn a_corrected_rename_without_its_name_is_replaced() {
 fn a_rest_with_a_removal_gets_no_vote() {
     let mut club = Club::new(3, NAS, "");
     club.write("zone", "tv A 192.0.2.1\nprinter A 192.0.2.3\n");
-    let import = club.run("propose ourclub apply zone --as ann");
+    let import = club.run("propose ourclub apply zone --yes --as ann");
     pass(&mut club, "set printer.ourclub 192.0.2.9");
 
-    club.says(&format!("vote ourclub {import} --as ben"), 0, "got no vote");
+    club.says(&format!("vote ourclub {import} --as ben"), 1, "got no vote");
     assert_eq!(club.zone(), format!("{NAS}printer A 192.0.2.9\n"));
 }
 
@@ -149,7 +149,7 @@ fn the_new_name_alone_gets_no_vote() {
     pass(&mut club, "set nas.ourclub 192.0.2.21");
     club.seal();
 
-    club.says(&format!("vote ourclub {rename} --as ben"), 0, "got no vote");
+    club.says(&format!("vote ourclub {rename} --as ben"), 1, "got no vote");
     assert_eq!(club.zone(), "nas A 192.0.2.21\n");
 }
 
@@ -157,10 +157,10 @@ fn the_new_name_alone_gets_no_vote() {
 fn a_rename_in_an_import_stays_whole() {
     let mut club = Club::new(3, NAS, "");
     club.write("zone", "storage A 192.0.2.20\nradio A 192.0.2.2\n");
-    let import = club.run("propose ourclub apply zone --as ann");
+    let import = club.run("propose ourclub apply zone --yes --as ann");
     pass(&mut club, "set nas.ourclub 192.0.2.21");
 
-    club.says(&format!("vote ourclub {import} --as ben"), 0, "got no vote");
+    club.says(&format!("vote ourclub {import} --as ben"), 1, "got no vote");
     assert_eq!(club.zone(), "nas A 192.0.2.21\n");
 }
 
@@ -170,7 +170,7 @@ fn a_rename_whose_old_name_stays_is_replaced() {
     let rename = club.run(RENAME);
     club.run("set nas.ourclub 192.0.2.20 --as ann");
 
-    club.says(&format!("vote ourclub {rename} --as ben"), 0, "got no vote");
+    club.says(&format!("vote ourclub {rename} --as ben"), 1, "got no vote");
     assert_eq!(club.zone(), NAS);
 
     assert_eq!(club.approve_all("host", "ben"), 1);
@@ -185,7 +185,7 @@ fn a_withdrawn_correction_reopens_no_earlier_batch() {
     club.run("set storage.ourclub 192.0.2.22 --as ann");
     club.run("undo --yes --as ann");
 
-    club.says(&format!("vote ourclub {rename} --as cleo"), 0, "a later change has replaced it");
+    club.says(&format!("vote ourclub {rename} --as cleo"), 1, "a later change has replaced it");
 }
 
 #[test]
@@ -195,7 +195,7 @@ fn a_rejected_and_corrected_rename_gets_no_vote() {
     club.run(&format!("vote ourclub {rename} --reject --as ben"));
     club.run("set storage.ourclub 192.0.2.22 --as ann");
 
-    club.says(&format!("vote ourclub {rename} --as cleo"), 0, "a later change has replaced it");
+    club.says(&format!("vote ourclub {rename} --as cleo"), 1, "a later change has replaced it");
     club.says(&format!("vote ourclub {rename} --reject --as ann"), 0, "nothing has changed");
     assert_eq!(club.zone(), NAS);
 
@@ -213,7 +213,7 @@ fn a_rename_without_its_new_name_is_another_proposal() {
     let rename = club.run(RENAME);
     club.run("delete storage.ourclub --as ann");
 
-    club.says(&format!("vote ourclub {rename} --as ben"), 0, "got no vote");
+    club.says(&format!("vote ourclub {rename} --as ben"), 1, "got no vote");
     assert_eq!(club.zone(), NAS);
 
     club.says("inbox --as ben", 0, "ann wants to remove nas.ourclub");
@@ -229,7 +229,7 @@ fn a_withdrawn_rename_that_lost_stays_closed() {
     pass(&mut club, "set storage.ourclub 192.0.2.77");
 
     for voter in ["ben", "cleo"] {
-        club.says(&format!("vote ourclub {rename} --as {voter}"), 0, "got no vote");
+        club.says(&format!("vote ourclub {rename} --as {voter}"), 1, "got no vote");
     }
     assert_eq!(club.zone(), format!("{NAS}storage A 192.0.2.77\n"));
 }
@@ -242,7 +242,7 @@ fn a_reopened_proposal_is_the_wish_of_its_voter() {
     club.says("page history ourclub", 0, "ann wanted nas.ourclub to point to 192.0.2.66");
     club.says("page history ourclub", 0, "ann proposed this and took it back.");
 
-    club.says(&format!("vote ourclub {id} --as ben"), 0, "warning: ann has taken the proposal");
+    club.says(&format!("vote ourclub {id} --yes --as ben"), 0, "ann has taken the proposal");
     for line in ["inbox --as cleo", "status", "proposals ourclub", "page history ourclub"] {
         let shown = club.run(line);
         assert!(shown.contains("ben wants nas.ourclub") && !shown.contains("ann want"), "{shown}");
@@ -273,12 +273,12 @@ fn a_terminal_asks_before_it_reopens_a_proposal() {
     };
 
     let (is_success, shown) = club.replying(&format!("vote ourclub {id} --as ben"), "n\n");
-    assert!(!is_success && shown.contains("Approve it anyway?"), "{shown}");
+    assert!(!is_success && shown.contains("anyway? [y/N]"), "{shown}");
     assert_eq!(state(&mut club), "withdrawn");
 
     assert!(club.replying(&format!("vote ourclub {id} --as ben"), "y\n").0);
     assert_eq!(state(&mut club), "open");
 
-    let shown = club.at_terminal(&format!("vote ourclub {id} --yes --as cleo"));
+    let shown = club.at_terminal(&format!("vote ourclub {id} --as cleo"));
     assert!(!shown.contains("anyway?"), "{shown}");
 }

@@ -92,10 +92,8 @@ fn a_script_deletes_no_name_unasked() {
 fn a_partial_import_fails_and_names_the_rest() {
     let mut club = Club::new(3, "", "--param open_operations_max=3");
     club.write("all.zone", "a A 192.0.2.1\nb A 192.0.2.2\nc A 192.0.2.3\n");
-    for option in ["-q", "--json"] {
-        club.says(&format!("names ourclub import all.zone {option} --as ann"), 1, "Left out: c");
-    }
     club.says("names ourclub import all.zone --dry-run --as ann", 0, "Left out: c");
+    club.says("names ourclub import all.zone -q --json --as ann", 1, "Left out: c");
 
     club.approve_all("host", "cleo");
     club.seal();

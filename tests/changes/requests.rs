@@ -62,7 +62,7 @@ fn a_correction_replaces_a_proposed_request() {
 
     let last = ask(&mut club, "set shop A 192.0.2.7");
     assert_eq!(club.approve_all("host", "ben"), 0);
-    club.says(&format!("vote ourclub {outdated} --as ben"), 0, "a later change has replaced it");
+    club.says(&format!("vote ourclub {outdated} --as ben"), 1, "a later change has replaced it");
 
     approve(&mut club, &last, "ben");
     assert_eq!(club.approve_all("host", "cleo"), 1);

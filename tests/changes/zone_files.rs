@@ -6,7 +6,7 @@ const WWW: &str = "www A 192.0.2.1\n";
 
 fn apply(club: &mut Club, zone: &str) -> String {
     club.write("zone", zone);
-    club.run("propose ourclub apply zone --as ann")
+    club.run("propose ourclub apply zone --yes --as ann")
 }
 
 fn request(club: &mut Club, zone: &str) -> String {
@@ -27,8 +27,9 @@ fn late_votes_on_earlier_files_do_no_harm() {
     assert_eq!(apply(&mut club, &last), second);
     assert_eq!(club.inbox("host", "ben").0, [second]);
 
-    club.run(&format!("vote ourclub {first} --as ben"));
-    club.run(&format!("vote ourclub {first} --as cleo"));
+    for voter in ["ben", "cleo"] {
+        club.attempt_on("host", &format!("vote ourclub {first} --yes --as {voter}"));
+    }
     club.approve_all("host", "ben");
     assert_eq!(club.zone(), last);
 }
@@ -87,7 +88,8 @@ fn no_part_of_a_large_file_breaks_an_alias() {
     let mut club = Club::new(2, &zone("roof"), "--param open_operations_max=6");
 
     for _ in 0..3 {
-        apply(&mut club, &zone("router"));
+        club.write("zone", &zone("router"));
+        club.attempt_on("host", "propose ourclub apply zone --yes --as ann");
         club.approve_all("host", "ben");
         club.seal();
         for n in 0..4 {
@@ -113,7 +115,7 @@ fn a_file_spares_what_it_cannot_speak_for() {
 
     club.write("export", &export);
     club.says("propose ourclub apply export --dry-run", 0, "3 entries differ");
-    club.run("page import ourclub zone --prune");
+    club.run("page import ourclub zone --prune --yes");
     assert_eq!(club.zone(), WWW);
 }
 
@@ -134,7 +136,7 @@ fn a_job_needs_no_key_of_a_member() {
     assert_eq!(request(&mut club, &zone), last);
     assert_eq!(club.approve_all("host", "ben"), 0);
 
-    club.says(&format!("vote ourclub {outdated} --as ben"), 0, "a later change has replaced it");
+    club.says(&format!("vote ourclub {outdated} --as ben"), 1, "a later change has replaced it");
 
     club.run(&format!("requests ourclub {last} --approve --as ann"));
     assert_eq!(items(&club.json_on("host", "proposals ourclub")["batches"]).len(), 1);
@@ -190,7 +192,8 @@ fn lists_of_hosts_only_add_records() {
         "[dns]\nhosts = [\"fd00::1 nas.home.arpa\"]\ncnameRecords = [\"docs,example.com\"]\n",
     ] {
         club.write("hosts", list);
-        club.run("page import ourclub hosts");
+        let is_partial = list.contains("www");
+        club.says("page import ourclub hosts", i32::from(is_partial), "taken effect");
     }
     let added = "docs CNAME example.com.\nfilms CNAME nas.ourclub.\nnas A 10.0.0.1\nnas AAAA fd00::1\ntv A 10.0.0.2\n";
     assert_eq!(club.zone(), format!("{added}{WWW}"));

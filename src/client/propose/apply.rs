@@ -85,6 +85,7 @@ impl FileImport<'_> {
             true => EditPlan::dry_run(client, page, &options.propose)?,
             false => EditPlan::for_page(client, page, &options.propose)?,
         };
+        plan.require_vote(client)?;
         let is_given = options.dry_run || options.yes;
         let difference = self.diff_with_page(client, &plan, is_given)?;
         if let Some(risk) = describe_deletions(&plan, &difference) {

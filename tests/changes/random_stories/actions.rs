@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{
     machines::{JOB, ZOE},
     model::{TYPES, Wish},
-    story::{PARTLY_APPROVED, SHOP, Story, TakenBack, diff_lines, name_in},
+    story::{SHOP, Story, TakenBack, diff_lines, is_partly_approved, name_in},
 };
 use crate::changes::club::{Record, text, zone_text};
 
@@ -145,7 +145,7 @@ impl Story {
 
     fn import(&mut self, member: usize) {
         let (file, seen) = self.edit_file(member);
-        let result = self.act(member, "propose ourclub apply zone").unwrap();
+        let result = self.act(member, "propose ourclub apply zone --yes").unwrap();
 
         self.note_proposal(member, &result);
         self.model.import(member, &file, &seen);
@@ -224,7 +224,8 @@ impl Story {
         let seen = self.records(member);
         let page = self.new_value("TXT");
         self.machines.write("site/index.html", &page);
-        let site = self.propose_new(member, &format!("site publish site {}.ourclub", self.name));
+        let site =
+            self.propose_new(member, &format!("site publish site {}.ourclub --yes", self.name));
 
         self.note_proposal(member, &site);
         self.sites.insert(self.name);
@@ -251,7 +252,7 @@ impl Story {
 
     pub fn retry_proposal(&mut self, member: usize, id: &str) {
         let seen = self.records(member);
-        let Ok(result) = self.act(member, &format!("retry {id}")) else { return };
+        let Ok(result) = self.act(member, &format!("retry {id} --yes")) else { return };
         self.note_proposal(member, &result);
 
         let mut names: Vec<String> = diff_lines(&result).map(|line| name_in(&line)).collect();
@@ -320,10 +321,10 @@ impl Story {
     /// Returns false if a proposal has ended meanwhile.
     fn vote(&mut self, member: usize, ids: &[String], choice: &str) -> bool {
         self.model.expose();
-        match self.act(member, &format!("vote ourclub {} {choice}", ids.join(" "))) {
+        match self.act(member, &format!("vote ourclub {} {choice} --yes", ids.join(" "))) {
             Ok(_) if choice == "--approve" => self.people[member].approved.extend_from_slice(ids),
             Ok(_) => self.take_own_parts_back(member, ids),
-            Err(said) if said.contains(PARTLY_APPROVED) => {
+            Err(said) if is_partly_approved(&said) => {
                 self.people[member].approved.extend_from_slice(ids);
             }
             Err(said) => {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::story::{PARTLY_APPROVED, Story};
+use super::story::{Story, is_partly_approved};
 use crate::changes::club::{items, text};
 
 /// A command that a person has read, and may have passed on.
@@ -62,8 +62,8 @@ impl Story {
     pub fn run_old_vote(&mut self, member: usize, id: &str) {
         let before = self.records(member);
         self.model.expose();
-        let result = self.act(member, &format!("vote ourclub {id}"));
-        if result.is_err_and(|said| !said.contains(PARTLY_APPROVED)) {
+        let result = self.act(member, &format!("vote ourclub {id} --yes"));
+        if result.is_err_and(|said| !is_partly_approved(&said)) {
             return;
         }
 

@@ -22,10 +22,13 @@ use crate::{
 const ZONE: &str = "fixed A 192.0.2.1\nwww A 192.0.2.2\nwww TXT first\ncam A 192.0.2.3\n";
 /// The requester's name. She becomes its owner, so no zone file deletes it.
 pub const SHOP: &str = "shop";
-/// The words of a failed `vote` whose approval was cast all the same.
-pub const PARTLY_APPROVED: &str = "for only a part of";
 /// More turns than the members need to approve everything at the end.
 const TURNS_MAX: usize = 60;
+
+/// Whether a failed `vote` may have cast some of its approvals all the same.
+pub fn is_partly_approved(said: &str) -> bool {
+    said.contains("for only a part of") || said.contains("got no vote")
+}
 
 #[derive(Clone, Default)]
 pub struct Person {

@@ -84,5 +84,18 @@ class History(lab.Test):
         self.cleo.sees("This undoes ben's change of “/index.html” at blog.ourclub.")
         self.look()
 
+    def test_an_older_folder_needs_consent(self):
+        cleo = self.cleo
+        cleo.go("page?id=ourclub&show=site")
+        cleo.drop(site(cleo.home, "Our club"), ".drop")
+        cleo.type("Name", "blog")
+        cleo.click("Propose the site")
+        cleo.sees("This folder would undo changes by ben", "Undo their work?")
+        self.assertEqual(cleo.faults(), [])
+        self.assertEqual(len(cleo.home.json("proposals", "ourclub")["operations"]), 1)
+
+        cleo.click("Yes, go on")
+        cleo.sees("You proposed")
+
 
 lab.main()

@@ -80,7 +80,7 @@ fn confirm_departure(
     departure: &DepartureForecast,
 ) -> Result<(), FormRefusal> {
     let preview = text::describe_departure(departure, KeyNames::load(client).people());
-    let consent = client.confirm_departure(Some(preview.to_string()), false);
+    let consent = client.confirm_departure(Some(preview.to_string()), departure.is_harmless());
     if departure.vanished.is_empty() { Ok(consent?) } else { consent.at_field(VANISHED_FIELD) }
 }
 
