@@ -307,14 +307,6 @@ impl Client {
         result
     }
 
-    /// Whether the node is a daemon from before a version. It offers no restart.
-    pub(crate) fn is_daemon_older_than(&self, version: &str) -> Result<bool> {
-        match self.connect_with_min_version(version) {
-            Err(ClientError::OlderDaemon) => Ok(true),
-            connected => connected.map(|()| false),
-        }
-    }
-
     fn send_node_request(&mut self, request: Request) -> Result<Answer> {
         self.connect_or_restart()?;
 
@@ -345,14 +337,9 @@ impl Client {
 
     /// Connects to the node, and fails if it is an older daemon.
     pub(crate) fn connect_to_current_version(&self) -> Result<()> {
-        self.connect_with_min_version(env!("CARGO_PKG_VERSION"))
-    }
-
-    /// Connects to the node, and fails if it is a daemon from before the version `needed`.
-    fn connect_with_min_version(&self, needed: &str) -> Result<()> {
         self.connect_to_node()?;
 
-        let is_too_old = |link: &mut NodeConnection| matches!(link, NodeConnection::Daemon(daemon) if daemon.is_before(needed));
+        let is_too_old = |link: &mut NodeConnection| matches!(link, NodeConnection::Daemon(daemon) if daemon.is_older());
         // The connection is closed, because the user restarts that daemon next.
         match lock(&self.link).take_if(is_too_old) {
             Some(_) => Err(ClientError::OlderDaemon),

@@ -42,11 +42,9 @@ impl DaemonLink {
         Ok(self.version.is_some())
     }
 
-    /// Whether the daemon was not restarted since an update, and is from before the version `needed`.
-    pub(crate) fn is_before(&self, needed: &str) -> bool {
-        self.version.as_deref().is_some_and(|version| {
-            is_older(version, env!("CARGO_PKG_VERSION")) && is_older(version, needed)
-        })
+    /// Whether the daemon was not restarted since an update.
+    pub(crate) fn is_older(&self) -> bool {
+        self.version.as_deref().is_some_and(|version| is_older(version, env!("CARGO_PKG_VERSION")))
     }
 
     /// Whether the daemon will read the next request. Asks it after a pause.

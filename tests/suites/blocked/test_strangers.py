@@ -1,6 +1,6 @@
 """A stranger meets a member, a newcomer and a light copy in each way, and records all that she receives. No page id is in it (N21).
 
-With DJDNS_RELEASED, the three run that program, and the test shows what it discloses.
+With DJDNS_TARGET=PROGRAM, the three run that program. With 0.9, the tests fail.
 """
 
 import contextlib
@@ -59,11 +59,11 @@ class Strangers(lab.Test):
         cls.targets = [cls.member, cls.light, cls.newcomer]
         for target in cls.targets:
             target.key = target.peers()["node"]
-            if released := os.environ.get("DJDNS_RELEASED"):
+            if other := os.environ.get("DJDNS_TARGET"):
                 target.stop()
-                target.daemon = target.spawn(released, "serve", **campus.QUIET)
-                lab.wait_for(lambda target=target: target.resolves("localhost"), "the released daemon")
-            target.program = released or "djdns"
+                target.daemon = target.spawn(other, "serve", **campus.QUIET)
+                lab.wait_for(lambda target=target: target.resolves("localhost"), "the other daemon")
+            target.program = other or "djdns"
 
     def ask(self, target, *words):
         return target.execute(target.program, *words).stdout.strip()
