@@ -54,7 +54,9 @@ class Strangers(lab.Test):
         # No machine has her page, so she keeps asking for it.
         cls.newcomer = campus.nginx_node("nina.example")
         cls.awaited = hashlib.sha256(b"a page whose members are all away").hexdigest()
-        cls.newcomer.run("page", "join", "ourchoir", cls.awaited, check=False)
+        cls.newcomer.run("page", "join", "ourchoir", cls.awaited, "--wait", "0", check=False)
+        # A node enters the DHT only after such a step.
+        cls.newcomer.run("connect", cls.light.ipv4)
 
         cls.targets = [cls.member, cls.light, cls.newcomer]
         for target in cls.targets:
@@ -105,12 +107,12 @@ class Strangers(lab.Test):
             self.check(stranger, self.targets)
 
     def test_by_the_dht(self):
-        with self.running(Recorder("dht", settings=ONLY_DHT)) as stranger:
-            for target in self.targets:
-                code = self.ask(target, "beacon", "-q")
-                connects = lambda code=code: stranger.execute("djdns", "connect", code, check=False).returncode == 0
-                lab.wait_for(connects, f"{target.domain} in the DHT", 120)
-            self.check(stranger, self.targets)
+        for number, target in enumerate(self.targets):
+            with self.running(Recorder(f"dht{number}", settings=ONLY_DHT)) as stranger:
+                words = ["djdns", "connect", self.ask(target, "beacon", "-q")]
+                connects = lambda stranger=stranger, words=words: stranger.execute(*words, check=False).returncode == 0
+                lab.wait_for(connects, f"{target.domain} in the DHT")
+                self.check(stranger, [target])
 
     def test_through_a_relay(self):
         with self.running(Recorder("relay")) as relay, self.running(Recorder("relayed")) as stranger:
