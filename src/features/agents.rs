@@ -214,7 +214,7 @@ impl Agents {
         inbox.collect::<Vec<_>>().iter().for_each(|id| self.drop_received_message(id));
         (own.removed, own.program) = (Some(now), None);
         self.own.insert(agent, Arc::new(own));
-        self.changes.extend([Change::Own, Change::Erase]);
+        self.changes.extend([Change::Own, Change::Restriction, Change::Erase]);
         Ok(())
     }
 

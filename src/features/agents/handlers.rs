@@ -260,7 +260,6 @@ fn get_or_change_policy(
             "the agent `{name}` has no program, so it takes no tasks"
         )));
     };
-    let key = agent.public();
     if let Some(change) = change {
         check_system_supported()?;
         if !user.is_operator() {
@@ -268,14 +267,11 @@ fn get_or_change_policy(
                 "only root and the daemon's user may change what an agent's program can do. Run this with `sudo`",
             ));
         }
-        let has_page = agent.page.is_some();
-        policy::check_change(node, &change, has_page)?;
-        node.with_agents(|agents| {
-            agents.set_policy(&key, agents.policy(&key).with_change(change, has_page));
-        })?;
+        policy::check_change(node, &change, agent.page.is_some())?;
+        node.with_agents(|agents| agents.change_policy(&agent, change))?;
     }
 
-    let policy = node.with_agents(|agents| agents.policy(&key))?;
+    let policy = node.with_agents(|agents| agents.policy(&agent.public()))?;
     let reads_program_folder = find_program_folder(&program.path, &policy).is_some();
     Ok(PolicyReport { policy, reads_program_folder })
 }

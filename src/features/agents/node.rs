@@ -172,7 +172,9 @@ impl Node {
         log: &mut MailLog,
         changes: &[Change],
     ) -> Result<(), Failure> {
-        if changes.contains(&Change::Own) {
+        if changes.contains(&Change::Restriction) {
+            self.store.save_restriction(AGENTS, &after.encode_own()).map_err(sentence)?;
+        } else if changes.contains(&Change::Own) {
             self.store.set_agents(&after.encode_own()).map_err(sentence)?;
         }
         let records = changes.iter().filter_map(|change| match change {
@@ -180,7 +182,7 @@ impl Node {
             Change::Remove(row, id) => {
                 Some(Record { kind: *row as u8 | ROW_REMOVED_MARKER, id: *id, bytes: Vec::new() })
             }
-            Change::Own | Change::Forget(_) | Change::Erase => None,
+            Change::Own | Change::Restriction | Change::Forget(_) | Change::Erase => None,
         });
         let records: Vec<Record> = records.collect();
         if !records.is_empty() {

@@ -5,7 +5,7 @@ use std::{path::PathBuf, sync::Arc};
 use super::{
     Agents,
     own::OwnAgent,
-    policy::{Policy, Sender, find_node_owners},
+    policy::{Policy, PolicyChange, Sender, find_node_owners},
     rows::{Change, Job, SenderRefusal},
 };
 use crate::{
@@ -38,6 +38,13 @@ impl Agents {
     pub(crate) fn set_policy(&mut self, agent: &PublicKey, policy: Policy) {
         self.policies.insert(agent.raw(), Arc::new(policy));
         self.changes.push(Change::Own);
+    }
+
+    /// Applies a choice of the owner to an existing agent.
+    pub(crate) fn change_policy(&mut self, agent: &OwnAgent, change: PolicyChange) {
+        let key = agent.public();
+        self.set_policy(&key, self.policy(&key).with_change(change, agent.page.is_some()));
+        self.changes.push(Change::Restriction);
     }
 
     /// Lets the own agents of a page belong to its successor, whose participants then count (A8).

@@ -40,6 +40,8 @@ pub enum Change {
     Remove(Row, Id),
     /// The node's own agents, with their keys.
     Own,
+    /// The change of [`Change::Own`] may close an agent, so it has to be stored on a full disk too.
+    Restriction,
     /// A content is not needed any longer.
     Forget(Id),
     /// Removed data must not stay readable on the disk.

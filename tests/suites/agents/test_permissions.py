@@ -119,6 +119,21 @@ class Permissions(lab.Test):
         ann.run("agent", "restrict", "shell", "--no-allow-write")
         self.assertFalse(self.can("shell", f"cat {self.model}"))
 
+    def test_an_agent_is_closed_on_a_full_disk(self):
+        cleo = Machine("cleo")
+        cleo.stop()
+        cleo.execute("mount", "-t", "tmpfs", "-o", f"size=8M,uid={cleo.data.stat().st_uid}", "none", cleo.data, user="root")
+        cleo.start()
+        for name in "echo", "other":
+            cleo.agent(name, "/bin/cat", "--only-from", "anyone")
+        key = cleo.json("agent", "list")[0]["agent"]
+        cleo.execute("dd", "if=/dev/zero", f"of={cleo.data}/filler", check=False)
+        cleo.run("agent", "restrict", "echo", "--only-from", key)
+        cleo.run("agent", "remove", "other", "--yes")
+        cleo.stop()
+        self.assertEqual([agent["name"] for agent in cleo.json("agent", "list")], ["echo"])
+        self.assertEqual(cleo.json("agent", "show", "echo")["only_from"], [key])
+
     def test_an_older_backup_is_migrated_by_restore_and_repair(self):
         ben = Machine("ben")
         ben.run("page", "create", "notes", "--participant", "ben")

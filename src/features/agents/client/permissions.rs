@@ -227,3 +227,23 @@ fn resolve_paths(paths: &[PathBuf]) -> Result<Vec<PathBuf>> {
     };
     paths.iter().map(resolve).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_value_that_was_read_names_its_empty_fields() {
+        let only_from = vec!["anyone".to_owned()];
+        let built = AgentPermissions { only_from, ..AgentPermissions::default() };
+        let change = built.to_change();
+        assert_eq!((change.no_network, change.allow_write), (None, None));
+        assert_eq!(change.only_from.unwrap(), ["anyone"]);
+
+        let policy = Policy { only_from: vec![Sender::Anyone], ..Policy::default() };
+        let read = AgentPermissions::from_policy(policy);
+        assert_eq!(read, built);
+        let change = read.to_change();
+        assert_eq!((change.no_network, change.allow_write), (Some(false), Some(Vec::new())));
+    }
+}
