@@ -1,7 +1,7 @@
 //! The console, health check and Prometheus metrics that the daemon serves over HTTP.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     io,
     net::{IpAddr, SocketAddr},
     sync::Arc,
@@ -99,14 +99,18 @@ impl StatusProvider for StatusSource {
     }
 
     fn metrics(&self, audience: Audience) -> Vec<Family> {
-        let mut families = all_metrics(&collect_stats(&self.node, &self.daemon), audience);
+        let mut families = all_metrics(&collect_stats(&self.node, &self.daemon));
         families.extend(self.daemon.peers().into_iter().flat_map(relay_metrics));
         families
             .push(problem_count_metric(&Api::new(&self.node, &self.daemon).node_status().problems));
-        families.push(seal_age_metric(&self.node, audience));
+        families.push(seal_age_metric(&self.node));
         let help = "Log lines that were dropped because standard error was not read.";
         let dropped = Family::counter("djdns_log_lines_dropped_total", help);
         families.push(dropped.is(log_output::dropped_line_counts().total as f64));
+
+        if audience == Audience::Public {
+            families.iter_mut().for_each(|family| family.remove_label("page_id"));
+        }
         families
     }
 
@@ -144,7 +148,7 @@ impl StatusProvider for StatusSource {
 }
 
 /// All metrics, named by the rules of Prometheus: seconds, bytes, and `_total` for counters.
-pub(crate) fn all_metrics(stats: &Stats, audience: Audience) -> Vec<Family> {
+pub(crate) fn all_metrics(stats: &Stats) -> Vec<Family> {
     let version = vec![("version", stats.version.clone())];
     let process = [
         Family::gauge("djdns_build_info", "The running version.").with(version, 1.0),
@@ -163,7 +167,7 @@ pub(crate) fn all_metrics(stats: &Stats, audience: Audience) -> Vec<Family> {
     families.extend(upstream_metrics(&stats.upstreams));
     families.extend(stats.peers.iter().flat_map(peer_metrics));
     families.extend(stats.mirrors.iter().flat_map(secondary_metrics));
-    families.extend(page_metrics(&stats.pages, audience));
+    families.extend(page_metrics(&stats.pages));
     families.extend(content_metrics(stats));
     families
 }
@@ -359,11 +363,12 @@ fn secondary_metrics(mirrors: &MirrorStats) -> Vec<Family> {
     ]
 }
 
-fn page_metrics(pages: &[PageStats], audience: Audience) -> Vec<Family> {
+fn page_metrics(pages: &[PageStats]) -> Vec<Family> {
     let each = |family: Family, number: fn(&PageStats) -> u64| {
-        let samples =
-            pages.iter().map(|page| (page.name.clone(), page.page_id.clone(), number(page)));
-        add_page_series(family, samples, audience)
+        pages.iter().take(METRICS_PAGES_MAX).fold(family, |family, page| {
+            let labels = vec![("page", page.name.clone()), ("page_id", page.page_id.clone())];
+            family.with(labels, number(page) as f64)
+        })
     };
     vec![
         Family::gauge("djdns_pages", "Stored pages.").is(pages.len() as f64),
@@ -376,25 +381,6 @@ fn page_metrics(pages: &[PageStats], audience: Audience) -> Vec<Family> {
             |page| page.open_operations,
         ),
     ]
-}
-
-/// Adds a series for each name, id and value of a page.
-fn add_page_series(
-    mut family: Family,
-    samples: impl Iterator<Item = (String, String, u64)>,
-    audience: Audience,
-) -> Family {
-    let mut names = BTreeSet::new();
-    for (name, id, value) in samples.take(METRICS_PAGES_MAX) {
-        let labels = match audience {
-            Audience::Operator => vec![("page", name), ("page_id", id)],
-            // Pages can share a name, and Prometheus refuses two series with the same labels.
-            Audience::Public if names.insert(name.clone()) => vec![("page", name)],
-            Audience::Public => continue,
-        };
-        family = family.with(labels, value as f64);
-    }
-    family
 }
 
 /// The number of problems. Every series always exists, so that an alert ends when its problem does.
@@ -426,16 +412,19 @@ fn problem_count_metric(problems: &[Problem]) -> Family {
     family
 }
 
-fn seal_age_metric(node: &Node, audience: Audience) -> Family {
+fn seal_age_metric(node: &Node) -> Family {
     let help = "Time since the newest seal of a page that this node hosts.";
     let hosted = in_order(node).into_iter().filter(|page| node.is_hosted(page));
     let now = node.now();
 
-    let samples = hosted.map(|governance| {
+    let mut family = Family::gauge("djdns_page_seal_age_seconds", help);
+    for governance in hosted.take(METRICS_PAGES_MAX) {
         let page = governance.page();
-        (page.name().to_string(), page.id().to_string(), now.saturating_sub(page.head().time))
-    });
-    add_page_series(Family::gauge("djdns_page_seal_age_seconds", help), samples, audience)
+        let labels = vec![("page", page.name().to_string()), ("page_id", page.id().to_string())];
+        family = family.with(labels, now.saturating_sub(page.head().time) as f64);
+    }
+
+    family
 }
 
 fn to_labelled_samples(counted: &BTreeMap<String, u64>) -> impl Iterator<Item = (String, f64)> {

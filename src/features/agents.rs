@@ -36,7 +36,6 @@ pub mod jobs;
 pub(crate) mod limits;
 pub(crate) mod mcp;
 pub mod message;
-pub(crate) mod migration;
 pub mod node;
 pub mod outgoing;
 pub mod own;

@@ -3,7 +3,7 @@
 //! Metrics libraries would store the numbers a second time, behind a lock or a table of names. Here they are
 //! counted where they occur and only formatted in this module.
 
-use std::fmt::Write as _;
+use std::{collections::BTreeSet, fmt::Write as _};
 
 /// The Content-Type of the format.
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -77,6 +77,15 @@ impl Family {
         let one = |(value, number)| (vec![(label, value)], MetricValue::Number(number));
         self.series.extend(values.into_iter().map(one));
         self
+    }
+
+    /// Removes a label. Of series that differ only in that label the first stays, because Prometheus refuses duplicates.
+    pub(crate) fn remove_label(&mut self, label: &str) {
+        let mut seen = BTreeSet::new();
+        self.series.retain_mut(|(labels, _)| {
+            labels.retain(|(name, _)| *name != label);
+            seen.insert(labels.clone())
+        });
     }
 
     /// Adds a histogram.
@@ -162,6 +171,14 @@ y_seconds{at=\"a\"} 0.25
 y_seconds{page=\"a\\\"b\\\\c\\nd\"} 1
 ";
         assert_eq!(text(&families), expect);
+    }
+
+    #[test]
+    fn a_removed_label_leaves_no_duplicates() {
+        let labels = |id: &str| vec![("page", "club".to_owned()), ("id", id.to_owned())];
+        let mut family = Family::gauge("x", "X.").with(labels("1"), 1.0).with(labels("2"), 2.0);
+        family.remove_label("id");
+        assert_eq!(text(&[family]), "# HELP x X.\n# TYPE x gauge\nx{page=\"club\"} 1\n");
     }
 
     #[test]

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_step_withholds_the_number_but_no_other_step() {
+    fn a_failed_step_withholds_only_the_number() {
         let (_, store) = old_directory();
         assert!(store.run_migration_steps(&[FAILING_STEP, UPPERCASE_TREES]).is_err());
         assert_eq!(state(&store), (None, "OLD".to_owned()));

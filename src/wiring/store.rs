@@ -27,7 +27,7 @@ impl FileHooks for Features {
 }
 
 impl MigrationHooks for Features {
-    const MIGRATION_STEPS: &[MigrationStep] = &[agents::migration::CLOSE_STORED_AGENTS];
+    const MIGRATION_STEPS: &[MigrationStep] = &[agents::store::migration::CLOSE_STORED_AGENTS];
 }
 
 impl StoreHooks for Features {

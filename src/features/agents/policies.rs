@@ -16,7 +16,7 @@ use crate::{
 };
 
 impl Agents {
-    /// The policy of an own agent. Without a program, it admits nobody.
+    /// The policy of an own agent. Without a program, it admits no sender.
     pub(crate) fn policy(&self, agent: &PublicKey) -> Policy {
         self.policies.get(&agent.raw()).map(|policy| Policy::clone(policy)).unwrap_or_default()
     }

@@ -19,7 +19,7 @@ pub struct Policy {
     /// Absolute paths that tasks may read and write, besides their own folder.
     pub write: Vec<PathBuf>,
     pub is_offline: bool,
-    /// Who may give tasks. An empty list admits nobody.
+    /// Who may give tasks. An empty list admits no sender.
     pub only_from: Vec<Sender>,
     /// Where the owner keeps identity keys, which the daemon may not know otherwise.
     pub key_dir: Option<PathBuf>,

@@ -3,6 +3,8 @@
 //! It is a log like that of a page. Its last record with an id counts, and it is rewritten when most of it is out
 //! of date. Its records are opaque.
 
+pub(crate) mod migration;
+
 use std::path::PathBuf;
 
 use crate::{

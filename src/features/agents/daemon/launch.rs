@@ -122,6 +122,10 @@ impl TaskLauncher {
 pub(crate) fn find_program_folder<'a>(program: &'a Path, policy: &Policy) -> Option<&'a Path> {
     let folder = program.parent()?;
     let real = folder.canonicalize().ok()?;
+    // These are the homes of some system accounts, and every task reads them anyway.
+    if SYSTEM_FOLDERS.iter().any(|system| real == Path::new(system)) {
+        return Some(folder);
+    }
 
     // The owner's home is not the daemon's under sudo, and the list of users lacks those of a directory service.
     let key_dir_parents = policy.key_dir.iter().flat_map(|dir| dir.ancestors());

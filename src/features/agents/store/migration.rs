@@ -9,14 +9,14 @@ use anyhow::anyhow;
 use serde::{Deserialize, de::IgnoredAny};
 use zeroize::Zeroizing;
 
-use super::{
-    Agents,
-    own::OwnAgent,
-    policy::{Policy, Sender},
-    rows::decode_row,
-    store::AGENTS,
-};
+use super::AGENTS;
 use crate::{
+    features::agents::{
+        Agents,
+        own::OwnAgent,
+        policy::{Policy, Sender},
+        rows::decode_row,
+    },
     key::RawKey,
     store::{Store, migrate::MigrationStep},
 };
