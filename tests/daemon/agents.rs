@@ -92,15 +92,19 @@ fn a_program_inherits_no_descriptor_of_the_daemon() {
 #[test]
 #[ignore = "needs Landlock: tests/run namespaces"]
 #[cfg(not(feature = "portable"))]
-fn a_program_reads_its_folder_but_no_key() {
+fn a_program_reads_an_allowed_home_but_no_key() {
     let node = Node::start();
     let (model, key) = (node.home.write("model", "steel"), node.home.data_dir().join("node.key"));
+    let home = model.with_file_name("").display().to_string();
     let (model, key) = (model.display(), key.display());
     let script = format!(
         "cp {model} copy && cat copy; cat {key} || echo ' no key'; touch {model} || echo unchanged; \
          kill -0 $PPID || echo no signal"
     );
-    let said = node.asks("reader", &script, &[]);
+    // The program lies in the home folder, which it reads only by its owner's choice.
+    let said = node.asks("confined", &script, &[]);
+    assert_eq!(said.as_deref(), Ok(" no key\nunchanged\nno signal\n"));
+    let said = node.asks("reader", &script, &["--allow-read", &home]);
     assert_eq!(said.as_deref(), Ok("steel no key\nunchanged\nno signal\n"));
 }
 

@@ -12,7 +12,7 @@ class Editing(lab.Test):
         cls.ann, cls.ben = Machine("ann"), Machine("ben")
         cls.club = lab.Club("ourlab", cls.ann)
         cls.club.follow(cls.ben)
-        cls.ann.interpreter("shell", "/bin/sh", "--page", "ourlab", "--words", "Runs scripts")
+        cls.ann.interpreter("shell", "/bin/sh", "--page", "ourlab", "--words", "Runs scripts", "--only-from", "anyone")
 
     def found(self, *capability):
         return lab.wait_for(lambda: self.ben.json("agent", "find", *capability), "the agent")[0]
