@@ -16,7 +16,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use super::platform::Platform;
+use super::{pending_file, platform::Platform};
 
 mod launch_agent;
 mod linux;
@@ -186,10 +186,14 @@ fn write_new(file: &Path, text: &str) -> io::Result<()> {
         ))),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             file.parent().map_or(Ok(()), fs::create_dir_all)?;
-            fs::write(file, text)
+            write_durably(file, text)
         }
         Err(error) => Err(error),
     }
+}
+
+fn write_durably(file: &Path, text: &str) -> io::Result<()> {
+    pending_file::replace_text(file, text, pending_file::create_with_default_mode)
 }
 
 #[cfg(test)]

@@ -14,7 +14,8 @@ pub(crate) use entry::unit_command;
 
 use self::entry::{EntryFormat, EntryFormatter};
 use super::{
-    AutostartEntry, AutostartProgram, RequiredLogin, StartOutcome, directory, home, write_new,
+    AutostartEntry, AutostartProgram, RequiredLogin, StartOutcome, directory, home, write_durably,
+    write_new,
 };
 use crate::os::users;
 
@@ -102,7 +103,7 @@ fn write(file: &Path, program: AutostartProgram, command: &[String]) -> io::Resu
     let text = notation_for_user(detect_entry_format(file)).entry(program, command);
 
     match has_command(file, program, command) {
-        true => fs::write(file, text),
+        true => write_durably(file, &text),
         false => write_new(file, &text),
     }
 }
@@ -150,7 +151,10 @@ pub(super) fn entries(
 /// Makes one of the [`entries`] start another copy of the program, with the same arguments.
 pub(super) fn replace_program(file: &Path, old: &str, new: &str) -> io::Result<()> {
     let format = detect_entry_format(file);
-    fs::write(file, notation_for_user(format).replace_word(&fs::read_to_string(file)?, old, new))?;
+    write_durably(
+        file,
+        &notation_for_user(format).replace_word(&fs::read_to_string(file)?, old, new),
+    )?;
 
     if format == EntryFormat::Unit
         && let Some(manager) = SystemdUserManager::find()
