@@ -115,7 +115,7 @@ pub(crate) mod submit;
 pub(crate) mod successors;
 mod task_failures;
 pub(crate) mod transferred;
-pub(crate) mod unconfirmed;
+mod unconfirmed;
 pub(crate) mod verify;
 pub(crate) mod visit;
 mod watchlists;

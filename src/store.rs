@@ -40,7 +40,6 @@ mod replace;
 pub(crate) mod report;
 pub(crate) mod salvage;
 pub(crate) mod scan;
-mod spare;
 mod state_files;
 pub(crate) mod verified;
 

@@ -99,7 +99,7 @@ pub enum GrantedRight {
 
 /// A way into this machine that its user can close. A backup does not know whether she has closed it since.
 ///
-/// The file `unconfirmed` has these as JSON.
+/// The file `unconfirmed` stores these by the names of their variants and fields.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum StoredAccess {
     Share {

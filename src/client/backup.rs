@@ -259,15 +259,7 @@ impl BackupSelection {
         })?;
 
         if written.is_damaged {
-            return Err(ClientError::refused(format!(
-                "the backup is incomplete, because some of this machine's data is damaged or missing\n\
-                 The rest was written to {}. `djdns repair` lists what is lost",
-                if name == Path::new("-") {
-                    "standard output".into()
-                } else {
-                    name.to_string_lossy()
-                }
-            )));
+            return Err(ActionError::DamagedDataInBackup { written: name.to_owned() }.into());
         }
         Ok(written.contents)
     }

@@ -67,7 +67,7 @@ impl Client {
         let mut closed = self.call(calls::list_unconfirmed())?;
         closed.retain(is_listed);
         if !closed.is_empty() {
-            self.show_note(describe_unconfirmed(&closed, "`djdns repair --reopen`"));
+            self.show_note(describe_unconfirmed(&closed));
         }
         Ok(())
     }

@@ -411,8 +411,8 @@ impl PartialRestore<'_> {
         };
         restoring.finish(on_progress).map_err(|error| store_write_error(&dir, error))?;
         if self.damaged_music > 0 {
-            self.client.warn(format!(
-                "skipped {}. The damage happened before the backup was made",
+            self.client.report_omission(format!(
+                "everything is restored but {}\nThe damage happened before the backup was made",
                 format_count(self.damaged_music, "damaged music file")
             ));
         }

@@ -2,15 +2,15 @@
 
 use super::Node;
 use crate::{
-    api::space::ReplicationWarning,
+    api::{grants::StoredAccess, space::ReplicationWarning},
     config::{Config, ConfigError, SettingRow},
     content::budget::StoredItem,
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
-    node::{state::NodeState, unconfirmed::AccessFile},
+    node::state::NodeState,
     page::change::RecordUpdate,
-    store::Store,
+    store::{Store, files::FileSpec},
 };
 
 /// Implemented by [`crate::hooks::Features`].
@@ -52,6 +52,13 @@ pub(crate) trait NodeHooks {
 
     /// Signs and applies the daemon's own changes to the page of a name key (U2). Waits for the disk.
     fn apply_own_changes(node: &Node, page: &Id, changes: Vec<RecordUpdate>) -> Result<(), String>;
+}
+
+/// The ways into this machine that one file has.
+pub(crate) struct AccessFile {
+    pub file: &'static FileSpec,
+    /// `None` if the file cannot be read.
+    pub entries: Option<Vec<StoredAccess>>,
 }
 
 pub(crate) type Settings = <Features as NodeHooks>::Settings;

@@ -11,7 +11,11 @@ use std::{
 use arc_swap::ArcSwap;
 use serde::{Deserialize, Serialize};
 
-use super::{Node, hooks::NodeHooks, sentence};
+use super::{
+    Node,
+    hooks::{AccessFile, NodeHooks},
+    sentence,
+};
 use crate::{
     api::{grants::StoredAccess, request::Failure},
     hooks::Features,
@@ -21,13 +25,6 @@ use crate::{
     },
     util::{collect::CollectTree as _, mutex::lock},
 };
-
-/// The ways into this machine that one file has.
-pub(crate) struct AccessFile {
-    pub file: &'static FileSpec,
-    /// `None` if the file cannot be read.
-    pub entries: Option<Vec<StoredAccess>>,
-}
 
 /// What is still closed.
 pub(super) struct UnconfirmedAccess {
@@ -52,7 +49,7 @@ impl UnconfirmedAccess {
         let list = if stored.is_empty() && !store.is_file_lost(UNCONFIRMED) {
             UnconfirmedList::default()
         } else {
-            serde_json::from_slice(&stored).unwrap_or_else(|_| UnconfirmedList {
+            rmp_serde::from_slice(&stored).unwrap_or_else(|_| UnconfirmedList {
                 files: FileSpec::all_checked().map(|file| file.name.to_owned()).collect_tree(),
                 entries: BTreeSet::new(),
             })
@@ -148,8 +145,8 @@ impl Node {
         edit(&mut list);
 
         if list != *before {
-            let json = serde_json::to_vec(&list).map_err(Failure::refused)?;
-            self.store.save(UNCONFIRMED, &json).map_err(sentence)?;
+            let bytes = rmp_serde::to_vec_named(&list).map_err(Failure::refused)?;
+            self.store.save(UNCONFIRMED, &bytes).map_err(sentence)?;
             self.unconfirmed.list.store(Arc::new(list));
         }
         Ok(())

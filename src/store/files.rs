@@ -8,6 +8,7 @@
 
 pub(super) mod inventory;
 pub(crate) mod ledger;
+pub(super) mod spare;
 mod table;
 #[cfg(test)]
 mod tests;

@@ -13,6 +13,7 @@ use super::{
     Store, WriterState,
     atomic_file::{ignore_busy_error, is_busy},
     disk::Disk,
+    files::spare,
     frame::LogPosition,
     image,
     index::{IndexAge, IndexFault, RecordIndex},
@@ -23,7 +24,7 @@ use super::{
     read_only::{self, ReadOnlyDisk, ignore_read_only_error},
     report::{FaultKind, LogFault, Notice, StoreError, io_error_context},
     scan::{LogScanner, SEQUENTIAL_READ_BYTES, ScanStep},
-    spare, state_files,
+    state_files,
     verified::VerifiedPrefix,
 };
 use crate::{id::Id, limits::LOG_VERIFY_MARK_INTERVAL_BYTES};

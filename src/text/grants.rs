@@ -174,13 +174,13 @@ fn suggest_removal(access: &StoredAccess) -> String {
     }
 }
 
-/// Says what is still closed after a restore. `command` opens it.
-pub(crate) fn describe_unconfirmed(closed: &[StoredAccess], command: &str) -> Advice {
+/// Says what is still closed after a restore.
+pub(crate) fn describe_unconfirmed(closed: &[StoredAccess]) -> Advice {
     let line =
         |access| format!("* {}. {}", describe_stored_access(access), suggest_removal(access));
     advice!(
-        "these came from a backup, which cannot know what you closed later, so they stay closed:";
-        "{}\nTo open those that you still want: {command}",
+        "the shares and secrets from a backup stay closed, because you may have closed them since";
+        "{}\nTo open those that you still want: `djdns repair --reopen`",
         closed.iter().map(line).collect::<Vec<_>>().join("\n")
     )
 }
@@ -218,7 +218,7 @@ impl GrantProblem {
                  After that, --gateway admits a gateway again. `djdns gateway` on that machine shows its key",
                 people.brief_name(member)
             ),
-            GrantProblem::Unconfirmed(closed) => describe_unconfirmed(closed, command),
+            GrantProblem::Unconfirmed(closed) => describe_unconfirmed(closed),
             GrantProblem::OldMachineListed { page, machine } => advice!(
                 "the machine of the restored backup still opens the services of {}", quote_page_name(page);
                 "If you no longer have it: `djdns machines remove {} {}`\n\

@@ -7,7 +7,11 @@ use crate::{
     governance::Governance,
     hooks::{Extensions, Features},
     id::Id,
-    node::{Node, hooks::NodeHooks, state::NodeState, unconfirmed::AccessFile},
+    node::{
+        Node,
+        hooks::{AccessFile, NodeHooks},
+        state::NodeState,
+    },
     page::{Page, change::RecordUpdate},
     store::Store,
 };

@@ -58,6 +58,9 @@ pub(crate) enum ActionError {
         kept: PathBuf,
         written: PathBuf,
     },
+    DamagedDataInBackup {
+        written: PathBuf,
+    },
     DamagedMusicInBackup {
         files: usize,
     },

@@ -84,7 +84,7 @@ impl BackupDestination {
         Ok(target(BackupSink::File(file), real))
     }
 
-    /// Whether only its owner can read the backup. Nobody knows where a pipe leads, and FAT has no permissions.
+    /// Whether only its owner can read the backup. A pipe may lead anywhere, and FAT has no permissions.
     pub(crate) fn is_private(&self) -> bool {
         matches!(self.out.get_ref(), BackupSink::File(file) if file.is_private())
     }

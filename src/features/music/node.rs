@@ -19,7 +19,7 @@ use crate::{
     features::music::{album, library::is_audio, store::PLAYER_PASSWORD},
     governance::{Governance, operation::Register},
     id::Id,
-    node::{Node, unconfirmed::AccessFile},
+    node::{Node, hooks::AccessFile},
     os::{file_system, permissions},
     page::{
         Page,
@@ -233,7 +233,7 @@ impl Node {
         });
         written.and_then(|()| file_system::sync_dir(&self.data_dir)).map_err(failed)?;
 
-        // Nobody else knows a new password.
+        // No earlier player knows a new password.
         if self.is_player_password_unconfirmed() {
             self.confirm_access(&[StoredAccess::PlayerPassword])?;
         }

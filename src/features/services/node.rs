@@ -89,7 +89,7 @@ impl ShareTable {
 #[derive(Default)]
 pub(crate) struct AdmissionTable {
     stored: ShareTable,
-    /// The shares from a backup that admit nobody yet.
+    /// The shares from a backup that admit no visitor yet.
     unconfirmed: BTreeSet<Name>,
     /// The current state of the stored pages that have a share.
     pages: BTreeMap<Id, Governance>,

@@ -14,7 +14,7 @@ use zeroize::Zeroizing;
 
 use super::{
     FORMAT, FileClass, FileFormat, FileLossKind, FileNotice, FileSpec, INVENTORY, LostFile,
-    inventory::Inventory,
+    inventory::Inventory, spare,
 };
 use crate::{
     limits::{DAMAGED_FILES_KEPT, NOTE_BYTES_MAX},
@@ -22,7 +22,6 @@ use crate::{
         Store, atomic_file,
         disk::{Access, Disk},
         report::{StoreError, io_error_context},
-        spare,
     },
     util::mutex::lock,
 };

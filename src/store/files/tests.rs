@@ -97,7 +97,7 @@ fn a_choice_is_replaced_on_a_full_disk() {
 }
 
 #[test]
-fn a_crash_on_a_full_disk_leaves_the_old_or_the_new_choice() {
+fn a_crash_on_a_full_disk_damages_no_choice() {
     for operation in 0.. {
         let (disk, store) = fill_disk();
         disk.crash_at(operation, 20);

@@ -103,6 +103,11 @@ impl Display for ActionError {
                 kept.display(),
                 written.display()
             ),
+            DamagedDataInBackup { written } => format!(
+                "the backup is incomplete, because some of this machine's data is damaged or missing\n\
+                 The rest was written to {}. `djdns status` shows how to repair the damage",
+                if written.as_os_str() == "-" { "standard output".into() } else { written.to_string_lossy() }
+            ),
             DamagedMusicInBackup { files } => format!(
                 "the backup has {}, which `djdns restore` will skip\n\
                  `djdns track verify` lists the damaged music",

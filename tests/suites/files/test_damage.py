@@ -96,7 +96,9 @@ class Damage(lab.Test):
 
     def restores(self, backup):
         shutil.rmtree(self.ann.folder / "new", ignore_errors=True)
-        return self.ann.execute("djdns", "restore", backup, "--data-dir", "new").stderr
+        done = self.ann.execute("djdns", "restore", backup, "--data-dir", "new", check=False)
+        self.assertEqual(done.returncode, int("damaged music file" in done.stderr), done.stderr)
+        return done.stderr
 
     def test_every_file_is_declared_and_in_use(self):
         found = {declared(str(file.relative_to(self.data))) or str(file) for file in self.sound}

@@ -15,8 +15,8 @@ WIKI = "http://wiki.mylab.localhost:8055/"
 
 
 def at_terminal(home, reply, *words, **options):
-    """Runs djdns at a terminal, and gives the same reply to each question."""
-    return home.execute("/usr/bin/python3", "-c", TERMINAL.read_text(), "", reply, "djdns", *words, check=False, **options)
+    """Runs djdns at a terminal, and gives the same reply to each question, also to one that mentions a password."""
+    return home.execute("/usr/bin/python3", "-c", TERMINAL.read_text(), reply, reply, "djdns", *words, check=False, **options)
 
 
 def members(file):
@@ -52,9 +52,9 @@ def share_and_make_secret(home):
 class Keys(lab.Test):
     @classmethod
     def setUpClass(cls):
-        cls.ann = lab.Home("ann", serve=None)
+        cls.ann = lab.Home("ann")
         cls.ann.run("key", "new", "ann")
-        cls.ann.run("page", "list")
+        cls.ann.stop()
 
     def has_key(self, name):
         return "keys/ann.key" in members(self.ann.folder / name)
@@ -84,9 +84,7 @@ class Keys(lab.Test):
         self.assertEqual([self.has_key("real/unasked"), self.has_key("real/asked")], [False, True])
 
     def test_a_machine_without_keys_needs_no_option(self):
-        reader = lab.Home("reader", serve=None)
-        reader.run("page", "list")
-        reader.run("backup", "job")
+        lab.Home("reader").run("backup", "job")
 
     def test_the_secrets_of_the_settings_count_as_keys(self):
         folder = self.ann.folder / ".config/djdns"
@@ -109,7 +107,7 @@ class Keys(lab.Test):
         ben.execute("sed", "-i", f"/^games:/s,{account.pw_dir},{ben.folder},", "/etc/passwd", user="root")
         key = ben.json("key", "new", "ben")["key"]
         sudo = {"user": "root", "env": {"HOME": "/run/root", "SUDO_UID": str(account.pw_uid)}}
-        ben.run("page", "list", "--data-dir", "/var/lib/old", **sudo)
+        ben.run("page", "create", "trial", "--participant", key, "--data-dir", "/var/lib/old", **sudo)
 
         done = at_terminal(ben, "", "backup", "unasked", "--data-dir", "/var/lib/old", **sudo)
         self.assertEqual((done.returncode, "keys/ben.key" in members(ben.folder / "unasked")), (1, False), done.stdout)
@@ -238,7 +236,8 @@ class FullDisk(lab.Test):
         self.ann.execute("sh", "-c", "cat /dev/zero >> .local/share/filler", check=False)
 
     def restart_with_space(self):
-        self.ann.kill()
+        self.ann.daemon.kill()
+        self.ann.daemon.wait()
         self.ann.execute("rm", ".local/share/filler")
         self.ann.start()
 

@@ -3,7 +3,7 @@
 use crate::{
     api::grants::StoredAccess,
     features::agents::{own::OwnAgent, store::AGENTS},
-    node::{Node, unconfirmed::AccessFile},
+    node::{Node, hooks::AccessFile},
 };
 
 fn to_access(agent: &OwnAgent) -> StoredAccess {

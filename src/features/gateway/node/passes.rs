@@ -10,7 +10,7 @@ use crate::{
     governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
-    node::{Node, unconfirmed::AccessFile},
+    node::{Node, hooks::AccessFile},
     time::Timestamp,
     util::mutex::lock,
 };

@@ -6,7 +6,7 @@ use super::SharedServices;
 use crate::{
     api::{grants::StoredAccess, request::Failure},
     features::services::{share::Share, store::SERVICES},
-    node::{Node, unconfirmed::AccessFile},
+    node::{Node, hooks::AccessFile},
     page::name::Name,
     util::collect::CollectTree as _,
 };

@@ -21,7 +21,7 @@ use crate::{
     },
     id::Id,
     limits::NOTE_BYTES_MAX,
-    node::{Node, name_keys::NameKey, sentence, unconfirmed::AccessFile},
+    node::{Node, hooks::AccessFile, name_keys::NameKey, sentence},
     page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType},
     util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };

@@ -9,12 +9,14 @@ use std::{io, path::Path};
 
 use zeroize::Zeroizing;
 
-use super::{
-    atomic_file::{self, Magic},
-    disk::{Access, Disk},
-    files::{FileLossKind, FileSpec, SPARE, ledger::FileOnDisk},
+use super::{FileFormat, FileSpec, SPARE};
+use crate::{
+    id::Id,
+    store::{
+        atomic_file::{self, Magic},
+        disk::{Access, Disk},
+    },
 };
-use crate::id::Id;
 
 /// Begins the note of a write, which follows its length. The note has the file's name, a newline, and the file's bytes.
 const NOTE_MAGIC: Magic = *b"djdnssp1";
@@ -53,7 +55,7 @@ pub(super) fn replace(disk: &dyn Disk, dir: &Path, file: &FileSpec, bytes: &[u8]
 }
 
 /// Completes a [`replace`] that a crash has interrupted.
-pub(super) fn complete_write(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
+pub(in crate::store) fn complete_write(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
     let Some(note) = read_note(disk, &dir.join(SPARE.name))? else { return Ok(()) };
     let mut parts = note.splitn(2, |byte| *byte == b'\n');
     let file = parts.next().and_then(|name| FileSpec::for_path(str::from_utf8(name).ok()?));
@@ -61,7 +63,8 @@ pub(super) fn complete_write(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
     // An intact file has either the new bytes, or the old ones of a change that was never reported as done.
     if let Some((file, bytes)) = file.zip(parts.next())
         && let path = dir.join(file.name)
-        && let FileOnDisk::Lost(FileLossKind::Damaged) = FileOnDisk::read(disk, &path, file)
+        && let FileFormat::Framed(magic) = &file.format
+        && matches!(atomic_file::read(disk, &path, magic), Ok(None))
     {
         overwrite(disk, &path, bytes)?;
     }
