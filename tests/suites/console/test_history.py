@@ -92,7 +92,9 @@ class History(lab.Test):
         cleo.click("Propose the site")
         cleo.sees("This folder would undo changes by ben", "Undo their work?")
         self.assertEqual(cleo.faults(), [])
-        self.assertEqual(len(cleo.home.json("proposals", "ourclub")["operations"]), 1)
+        authors = [row["author"] for row in cleo.home.json("proposals", "ourclub")["operations"] if row["owner"] == "blog"]
+        self.assertNotIn(cleo.home.json("key", "show")["key"], authors)
+        cleo.screenshot("consent")
 
         cleo.click("Yes, go on")
         cleo.sees("You proposed")

@@ -68,7 +68,7 @@ class Objections(lab.Test):
         cleo.click("Approve", near="oops.ourclub")
         cleo.sees("the author has taken this proposal back")
 
-        ben.run("vote", "ourclub", proposal)
+        ben.run("vote", "ourclub", proposal, "--yes")
         cleo.go("inbox")
         cleo.sees("ben wants oops.ourclub", "ann proposed this and took it back, but ben approved it.")
         cleo.click("Approve anyway")
