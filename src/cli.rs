@@ -263,8 +263,11 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
         members::finish_admissions(&mut context, false);
         machines::replace_lost_machines(&mut context);
     }
-    if is_everyday {
+    // A script that waits for a removal polls `page show` until no proposal is open.
+    if merges && !matches!(cli.command, Command::Page(_)) {
         people::grants::finish_removals(&mut context);
+    }
+    if is_everyday {
         key::recovery::finish_replacements(&mut context);
     }
     if merges {

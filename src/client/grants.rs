@@ -9,7 +9,7 @@ use std::collections::HashSet;
 
 use self::pending::PendingRemoval;
 use super::{
-    Change, Client, ClientError, ErrorKind, ProposeOptions, QuestionKind, Result,
+    Change, Client, ClientError, ErrorKind, OutputMode, ProposeOptions, QuestionKind, Result,
     hooks::ClientHooks,
     keys::ring::Keyring,
     propose::{self, entry::EntryRecordSets},
@@ -239,7 +239,10 @@ impl Client {
                 let lacks_slots = ended
                     .iter()
                     .any(|ended| matches!(ended.outcome, Err(ClientError::NoFreeSlot { .. })));
-                results.extend(ended);
+                // Only the members of a subpage can end her vote there.
+                results.extend(ended.into_iter().filter(|ended| {
+                    !matches!(ended.outcome, Err(ClientError::NotParticipant { .. }))
+                }));
                 if lacks_slots {
                     break;
                 }
@@ -273,7 +276,7 @@ impl Client {
     fn unlock_for_revocations(&self, signer: &PublicKey) -> Option<SecretKey> {
         let stored = Keyring::open(self).ok()?.find_by_public_key(signer).ok()??;
         if stored.file.is_encrypted() {
-            if !self.may_ask(QuestionKind::Dialogue) {
+            if self.output_mode != OutputMode::Text || !self.may_ask(QuestionKind::Dialogue) {
                 return None;
             }
             self.show_note("a removal that you proposed is final. Your key has to sign the end of that member's grants");

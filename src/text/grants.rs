@@ -124,7 +124,7 @@ pub(crate) fn add_surviving_grants_note(
         lasting.iter().take(GRANTS_NAMED_MAX).map(|grant| describe_member_grant(grant, &member));
     let list = RichText::list(named, lasting.len().saturating_sub(GRANTS_NAMED_MAX), "and");
     description.warn(words![
-        "This does not end what ",
+        "Only a further vote ends what ",
         SentencePart::Person(member),
         " may hold: ",
         list,

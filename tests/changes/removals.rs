@@ -28,11 +28,11 @@ fn finish(club: &mut Club) {
 }
 
 fn has_grant(club: &mut Club) -> bool {
-    club.zone().contains("eve PAGE")
+    club.zone().lines().any(|line| line.starts_with("eve "))
 }
 
 #[test]
-fn each_way_of_removal_ends_grants_unless_they_are_kept() {
+fn each_removal_ends_grants_unless_they_are_kept() {
     for way in [
         "people ourclub remove eve",
         "people ourclub remove --file leavers",

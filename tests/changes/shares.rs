@@ -50,7 +50,7 @@ fn a_withdrawal_ends_a_share() {
         assert_eq!(shared(&mut club, "host"), "", "{way}");
 
         for voter in ["ben", "cleo", "dan"] {
-            club.run(&format!("vote ourclub {id} --as {voter}"));
+            club.run(&format!("vote ourclub {id} --yes --as {voter}"));
         }
         assert_eq!(shared(&mut club, "host"), "", "{way}");
 

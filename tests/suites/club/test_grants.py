@@ -257,7 +257,7 @@ class BorrowedSeats(lab.Test):
 
     def test_a_removal(self):
         self.assertIn("borrowed_seats", [row["kind"] for row in self.ann.json("people", "show", "eve")["grants"]])
-        self.ann.run("people", "remove", "eve")
+        self.ann.run("people", "remove", "eve", "--yes")
         lab.wait_for(lambda: "1 borrowed seat" in says(self.lea, "proposals", CLUB), "the voters' note")
         self.approve(self.lea)
         self.assert_named_until_it_moves("removal")
@@ -342,7 +342,7 @@ class Removal(Event):
         ann.leave()
 
     def test_the_voters_see_what_she_holds(self):
-        self.ann.run("people", "remove", "eve")
+        self.ann.run("people", "remove", "eve", "--keep-grants")
         ben = self.world.ben
         for words in ("claimed name nas.ourclub", "owned name shop.ourclub", "service photos.ourclub", "agent helper.ourclub"):
             lab.wait_for(lambda words=words: words in says(ben, "inbox"), words)

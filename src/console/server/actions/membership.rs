@@ -20,7 +20,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             let page = form.page_field()?;
             let member = form.required_field("member")?;
             form.command.add_arguments(&["people", &page_word, "remove", &member]);
-            let keep_grants = parse_keep_grants(form);
+            let keep_grants = super::seats::parse_keep_grants(form);
             accept_with_action(move |client, form| {
                 super::seats::check_departure(client, &page, LeavingMember::Member(&member))?;
                 let options = ProposeOptions { keep_grants, ..form.propose_options() };
@@ -82,13 +82,6 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     }
 }
 
-/// Whether the removed members are to keep their grants.
-pub(super) fn parse_keep_grants(form: &mut FormSubmission<'_>) -> bool {
-    let keep_grants = form.is_checked("keep-grants");
-    form.command.add_flag("keep-grants", keep_grants);
-    keep_grants
-}
-
 /// Proposes to remove the checked members, and the members whose names are typed.
 fn remove_members(form: &mut FormSubmission<'_>) -> FormParseResult {
     let page = form.page_field()?;
@@ -106,7 +99,7 @@ fn remove_members(form: &mut FormSubmission<'_>) -> FormParseResult {
     for name in &names {
         form.command.add_arguments(&[name]);
     }
-    let keep_grants = parse_keep_grants(form);
+    let keep_grants = super::seats::parse_keep_grants(form);
 
     accept_with_action(move |client, form| {
         let options = ProposeOptions { keep_grants, ..form.propose_options() };

@@ -29,7 +29,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let page_word = form.abbreviated_field("page");
     form.back = build_url("page", &[("id", &page), ("show", "people")]);
     form.command.add_arguments(&["people", &page_word, "prune"]);
-    let keep_grants = super::membership::parse_keep_grants(form);
+    let keep_grants = parse_keep_grants(form);
     accept_with_action(move |client, form| {
         let mut options = form.propose_options();
         options.keep_grants = keep_grants;
@@ -93,4 +93,11 @@ pub(super) fn parse_loan_choice(
 
     form.command.add_option("lend-to", &delegate).add_flag("allow-concentration", has_consent);
     LoanChoice::new(&delegate, has_consent).map(Some).at_field("lend-to")
+}
+
+/// Whether the removed members are to keep their grants.
+pub(super) fn parse_keep_grants(form: &mut FormSubmission<'_>) -> bool {
+    let keep_grants = form.is_checked("keep-grants");
+    form.command.add_flag("keep-grants", keep_grants);
+    keep_grants
 }

@@ -335,7 +335,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_login_is_known_by_its_status_its_address_or_its_form() {
+    fn a_login_shows_in_status_address_or_form() {
         assert!(is_login_page(401, "/", b""));
         assert!(is_login_page(200, "/users/sign_in", b""));
         assert!(is_login_page(302, "https://id.example/oauth/authorize", b""));
