@@ -3,8 +3,9 @@
 //! `alice` is short for `demo:alice` if no local key has that name. But a real friend can be called Alice too, and anyone can sign with
 //! the demonstration's keys. So where a key gets new rights, the short name counts only in a page that has such a member already.
 
-use super::{Client, ClientError, Result, signing};
+use super::{Client, Result, signing};
 use crate::{
+    api::error::action::ActionError,
     demo,
     key::{PublicKey, SecretKey},
     page::name::Name,
@@ -52,9 +53,5 @@ fn check_page_has_demo_member(client: &mut Client, name: &str, page: Option<&str
     if info.is_some_and(|info| info.roster.iter().any(|member| signing::is_demo_key(&member.key))) {
         return Ok(());
     }
-    Err(ClientError::invalid(format!(
-        "no key on this machine has the name `{name}`\n\
-         `djdns key new {name}` creates your own key, and `djdns key name {name} KEY` names another person's key.\n\
-         For the demonstration's key, with which anyone can sign, write `demo:{name}`"
-    )))
+    Err(ActionError::DemoNameInRealPage { name: name.to_owned() }.into())
 }

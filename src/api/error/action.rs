@@ -69,6 +69,10 @@ pub(crate) enum ActionError {
     NotAKey {
         text: String,
     },
+    /// No local key has the name, and the demonstration's key with that name is public.
+    DemoNameInRealPage {
+        name: String,
+    },
     UnknownKeyPrefix {
         prefix: String,
     },
@@ -231,6 +235,7 @@ impl From<ActionError> for ClientError {
         use ActionError::*;
         match error {
             NotAKey { .. }
+            | DemoNameInRealPage { .. }
             | PersonAsNode { .. }
             | SeveralClubs { .. }
             | FriendsOutOfRange { .. }

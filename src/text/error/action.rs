@@ -121,6 +121,11 @@ impl Display for ActionError {
                  Other people print their key with `djdns key show`, and \
                  `djdns key name NAME did:key:z6Mk…` lets you use a name for it"
             ),
+            DemoNameInRealPage { name } => format!(
+                "no key on this machine has the name `{name}`\n\
+                 `djdns key new {name}` creates your own key, and `djdns key name {name} KEY` names another person's key.\n\
+                 For the demonstration's key, with which anyone can sign, write `demo:{name}`"
+            ),
             UnknownKeyPrefix { prefix } => format!(
                 "no known key begins with `{prefix}`\n\
                  Give the whole key. Its owner sees it with `djdns key show`, and `djdns peers` lists node keys"
