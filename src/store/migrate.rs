@@ -110,11 +110,14 @@ mod tests {
 
     const DIR: &str = "/data";
 
-    const UPPERCASE_TREES: MigrationStep = MigrationStep {
+    const CONVERT_TREES: MigrationStep = MigrationStep {
         format: DATA_FORMAT,
         subject: "trees",
         run: |store| {
-            store.save_migrated(TREES, &store.load(TREES).to_ascii_uppercase());
+            // The file grows, so a full disk has no space for it.
+            if store.load(TREES) == b"old" {
+                store.save_migrated(TREES, b"newer");
+            }
             Ok(())
         },
     };
@@ -143,11 +146,11 @@ mod tests {
     #[test]
     fn steps_run_once_and_survive_a_crash() {
         let (disk, store) = old_directory();
-        store.run_migration_steps(&[UPPERCASE_TREES]).unwrap();
+        store.run_migration_steps(&[CONVERT_TREES]).unwrap();
         store.run_migration_steps(&[FAILING_STEP]).unwrap();
         for survival in Survival::all() {
             let store = open(&disk.reboot(survival)).unwrap();
-            assert_eq!(state(&store), (Some(DATA_FORMAT), "OLD".to_owned()), "{survival:?}");
+            assert_eq!(state(&store), (Some(DATA_FORMAT), "newer".to_owned()), "{survival:?}");
         }
     }
 
@@ -156,44 +159,44 @@ mod tests {
         let (disk, store) = old_directory();
         write_format(&disk, Path::new(DIR), DATA_FORMAT - 1).unwrap();
         let earlier = MigrationStep { format: DATA_FORMAT - 1, ..FAILING_STEP };
-        store.run_migration_steps(&[earlier, UPPERCASE_TREES]).unwrap();
-        assert_eq!(state(&store), (Some(DATA_FORMAT), "OLD".to_owned()));
+        store.run_migration_steps(&[earlier, CONVERT_TREES]).unwrap();
+        assert_eq!(state(&store), (Some(DATA_FORMAT), "newer".to_owned()));
     }
 
     #[test]
     fn a_failed_step_withholds_only_the_number() {
         let (_, store) = old_directory();
-        assert!(store.run_migration_steps(&[FAILING_STEP, UPPERCASE_TREES]).is_err());
-        assert_eq!(state(&store), (None, "OLD".to_owned()));
+        assert!(store.run_migration_steps(&[FAILING_STEP, CONVERT_TREES]).is_err());
+        assert_eq!(state(&store), (None, "newer".to_owned()));
     }
 
     #[test]
     fn a_full_disk_gets_the_new_form_from_memory() {
         let (disk, store) = old_directory();
         disk.set_space(Some(0));
-        assert!(store.run_migration_steps(&[UPPERCASE_TREES]).is_err());
-        assert_eq!(state(&store), (None, "OLD".to_owned()));
+        assert!(store.run_migration_steps(&[CONVERT_TREES]).is_err());
+        assert_eq!(state(&store), (None, "newer".to_owned()));
         drop(store);
 
         disk.set_space(None);
         let store = open(&disk).unwrap();
         assert_eq!(state(&store), (None, "old".to_owned()));
-        store.run_migration_steps(&[UPPERCASE_TREES]).unwrap();
-        assert_eq!(state(&store), (Some(DATA_FORMAT), "OLD".to_owned()));
+        store.run_migration_steps(&[CONVERT_TREES]).unwrap();
+        assert_eq!(state(&store), (Some(DATA_FORMAT), "newer".to_owned()));
     }
 
     #[test]
     fn a_repaired_file_gets_every_step() {
         let (disk, store) = old_directory();
         let backup = disk.bytes(Path::new("/data/trees"));
-        store.run_migration_steps(&[UPPERCASE_TREES]).unwrap();
+        store.run_migration_steps(&[CONVERT_TREES]).unwrap();
         atomic_file::replace(&disk, Path::new("/data/trees.repaired"), &backup).unwrap();
         drop(store);
 
         let store = open(&disk).unwrap();
         assert_eq!(state(&store), (None, "old".to_owned()));
-        store.run_migration_steps(&[UPPERCASE_TREES]).unwrap();
-        assert_eq!(state(&store), (Some(DATA_FORMAT), "OLD".to_owned()));
+        store.run_migration_steps(&[CONVERT_TREES]).unwrap();
+        assert_eq!(state(&store), (Some(DATA_FORMAT), "newer".to_owned()));
     }
 
     #[test]
