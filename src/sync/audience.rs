@@ -9,8 +9,8 @@ use std::{
 };
 
 use super::{
-    masking::{Direction, MaskedRows, Selector, page_selector, row_selector},
-    message::Standing,
+    masking::{Direction, page_selector, row_selector},
+    message::{MaskedRows, Selector, Standing},
     named_nodes::NamedNodes,
 };
 use crate::{

@@ -7,26 +7,9 @@ use chacha20poly1305::{
     ChaCha20Poly1305,
     aead::{Aead, KeyInit},
 };
-use serde::{Deserialize, Serialize};
 
-use super::message::Standing;
+use super::message::{MaskedRows, Selector, Standing};
 use crate::{id::Id, key::PublicKey, page::entry::Rdata};
-
-/// The first octets of a row. They are few, so that they do not identify a page.
-pub(crate) type Selector = [u8; 2];
-
-/// The octets of a row without a body: the selector and the authentication tag.
-pub(super) const BARE_ROW_BYTES: usize = size_of::<Selector>() + 16;
-/// The octets of a row with a height, a seal and the root of an open set.
-pub(super) const STANDING_ROW_BYTES: usize = BARE_ROW_BYTES + 8 + 2 * size_of::<Id>();
-
-/// The masked rows of one message, each for another page.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MaskedRows {
-    /// The sender never uses it twice.
-    pub nonce: u64,
-    pub rows: Vec<Rdata>,
-}
 
 /// Who sends rows to whom.
 #[derive(Clone, Copy)]
@@ -36,12 +19,12 @@ pub(crate) struct Direction {
 }
 
 /// The selector of a page in the rows that a node receives. It is the same for all senders, so the receiver needs only one index.
-pub(crate) fn page_selector(receiver: &PublicKey, page: &Id) -> Selector {
+pub(super) fn page_selector(receiver: &PublicKey, page: &Id) -> Selector {
     let hash = Id::hash(&[b"djdns/1/mask/selector/", receiver.as_bytes(), page.as_bytes()]);
     [hash.as_bytes()[0], hash.as_bytes()[1]]
 }
 
-pub(crate) fn row_selector(row: &Rdata) -> Option<Selector> {
+pub(super) fn row_selector(row: &Rdata) -> Option<Selector> {
     row.0.first_chunk().copied()
 }
 
@@ -111,7 +94,10 @@ fn widen_nonce(nonce: u64) -> [u8; 12] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::key::SecretKey;
+    use crate::{
+        key::SecretKey,
+        sync::message::{BARE_ROW_BYTES, STANDING_ROW_BYTES},
+    };
 
     fn direction(sender: u8, receiver: u8) -> Direction {
         let key = |seed| SecretKey::from_seed(&[seed; 32]).public();

@@ -8,11 +8,7 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-pub use super::masking::MaskedRows;
-use super::{
-    delta_codec::{self, Common, PackRefusal},
-    masking::{BARE_ROW_BYTES, STANDING_ROW_BYTES},
-};
+use super::delta_codec::{self, Common, PackRefusal};
 use crate::{
     governance::rounds::messages::RoundMessages,
     id::Id,
@@ -94,6 +90,22 @@ pub struct Follow {
     pub live: bool,
     /// Sorted by page; at most [`FOLLOW_ROWS_MAX`].
     pub standings: Vec<Standing>,
+}
+
+/// The first octets of a masked row. They are few, so that they do not identify a page.
+pub(super) type Selector = [u8; 2];
+
+/// The octets of a masked row without a body: the selector and the authentication tag.
+pub(super) const BARE_ROW_BYTES: usize = size_of::<Selector>() + 16;
+/// The octets of a masked row with a height, a seal and the root of an open set.
+pub(super) const STANDING_ROW_BYTES: usize = BARE_ROW_BYTES + 8 + 2 * size_of::<Id>();
+
+/// The masked rows of one message, each for another page (N21).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MaskedRows {
+    /// The sender never uses it twice.
+    pub nonce: u64,
+    pub rows: Vec<Rdata>,
 }
 
 /// A [`Follow`] that only a node with the ids of its pages can read (N21).
