@@ -1,6 +1,6 @@
 //! `djdns status`: the health of the node, and what needs attention.
 
-use std::{net::SocketAddr, path::Path};
+use std::path::Path;
 
 use clap::Args;
 
@@ -29,7 +29,6 @@ use crate::{
     },
     clock,
     config::{self, paths},
-    daemon::probe,
     dns::transfer::secondary::SecondaryState,
     hooks::Features,
     id::Id,
@@ -47,6 +46,8 @@ use crate::{
     time::{Timestamp, date},
     util::plural::{format_count, join_displayed, singular_or_plural},
 };
+
+mod check;
 
 /// Show whether all is well, what to do, and who is online.
 ///
@@ -74,7 +75,7 @@ impl StatusCommand {
             **context = client.with_ui(TerminalUi::new(context.quiet));
         }
         if self.check {
-            return check_daemon_answers_dns(context);
+            return check::check_daemon_answers_dns(context);
         }
 
         let (mut status, known) = match context.user_status() {
@@ -185,39 +186,6 @@ pub(super) fn client_despite_config_error(context: &CommandContext) -> Option<Cl
     let mut client = Client::new(Options { config_file: None, ..options.clone() }.data_dir(dir));
     client.require_daemon().ok()?;
     Some(client)
-}
-
-/// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.
-fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<()> {
-    let report = context.status_of_any_version()?;
-    let addresses: Vec<SocketAddr> =
-        report.dns.iter().filter_map(|address| address.parse().ok()).collect();
-
-    let mut answered = Vec::new();
-    for (address, result) in probe::query_all(&addresses) {
-        result.map_err(|error| {
-            ClientError::refused(format!(
-                "the daemon does not answer DNS on {address}\nCause: {error}. See `djdns logs`"
-            ))
-        })?;
-        answered.push(address);
-    }
-    if answered.is_empty() {
-        return Err(ClientError::refused(format!(
-            "the daemon does not answer DNS\nThis machine has none of its addresses: {}",
-            report.dns.join(", ")
-        )));
-    }
-
-    // A monitor must not use up the reminders that follow a command.
-    let is_quiet = std::mem::replace(&mut context.quiet, true);
-    if context.json {
-        return output::print_json(&serde_json::json!({ "dns": answered }));
-    }
-    if is_quiet {
-        return Ok(());
-    }
-    output::print(&format!("DNS is answered on {}\n", join_displayed(&answered, " and ")))
 }
 
 /// The main facts about an older daemon, with its own sentences.

@@ -1,0 +1,43 @@
+//! `djdns status --check`, for monitors and containers.
+
+use std::net::SocketAddr;
+
+use crate::{
+    cli::{context::CommandContext, output},
+    client::{ClientError, Result},
+    daemon::probe,
+    util::plural::join_displayed,
+};
+
+/// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.
+pub(super) fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<()> {
+    let report = context.status_of_any_version()?;
+    let addresses: Vec<SocketAddr> =
+        report.dns.iter().filter_map(|address| address.parse().ok()).collect();
+
+    let mut answered = Vec::new();
+    for (address, result) in probe::query_all(&addresses) {
+        result.map_err(|error| {
+            ClientError::refused(format!(
+                "the daemon does not answer DNS on {address}\nCause: {error}. See `djdns logs`"
+            ))
+        })?;
+        answered.push(address);
+    }
+    if answered.is_empty() {
+        return Err(ClientError::refused(format!(
+            "the daemon does not answer DNS\nThis machine has none of its addresses: {}",
+            report.dns.join(", ")
+        )));
+    }
+
+    // A monitor must not use up the reminders that follow a command.
+    let is_quiet = std::mem::replace(&mut context.quiet, true);
+    if context.json {
+        return output::print_json(&serde_json::json!({ "dns": answered }));
+    }
+    if is_quiet {
+        return Ok(());
+    }
+    output::print(&format!("DNS is answered on {}\n", join_displayed(&answered, " and ")))
+}
