@@ -45,8 +45,8 @@ impl PeersContext {
         standings.is_some_and(|standings| standings.iter().any(|standing| standing.page == page))
     }
 
-    /// The stored pages that list a file, or the manifest of a site.
-    pub(crate) async fn find_listing_pages(&self, content: Id) -> Vec<Id> {
+    /// The stored pages that list a file.
+    pub(super) async fn find_listing_pages(&self, content: Id) -> Vec<Id> {
         let node = self.node.clone();
         let pages = spawn_blocking(move || Features::pages_listing_content(&node, &content)).await;
         pages.unwrap_or_default().iter().map(|held| held.page().id()).collect()

@@ -55,6 +55,8 @@ pub struct ContentTransfers {
     next_download: Mutex<Tick>,
     /// Wakes the task that looks whether enough copies exist.
     pub(crate) copies: Notify,
+    /// Changes when a peer connects, or shows a page whose files it may then be asked for (N21).
+    pub(crate) sources: watch::Sender<()>,
     pub counts: TransferCounters,
 }
 
@@ -106,6 +108,7 @@ impl Default for ContentTransfers {
             download: AtomicU64::new(0),
             next_download: Mutex::default(),
             copies: Notify::new(),
+            sources: watch::Sender::new(()),
             counts: TransferCounters::default(),
         }
     }
@@ -321,6 +324,7 @@ impl PeersContext {
             return Ok(tree);
         }
         loop {
+            let mut sources = self.transfers.sources.subscribe();
             let peers = self.content_peers(listing);
             // A silent peer must not hold up the rest. Each request has a task, so that a peer can say that it does not
             // understand it.
@@ -346,8 +350,7 @@ impl PeersContext {
             lock(&transfer.activity).is_absent = true;
             // A new peer may have it.
             sleep(CONTENT_FAST).await;
-            let _ =
-                timeout(CONTENT_ASKED_EVERY, self.introductions.wait_for_next_connection()).await;
+            let _ = timeout(CONTENT_ASKED_EVERY, sources.changed()).await;
         }
     }
 

@@ -209,6 +209,9 @@ impl SyncDriver {
         }
 
         let outputs = self.engine.handle(current_moment(), input, &*self.shared.node);
+        if self.shared.handed.load().audience().take_growth() {
+            self.shared.transfers.sources.send_replace(());
+        }
         let copies = self.shared.node.light_copy_ids();
         self.shared.set_light_copies_with_peers(self.engine.served_light_copies(copies));
 

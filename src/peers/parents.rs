@@ -54,6 +54,7 @@ impl PeersContext {
         }
 
         self.parent_reports.has_parent.store(!reports.is_empty(), Ordering::Relaxed);
+        self.update_linking_pages(&reports);
         let peers = self.peers_supporting(RequestFamily::Parents);
         for report in reports {
             self.request_parent_link_bucket(report);
@@ -62,6 +63,21 @@ impl PeersContext {
 
         missing.retain(|lacking| !self.node.is_damaged(&lacking.page));
         missing
+    }
+
+    /// A link may come or go while its page stays the same. The engine names the page to the parent's peers only with a link (N21).
+    fn update_linking_pages(&self, reports: &[ParentReport]) {
+        let find_link = |page: Id| self.node.parent_of(&stored_name(&self.node, &page)?, &page);
+        let links: Vec<(Id, Option<Id>)> =
+            reports.iter().map(|report| (report.page, find_link(report.page))).collect();
+
+        if !links.is_empty() {
+            self.queue.try_push_closure(move |engine| {
+                for (page, parent) in links {
+                    engine.set_parent_page(&page, parent);
+                }
+            });
+        }
     }
 
     fn missing_reported_parent(&self, page: &Id, name: &Name) -> Option<Lacking> {

@@ -32,7 +32,10 @@ struct AudienceTable {
     links: PageIndex,
     /// For a linked page, the page with the link.
     parents: BTreeMap<Id, Id>,
+    /// The connected peers.
     peers: BTreeMap<PublicKey, PeerKnowledge>,
+    /// Whether a peer has connected or has shown one of these pages, since the driver has last asked.
+    has_grown: bool,
 }
 
 /// Pages by their selectors at this node.
@@ -97,8 +100,23 @@ impl Audience {
         let is_used_here = table.pages.contains(&page) || table.links.contains(&page);
 
         // A node of 0.9 shows its pages only unasked, so they are remembered until one of them is wanted.
-        let shown = &mut table.peers.entry(*peer).or_default().pages;
-        (is_used_here || shown.len() < PAGE_CLAIMS_MAX) && shown.insert(page)
+        let Some(PeerKnowledge { pages: shown, .. }) = table.peers.get_mut(peer) else {
+            return false;
+        };
+        let is_new = (is_used_here || shown.len() < PAGE_CLAIMS_MAX) && shown.insert(page);
+        table.has_grown |= is_new && is_used_here;
+        is_new
+    }
+
+    /// Whether pages may be named to more peers than at the last call.
+    pub(crate) fn take_growth(&self) -> bool {
+        std::mem::take(&mut lock(&self.table).has_grown)
+    }
+
+    pub(super) fn add_peer(&self, peer: PublicKey) {
+        let mut table = lock(&self.table);
+        table.peers.insert(peer, PeerKnowledge::default());
+        table.has_grown = true;
     }
 
     pub(super) fn remove_peer(&self, peer: &PublicKey) {
@@ -163,7 +181,9 @@ impl Audience {
         masked: &MaskedRows,
     ) -> Vec<Standing> {
         let AudienceTable { pages, links, peers, .. } = &mut *lock(&self.table);
-        let unread = &mut peers.entry(direction.sender).or_default().unread;
+        let Some(PeerKnowledge { unread, .. }) = peers.get_mut(&direction.sender) else {
+            return Vec::new();
+        };
 
         let mut standings = BTreeMap::new();
         for row in &masked.rows {
@@ -211,11 +231,18 @@ mod tests {
         Id::hash(&[name.as_bytes()])
     }
 
+    fn two_peers() -> Audience {
+        let audience = Audience::default();
+        audience.add_peer(key(1));
+        audience.add_peer(key(2));
+        audience
+    }
+
     /// N21 accepts: a peer that has shown the page, or the page with its link.
     /// N21 refuses: a peer that has shown only a subpage or another page, and the same peer on a new connection.
     #[test]
     fn a_page_is_named_to_peers_that_know_it() {
-        let audience = Audience::default();
+        let audience = two_peers();
         audience.set_parent(page("ff.ct"), Some(page("ct")));
         audience.record_shown_page(&key(1), page("ct"));
         audience.record_shown_page(&key(2), page("ff.ct"));
@@ -226,12 +253,14 @@ mod tests {
         assert!(!audience.may_know(&key(2), &page("ct")));
 
         audience.remove_peer(&key(1));
+        assert!(!audience.record_shown_page(&key(1), page("ct")));
+        audience.add_peer(key(1));
         assert!(!audience.may_know(&key(1), &page("ct")));
     }
 
     #[test]
     fn a_later_link_opens_an_earlier_standing() {
-        let audience = Audience::default();
+        let audience = two_peers();
         let direction = Direction { sender: key(1), receiver: key(0) };
         let standing = Standing { page: page("ff.ct"), height: 3, ..Standing::default() };
 
@@ -245,7 +274,7 @@ mod tests {
 
     #[test]
     fn foreign_ids_do_not_displace_own_pages() {
-        let audience = Audience::default();
+        let audience = two_peers();
         audience.add_page(&key(0), page("club"));
         for number in 0..PAGE_CLAIMS_MAX {
             assert!(audience.record_shown_page(&key(1), page(&number.to_string())));

@@ -556,6 +556,7 @@ impl PeerManager {
             ties,
         };
         self.peers.insert(key, peer);
+        self.audience.add_peer(key);
         match named_by {
             Some(NamedBy::User) => self.named.add_user_node(Some(key), &[address]),
             Some(NamedBy::Page(_)) => self.named.record_peer_ip(address.ip()),

@@ -1,6 +1,6 @@
 //! Answers requests of peers from local storage (N3, N5, D5, G13).
 //!
-//! It keeps no state about peers. Each answer has a size limit. A page that is not shared is answered like one that is
+//! It remembers of a peer only the ids that it has shown. Each answer has a size limit. A page that is not shared is answered like one that is
 //! not held.
 
 use std::{
@@ -109,7 +109,13 @@ pub fn answer(
     let request = Request::decode(request).ok()?;
     let held = request.page().and_then(|page| replica.held(&page));
     Some(match &request {
-        Request::Standings(pages) => standings_response(pages, replica, handed),
+        Request::Standings(pages) => {
+            // A newcomer with 0.9 can then be told when the page arrives here.
+            for page in pages {
+                handed.audience.record_shown_page(peer, *page);
+            }
+            standings_response(pages, replica, handed)
+        }
         Request::MaskedStandings(masked) => {
             let direction = Direction { sender: *peer, receiver: replica.me() };
             standings_response(&handed.audience.unmask_pages(direction, masked), replica, handed)

@@ -57,15 +57,19 @@ struct PeerInventoryCache {
 }
 
 impl PeersService {
-    /// The connected peers, their addresses, and how many of these tracks each has.
+    /// The connected peers, their addresses, and how many of these tracks each has. A peer is asked only about the pages that it knows.
     pub async fn available(&self, tracks: Vec<Track>) -> Vec<(PublicKey, SocketAddr, usize)> {
+        let node = self.shared.node.clone();
+        let pages = spawn_blocking(move || node.all_pages_with_music()).await.unwrap_or_default();
         let peers = self.shared.connected_peers();
         let able = self.shared.peers_supporting(RequestFamily::Content);
-        let roots: Arc<[Id]> = tracks.iter().map(|track| track.root).collect();
+        let wanted: BTreeSet<Id> = tracks.iter().map(|track| track.root).collect_tree();
         let mut asking = JoinSet::new();
         for PeerLook { key, address, .. } in peers {
             let shared = self.shared.clone();
-            let roots = roots.clone();
+            let known = pages.iter().filter(|music| shared.may_know_any(&key, &[music.page]));
+            let roots = known.flat_map(|music| &music.files).map(|file| file.root);
+            let roots: Vec<Id> = roots.filter(|root| wanted.contains(root)).collect();
             let is_able = able.contains(&key);
             // The runtime of the peers drives their connections.
             asking.spawn_on(
@@ -83,9 +87,10 @@ impl PeersService {
         all
     }
 
-    /// Asks the connected peers which of these files they keep, and waits a few seconds for their responses.
-    pub(crate) fn query_file_keepers(&self, roots: &[Id]) -> Vec<ReplicaHolder> {
+    /// Asks the peers that know one of these pages which of these files they keep, and waits a few seconds for their responses.
+    pub(crate) fn query_file_keepers(&self, roots: &[Id], pages: &[Id]) -> Vec<ReplicaHolder> {
         self.shared.runtime.block_on(self.shared.collect_copy_claims(
+            self.shared.content_peers(pages),
             Id::ZERO,
             roots,
             CONTENT_ASKED_EVERY,
@@ -162,7 +167,8 @@ impl PeersContext {
         let roots: Vec<Id> = music.files.iter().map(|file| file.root).collect();
         known.peers.retain(|_, (at, _)| begun < *at + CONTENT_GONE);
         known.peers.values_mut().for_each(|(_, peer)| peer.is_online = false);
-        for peer in self.collect_copy_claims(music.page, &roots, CONTENT_PATIENCE).await {
+        let peers = self.content_peers(&[music.page]);
+        for peer in self.collect_copy_claims(peers, music.page, &roots, CONTENT_PATIENCE).await {
             known.peers.insert(peer.key, (begun, peer));
         }
         if self.is_copy_plan_outdated(revision) {
@@ -224,14 +230,13 @@ impl PeersContext {
     /// The claims of the peers that respond within `patience`.
     async fn collect_copy_claims(
         self: &Arc<Self>,
+        peers: Vec<PublicKey>,
         page: Id,
         roots: &[Id],
         patience: Duration,
     ) -> Vec<ReplicaHolder> {
         let roots: Arc<[Id]> = roots.into();
         let shared = self.clone();
-        let mut peers = self.peers_supporting(RequestFamily::Content);
-        peers.retain(|peer| page == Id::ZERO || self.may_know_any(peer, &[page]));
         let ask = move |peer: PublicKey| {
             let asker = shared.clone();
             let roots = roots.clone();

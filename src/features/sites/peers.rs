@@ -77,7 +77,10 @@ impl PeersContext {
 
         // A response may trickle for long, so a further attempt joins it from time to time.
         let excluded = Mutex::default();
-        let listing = self.find_listing_pages(site).await;
+        let node = self.node.clone();
+        let versions = spawn_blocking(move || node.listed_sites()).await.unwrap_or_default();
+        let versions = versions.iter().filter(|version| version.record.root == site);
+        let listing: Vec<Id> = versions.map(|version| version.page).collect();
         let mut attempts = FuturesUnordered::new();
         attempts.push(self.try_peers_for_part(site, &listing, part, &excluded));
         loop {
@@ -107,6 +110,7 @@ impl PeersContext {
         }
         let begun = clock::monotonic_now();
         loop {
+            let mut sources = self.transfers.sources.subscribe();
             let mut peers = self.content_peers(listing);
             let connected = peers.len();
             peers.retain(|peer| !lock(excluded).contains(peer));
@@ -118,8 +122,7 @@ impl PeersContext {
             }
             self.dial_site_hosts(site);
             // A new peer may have it, or a peer may be fetching it too.
-            let _ = timeout(SITE_SOURCE_RETRY_DELAY, self.introductions.wait_for_next_connection())
-                .await;
+            let _ = timeout(SITE_SOURCE_RETRY_DELAY, sources.changed()).await;
         }
     }
 

@@ -93,6 +93,21 @@ fn a_node_without_masks_shows_its_pages() {
 }
 
 #[test]
+fn a_newcomer_without_masks_hears_of_an_arrival() {
+    let peer = node_key(1).public();
+    let id = page(4).page().id();
+    let mut lone = Lone::new();
+    lone.house.sync.expect_peer_without_masks(peer);
+    lone.join(1, address(1), false);
+
+    let request = Request::Standings(vec![id]).encode();
+    answer(&peer, address(1), &request, &lone.house.shelf, &lone.house.handed).unwrap();
+    lone.house.shelf.put(&page(4));
+    let messages = messages_to(&peer, lone.input(Input::Changed { page: id }));
+    assert!(messages.iter().any(|bytes| matches!(Notice::decode(bytes), Ok(Notice::Follow(_)))));
+}
+
+#[test]
 fn a_parents_host_without_masks_hears_of_subpages() {
     let peer = node_key(1).public();
     let parent = Id::hash(&[b"parent"]);

@@ -27,6 +27,9 @@ class Recorder(campus.Machine):
         self.configure(settings)
         self.environment["DJDNS_LOG"] = "wire=trace"
 
+    def connect_when_found(self, code):
+        lab.wait_for(lambda: self.execute("djdns", "connect", code, check=False).returncode == 0, f"{code} in the DHT")
+
     def received(self, sender):
         return [bytes.fromhex(message) for peer, _, message in MESSAGE.findall(self.log.read_text()) if peer == sender.key]
 
@@ -109,9 +112,7 @@ class Strangers(lab.Test):
     def test_by_the_dht(self):
         for number, target in enumerate(self.targets):
             with self.running(Recorder(f"dht{number}", settings=ONLY_DHT)) as stranger:
-                words = ["djdns", "connect", self.ask(target, "beacon", "-q")]
-                connects = lambda stranger=stranger, words=words: stranger.execute(*words, check=False).returncode == 0
-                lab.wait_for(connects, f"{target.domain} in the DHT")
+                stranger.connect_when_found(self.ask(target, "beacon", "-q"))
                 self.check(stranger, [target])
 
     def test_through_a_relay(self):

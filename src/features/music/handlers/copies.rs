@@ -37,7 +37,9 @@ pub(crate) fn handle(api: Api<'_>, request: CopiesRequest) -> Result<CopiesAnswe
 /// The claims of the connected peers about these roots. A peer is a member if any of the pages names it.
 fn query_peer_copies(api: Api<'_>, roots: &[Id], pages: &[Id]) -> Vec<ReplicaHolder> {
     let mut keepers = match api.peers() {
-        Some(peers) if !roots.is_empty() => peers.query_file_keepers(roots),
+        Some(peers) if !roots.is_empty() && !pages.is_empty() => {
+            peers.query_file_keepers(roots, pages)
+        }
         _ => Vec::new(),
     };
 
