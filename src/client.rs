@@ -134,11 +134,11 @@ pub(crate) mod user_files;
 pub(crate) mod vote;
 pub(crate) mod vote_flow;
 
-pub(crate) use consent::{DeferredConsent, Risk};
+pub(crate) use consent::Risk;
 #[doc(inline)]
 pub use error::{ClientError, ErrorKind, Result};
 pub use options::Options;
-pub(crate) use question::{OutputMode, QuestionKind};
+pub(crate) use question::{DeferredConsent, OutputMode, QuestionKind};
 pub use session::Client;
 pub(crate) use ui::ProgressReporter;
 pub use ui::{NoteKind, Passphrase, Silent, Ui};

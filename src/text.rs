@@ -24,6 +24,7 @@ pub(crate) mod name_lists;
 pub(crate) mod newcomers;
 pub(crate) mod news;
 pub(crate) mod old_key;
+pub(crate) mod omissions;
 pub(crate) mod pages;
 pub(crate) mod peers;
 pub(crate) mod people;

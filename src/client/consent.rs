@@ -3,7 +3,7 @@
 //! A step that can lose or expose something asks at a terminal and in the console. Elsewhere it needs `--yes`, and fails without it.
 //! `--json` and `-q` are no consent. A step that is safe asks nothing.
 
-use std::{fmt::Display, sync::Mutex};
+use std::fmt::Display;
 
 use super::{Client, ClientError, Result};
 use crate::util::mutex::lock;
@@ -27,17 +27,6 @@ impl Risk {
     pub(crate) fn with_option(self, option: &'static str) -> Risk {
         Risk { option, ..self }
     }
-}
-
-/// The answers of a user for whom an action cannot wait, as in the console.
-///
-/// The action fails at the first question without an answer. The user is shown that question, and starts the action again.
-#[derive(Debug, Default)]
-pub(crate) struct DeferredConsent {
-    /// The questions to which the user has said yes.
-    pub agreed: Vec<String>,
-    /// The question at which the action has stopped.
-    pub open_question: Mutex<Option<String>>,
 }
 
 impl ClientError {
@@ -101,7 +90,7 @@ impl Client {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::{Options, OutputMode, Ui};
+    use crate::client::{DeferredConsent, Options, OutputMode, Ui};
 
     /// A user at a terminal, who always gives this reply.
     struct User(bool);

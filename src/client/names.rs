@@ -13,6 +13,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{name::Name, record::RecordType},
+    text::omissions,
 };
 
 /// A name whose page has only one participant: a name key that this machine keeps.
@@ -201,10 +202,7 @@ impl Client {
         let released = self.send_claim_request(calls::release_name(name.clone()))?;
         let proposal =
             self.unlink_released_name(&released, options.key.clone()).unwrap_or_else(|error| {
-                self.report_omission(format!(
-                    "the name is released, but the page above was not changed: {error}\n\
-                     A member removes the link with `djdns propose PAGE unlink LABEL`"
-                ));
+                self.report_omission(omissions::describe_remaining_link(&error));
                 None
             });
         Ok(Release { released, proposal })

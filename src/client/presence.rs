@@ -33,7 +33,7 @@ use crate::{
     key::{PublicKey, RawKey, SecretKey},
     limits::PERSON_NAME_CHARS_MAX,
     page::name::Name,
-    text::{self, display_domain, plain_text::sanitize, truncate_with_length},
+    text::{self, display_domain, omissions, plain_text::sanitize, truncate_with_length},
     time,
 };
 
@@ -105,10 +105,7 @@ impl Client {
         let before = signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)?;
         let updated = self.host_with_key(page, &options, &key)?;
         if let Err(error) = rename_member_in_subpages(self, &before, &key) {
-            self.report_omission(format!(
-                "your name in the pages below is not changed: {error}\n\
-                 Change it in each of them with `djdns host PAGE --name NAME`"
-            ));
+            self.report_omission(omissions::describe_unrenamed_subpages(&error));
         }
         Ok(updated)
     }

@@ -2,6 +2,8 @@
 //!
 //! A script can have a terminal too, as under `ssh -t`. Only its options tell it from a person, and it never answers.
 
+use std::sync::Mutex;
+
 /// The kind of a question without which nothing is lost or exposed.
 #[derive(Clone, Copy)]
 pub(crate) enum QuestionKind {
@@ -17,4 +19,15 @@ pub(crate) enum OutputMode {
     Text,
     Quiet,
     Json,
+}
+
+/// The answers of a user for whom an action cannot wait, as in the console.
+///
+/// The action fails at the first question without an answer. The user is shown that question, and starts the action again.
+#[derive(Debug, Default)]
+pub(crate) struct DeferredConsent {
+    /// The questions to which the user has said yes.
+    pub agreed: Vec<String>,
+    /// The question at which the action has stopped.
+    pub open_question: Mutex<Option<String>>,
 }

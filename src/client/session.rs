@@ -12,8 +12,7 @@ use std::{
 
 use self::daemon_link::DaemonLink;
 use super::{
-    OutputMode, QuestionKind,
-    consent::DeferredConsent,
+    DeferredConsent, OutputMode, QuestionKind,
     error::{ClientError, Result},
     location::{self, LocationSource, NodeLocation, service_dir},
     options::Options,

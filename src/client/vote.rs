@@ -27,7 +27,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::BALLOT_ROWS_MAX,
-    text::review::standing,
+    text::{omissions, review::standing},
 };
 
 /// The proposals and batches of a vote, with their new vote counts.
@@ -252,11 +252,7 @@ impl Client {
             } else if remainder.is_empty()
                 && ballot.cautions.iter().all(|caution| caution.target() != *target)
             {
-                self.report_omission(format!(
-                    "{} got no vote, because a later change has replaced it\n\
-                     `djdns inbox` shows that change",
-                    target.short()
-                ));
+                self.report_omission(omissions::describe_replaced_target(*target));
             }
             targets.retain(|other| other != target);
             targets.extend(remainder);

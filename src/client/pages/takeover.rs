@@ -23,7 +23,7 @@ impl Client {
         self.require_takeover_consent(facts, "--replace", replace)
     }
 
-    /// [`Client::confirm_name_takeover`] for a name that the user has typed. Nobody picks a reverse zone by accident.
+    /// [`Client::confirm_name_takeover`] for a name that the user has typed. A reverse zone is not picked by accident.
     pub(crate) fn confirm_typed_name(&mut self, name: &Name, replace: bool) -> Result<()> {
         self.confirm_name_takeover(name, replace || is_reverse_zone(name))
     }

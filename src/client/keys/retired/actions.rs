@@ -33,7 +33,7 @@ use crate::{
         codec,
         name::{Name, Owner},
     },
-    text::{display_domain, old_key},
+    text::{display_domain, old_key, omissions},
 };
 
 /// The reason that voters and moderators read.
@@ -266,10 +266,9 @@ impl Client {
                 Err(error) if is_vote && progress.failure.is_none() => {
                     progress.failure = Some(error);
                 }
-                Err(error) => self.report_omission(format!(
-                    "in {}: {error}\nTo try again: `djdns key replace --resume`",
-                    display_domain(&page.name)
-                )),
+                Err(error) => {
+                    self.report_omission(omissions::describe_unretired_grant(&page.name, &error));
+                }
             }
         }
     }
