@@ -205,10 +205,10 @@ ROWS = {
     "Service": Row(World.service, "service photos.ourclub", "photos.ourclub", "photos.ourclub does not lead to this machine"),
     "Agent": Row(World.agent, "agent helper.ourclub", "helper.ourclub", "helper.ourclub"),
     "Gateway": Row(World.gateway, REFUSED, REFUSED, "the gateway eve.example has a new key"),
-    "PublicService": Row(World.public_service, "service wiki.ourclub", "wiki.ourclub", "wiki.ourclub for strangers"),
+    "PublicService": Row(World.public_service, "service wiki.ourclub", "wiki.ourclub", "the service wiki.ourclub"),
     "AgentTasks": Row(World.agent_tasks, REFUSED, REFUSED, SAME, SAME),
     "Pass": Row(World.a_pass, REFUSED, REFUSED, SAME, SAME),
-    "Secret": Row(World.secret, "claimed name nas.ourclub", "nas.ourclub", "the secret "),
+    "Secret": Row(World.secret, "claimed name nas.ourclub", "nas.ourclub", "the update secret "),
     "PlayerPassword": Row(World.player_password, SAME, SAME, "the password for music players"),
 }
 
