@@ -153,7 +153,7 @@ pub(crate) fn print_bytes(bytes: &[u8]) -> Result<()> {
 /// A shell creates such a file with the user's umask, which usually lets everyone read it.
 pub(crate) fn make_output_private() {
     let Ok(file) = stdio::output_file() else { return };
-    let Some(metadata) = file.metadata().ok().filter(|metadata| metadata.is_file()) else { return };
+    let Some(metadata) = file.metadata().ok().filter(std::fs::Metadata::is_file) else { return };
     // The user has chosen the place, which may have no permissions, like a USB stick.
     let _ = permissions::set_mode(&file, permissions::mode(&metadata) & 0o700);
 }

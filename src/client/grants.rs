@@ -252,7 +252,7 @@ impl Client {
 
         if !finished.is_empty() {
             self.update_pending_removals(|rows| {
-                rows.retain(|row| !finished.contains(&row.proposal))
+                rows.retain(|row| !finished.contains(&row.proposal));
             })?;
         }
         Ok(results)

@@ -210,7 +210,7 @@ fn find_wrong_length_group(words: &[&str]) -> Option<RecoveryCodeError> {
 
 fn normalize_letters<W: AsRef<[u8]>>(words: &[W]) -> Zeroizing<Vec<u8>> {
     let mut letters = Zeroizing::new(Vec::with_capacity(CODE_CHARS + 1));
-    letters.extend(words.iter().flat_map(|word| word.as_ref()).map(|letter| {
+    letters.extend(words.iter().flat_map(AsRef::as_ref).map(|letter| {
         match letter.to_ascii_uppercase() {
             b'O' => b'0',
             b'I' | b'L' => b'1',

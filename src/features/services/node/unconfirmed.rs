@@ -18,7 +18,7 @@ fn to_access(name: &Name) -> StoredAccess {
 impl SharedServices {
     pub(crate) fn refresh_unconfirmed(&self, node: &Node) {
         self.table.send_modify(|table| {
-            table.unconfirmed = node.select_unconfirmed_shares(&table.stored.shares)
+            table.unconfirmed = node.select_unconfirmed_shares(&table.stored.shares);
         });
     }
 }

@@ -165,11 +165,10 @@ fn has_key_material(text: &[u8]) -> bool {
 
 /// Whether a file is a private key in DER. Unlike a certificate or a public key, each form begins with a version number.
 fn is_binary_key(file: &[u8]) -> bool {
-    let fields = match file {
-        [0x30, 0x82, _, _, fields @ ..] | [0x30, 0x81, _, fields @ ..] | [0x30, _, fields @ ..] => {
-            fields
-        }
-        _ => return false,
+    let ([0x30, 0x82, _, _, fields @ ..] | [0x30, 0x81, _, fields @ ..] | [0x30, _, fields @ ..]) =
+        file
+    else {
+        return false;
     };
     matches!(
         fields,
