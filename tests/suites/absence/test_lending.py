@@ -78,8 +78,7 @@ class Lending(lab.Test):
         ann.go(f"page?id={CLUB}&show=people")
         ann.click("Actions for you")
         ann.click("Leave the club")
-        ann.click("Propose to leave")
-        ann.sees("lent to ann", "would remain", "Yes, go on")
+        ann.sees("lent to ann", "would remain")
         self.assertEqual(self.ann.json("proposals", CLUB)["operations"], [])
 
     def test_a_lender_is_not_asked_and_sees_how_her_vote_was_cast(self):
@@ -111,7 +110,7 @@ class Lending(lab.Test):
         self.ann.run("delegate", CLUB, "--to", "ben")
         self.club.wait_for_text("dan", "inbox", "ends up with ben, through ann")
 
-        self.ben.run("delegate", CLUB, "--to", "ann")
+        self.ben.run("delegate", CLUB, "--to", "ann", "--yes")
         self.club.wait_for_notice("dan", "uncast", "lend their votes in a circle", "ann", "ben")
         self.assertNotIn("all is well", self.club.wait_for_text("ben", "status", "in a circle"))
         self.club.wait_for_text("cleo", "people lending", "in a circle", "(abstains) 75.00 %")
