@@ -3,7 +3,10 @@
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
-use djdns::dns::{Access, Face, ListenError, Listeners, Service, Serving, View, is_present};
+use djdns::{
+    dns::{Access, Face, ListenError, Listeners, Service, Serving, View, is_present},
+    page::record::RecordType,
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpStream, UdpSocket},
@@ -96,6 +99,16 @@ async fn hickorys_udp_server_gives_the_same_answers() {
         }
     }
     server.shutdown_gracefully().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_link_is_not_served() {
+    let node = start();
+    node.views.store(Arc::new(replay::read(crate::CUTS).view));
+    let query = super::fixtures::query("ff.ct.", RecordType::PAGE.0, Some(1232));
+    let answer = over_udp(&udp_client(node.address).await, &query).await;
+    assert_eq!(render(&answer)[1..], ["ede 18 page ids are not served over DNS"]);
+    node.serving.shutdown().await;
 }
 
 #[tokio::test]
