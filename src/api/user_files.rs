@@ -42,6 +42,8 @@ pub(crate) enum UserFile {
     Approvals,
     /// The height up to which the user has seen the changes of each club.
     Seen,
+    /// The version of a site that each folder last equalled.
+    Folders,
     /// Where notices go after the start at login.
     NoticeSettings,
     /// The notices that a channel has sent, by the first bytes of the channel's hash.
@@ -50,7 +52,7 @@ pub(crate) enum UserFile {
 
 impl UserFile {
     /// All files with a fixed name.
-    pub(crate) const FIXED: [UserFile; 13] = [
+    pub(crate) const FIXED: [UserFile; 14] = [
         UserFile::People,
         UserFile::KnownKeys,
         UserFile::Joining,
@@ -63,6 +65,7 @@ impl UserFile {
         UserFile::Dismissed,
         UserFile::Approvals,
         UserFile::Seen,
+        UserFile::Folders,
         UserFile::NoticeSettings,
     ];
 

@@ -15,6 +15,7 @@
 //! Of a batch with more than ten changes, `explain` shows only the change of its name, and the batch's id. What a replaced key has signed
 //! appears under a name such as `dan (old key)`.
 
+pub(crate) mod folders;
 pub(crate) mod seen;
 
 use super::{Client, NoteKind, Result, Risk, signing::KeyNames};

@@ -22,6 +22,9 @@ pub(crate) fn describe_damaged_file(file: Option<UserFile>, path: &str) -> Advic
         UserFile::Removals => "Once a removal is final, run `djdns people end NAME`",
         UserFile::Dismissed | UserFile::SentNotices(_) => "Some notices may appear again",
         UserFile::Seen => "The inbox may list earlier changes again",
+        UserFile::Folders => {
+            "Before you publish a site again, get its newest files with `djdns site get`"
+        }
         UserFile::Approvals => "The hourly limits for approving owners' requests count too few",
         UserFile::NoticeSettings => "Give the options again with `djdns autostart`",
     };

@@ -81,6 +81,25 @@ fn an_older_folder_needs_consent() {
 }
 
 #[test]
+fn a_file_that_both_have_edited_needs_consent() {
+    let mut club = Club::new(3, "", "");
+    club.write("anns/index.html", "Friday");
+    decide(&mut club, "site publish anns www.ourclub --as ann");
+    club.run("site get www.ourclub bens");
+    club.run("site get www.ourclub cleos");
+    club.write("bens/index.html", "Sunday");
+    decide(&mut club, "site publish bens www.ourclub --as ben");
+
+    for (folder, author) in [("anns", "ann"), ("cleos", "cleo")] {
+        club.write(&format!("{folder}/index.html"), "Friday at 8");
+        club.says(&format!("site publish {folder} www.ourclub --as {author}"), 1, "/index.html");
+    }
+    club.run("site get www.ourclub fresh");
+    club.write("fresh/index.html", "Sunday at 8");
+    club.run("site publish fresh www.ourclub --as ann");
+}
+
+#[test]
 fn a_script_deletes_no_name_unasked() {
     let mut club = Club::new(3, "nas A 192.0.2.1\nwww A 192.0.2.3\n", "");
     club.write("less.zone", "www A 192.0.2.3\n");

@@ -16,7 +16,7 @@ use crate::{
         notices::settings::NoticeSettings,
         presence::merge,
         seats::planned,
-        timeline::seen,
+        timeline::{folders, seen},
     },
     governance::owners::rule::AutoApprovalLog,
     id::Id,
@@ -42,6 +42,7 @@ impl UserFile {
             UserFile::Removals => has_rows(|line| PendingRemoval::parse(line).is_some()),
             UserFile::Approvals => has_rows(AutoApprovalLog::is_valid_line),
             UserFile::Seen => has_rows(|line| seen::parse_line(line).is_some()),
+            UserFile::Folders => has_rows(|line| folders::parse_line(line).is_some()),
             UserFile::NoticeSettings => NoticeSettings::parse(bytes).is_some(),
             UserFile::Dismissed | UserFile::SentNotices(_) => {
                 has_rows(|line| Id::from_hex(line).is_some())

@@ -51,8 +51,8 @@ enum SiteSubcommand {
     /// `_headers` that are not supported.
     ///
     /// To publish a new version, run the command again. Only the changed parts are transferred. `djdns propose PAGE
-    /// revert ID` brings a version from `djdns site versions` back. A warning names the files in which an older folder would
-    /// undo another member's change.
+    /// revert ID` brings a version from `djdns site versions` back. If an older folder would undo another member's
+    /// change, the command names the files and asks.
     #[command(after_help = "EXAMPLE\n  djdns site publish public/ club.ff.ct --as alice")]
     Publish {
         /// The folder with index.html

@@ -121,7 +121,7 @@ impl Client {
     /// Stores the files of a folder on this node, and proposes them as the site of a name. Other records of the name stay.
     ///
     /// Hidden files and links are left out. Notes name them, and also other hosts that the files mention, links that do not
-    /// work, rules that are not supported, and files in which the folder undoes another member's change. A name that this machine has claimed needs no vote.
+    /// work, and rules that are not supported. Undoing another member's change needs consent. A name that this machine has claimed needs no vote.
     ///
     /// # Errors
     /// If the folder is empty, too large or unreadable, has paths that a site cannot have, or has keys or data of djdns,
@@ -134,7 +134,8 @@ impl Client {
         name: &Name,
         options: &PublishOptions,
     ) -> Result<PublishedSite> {
-        let folder = SiteFolder::scan(folder)?;
+        let path = folder;
+        let folder = SiteFolder::scan(path)?;
         let mut own = secrets::known_secret_paths(&self.data_dir()?);
         own.extend(self.key_dir().ok());
         folder.refuse_secrets(&own)?;
@@ -170,7 +171,15 @@ impl Client {
                 .ok()
                 .and_then(|plan| plan.author()),
         };
-        confirm_undone_work(self, name, &place, author, &layout, options.yes || options.dry_run)?;
+        confirm_undone_work(
+            self,
+            name,
+            path,
+            &place,
+            author,
+            &layout,
+            options.yes || options.dry_run,
+        )?;
         let Some((plan, owner)) = plan else { return Ok(published) };
 
         published.new_bytes = self.store_site(&folder, &layout, &place)?;
@@ -198,6 +207,7 @@ impl Client {
             published.proposal = proposal_unless_claimed(self, &plan, proposal, name, "is served")
                 .filter(|proposal| proposal.state != ProposalState::Withdrawn);
         }
+        self.record_folder_version(path, name, layout.record.root);
         if !self.daemon_runs()? {
             self.show_hint(SiteNote::NoDaemon);
         }
@@ -316,6 +326,7 @@ fn proposal_unless_claimed(
 fn confirm_undone_work(
     client: &mut Client,
     name: &Name,
+    folder: &Path,
     place: &SiteLocation,
     author: Option<PublicKey>,
     layout: &SiteLayout,
@@ -328,7 +339,8 @@ fn confirm_undone_work(
     let mut sets = place.sets.clone();
     entry::set_record(&mut sets, RecordType::SITE, None, Rdata(layout.record.to_rdata().into()))?;
     let files = Some(layout.file_hashes());
-    let entry = ProposedEntry { owner: place.owner.clone(), sets, files };
+    let folder_version = client.folder_version(folder, name);
+    let entry = ProposedEntry { owner: place.owner.clone(), sets, files, folder_version };
 
     let page = client.page_name(&place.selector)?;
     let remedy = super::text::older_folder_remedy(name);

@@ -109,6 +109,7 @@ pub(crate) mod beside_keys {
         "dismissed" Cache Own, Always, "the dismissed notices";
         "approvals" Choice Own, Always, "the requests that your watcher has approved";
         "seen" Cache Own, Always, "the marks for the changes that you have seen";
+        "folders" Cache Own, Always, "the versions that your folders of sites had";
         "notices/login.json" Choice Own, WithKeys, "the options for notices";
         "notices/sent-*" Cache Own, Always, "the list of sent notices";
     }

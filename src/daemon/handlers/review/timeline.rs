@@ -101,7 +101,12 @@ fn candidate_from_proposal(
     for id in reviewer.covered_operations(statement) {
         let Some(proposal) = reviewer.page.proposal(&id) else { continue };
         let operation::Change::SetEntry(set) = &proposal.operation().change else { continue };
-        let entry = ProposedEntry { owner: set.owner.clone(), sets: set.sets.clone(), files: None };
+        let entry = ProposedEntry {
+            owner: set.owner.clone(),
+            sets: set.sets.clone(),
+            files: None,
+            folder_version: None,
+        };
         entries.push((entry, set.parent));
     }
 
@@ -134,7 +139,12 @@ fn candidate_from_request(
         change.diffs.len() > 1 || is_zone_file_message(&stored.petition.asking().words);
     for diff in &change.diffs {
         let sets = diff.entry.after.as_slice().to_vec();
-        let entry = ProposedEntry { owner: diff.entry.owner.clone(), sets, files: None };
+        let entry = ProposedEntry {
+            owner: diff.entry.owner.clone(),
+            sets,
+            files: None,
+            folder_version: None,
+        };
         proposed.entries.push(pair_with_served_version(reviewer.page, entry));
     }
     Ok(proposed)

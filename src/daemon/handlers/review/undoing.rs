@@ -1,15 +1,16 @@
 //! Finds the work of other people that a proposal undoes, as an older zone file or an older folder of a site does.
 //!
 //! Each operation names the version that it replaces (G3), so the earlier versions of a name are a chain in the log. A proposal
-//! undoes the changes since a version if it has the records of that version. Nothing is stored for this.
+//! undoes the changes since a version if it has the records of that version.
 //!
 //! The author has to consent, and the voters are warned, in these cases:
 //!
 //! - A name's records of one type return to an earlier version.
 //! - A file or a batch removes a name, or a type of record, that another member has added.
 //! - A file of a site returns to an earlier version, or a file that another member has added is missing.
+//! - A file differs from another member's version of it, which is newer than the author's folder. Only the author knows that.
 //!
-//! Nothing is found if an author undoes her own change, or if she has edited an old copy of the same record or file, because the
+//! Nothing is found if an author undoes her own change, or if she has edited an old copy of the same record, because the
 //! result is a new version. Neither is anything found if this machine can no longer get the earlier version of a site, or beyond the `UNDONE_`
 //! limits.
 

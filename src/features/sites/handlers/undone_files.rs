@@ -1,4 +1,4 @@
-//! Finds the files that a proposed site takes back to an earlier version, as an older folder does (W1).
+//! Finds the files that an older folder takes back to an earlier version, or in which it lacks later changes (W1).
 
 use std::{
     sync::{Arc, mpsc},
@@ -57,6 +57,18 @@ pub(crate) fn find_reverted_files(
         None => listed.as_ref()?.file_hash(path),
     };
 
+    // The changes since the folder's version. It may be the version of a proposal that has failed.
+    let is_folders = |sets: &[RecordSet]| {
+        find_site_record(sets).is_some_and(|record| Some(record.root) == entry.folder_version)
+    };
+    let unseen = match history.iter().position(|change| is_folders(&change.after)) {
+        Some(nth) => nth,
+        None if history.last().and_then(|it| it.before.as_deref()).is_some_and(is_folders) => {
+            history.len()
+        }
+        None => 0,
+    };
+
     let mut later = None;
     let mut versions = 0;
     for (nth, change) in history.iter().enumerate() {
@@ -77,7 +89,8 @@ pub(crate) fn find_reverted_files(
         let mut files = Vec::new();
         for file in changes::diff_versions(Some(earlier.index()), after.index()) {
             let wanted = proposed_hash(file.path);
-            if wanted == earlier.file_hash(file.path) && wanted != served.file_hash(file.path) {
+            let lacks_change = nth < unseen || wanted == earlier.file_hash(file.path);
+            if lacks_change && wanted != served.file_hash(file.path) {
                 files.push(file.path.to_owned());
             }
         }
