@@ -159,15 +159,22 @@ impl Client {
     }
 
     /// Notes the removals that `signer` has proposed, each with its member, so that the members' grants end once they are final.
+    ///
+    /// For a removal in `approved`, which was open already, the choice stays with its author.
     pub(super) fn record_removals(
         &self,
         page: Id,
         signer: PublicKey,
         removals: &[(PublicKey, Id)],
+        approved: &HashSet<Id>,
         keeps_grants: bool,
     ) -> Result<()> {
+        let own = self.pending_removals().into_iter().filter(|row| row.signer == signer);
+        let own: HashSet<Id> = own.map(|row| row.proposal).collect();
+        let removals = removals.iter().filter(|(_, id)| own.contains(id) || !approved.contains(id));
+
         // A member who has left can propose nothing, and the keys of a demonstration are not the user's.
-        let removals = removals.iter().filter(|(member, _)| *member != signer);
+        let removals = removals.filter(|(member, _)| *member != signer);
         let members: HashSet<PublicKey> = removals.clone().map(|(member, _)| *member).collect();
         if members.is_empty() || signing::is_demo_key(&signer) {
             return Ok(());
@@ -206,7 +213,7 @@ impl Client {
                 removals.push((member, *proposal));
             }
         }
-        self.record_removals(page, signer, &removals, false)
+        self.record_removals(page, signer, &removals, &HashSet::new(), false)
     }
 
     /// Whether the grants of one of these members are still to end.

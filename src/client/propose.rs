@@ -247,10 +247,12 @@ pub(super) fn submit_change(
             let removal =
                 proposer.propose_roster_change(client, &RosterChange::Remove(member.raw()))?;
             let signer = proposer.key.public();
+            let approved = (removal.author != signer).then_some(removal.id).into_iter().collect();
             client.record_removals(
                 plan.page.id,
                 signer,
                 &[(member, removal.id)],
+                &approved,
                 plan.options.keep_grants,
             )?;
             Ok(removal)

@@ -52,6 +52,19 @@ fn each_removal_ends_grants_unless_they_are_kept() {
 }
 
 #[test]
+fn a_repeated_removal_keeps_its_authors_choice() {
+    for way in ["people ourclub remove eve", "people ourclub remove --file leavers"] {
+        let mut club = club_with_grant();
+        club.write("leavers", "eve\n");
+        club.run(&format!("{way} --keep-grants --as ann"));
+        club.run(&format!("{way} --as ben"));
+
+        finish(&mut club);
+        assert!(has_grant(&mut club), "{way}");
+    }
+}
+
+#[test]
 fn a_retried_removal_keeps_its_authors_choice() {
     for option in ["", "--keep-grants"] {
         let mut club = club_with_grant();

@@ -120,9 +120,7 @@ pub(super) fn remove_members(
 
     finish_removals(context);
     if context.has_pending_removal(&keys) {
-        context.show_note(
-            "once a removal is final, your next djdns command proposes to end what that member holds",
-        );
+        context.show_note(seats::PENDING_GRANTS_NOTE);
     }
     Ok(())
 }

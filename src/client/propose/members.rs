@@ -7,7 +7,7 @@
 //!
 //! If any name, key or code in a list is wrong, nothing is proposed. In a file, lines that begin with `#` are skipped.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use super::proposer::Proposer;
 use crate::{
@@ -44,6 +44,8 @@ pub(crate) struct ProposedMembers {
     pub proposals: Vec<Id>,
     /// The ids that the other members vote on: the batch, and the operations outside it.
     pub vote_on: Vec<Id>,
+    /// The operations that were open already.
+    pub approved: HashSet<Id>,
 }
 
 impl From<RosterChange> for MemberChange {
@@ -92,7 +94,13 @@ impl Client {
         let ids: BTreeMap<PublicKey, Id> =
             ranked.iter().map(|(_, member)| *member).zip(proposed.proposals).collect();
         let removals: Vec<_> = ids.iter().map(|(member, id)| (*member, *id)).collect();
-        self.record_removals(info.id, key.public(), &removals, options.keep_grants)?;
+        self.record_removals(
+            info.id,
+            key.public(),
+            &removals,
+            &proposed.approved,
+            options.keep_grants,
+        )?;
 
         let proposals = members.iter().filter_map(|member| ids.get(member).copied()).collect();
         Ok(ProposedMembers { proposals, ..proposed })
@@ -197,6 +205,7 @@ impl Proposer {
             batch: batch.or(open.batch),
             proposals: proposals.collect(),
             vote_on,
+            approved: open.operations.iter().flatten().copied().collect(),
         })
     }
 
