@@ -59,16 +59,16 @@ impl Client {
         Ok(closed)
     }
 
-    /// Tells the user which rows of a list are still closed.
+    /// Tells the user which rows of a list are still closed, and returns them.
     pub(crate) fn note_unconfirmed(
         &mut self,
         is_listed: &dyn Fn(&StoredAccess) -> bool,
-    ) -> Result<()> {
+    ) -> Result<Vec<StoredAccess>> {
         let mut closed = self.call(calls::list_unconfirmed())?;
         closed.retain(is_listed);
         if !closed.is_empty() {
             self.show_note(describe_unconfirmed(&closed));
         }
-        Ok(())
+        Ok(closed)
     }
 }

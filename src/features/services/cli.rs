@@ -354,7 +354,8 @@ fn print_share_change(
 
 fn list_services(context: &mut CommandContext) -> Result<()> {
     let mut services = context.shared_services()?;
-    context.note_unconfirmed(&|access| matches!(access, StoredAccess::Share { .. }))?;
+    let closed =
+        context.note_unconfirmed(&|access| matches!(access, StoredAccess::Share { .. }))?;
     if !services.is_empty() {
         services = try_services(context).unwrap_or(services);
     }
@@ -370,7 +371,9 @@ fn list_services(context: &mut CommandContext) -> Result<()> {
     }
     let mut rows = TextTable::new(["NAME", "PORT", "FOR", "STATE"]);
     for service in &services {
+        let is_closed = closed.contains(&StoredAccess::Share { name: service.name.clone() });
         let state = match (service, service.visit()) {
+            _ if is_closed => "closed since the restore".to_owned(),
             (SharedService { page_name: None, .. }, _) => "its page is missing".to_owned(),
             (SharedService { is_named: false, .. }, _) => "the name does not lead here".to_owned(),
             (_, Some(visit)) => visit.state_label(),

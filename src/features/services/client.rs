@@ -9,7 +9,7 @@ use super::{
     control::{PipeEnd, PipeMessage},
     limits::SERVICE_BUFFER_BYTES,
     share::Share,
-    text::visit::describe_skipped_login,
+    text::visit::{describe_name_without_share, describe_skipped_login},
     visit::{ServiceFault, Visit},
 };
 use crate::{
@@ -169,7 +169,13 @@ impl Client {
             proposal = Some(plan.change_name(self, &owner, &edit)?);
             proposer = plan.author();
         }
-        let shared = self.call(super::calls::share(checked.share, proposer, checked.visit))?;
+        let name = checked.share.name.clone();
+        let shared = self.call(super::calls::share(checked.share, proposer, checked.visit));
+        let shared = shared.inspect_err(|_| {
+            if proposal.is_some() {
+                self.show_note(describe_name_without_share(&name));
+            }
+        })?;
         Ok(ShareChange { service: SharedService::from_report(shared)?, proposal })
     }
 

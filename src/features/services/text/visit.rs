@@ -7,6 +7,7 @@ use crate::{
         share::Share,
         visit::{KnownApplication, ProxyError, Rejection, ServiceFault, Visit},
     },
+    page::name::Name,
     text::advice::{Advice, advice},
 };
 
@@ -22,6 +23,14 @@ pub(crate) fn describe_skipped_login(share: &Share) -> Advice {
         "It takes visitors of {}.localhost for local users. {visitors} could use it as you do\n\
          Set a password in the application, and turn off the setting that lets local users in without it",
         share.name.to_host()
+    )
+}
+
+/// The record of a share has been proposed, and then the share itself has failed.
+pub(crate) fn describe_name_without_share(name: &Name) -> String {
+    format!(
+        "the name {} is proposed, but nothing is shared under it. Repeat the command once the error below is fixed, or run `djdns undo`",
+        name.to_host()
     )
 }
 
