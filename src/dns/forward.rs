@@ -11,7 +11,7 @@
 //!
 //! In an outage, clients stop waiting in steps. Once three domains have had no response, and nothing else has arrived, an expired
 //! answer is given at once. After 30 s of that, other names get SERVFAIL within half a second, until any response arrives. Without a
-//! route to the upstreams, the expired answer or SERVFAIL comes at once. Error responses are cached for a few seconds. Silence is not
+//! route to the upstreams, the expired answer or SERVFAIL comes at once. Error responses are cached for a few seconds, refusals for one. Silence is not
 //! cached, and neither is a refusal that is only a header in a datagram, because that is easy to forge.
 
 use std::{

@@ -106,6 +106,11 @@ pub(crate) fn is_private_address(address: IpAddr) -> bool {
     }
 }
 
+/// Whether an address is private, or on this machine.
+pub(crate) fn is_nearby_address(address: IpAddr) -> bool {
+    is_private_address(address) || address.to_canonical().is_loopback()
+}
+
 /// Data of the SOA in a negative answer (RFC 2308 section 3). Special zones never change.
 pub fn soa() -> Vec<u8> {
     apex::soa_rdata(1).to_vec()

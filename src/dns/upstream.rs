@@ -74,6 +74,11 @@ impl Upstream {
         Upstream { address: SocketAddr::new(ip, PLAIN_PORT), transport: Transport::Plain }
     }
 
+    /// Whether it gets datagrams that do not cross the internet.
+    pub(crate) fn is_plain_and_nearby(&self) -> bool {
+        self.transport == Transport::Plain && super::special::is_nearby_address(self.address.ip())
+    }
+
     /// The host name of an encrypted resolver that is written without an address.
     pub(crate) fn host_to_look_up(&self) -> Option<Name> {
         match &self.transport {

@@ -24,8 +24,39 @@ pub(crate) const FORWARD_BACKGROUND_MAX: usize = 2048;
 /// How long a command that only checks or explains a name waits for upstreams (choice: a person waits for the output).
 pub(crate) const FORWARD_CHECK_TIMEOUT: Duration = Duration::from_millis(3700);
 
-/// Connections to one encrypted upstream (choice: 800 queries at a time, and each silent handshake gets at least 4.8 s).
+/// How long glibc waits before it sends a query again (resolv.conf(5)).
+pub(crate) const STUB_RESEND_AFTER: Duration = Duration::from_secs(5);
+/// How long dnsmasq surely merges the copies of a query, less a margin: it compares whole seconds, and allows a difference of one.
+pub(crate) const RESEND_MERGE_TIME: Duration = Duration::from_millis(950);
+/// When a nearby upstream gets the last copy of a query that it still merges (choice: a late timer does no harm).
+pub(crate) const LAST_EARLY_SEND_AFTER: Duration = Duration::from_millis(800);
+/// When such an upstream gets a ping, if it is silent (choice: two pings fit before that copy).
+pub(crate) const FIRST_PING_AFTER: Duration = Duration::from_millis(400);
+pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(200);
+/// Ids that one query to a nearby upstream may have (choice: the first second has up to seven sends).
+pub(crate) const QUERY_IDS_MAX: usize = 8;
+/// TCP connections for the queries that a filter leaves unanswered (choice: dnsmasq has 20 places, and Unbound ten).
+pub(crate) const ADDED_TCP_CONNECTIONS_MAX: usize = 4;
+/// How long a server is asked in a simpler way after it has failed at the usual one (RFC 6891 section 6.2.2: a brief period).
+pub(crate) const SERVER_QUIRK_MEMORY: Duration = Duration::from_secs(600);
+
+/// Older open queries at which a refusal means that the upstream is full (choice: dnsmasq has 150 places, also for other clients).
+pub(crate) const OVERLOAD_OPEN_QUERIES_MIN: usize = 32;
+/// How often a query looks whether a busy upstream has room (choice).
+pub(crate) const OVERLOAD_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// The pause before the next try of a refused query (choice: the burst of another client, or a restart, may be over).
+pub(crate) const REFUSAL_PAUSE: Duration = Duration::from_millis(250);
+/// Refusals in a row that show a ban (choice: more than the two tries of one query).
+pub(crate) const BAN_REFUSALS_MIN: u32 = 3;
+/// How long a refusal is cached (RFC 9520 section 3.2: at least a second).
+pub(crate) const REFUSAL_TTL: Duration = Duration::from_secs(1);
+/// The longest pause that an upstream over HTTPS can ask for (RFC 9520 section 3.2: five minutes).
+pub(crate) const UPSTREAM_PAUSE_MAX: Duration = Duration::from_secs(300);
+
+/// Connections to one encrypted upstream, with those in their handshake (choice: each silent handshake gets at least 4.8 s).
 pub(crate) const SECURE_CONNECTIONS_MAX: usize = 8;
+/// Those of them that are established (choice: 400 queries at a time, in fewer than half of Unbound's ten places).
+pub(crate) const SECURE_ESTABLISHED_MAX: usize = 4;
 /// The shortest silence after which another connection is opened (choice: Linux's TCP waits that long before it repairs a loss).
 pub(crate) const CONNECTION_SILENCE_MIN: Duration = Duration::from_millis(200);
 /// How long a query waits on a connection that answers other queries, before it is sent again (choice: longer than most slow names take).

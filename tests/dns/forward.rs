@@ -61,6 +61,9 @@ pub async fn upstream(script: Script) -> Upstream {
     tokio::spawn(async move {
         let mut buffer = [0; 1024];
         while let Ok((len, from)) = udp.recv_from(&mut buffer).await {
+            if is_ping(&buffer[..len]) {
+                continue;
+            }
             count.fetch_add(1, Ordering::SeqCst);
             for response in over_udp(&buffer[..len], false) {
                 udp.send_to(&response, from).await.unwrap();
@@ -79,6 +82,11 @@ pub async fn upstream(script: Script) -> Upstream {
         }
     });
     Upstream { address, asked }
+}
+
+/// Whether a query only asks if the link works. When that is sent depends on the machine's load.
+pub fn is_ping(query: &[u8]) -> bool {
+    question(query).to_ascii_lowercase().starts_with(b"\x09localhost\0")
 }
 
 /// The question section of a query with one question.

@@ -27,8 +27,8 @@ use tokio::{
 use super::{
     fixtures::name,
     forward::{
-        Resolver, Upstream, address, found, nothing, question, resolver_beside, resolver_by,
-        upstream,
+        Resolver, Upstream, address, found, is_ping, nothing, question, resolver_beside,
+        resolver_by, upstream,
     },
 };
 
@@ -58,7 +58,7 @@ fn offered_size(query: &[u8]) -> u16 {
 }
 
 #[tokio::test]
-async fn resends_keep_their_port_id_and_letter_case() {
+async fn resends_to_a_nearby_upstream_change_only_their_id() {
     let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let listed = vec![socket.local_addr().unwrap().to_string().parse().unwrap()];
     let rules = Rules { upstreams: Upstreams::new(listed, Vec::new()), ..Rules::default() };
@@ -68,12 +68,15 @@ async fn resends_keep_their_port_id_and_letter_case() {
         let mut buffer = [0; 512];
         let (len, port) = socket.recv_from(&mut buffer).await.unwrap();
         let first = buffer[..len].to_vec();
-        for _ in 0..4 {
+        let mut ids = vec![first[..2].to_vec()];
+        while ids.len() < 5 {
             let (len, from) = socket.recv_from(&mut buffer).await.unwrap();
-            assert_eq!(
-                (from, &buffer[..2], question(&buffer[..len])),
-                (port, &first[..2], question(&first))
-            );
+            if is_ping(&buffer[..len]) {
+                continue;
+            }
+            assert_eq!((from, question(&buffer[..len])), (port, question(&first)));
+            assert!(!ids.contains(&buffer[..2].to_vec()));
+            ids.push(buffer[..2].to_vec());
         }
         // The first send is still valid.
         socket.send_to(&address(&first, 1, 60, |_| {}), port).await.unwrap();
@@ -109,6 +112,41 @@ async fn a_needless_truncation_does_not_need_tcp() {
     }))
     .await;
     assert_eq!(resolver(&upstream).ask("big.example").await, found(&["60 192.0.2.9"]));
+}
+
+#[tokio::test]
+async fn one_formerr_does_not_end_edns() {
+    let upstream = upstream(Arc::new(|query: &[u8], _| {
+        let has_edns = query[11] > 0;
+        let is_old = question(query).to_ascii_lowercase().starts_with(b"\x03old");
+        match is_old && has_edns {
+            true => vec![vec![query[0], query[1], 0x81, 1, 0, 0, 0, 0, 0, 0, 0, 0]],
+            false => vec![address(query, u8::from(has_edns), 60, |_| {})],
+        }
+    }))
+    .await;
+    let resolver = resolver(&upstream);
+
+    assert_eq!(resolver.ask("first.example").await, found(&["60 192.0.2.1"]));
+    assert_eq!(resolver.ask("old.example").await, found(&["60 192.0.2.0"]));
+    assert_eq!(resolver.ask("next.example").await, found(&["60 192.0.2.1"]));
+}
+
+/// Like Unbound with a slow name, the upstream answers all copies at once, and the newest first.
+#[tokio::test]
+async fn the_answer_with_edns_wins_over_the_fallback() {
+    let upstream = upstream(Arc::new(|query: &[u8], _| {
+        if query[11] > 0 {
+            return vec![];
+        }
+        let with_opt = |response: &mut Vec<u8>| {
+            response[11] = 1;
+            response.extend([0, 0, 41, 4, 208, 0, 0, 0, 0, 0, 0]);
+        };
+        vec![address(query, 0, 60, |_| {}), address(query, 1, 60, with_opt)]
+    }))
+    .await;
+    assert_eq!(resolver(&upstream).ask("slow.example").await, found(&["60 192.0.2.1"]));
 }
 
 #[tokio::test]

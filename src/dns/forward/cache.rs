@@ -160,6 +160,11 @@ impl Cache {
         self.failed.put(key, (Tick(now) + FORWARD_FAILURE_TTL, None));
     }
 
+    /// Records that the upstreams have refused.
+    pub(super) fn record_refusal(&mut self, key: Key, now: Tick) {
+        self.failed.put(key, (now + REFUSAL_TTL, None));
+    }
+
     /// Records a failure with its reason.
     pub(super) fn record_rejection(&mut self, key: Key, rejection: Arc<FailureReason>, now: Tick) {
         self.failed.put(key, (now + FORWARD_FAILURE_TTL, Some(rejection)));

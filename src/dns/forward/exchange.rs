@@ -15,6 +15,7 @@ use crate::{
 };
 
 mod plain;
+mod quirks;
 
 pub(super) use plain::LetterCase;
 pub use plain::Plain;

@@ -29,8 +29,10 @@ pub(crate) type SharedQueryResult = Result<Arc<Kept>, NoAnswerReason>;
 /// Why there is no answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NoAnswerReason {
-    /// The upstreams have responded with errors, or there is none. Unlike the next three, this is cached.
+    /// The upstreams have responded with errors, or there is none. This is cached.
     Upstreams,
+    /// The upstreams have refused, perhaps because they are busy. This is cached only briefly, and the next three are not.
+    Refusal,
     /// No response has come in time.
     Timeout,
     /// No upstream can be reached, as without a route.

@@ -481,6 +481,7 @@ impl ForwardingState {
             match &result {
                 Ok(kept) => cache.keep(key.clone(), kept.clone(), now),
                 Err(NoAnswerReason::Upstreams) => cache.fail(key.clone(), now),
+                Err(NoAnswerReason::Refusal) => cache.record_refusal(key.clone(), Tick(now)),
                 Err(NoAnswerReason::Bogus(rejection)) => {
                     cache.record_rejection(key.clone(), rejection.clone(), Tick(now));
                 }

@@ -6,13 +6,16 @@
 //! 1. A query is sent again until a response comes, for [`UPSTREAM_QUERY_TIMEOUT`]. Every send stays valid.
 //! 2. The first pause is twice the slowest recent answer, between 50 ms and 1 s. Pauses grow by half, up to 1 s.
 //! 3. A silent server still gets new queries, but only one resend for all of them in each pause.
-//! 4. A query that is unanswered for 1 s also goes to the next listed upstream. The first may be a filter, so it gets two sends in
-//!    that time, and one more beside each send to a spare. If the fastest server is preferred, the next one is asked after one pause.
+//! 4. A query that is unanswered for 1 s also goes to the next listed upstream. The first may be a filter that limits datagrams, so
+//!    halfway it gets the query again, also over TCP. The spare waits while that brings answers, and the first gets one more send
+//!    beside each send to a spare. If the fastest server is preferred, the next one is asked after one pause.
 //! 5. A listed upstream that is down is skipped while a spare answers, and gets a copy of one query each second.
 //! 6. Silence is not reported before the lifetime ends. An error is: each server gets two tries, without a pause. After an error
-//!    response, the query does not wait long for a server that was silent before.
+//!    response, the query does not wait long for a server that was silent before. Refusals have more causes: see [`refusals`].
 //! 7. Every second send offers only 512 bytes, so that lost fragments lead to TCP.
 //! 8. If all encrypted connections are silent, another is opened, and the old ones are kept: see [`connections`].
+//! 9. A query that has probably reached a nearby upstream is not sent again from 1 s to 5 s, and no spare's denial ends it in that
+//!    time: see [`delivery`].
 //!
 //! RFC 9520 section 3.1 allows three sends to one server. Delegated servers belong to strangers, and get no more. An upstream is the
 //! user's own choice, and three sends cannot both repair a loss within 50 ms and outlast a gap of several seconds.
@@ -25,14 +28,25 @@ use super::{
     pool::{Pool, UpstreamFailureKind},
     secure::Trouble,
 };
-use crate::{dns::zone_resolver::AttemptBudget, limits::*, time::Tick};
+use crate::{
+    dns::{Rcode, zone_resolver::AttemptBudget},
+    limits::*,
+    time::Tick,
+};
 
 pub(super) mod connections;
+mod delivery;
 mod health;
+mod link;
+mod refusals;
 #[cfg(test)]
 mod tests;
 
+pub(super) use delivery::ping_question;
+use health::OpenQuery;
 pub(super) use health::ServerHealth;
+pub(super) use link::AnsweredSend;
+use refusals::Postponement;
 
 /// Tries of a server that responds with an error (choice: a resolver's SERVFAIL is often gone at the next query).
 const TRIES_MAX: u32 = 2;
@@ -57,17 +71,23 @@ pub(super) struct SendParams {
     pub is_small: bool,
     /// Whether a server that has never responded to EDNS is asked without it.
     pub may_omit_edns: bool,
+    /// Whether the query goes over TCP as well, unless it has done so.
+    pub adds_tcp: bool,
+    /// Whether an earlier send is no longer worth waiting for, if this one is refused.
+    pub is_late: bool,
 }
 
 impl SendParams {
     pub(crate) fn first(pause: Duration) -> SendParams {
-        SendParams { pause, is_small: false, may_omit_edns: false }
+        SendParams { pause, is_small: false, may_omit_edns: false, adds_tcp: false, is_late: false }
     }
 
     /// The send that follows `sends` others, `age` after the first.
     pub(crate) fn next(pause: Duration, sends: u32, age: Duration) -> SendParams {
         let is_small = sends % 2 == 1;
-        SendParams { pause, is_small, may_omit_edns: !is_small && age >= EDNS_TIMEOUT }
+        let may_omit_edns = !is_small && age >= EDNS_TIMEOUT;
+        let is_late = age >= STUB_RESEND_AFTER;
+        SendParams { is_small, may_omit_edns, is_late, ..SendParams::first(pause) }
     }
 }
 
@@ -78,6 +98,8 @@ pub(super) enum RetryAction {
     Start(usize, SendParams),
     /// Send the query of the open exchange again.
     Resend(usize, SendParams),
+    /// Send [`ping_question`] once, and report any response to the server's [`ServerHealth::link`].
+    Ping(usize),
     /// This server is silent. Call [`RetryState::record_silence`] with what the transport knows about the cause.
     Overdue(usize),
     /// Wait for a response, for at most this time.
@@ -91,6 +113,7 @@ pub(super) struct RetryState<'a> {
     purpose: QueryPurpose<'a>,
     /// In the order of preference.
     targets: Vec<TargetServer>,
+    started_at: Tick,
     deadline: Tick,
     /// When the next server is asked as well.
     handover_at: Tick,
@@ -106,6 +129,9 @@ struct TargetServer {
     sends: u32,
     errors: u32,
     exchange: Option<ExchangeTimers>,
+    postponement: Option<Postponement>,
+    /// Whether it has become unreachable after it had got the query.
+    has_had_query: bool,
 }
 
 /// The timers of an exchange that waits for its response.
@@ -117,12 +143,22 @@ struct ExchangeTimers {
     resend_at: Tick,
     /// Whether the next resend is made even if the server is silent.
     is_resend_owed: bool,
+    /// When a filter gets its last chance before the spare. [`Tick::NEVER`] once that has passed, and for other servers.
+    last_chance_at: Tick,
+    adds_tcp: bool,
+    /// The next step of [`delivery`], if there is one.
+    check_at: Tick,
+    /// The query has probably arrived, and is not sent before this time.
+    held_until: Tick,
     /// [`Tick::NEVER`] once it has passed.
     overdue_at: Tick,
     /// The server's count of responses at the start. While that stays, the server is silent about all queries.
     responses: u64,
     /// Whether the server had failed before the start.
     was_failing: bool,
+    /// The other queries that were open at the server at the start.
+    open_before: usize,
+    _open: OpenQuery,
 }
 
 impl<'a> RetryState<'a> {
@@ -137,12 +173,20 @@ impl<'a> RetryState<'a> {
             QueryPurpose::Delegation(_) => DELEGATED_QUERY_TIMEOUT,
             QueryPurpose::Probe(lifetime) => lifetime,
         };
-        let target = |&server: &usize| TargetServer { server, sends: 0, errors: 0, exchange: None };
+        let target = |&server: &usize| TargetServer {
+            server,
+            sends: 0,
+            errors: 0,
+            exchange: None,
+            postponement: None,
+            has_had_query: false,
+        };
 
         RetryState {
             question,
             purpose,
             targets: order.iter().map(target).collect(),
+            started_at: now,
             deadline: now + lifetime,
             handover_at: now,
             sends: 0,
@@ -158,16 +202,17 @@ impl<'a> RetryState<'a> {
         if now >= self.deadline {
             return RetryAction::GiveUp(self.give_up_at_deadline(pool));
         }
-        if let Some(action) =
-            self.start_next_server(pool, now).or_else(|| self.resend_if_due(pool, now))
-        {
+        let action = self
+            .check_delivery_if_due(pool, now)
+            .or_else(|| self.resume_if_due(pool, now))
+            .or_else(|| self.start_next_server(pool, now))
+            .or_else(|| self.resend_if_due(pool, now));
+        if let Some(action) = action {
             return action;
         }
 
-        let mut wake_at = self.handover_at;
-        for exchange in self.targets.iter().filter_map(|target| target.exchange.as_ref()) {
-            wake_at = wake_at.min(exchange.resend_at).min(exchange.overdue_at);
-        }
+        let wake_at =
+            self.targets.iter().map(TargetServer::next_timer).fold(self.handover_at, Tick::min);
         let is_waiting = self.targets.iter().any(|target| self.is_worth_waiting_for(target, pool));
         if !is_waiting && self.handover_at == Tick::NEVER {
             return RetryAction::GiveUp(self.failure.take().unwrap_or(NoAnswerReason::Upstreams));
@@ -177,12 +222,16 @@ impl<'a> RetryState<'a> {
 
     /// Whether a response of this target is worth waiting for.
     fn is_worth_waiting_for(&self, target: &TargetServer, pool: &Pool) -> bool {
-        let Some(exchange) = &target.exchange else { return false };
+        let Some(exchange) = &target.exchange else { return target.postponement.is_some() };
 
         // Another server's response shows that the link works.
         let has_response = matches!(
             self.failure,
-            Some(NoAnswerReason::Upstreams | NoAnswerReason::BareRefusal(_))
+            Some(
+                NoAnswerReason::Upstreams
+                    | NoAnswerReason::Refusal
+                    | NoAnswerReason::BareRefusal(_)
+            )
         );
         let is_gone =
             exchange.was_failing && exchange.overdue_at == Tick::NEVER && target.is_silent(pool);
@@ -190,7 +239,13 @@ impl<'a> RetryState<'a> {
     }
 
     /// Records the answer that ends the query.
-    pub(crate) fn on_answer(&mut self, pool: &mut Pool, server: usize, now: Tick) {
+    pub(crate) fn on_answer(
+        &mut self,
+        pool: &mut Pool,
+        server: usize,
+        send: AnsweredSend,
+        now: Tick,
+    ) {
         let Some(place) = self.target_index(server) else { return };
         let Some(exchange) = self.targets[place].exchange.take() else { return };
 
@@ -198,7 +253,9 @@ impl<'a> RetryState<'a> {
         // lengthen the pauses.
         let took = now.since(exchange.started_at);
         let delay = now.since(exchange.sent_at);
-        pool.health_mut(server).on_answer(self.question.qtype(), now);
+        let health = pool.health_mut(server);
+        health.on_answer(self.question.qtype(), send, now);
+        health.end_pause_older_than(exchange.started_at);
         if pool.record_answer(server, took, delay) && !self.is_delegated() {
             tracing::info!("the upstream {} responds again", pool.servers()[server].upstream);
         }
@@ -228,12 +285,22 @@ impl<'a> RetryState<'a> {
     ) {
         let Some(place) = self.target_index(server) else { return };
         let Some(exchange) = self.targets[place].exchange.take() else { return };
-        self.targets[place].errors += 1;
-        self.handover_at = now;
-
         let upstream = &pool.servers()[server].upstream;
         tracing::debug!(%upstream, error = %error.cause, "a query has failed");
 
+        let is_refusal =
+            self.is_lookup() && matches!(error.cause, ExchangeError::Refusal(Rcode::REFUSED));
+        if is_refusal && self.postpone_if_overloaded(pool, place, &exchange, now) {
+            return;
+        }
+
+        self.handover_at = now;
+        if let ExchangeError::Secure(Trouble::Overload { pause: Some(pause), .. }) = error.cause {
+            return self.pause_server(pool, server, pause, &error.cause, now);
+        }
+        self.targets[place].errors += 1;
+
+        let upstream = &pool.servers()[server].upstream;
         let text = error.cause.to_string();
         let failure = match &error.cause {
             // A zone may have an address family that this machine lacks, which looks like a shortage.
@@ -270,6 +337,7 @@ impl<'a> RetryState<'a> {
                 if now >= exchange.started_at + FORWARD_ATTEMPT {
                     self.record_timeout(pool, server);
                 }
+                self.postpone_if_restarting(place, error.follows_send, now);
                 NoAnswerReason::Unreachable
             }
             cause => {
@@ -279,10 +347,13 @@ impl<'a> RetryState<'a> {
                 };
                 pool.health_mut(server).on_response(now);
                 self.record_failure(pool, server, UpstreamFailureKind::Response(rcode), cause, now);
-                NoAnswerReason::Upstreams
+                if is_refusal { NoAnswerReason::Refusal } else { NoAnswerReason::Upstreams }
             }
         };
         self.update_failure_reason(failure);
+        if is_refusal {
+            self.plan_try_after_refusal(pool, place, now);
+        }
     }
 
     /// Records that a server has left the query unanswered.
@@ -313,7 +384,7 @@ impl<'a> RetryState<'a> {
         }
 
         // All probes have made-up names, or repeat a query that another upstream answers.
-        let question = Some(self.question).filter(|_| matches!(self.purpose, QueryPurpose::Lookup));
+        let question = Some(self.question).filter(|_| self.is_lookup());
         let is_news = pool.record_failure(server, failure, question, cause.to_string(), now);
         let server = &pool.servers()[server];
         if is_news && server.refusal.is_none() {
@@ -350,7 +421,7 @@ impl<'a> RetryState<'a> {
     }
 
     fn record_timeout(&self, pool: &mut Pool, server: usize) {
-        if matches!(self.purpose, QueryPurpose::Lookup) {
+        if self.is_lookup() {
             pool.record_timeout(server, self.question);
         }
     }
@@ -362,36 +433,64 @@ impl<'a> RetryState<'a> {
         }
         self.handover_at = Tick::NEVER;
 
-        let place = self.next_target_index(pool)?;
+        let mut place = self.next_target_index(pool)?;
+        while self.skip_if_paused(pool, place, now) {
+            place = self.next_target_index(pool)?;
+        }
+        if place > 0 && self.is_filter_catching_up(pool, now) {
+            self.handover_at = now + OVERLOAD_CHECK_INTERVAL;
+            return None;
+        }
         if !self.take_send_budget() {
             return None;
         }
 
+        let action = self.begin_exchange(pool, place, now);
+        if self.next_target_index(pool).is_some() {
+            self.handover_at = now + self.next_server_delay(pool);
+        }
+        Some(action)
+    }
+
+    /// Whether the first upstream is answering the queries that went over TCP. They wait for a few connections, and this may be one of them.
+    fn is_filter_catching_up(&self, pool: &Pool, now: Tick) -> bool {
+        let first = &self.targets[0];
+        let waits = |it: &ExchangeTimers| it.adds_tcp && now < it.started_at + STUB_RESEND_AFTER;
+        first.exchange.as_ref().is_some_and(waits)
+            && pool.health(first.server).is_answering_over_tcp(now)
+    }
+
+    fn begin_exchange(&mut self, pool: &mut Pool, place: usize, now: Tick) -> RetryAction {
         let server = self.targets[place].server;
-        let server_pause = pool.health(server).first_retry_delay();
         let may_be_filter = pool.uses_listed_order() && place == 0 && self.targets.len() > 1;
-        let pause =
-            if may_be_filter { server_pause.min(SPARE_UPSTREAM_DELAY / 2) } else { server_pause };
-        let exchange = ExchangeTimers {
+        let is_nearby = self.is_lookup() && pool.servers()[server].upstream.is_plain_and_nearby();
+        let after =
+            |applies: bool, delay: Duration| if applies { now + delay } else { Tick::NEVER };
+
+        let health = pool.health(server);
+        let pause = health.first_retry_delay();
+        self.targets[place].exchange = Some(ExchangeTimers {
             started_at: now,
             sent_at: now,
             sends: 1,
             pause,
             resend_at: now + pause,
-            is_resend_owed: may_be_filter,
+            is_resend_owed: false,
+            last_chance_at: after(may_be_filter, SPARE_UPSTREAM_DELAY / 2),
+            adds_tcp: false,
+            check_at: after(is_nearby, FIRST_PING_AFTER),
+            held_until: Tick::START,
             overdue_at: self.deadline.min(now + pool.failure_timeout(server)),
-            responses: pool.health(server).response_count(),
+            responses: health.response_count(),
             was_failing: pool.servers()[server].failures > 0,
-        };
-        self.targets[place].exchange = Some(exchange);
+            open_before: health.open_queries(),
+            _open: health.open_query(),
+        });
         self.targets[place].sends += 1;
         pool.health_mut(server).on_send(now);
         self.resend_to_first_listed(pool, place, now);
 
-        if self.next_target_index(pool).is_some() {
-            self.handover_at = now + self.next_server_delay(pool);
-        }
-        Some(RetryAction::Start(server, SendParams::first(server_pause)))
+        RetryAction::Start(server, SendParams::first(pause))
     }
 
     /// The target that is asked next. A listed upstream has all of its tries before a spare gets one.
@@ -399,6 +498,7 @@ impl<'a> RetryState<'a> {
         let mut places = (0..self.targets.len()).filter(|place| {
             let target = &self.targets[*place];
             target.exchange.is_none()
+                && target.postponement.is_none()
                 && target.errors < self.tries_max()
                 && target.sends < self.sends_max()
         });
@@ -431,6 +531,11 @@ impl<'a> RetryState<'a> {
             else {
                 continue;
             };
+            if now >= exchange.last_chance_at {
+                exchange.last_chance_at = Tick::NEVER;
+                exchange.adds_tcp = !pool.is_down(*server);
+                exchange.owe_resend(now);
+            }
             if now < exchange.resend_at {
                 continue;
             }
@@ -449,7 +554,7 @@ impl<'a> RetryState<'a> {
             let is_owed = is_delegated || mem::take(&mut exchange.is_resend_owed);
             if (is_owed || pool.health(server).may_resend(now)) && self.take_send_budget() {
                 self.resend_to_first_listed(pool, place, now);
-                return self.targets[place].resend_if_due(pool, now);
+                return self.targets[place].resend(pool, now);
             }
         }
         None
@@ -462,8 +567,7 @@ impl<'a> RetryState<'a> {
             && let Some(exchange) = &mut self.targets[0].exchange
             && exchange.sent_at < now
         {
-            exchange.resend_at = now;
-            exchange.is_resend_owed = true;
+            exchange.owe_resend(now);
         }
     }
 
@@ -489,7 +593,7 @@ impl<'a> RetryState<'a> {
             NoAnswerReason::Unreachable => 0,
             NoAnswerReason::Machine(_) => 1,
             NoAnswerReason::Timeout => 2,
-            NoAnswerReason::BareRefusal(_) => 3,
+            NoAnswerReason::BareRefusal(_) | NoAnswerReason::Refusal => 3,
             NoAnswerReason::Upstreams | NoAnswerReason::Bogus(_) => 4,
             NoAnswerReason::OverBudget => 5,
         };
@@ -500,6 +604,10 @@ impl<'a> RetryState<'a> {
 
     fn target_index(&self, server: usize) -> Option<usize> {
         self.targets.iter().position(|target| target.server == server)
+    }
+
+    fn is_lookup(&self) -> bool {
+        matches!(self.purpose, QueryPurpose::Lookup)
     }
 
     fn is_delegated(&self) -> bool {
@@ -523,18 +631,46 @@ impl<'a> RetryState<'a> {
     }
 }
 
+impl ExchangeTimers {
+    /// Puts off all resends until glibc would make its own.
+    fn hold(&mut self) {
+        self.held_until = self.started_at + STUB_RESEND_AFTER;
+        self.resend_at = self.resend_at.max(self.held_until);
+        self.check_at = Tick::NEVER;
+    }
+
+    /// Makes a resend due that is made even if the server is silent, unless the query is held.
+    fn owe_resend(&mut self, now: Tick) {
+        if now >= self.held_until {
+            self.resend_at = now;
+            self.is_resend_owed = true;
+        }
+    }
+}
+
 impl TargetServer {
+    fn next_timer(&self) -> Tick {
+        match (&self.exchange, self.postponement) {
+            (Some(it), _) => {
+                it.resend_at.min(it.last_chance_at).min(it.check_at).min(it.overdue_at)
+            }
+            (None, Some(postponement)) => postponement.until,
+            (None, None) => Tick::NEVER,
+        }
+    }
+
     /// Whether its exchange is open, and the server has sent nothing since the start.
     fn is_silent(&self, pool: &Pool) -> bool {
         let responses = pool.health(self.server).response_count();
         self.exchange.as_ref().is_some_and(|exchange| exchange.responses == responses)
     }
 
-    fn resend_if_due(&mut self, pool: &mut Pool, now: Tick) -> Option<RetryAction> {
+    fn resend(&mut self, pool: &mut Pool, now: Tick) -> Option<RetryAction> {
         let exchange = self.exchange.as_mut()?;
         let health = pool.health_mut(self.server);
         let age = now.since(exchange.started_at);
         let transmit = SendParams::next(health.first_retry_delay(), exchange.sends, age);
+        let transmit = SendParams { adds_tcp: exchange.adds_tcp, ..transmit };
 
         health.on_resend(now);
         exchange.sent_at = now;
@@ -550,6 +686,8 @@ pub(super) struct ServerError {
     pub cause: ExchangeError,
     /// False for a refusal that is only a header, in a datagram.
     pub has_question: bool,
+    /// Whether the query had left before without an error.
+    pub follows_send: bool,
 }
 
 /// The upstreams that get a copy of a query that `spare` has answered, each with the time in which it has to respond. `preferred` has the

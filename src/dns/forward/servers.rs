@@ -6,7 +6,7 @@ use std::{
     future::poll_fn,
     net::SocketAddr,
     pin::Pin,
-    sync::{Arc, Mutex},
+    sync::{Arc, LazyLock, Mutex},
     task::Poll,
     time::Duration,
 };
@@ -17,24 +17,28 @@ use super::{
     Ambient,
     exchange::{ExchangeError, Plain, Question},
     flights::NoAnswerReason,
-    policy::{self, QueryPurpose, RetryAction, RetryState, ServerError},
+    policy::{self, AnsweredSend, QueryPurpose, RetryAction, RetryState, SendParams, ServerError},
     pool::Pool,
     reply::Kept,
     secure::Line,
-    signals::ResendSignals,
+    signals::{ExchangeNews, ResendSignals},
 };
 use crate::{
     dns::{
+        Rcode,
         query_name::QueryName,
         upstream::{Transport, Upstream, Upstreams},
     },
-    limits::SPARE_UPSTREAM_TTL_MAX,
+    limits::{RETRY_PAUSE_MAX, SPARE_UPSTREAM_TTL_MAX},
     page::name::Name,
+    time::MonotonicClock,
     util::mutex::lock,
 };
 
 /// Servers whose errors are reported (choice: no more fit in an extended error).
 const ERRORS_LISTED_MAX: usize = 2;
+
+static PING_QUESTION: LazyLock<Question> = LazyLock::new(policy::ping_question);
 
 /// Servers and their statistics. Methods refer to them by index.
 pub(super) struct ServerSet {
@@ -95,6 +99,7 @@ impl ServerSet {
             UpstreamProtocol::Plain(Arc::new(Plain::for_authoritative(
                 server.address,
                 zone.clone(),
+                MonotonicClock(ambient.now),
             )))
         };
 
@@ -185,18 +190,27 @@ impl ServerSet {
         let mut now = self.ambient.current_tick();
         let mut retry = RetryState::new(question, purpose, order, now);
         let mut exchanges = Vec::with_capacity(1);
+        let mut postponed_denial: Option<Box<(usize, Kept)>> = None;
+        let begin = |n, question, transmit, is_ping| {
+            let signals = Arc::new(ResendSignals::new(transmit));
+            let future = Box::pin(self.query_one_server(n, question, signals.clone()));
+            PendingExchange { n, is_ping, signals, future }
+        };
 
         loop {
             let action = retry.next_action(&mut lock(&self.pool), now);
             let pause = match action {
                 RetryAction::Start(n, transmit) => {
-                    let signals = Arc::new(ResendSignals::new(transmit));
-                    let future = Box::pin(self.query_one_server(n, question, signals.clone()));
-                    exchanges.push(PendingExchange { n, signals, future });
+                    exchanges.push(begin(n, question, transmit, false));
+                    continue;
+                }
+                RetryAction::Ping(n) => {
+                    let transmit = SendParams::first(RETRY_PAUSE_MAX);
+                    exchanges.push(begin(n, &PING_QUESTION, transmit, true));
                     continue;
                 }
                 RetryAction::Resend(n, transmit) => {
-                    if let Some(exchange) = exchanges.iter().find(|exchange| exchange.n == n) {
+                    if let Some(exchange) = exchanges.iter().find(|it| it.n == n && !it.is_ping) {
                         exchange.signals.request_resend(transmit);
                     }
                     continue;
@@ -207,7 +221,9 @@ impl ServerSet {
                     continue;
                 }
                 RetryAction::Wait(pause) => pause,
-                RetryAction::GiveUp(failure) => return Err(failure),
+                RetryAction::GiveUp(failure) => {
+                    return postponed_denial.map(|it| *it).ok_or(failure);
+                }
             };
 
             let event = timeout(pause, next_event(&mut exchanges)).await;
@@ -216,11 +232,21 @@ impl ServerSet {
 
             let mut pool = lock(&self.pool);
             match event {
-                ExchangeEvent::Response => pool.record_response(n, now),
-                ExchangeEvent::End(Err(error)) => retry.on_error(&mut pool, n, &error, now),
-                ExchangeEvent::End(Ok(kept)) => {
-                    retry.on_answer(&mut pool, n, now);
-                    return Ok((n, Kept { from: Some(self.names[n].clone()), ..kept }));
+                ExchangeEvent::News(ExchangeNews::Truncation) => pool.record_response(n, now),
+                ExchangeEvent::News(ExchangeNews::RefusedResend) => {
+                    retry.on_refused_resend(&mut pool, n, now)
+                }
+                ExchangeEvent::Pong(Err(ServerError { cause: ExchangeError::Io(_), .. })) => {}
+                ExchangeEvent::Pong(_) => pool.health_mut(n).link.on_pong(now),
+                ExchangeEvent::End(Err(error), _) => retry.on_error(&mut pool, n, &error, now),
+                ExchangeEvent::End(Ok(kept), send) => {
+                    let kept = Kept { from: Some(self.names[n].clone()), ..kept };
+                    if kept.rcode == Rcode::NXDOMAIN && retry.postpone_denial(&mut pool, n, now) {
+                        postponed_denial.get_or_insert(Box::new((n, kept)));
+                        continue;
+                    }
+                    retry.on_answer(&mut pool, n, send, now);
+                    return Ok((n, kept));
                 }
             }
         }
@@ -245,6 +271,7 @@ impl ServerSet {
         };
         let kept = result.map_err(|cause| ServerError {
             has_question: !matches!(cause, ExchangeError::Refusal(_)),
+            follows_send: signals.has_earlier_send(),
             cause,
         })?;
 
@@ -254,7 +281,11 @@ impl ServerSet {
         if kept.is_answer() || is_verdict() || kept.blocking_error().is_some() {
             return Ok(kept);
         }
-        Err(ServerError { cause: ExchangeError::Refusal(kept.rcode), has_question: true })
+        Err(ServerError {
+            cause: ExchangeError::Refusal(kept.rcode),
+            has_question: true,
+            follows_send: false,
+        })
     }
 }
 
@@ -270,14 +301,16 @@ impl UpstreamProtocol {
 /// An exchange that waits for its server.
 struct PendingExchange<F> {
     n: usize,
+    is_ping: bool,
     signals: Arc<ResendSignals>,
     future: Pin<Box<F>>,
 }
 
 enum ExchangeEvent<T> {
-    /// The server has responded, but the exchange continues, as after a truncated response.
-    Response,
-    End(T),
+    News(ExchangeNews),
+    End(T, AnsweredSend),
+    /// The end of a ping.
+    Pong(T),
 }
 
 /// Waits for the next event of some exchanges, and returns it with the server. They are few, so that all can be polled.
@@ -287,12 +320,16 @@ async fn next_event<F: Future>(
     poll_fn(|context| {
         // The order stays, so that the preferred server wins a tie.
         for index in 0..exchanges.len() {
-            let PendingExchange { n, signals, future } = &mut exchanges[index];
+            let PendingExchange { n, is_ping, signals, future } = &mut exchanges[index];
             if let Poll::Ready(output) = future.as_mut().poll(context) {
-                return Poll::Ready((exchanges.remove(index).n, ExchangeEvent::End(output)));
+                let event = match is_ping {
+                    true => ExchangeEvent::Pong(output),
+                    false => ExchangeEvent::End(output, signals.answered_send()),
+                };
+                return Poll::Ready((exchanges.remove(index).n, event));
             }
-            if signals.take_response_flag() {
-                return Poll::Ready((*n, ExchangeEvent::Response));
+            if let Some(news) = signals.take_news().filter(|_| !*is_ping) {
+                return Poll::Ready((*n, ExchangeEvent::News(news)));
             }
         }
         Poll::Pending

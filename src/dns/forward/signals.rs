@@ -10,14 +10,23 @@ use std::{
 
 use tokio::{sync::Notify, time::sleep};
 
-use super::policy::SendParams;
+use super::policy::{AnsweredSend, SendParams};
 use crate::{limits::RETRY_PAUSE_MAX, util::mutex::lock};
 
 /// The link between one exchange and its driver.
 pub(super) struct ResendSignals {
     transmit: Mutex<SendParams>,
     source: ResendTrigger,
-    has_response: AtomicBool,
+    news: Mutex<Option<ExchangeNews>>,
+    has_sent: AtomicBool,
+    answered_send: Mutex<AnsweredSend>,
+}
+
+/// A response that does not end its exchange.
+#[derive(Clone, Copy)]
+pub(super) enum ExchangeNews {
+    Truncation,
+    RefusedResend,
 }
 
 /// What triggers the resends.
@@ -30,7 +39,13 @@ enum ResendTrigger {
 impl ResendSignals {
     pub(crate) fn new(first: SendParams) -> ResendSignals {
         let source = ResendTrigger::Driver(Notify::new());
-        ResendSignals { transmit: Mutex::new(first), source, has_response: AtomicBool::new(false) }
+        ResendSignals {
+            transmit: Mutex::new(first),
+            source,
+            news: Mutex::default(),
+            has_sent: AtomicBool::new(false),
+            answered_send: Mutex::default(),
+        }
     }
 
     /// For an exchange that has no driver, and knows nothing about its server.
@@ -66,12 +81,29 @@ impl ResendSignals {
         lock(&self.transmit).pause
     }
 
-    /// Reports a response that does not end the exchange. The driver polls the exchange itself, so it needs no wake-up.
-    pub(crate) fn report_response(&self) {
-        self.has_response.store(true, Ordering::Relaxed);
+    /// The driver polls the exchange itself, so it needs no wake-up.
+    pub(crate) fn report_news(&self, news: ExchangeNews) {
+        *lock(&self.news) = Some(news);
     }
 
-    pub(crate) fn take_response_flag(&self) -> bool {
-        self.has_response.swap(false, Ordering::Relaxed)
+    /// Reports that the query has left without an error, and has to be sent again.
+    pub(crate) fn report_earlier_send(&self) {
+        self.has_sent.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn has_earlier_send(&self) -> bool {
+        self.has_sent.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn report_answered_send(&self, send: AnsweredSend) {
+        *lock(&self.answered_send) = send;
+    }
+
+    pub(crate) fn answered_send(&self) -> AnsweredSend {
+        *lock(&self.answered_send)
+    }
+
+    pub(crate) fn take_news(&self) -> Option<ExchangeNews> {
+        lock(&self.news).take()
     }
 }

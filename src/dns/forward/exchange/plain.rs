@@ -1,19 +1,22 @@
 //! Exchanges with one server over UDP, and over TCP if necessary.
 //!
 //! A response is accepted only if it comes from the server's address to the port of this query, and repeats the id and the question
-//! in the same random letter case (0x20). An attacker has to guess all of these. A resend keeps them, so it adds no second target.
-//! Other responses are ignored. After [`FORWARD_MISMATCHES_MAX`] of them, TCP replaces UDP.
+//! in the same random letter case (0x20). An attacker has to guess all of these. Other responses are ignored. After
+//! [`FORWARD_MISMATCHES_MAX`] of them, TCP replaces UDP.
+//!
+//! A resend across the internet keeps all of these, so it adds no second target. A resend to a nearby upstream has a new id, because
+//! dnsmasq takes the same id for a client's timeout. Up to [`QUERY_IDS_MAX`] ids are then valid, and a guess is that much easier.
 //!
 //! Old routers drop queries with EDNS, or write the question back in lower case and have no TCP. Each is asked once more
-//! in a plain way, which is remembered. Some small resolvers know their names only in lower case: see [`LetterCase`].
+//! in a plain way, which `quirks` remembers. Some small resolvers know their names only in lower case: see [`LetterCase`].
 //!
 //! While an upstream is silent about a query, a forged response has up to 9.5 s to arrive.
 
 use std::{
     future::pending,
-    io,
+    io, mem,
     net::{IpAddr, SocketAddr},
-    sync::atomic::{AtomicBool, AtomicU32, Ordering},
+    sync::Mutex,
     time::Duration,
 };
 
@@ -21,37 +24,39 @@ use futures_util::future::BoxFuture;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     sync::Semaphore,
-    time::timeout,
+    time::{sleep, timeout},
 };
 
 use super::{
     ExchangeError, FLAG_RD, FLAGS_OFFSET, HEADER_BYTES, Question, parse_response,
-    parse_stream_response, rcode_without_question, shrink_udp_payload_size, strip_edns,
+    parse_stream_response, quirks::ServerQuirks, rcode_without_question, shrink_udp_payload_size,
+    strip_edns,
 };
 use crate::{
     dns::{
         Rcode,
         forward::{
             bailiwick::Bailiwick,
-            policy::SendParams,
+            policy::{AnsweredSend, SendParams},
             ports::{DATAGRAM_BYTES, PooledSocket, UdpSocketPool},
             reply::{self, Asked, Fault, Kept, Response},
-            signals::ResendSignals,
+            signals::{ExchangeNews, ResendSignals},
         },
         special,
     },
-    limits::FORWARD_MISMATCHES_MAX,
+    limits::{ADDED_TCP_CONNECTIONS_MAX, FORWARD_MISMATCHES_MAX, QUERY_IDS_MAX},
     os::{sockets, udp},
     page::name::Name,
-    time::MonotonicClock,
+    time::{MonotonicClock, Tick},
+    util::mutex::lock,
 };
 
 /// How long TCP may take, after a server has changed the letter case or sent an invalid response over UDP.
 const TCP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a denied name waits for the response to its query in lower case.
 const LOWER_CASE_TIMEOUT: Duration = Duration::from_secs(1);
-/// Dropped queries after which a server is asked without EDNS alone (choice: one may have been lost on the way).
-const DROPPED_EDNS_QUERIES_MAX: u32 = 3;
+/// How long the answer to a send without EDNS waits for the answer with it. Unbound answers the newest copy of a query first.
+const EDNS_ANSWER_TIMEOUT: Duration = Duration::from_millis(100);
 /// Response codes of servers that do not support EDNS or its version.
 const NO_EDNS_RCODES: [Rcode; 3] = [Rcode::FORMERR, Rcode::NOTIMP, Rcode::BADVERS];
 
@@ -102,20 +107,19 @@ impl LetterCase {
 #[derive(Debug)]
 pub struct Plain {
     server: SocketAddr,
-    /// Whether the server rejects queries with EDNS. Remembering this saves the second query.
-    rejects_edns: AtomicBool,
-    /// Whether it has answered a query with EDNS.
-    knows_edns: AtomicBool,
-    /// Queries with EDNS that it left unanswered, while it answered the same without.
-    dropped: AtomicU32,
-    /// Whether it changes the letter case and has no TCP.
-    changes_case: AtomicBool,
+    quirks: Mutex<ServerQuirks>,
+    /// Without a clock no quirk is forgotten.
+    clock: Option<MonotonicClock>,
+    /// Whether each resend has a new id.
+    renews_ids: bool,
     /// Set for a delegated server.
     pub(in crate::dns::forward) bailiwick: Option<Bailiwick>,
     case: LetterCase,
     ports: UdpSocketPool,
     /// Permits for queries that have a socket.
     sockets: Semaphore,
+    /// Permits for the connections of [`SendParams::adds_tcp`].
+    added_connections: Semaphore,
 }
 
 /// A question, and the form in which it is sent.
@@ -131,8 +135,13 @@ struct OutgoingQuery<'a> {
 /// What has been sent from one port.
 #[derive(Default)]
 struct SendHistory {
+    /// The ids of the resends, if they have their own.
+    later_ids: Vec<u16>,
     has_resent: bool,
+    /// [`SendParams::is_late`] of the last send.
+    is_late: bool,
     has_omitted_edns: bool,
+    has_added_tcp: bool,
     /// Sends that offered only 512 bytes, and may still cause a truncated response.
     small: u32,
     is_truncated: bool,
@@ -144,7 +153,8 @@ struct SendHistory {
 
 /// A datagram that ends the wait for the server.
 enum DatagramOutcome {
-    Answer(Kept),
+    /// It has the id of the send.
+    Answer(Kept, u16),
     Truncated,
     /// It matches the query, but has no usable records.
     Invalid(Fault),
@@ -157,14 +167,14 @@ impl Plain {
     pub fn new(server: SocketAddr) -> Plain {
         Plain {
             server,
-            rejects_edns: AtomicBool::new(false),
-            knows_edns: AtomicBool::new(false),
-            dropped: AtomicU32::new(0),
-            changes_case: AtomicBool::new(false),
+            quirks: Mutex::default(),
+            clock: None,
+            renews_ids: false,
             bailiwick: None,
             case: LetterCase::Random,
             ports: UdpSocketPool::default(),
             sockets: Semaphore::new(Semaphore::MAX_PERMITS),
+            added_connections: Semaphore::new(ADDED_TCP_CONNECTIONS_MAX),
         }
     }
 
@@ -174,7 +184,9 @@ impl Plain {
         case: LetterCase,
         clock: MonotonicClock,
     ) -> Plain {
-        Plain { case, ports: UdpSocketPool::new(clock), ..Plain::new(server) }
+        let renews_ids = special::is_nearby_address(server.ip());
+        let ports = UdpSocketPool::new(clock);
+        Plain { case, clock: Some(clock), renews_ids, ports, ..Plain::new(server) }
     }
 
     /// Lets further queries wait while so many have a socket.
@@ -183,9 +195,18 @@ impl Plain {
     }
 
     /// Creates a server that is asked without RD, so that one that leads back here cannot make a loop.
-    pub(in crate::dns::forward) fn for_authoritative(server: SocketAddr, zone: Name) -> Plain {
+    pub(in crate::dns::forward) fn for_authoritative(
+        server: SocketAddr,
+        zone: Name,
+        clock: MonotonicClock,
+    ) -> Plain {
         let case = LetterCase::for_server(server.ip(), false);
-        Plain { bailiwick: Some(Bailiwick::new(zone)), case, ..Plain::new(server) }
+        Plain {
+            bailiwick: Some(Bailiwick::new(zone)),
+            case,
+            clock: Some(clock),
+            ..Plain::new(server)
+        }
     }
 
     /// Asks over UDP first, and again each second until a response comes. `draw` must return unpredictable bits.
@@ -210,27 +231,30 @@ impl Plain {
         draw: RandomBitsFn<'_>,
         signals: &ResendSignals,
     ) -> Result<Kept, ExchangeError> {
-        let is_lower = self.case == LetterCase::Lower || self.changes_case.load(Ordering::Relaxed);
-        let request =
-            OutgoingQuery { question, draw, signals, is_lower, has_edns: !self.lacks_edns() };
+        let request = {
+            let quirks = lock(&self.quirks);
+            let now = self.now();
+            let is_lower = self.case == LetterCase::Lower || quirks.changes_case(now);
+            let has_edns = !quirks.omits_edns(question.dnssec_ok, now);
+            OutgoingQuery { question, draw, signals, is_lower, has_edns }
+        };
         let kept = self.query_with_fallbacks(request).await?;
-        if is_lower || !self.case.may_have_caused(&kept) {
+        if request.is_lower || !self.case.may_have_caused(&kept) {
             return Ok(kept);
         }
 
         // The outcome is not remembered: one domain could then turn off random case for all names.
-        let request = OutgoingQuery { is_lower: true, has_edns: !self.lacks_edns(), ..request };
+        let has_edns = !lock(&self.quirks).omits_edns(question.dnssec_ok, self.now());
+        let request = OutgoingQuery { is_lower: true, has_edns, ..request };
         match Box::pin(timeout(LOWER_CASE_TIMEOUT, self.query_with_fallbacks(request))).await {
             Ok(Ok(again)) if again.is_answer() => Ok(again),
             _ => Ok(kept),
         }
     }
 
-    fn lacks_edns(&self) -> bool {
-        // A gap in the link can look like dropped queries, so any answer to EDNS overrules them.
-        let drops_edns = !self.knows_edns.load(Ordering::Relaxed)
-            && self.dropped.load(Ordering::Relaxed) >= DROPPED_EDNS_QUERIES_MAX;
-        drops_edns || self.rejects_edns.load(Ordering::Relaxed)
+    fn now(&self) -> Tick {
+        let Some(clock) = self.clock else { return Tick::START };
+        clock.now()
     }
 
     /// Asks again in another form if the server changes the letter case, or rejects EDNS.
@@ -256,7 +280,7 @@ impl Plain {
             }
 
             if had_edns && !request.has_edns && result.as_ref().is_ok_and(Kept::is_answer) {
-                self.rejects_edns.store(true, Ordering::Relaxed);
+                lock(&self.quirks).on_edns_rejected(self.now());
             }
             return result;
         }
@@ -275,29 +299,43 @@ impl Plain {
         }
 
         let kept = self.query_over_udp(OutgoingQuery { is_lower: true, ..request }).await?;
-        self.changes_case.store(true, Ordering::Relaxed);
+        lock(&self.quirks).on_case_changed(self.now());
         Ok(kept)
     }
 
     /// Sends the query from one port until its response comes. TCP runs beside that, because a network may block it.
     async fn query_over_udp(&self, request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
-        let (message, asked) = self.build_message(request);
+        let (message, mut asked) = self.build_message(request);
+        let first_id = asked.id;
         let _permit = self.sockets.acquire().await;
         let mut port = self.ports.acquire_socket(self.server).await?;
         port.socket.send(&message).await?;
 
         let mut sends = SendHistory::default();
         let mut tcp: Option<BoxFuture<'_, Result<Kept, ExchangeError>>> = None;
+        let mut fallback: Option<BoxFuture<'_, Kept>> = None;
+        let mut added_tcp: Option<BoxFuture<'_, Result<Kept, ExchangeError>>> = None;
         loop {
             let datagram = tokio::select! {
                 biased;
-                datagram = self.receive_matching_datagram(&mut port, &asked, &mut sends.mismatches) => datagram?,
+                datagram = self.receive_matching_datagram(&mut port, &mut asked, first_id, &mut sends) => datagram?,
                 result = await_optional_future(&mut tcp) => match result {
                     // The full size may still do.
                     Err(_) if !sends.needs_tcp => continue,
                     result => return result,
                 },
+                kept = await_optional_future(&mut fallback) => return Ok(kept),
+                result = await_optional_future(&mut added_tcp) => match result {
+                    Ok(kept) if kept.is_answer() || kept.blocking_error().is_some() => {
+                        request.signals.report_answered_send(AnsweredSend::AddedTcp);
+                        return Ok(kept);
+                    }
+                    _ => continue,
+                },
                 transmit = request.signals.wait_for_resend() => {
+                    if transmit.adds_tcp && !mem::replace(&mut sends.has_added_tcp, true) {
+                        added_tcp = Some(Box::pin(self.query_over_added_tcp(request)));
+                    }
                     self.resend(&port, &message, request, transmit, &mut sends)?;
                     continue;
                 }
@@ -306,11 +344,27 @@ impl Plain {
             let has_edns = request.has_edns
                 && (!sends.has_omitted_edns || reply::has_opt(&port.buffer, &asked));
             match datagram {
-                DatagramOutcome::Answer(kept) => {
+                DatagramOutcome::Answer(kept, id)
+                    if kept.rcode == Rcode::REFUSED
+                        && id != first_id
+                        && !sends.is_late
+                        && kept.blocking_error().is_none() =>
+                {
+                    request.signals.report_news(ExchangeNews::RefusedResend);
+                }
+                DatagramOutcome::Answer(kept, id) => {
+                    if self.renews_ids {
+                        request.signals.report_answered_send(match id == first_id {
+                            true => AnsweredSend::FirstDatagram,
+                            false => AnsweredSend::LaterDatagram,
+                        });
+                    }
+
                     if has_edns && !NO_EDNS_RCODES.contains(&kept.rcode) {
-                        self.knows_edns.store(true, Ordering::Relaxed);
+                        lock(&self.quirks).knows_edns = true;
                     } else if sends.has_omitted_edns && kept.is_answer() {
-                        self.dropped.fetch_add(1, Ordering::Relaxed);
+                        fallback.get_or_insert_with(|| Box::pin(self.delay_fallback_answer(kept)));
+                        continue;
                     }
 
                     // The responses to other sends would reach the port's next query.
@@ -320,7 +374,7 @@ impl Plain {
                     return Ok(kept);
                 }
                 DatagramOutcome::Truncated => {
-                    request.signals.report_response();
+                    request.signals.report_news(ExchangeNews::Truncation);
                     sends.is_truncated = true;
                     sends.needs_tcp |= sends.small == 0;
                     sends.small = sends.small.saturating_sub(1);
@@ -342,6 +396,13 @@ impl Plain {
         }
     }
 
+    /// Returns the answer to a send without EDNS after the answer with it has had its time.
+    async fn delay_fallback_answer(&self, kept: Kept) -> Kept {
+        sleep(EDNS_ANSWER_TIMEOUT).await;
+        lock(&self.quirks).on_edns_dropped(self.now());
+        kept
+    }
+
     fn resend(
         &self,
         port: &PooledSocket,
@@ -354,11 +415,20 @@ impl Plain {
             return Ok(());
         }
         sends.has_resent = true;
+        sends.is_late = transmit.is_late;
+        request.signals.report_earlier_send();
 
-        let send = |message: &[u8]| match port.socket.try_send(message) {
-            // That is the response to an earlier send. Other errors count as a loss, as when the route is gone for a moment.
-            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Err(error),
-            _ => Ok(()),
+        let later_ids = &mut sends.later_ids;
+        let mut send = |message: &[u8]| {
+            let mut message = message.to_vec();
+            if self.renews_ids {
+                renew_id(&mut message, later_ids, request.draw);
+            }
+            match port.socket.try_send(&message) {
+                // That is the response to an earlier send. Other errors count as a loss, as when the route is gone for a moment.
+                Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Err(error),
+                _ => Ok(()),
+            }
         };
         if !request.has_edns || sends.is_truncated {
             return send(message);
@@ -367,11 +437,11 @@ impl Plain {
             sends.small += 1;
             return send(&shrink_udp_payload_size(message));
         }
-        if !transmit.may_omit_edns || self.knows_edns.load(Ordering::Relaxed) {
+        if !transmit.may_omit_edns || lock(&self.quirks).knows_edns {
             return send(message);
         }
 
-        // After a gap in the link, the response with signatures then comes first. A delegated server gets no extra datagram.
+        // After a gap in the link, the response with signatures then comes too. A delegated server gets no extra datagram.
         if self.bailiwick.is_none() {
             send(message)?;
         }
@@ -383,9 +453,11 @@ impl Plain {
     async fn receive_matching_datagram(
         &self,
         port: &mut PooledSocket,
-        asked: &Asked,
-        mismatches: &mut usize,
+        asked: &mut Asked,
+        first_id: u16,
+        sends: &mut SendHistory,
     ) -> Result<DatagramOutcome, ExchangeError> {
+        let SendHistory { later_ids, mismatches, .. } = sends;
         if *mismatches >= FORWARD_MISMATCHES_MAX {
             return pending().await;
         }
@@ -403,11 +475,13 @@ impl Plain {
                 return Ok(DatagramOutcome::Truncated);
             }
 
+            let id = message_id(buffer).filter(|id| later_ids.contains(id));
+            asked.id = id.unwrap_or(first_id);
             if let Some(rcode) = rcode_without_question(buffer, asked) {
                 return Err(ExchangeError::Refusal(rcode));
             }
             match parse_response(buffer, asked, self.bailiwick.as_ref()) {
-                Ok(Response::Whole(kept)) => return Ok(DatagramOutcome::Answer(kept)),
+                Ok(Response::Whole(kept)) => return Ok(DatagramOutcome::Answer(kept, asked.id)),
                 Ok(Response::Truncated) => return Ok(DatagramOutcome::Truncated),
                 Err(fault @ (Fault::OtherCase | Fault::Referral)) => return Err(fault.into()),
                 Err(fault @ Fault::BesideTheQuestion) if self.bailiwick.is_some() => {
@@ -435,6 +509,14 @@ impl Plain {
             Ok(Ok(kept)) => Ok(kept),
             _ => Err(fault.into()),
         }
+    }
+
+    async fn query_over_added_tcp(
+        &self,
+        request: OutgoingQuery<'_>,
+    ) -> Result<Kept, ExchangeError> {
+        let _permit = self.added_connections.acquire().await;
+        self.query_over_tcp(request).await
     }
 
     async fn query_over_tcp(&self, request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
@@ -465,6 +547,24 @@ impl Plain {
             message = strip_edns(&message);
         }
         (message, asked)
+    }
+}
+
+fn message_id(message: &[u8]) -> Option<u16> {
+    message.first_chunk().map(|id| u16::from_be_bytes(*id))
+}
+
+/// Replaces the first send's id in a message by one that the query has not had. The last id stays once there are too many.
+fn renew_id(message: &mut [u8], later_ids: &mut Vec<u16>, draw: RandomBitsFn<'_>) {
+    if later_ids.len() + 1 < QUERY_IDS_MAX {
+        let mut id = draw()[0] as u16;
+        while Some(id) == message_id(message) || later_ids.contains(&id) {
+            id = id.wrapping_add(1);
+        }
+        later_ids.push(id);
+    }
+    if let Some(id) = later_ids.last() {
+        message[..2].copy_from_slice(&id.to_be_bytes());
     }
 }
 

@@ -1,7 +1,8 @@
 //! What the retry policy remembers about one server, over all of its queries.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
+use super::link::{AnsweredSend, LinkQuality, is_within};
 use crate::{limits::*, page::record::RecordType, time::Tick};
 
 /// The recent sends to a server, and its responses.
@@ -20,7 +21,19 @@ pub(crate) struct ServerHealth {
     copied_at: Option<Tick>,
     /// One bit for each record type that it has answered. Rare types share their bits.
     answered_types: u128,
+    answered_over_tcp_at: Option<Tick>,
+    /// When it has asked for a pause, and the end of that.
+    pause: Option<(Tick, Tick)>,
+    /// Since its last answer.
+    refusals: u32,
+    resend_refused_at: Option<Tick>,
+    open_queries: OpenQuery,
+    pub link: LinkQuality,
 }
+
+/// Counts as an open query until it is dropped, which also happens if the query is cancelled.
+#[derive(Clone, Debug, Default)]
+pub(super) struct OpenQuery(Arc<()>);
 
 impl ServerHealth {
     /// The time from the first send of a query to the second.
@@ -53,7 +66,55 @@ impl ServerHealth {
     /// Whether a query may be sent again. While the server is silent, one resend in each pause finds out when that ends.
     pub(super) fn may_resend(&self, now: Tick) -> bool {
         let has_paused = |since: Tick| now >= since + self.first_retry_delay();
-        !self.unanswered_since.is_some_and(has_paused) || self.resent_at.is_none_or(has_paused)
+        let is_due =
+            !self.unanswered_since.is_some_and(has_paused) || self.resent_at.is_none_or(has_paused);
+        is_due && !self.refuses_resends(now)
+    }
+
+    pub(super) fn open_query(&self) -> OpenQuery {
+        self.open_queries.clone()
+    }
+
+    pub(super) fn open_queries(&self) -> usize {
+        Arc::strong_count(&self.open_queries.0) - 1
+    }
+
+    pub(super) fn is_answering_over_tcp(&self, now: Tick) -> bool {
+        is_within(self.answered_over_tcp_at, SPARE_UPSTREAM_DELAY / 2, now)
+    }
+
+    pub(super) fn on_refusal(&mut self) {
+        self.refusals = self.refusals.saturating_add(1);
+    }
+
+    pub(super) fn refuses_everything(&self) -> bool {
+        self.refusals >= BAN_REFUSALS_MIN
+    }
+
+    pub(super) fn on_refused_resend(&mut self, now: Tick) {
+        self.resend_refused_at = Some(now);
+        self.link.on_pong(now);
+    }
+
+    /// Whether it has just had no place for a copy of a query. Other clients need those places too.
+    pub(super) fn refuses_resends(&self, now: Tick) -> bool {
+        is_within(self.resend_refused_at, RETRY_PAUSE_MAX, now)
+    }
+
+    /// Records the response that asks for a pause.
+    pub(super) fn pause(&mut self, pause: Duration, now: Tick) {
+        self.on_response(now);
+        self.pause = Some((now, now + pause));
+        self.copied_at = Some(now);
+    }
+
+    pub(super) fn paused_until(&self, now: Tick) -> Option<Tick> {
+        self.pause.map(|(_, until)| until).filter(|until| now < *until)
+    }
+
+    /// Ends the pause if a query that began in it has been answered.
+    pub(super) fn end_pause_older_than(&mut self, started_at: Tick) {
+        self.pause.take_if(|(since, _)| *since < started_at);
     }
 
     /// Whether a copy of a query is due. That counts as sent.
@@ -82,9 +143,16 @@ impl ServerHealth {
         self.unanswered_since = None;
     }
 
-    pub(super) fn on_answer(&mut self, qtype: RecordType, now: Tick) {
+    pub(super) fn on_answer(&mut self, qtype: RecordType, send: AnsweredSend, now: Tick) {
+        match send {
+            AnsweredSend::Unknown => {}
+            AnsweredSend::FirstDatagram => self.link.on_answer(false, now),
+            AnsweredSend::LaterDatagram => self.link.on_answer(true, now),
+            AnsweredSend::AddedTcp => self.answered_over_tcp_at = Some(now),
+        }
         self.on_response(now);
         self.answered_at = Some(now);
+        self.refusals = 0;
         self.answered_types |= record_type_bit(qtype);
     }
 

@@ -11,6 +11,8 @@ use crate::{
     page::{name::Name, record::RecordType},
 };
 
+mod real_upstreams;
+
 const SEEDS: Range<u64> = 1..21;
 const LIFETIME: u64 = UPSTREAM_QUERY_TIMEOUT.as_millis() as u64;
 
@@ -33,13 +35,19 @@ struct Packet {
     server: usize,
     lookup: usize,
     transmit: SendParams,
+    is_first: bool,
+    is_ping: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reply {
     Answer,
     Servfail,
+    Denial,
+    Refusal,
     BareRefusal,
+    /// HTTP status 429, with a pause of so many seconds.
+    Pause(u64),
     NoRoute,
 }
 
@@ -117,15 +125,18 @@ impl Run {
     }
 
     fn sends(&self, lookup: usize, server: usize) -> Vec<u64> {
-        let own =
-            self.packets.iter().filter(|packet| packet.lookup == lookup && packet.server == server);
+        let own = self
+            .packets
+            .iter()
+            .filter(|it| it.lookup == lookup && it.server == server && !it.is_ping);
         own.map(|packet| packet.at - self.outcomes[lookup].at).collect()
     }
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
-    Reply { query: usize, server: usize, reply: Reply, connection: Option<usize> },
+    Reply { query: usize, server: usize, reply: Reply, send: usize, connection: Option<usize> },
+    Handshake { connection: usize },
     Timer { query: usize },
     Lookup { lookup: usize },
 }
@@ -137,6 +148,8 @@ struct Query<'a> {
     wakes_at: u64,
     /// The connections that have it, with the time of the send.
     carriers: Vec<(usize, Tick)>,
+    /// The server whose denial has been postponed.
+    denier: Option<usize>,
 }
 
 struct Connection {
@@ -204,8 +217,11 @@ fn simulate(scenario: &Scenario, lookups: &[(u64, RecordType)], seed: u64) -> Ru
         match event {
             Event::Lookup { lookup } => simulation.look_up(lookup, &questions[lookup], purpose),
             Event::Timer { query } => simulation.wake(query),
-            Event::Reply { query, server, reply, connection } => {
-                simulation.receive(query, server, reply, connection);
+            Event::Reply { query, server, reply, send, connection } => {
+                simulation.receive(query, server, reply, send, connection);
+            }
+            Event::Handshake { connection } => {
+                simulation.connections[connection].silence.on_established(Tick(now));
             }
         }
     }
@@ -229,6 +245,7 @@ impl<'a> Simulation<'a> {
             retry,
             wakes_at: 0,
             carriers: Vec::new(),
+            denier: None,
         }));
         self.poll(self.queries.len() - 1);
     }
@@ -242,10 +259,25 @@ impl<'a> Simulation<'a> {
     fn poll(&mut self, id: usize) {
         let now = Tick(self.now);
         while let Some(query) = &mut self.queries[id] {
-            match query.retry.next_action(&mut self.run.pool, now) {
+            let action = query.retry.next_action(&mut self.run.pool, now);
+            let is_first = matches!(action, RetryAction::Start(..));
+            let is_ping = matches!(action, RetryAction::Ping(_));
+            let lookup = query.lookup;
+            let packet = |server, transmit| Packet {
+                at: now.0,
+                server,
+                lookup,
+                transmit,
+                is_first,
+                is_ping,
+            };
+
+            match action {
                 RetryAction::Start(server, transmit) | RetryAction::Resend(server, transmit) => {
-                    let packet = Packet { at: now.0, server, lookup: query.lookup, transmit };
-                    self.send(id, packet);
+                    self.send(id, packet(server, transmit));
+                }
+                RetryAction::Ping(server) => {
+                    self.send(id, packet(server, SendParams::first(RETRY_PAUSE_MAX)));
                 }
                 RetryAction::Overdue(server) => {
                     query.retry.record_silence(
@@ -260,7 +292,10 @@ impl<'a> Simulation<'a> {
                     query.wakes_at = (now + pause).0;
                     return self.events.push(Reverse((query.wakes_at, Event::Timer { query: id })));
                 }
-                RetryAction::GiveUp(failure) => self.finish(id, Err(failure)),
+                RetryAction::GiveUp(failure) => {
+                    let result = query.denier.ok_or(failure);
+                    self.finish(id, result);
+                }
             }
         }
     }
@@ -270,7 +305,9 @@ impl<'a> Simulation<'a> {
         let mut leaves_at = self.now;
         let mut connection = None;
         if self.scenario.upstreams == ENCRYPTED {
-            let round_trip = fate.map_or(0, |(_, delay)| delay);
+            // The first lookup has an ordinary name.
+            let ordinary = (self.scenario.link)(Packet { lookup: 0, ..packet });
+            let round_trip = ordinary.map_or(0, |(_, delay)| delay);
             let Some(index) = self.choose_connection(query, packet.transmit, round_trip) else {
                 return;
             };
@@ -284,8 +321,9 @@ impl<'a> Simulation<'a> {
         let is_dead = connection.is_some_and(|index| arrives_at >= self.connections[index].dies_at);
         if !is_dead && self.dice.below(100) >= self.scenario.loss {
             let server = packet.server;
-            self.events
-                .push(Reverse((arrives_at, Event::Reply { query, server, reply, connection })));
+            let send = self.run.packets.len() - 1;
+            let event = Event::Reply { query, server, reply, send, connection };
+            self.events.push(Reverse((arrives_at, event)));
         }
     }
 
@@ -300,7 +338,7 @@ impl<'a> Simulation<'a> {
         let all = &mut self.connections;
         let is_open =
             |index: &usize| !all[*index].is_closed && !all[*index].silence.is_connection_dead(now);
-        let open: Vec<usize> = (0..all.len()).filter(is_open).collect();
+        let mut open: Vec<usize> = (0..all.len()).filter(is_open).collect();
         assert!(open.len() <= SECURE_CONNECTIONS_MAX);
 
         let candidate = |index: &usize| CandidateConnection {
@@ -308,7 +346,13 @@ impl<'a> Simulation<'a> {
             queries: all[*index].queries,
             sent_at: carriers.iter().rfind(|(carrier, _)| carrier == index).map(|(_, at)| *at),
         };
-        let candidates: Vec<CandidateConnection> = open.iter().map(candidate).collect();
+        let mut candidates: Vec<CandidateConnection> = open.iter().map(candidate).collect();
+        while let Some(index) =
+            connections::find_surplus_connection(&candidates, transmit.pause, now)
+        {
+            candidates.remove(index);
+            all[open.remove(index)].is_closed = true;
+        }
 
         let index = match connections::choose_connection(&candidates, transmit.pause, true, now) {
             ConnectionChoice::Skip => unreachable!("it may open a connection"),
@@ -331,6 +375,10 @@ impl<'a> Simulation<'a> {
                 let ready_at = now.0 + 2 * round_trip;
                 let silence = SilenceTimer::default();
                 all.push(Connection { silence, ready_at, dies_at, queries: 0, is_closed: false });
+                if ready_at < dies_at {
+                    let connection = all.len() - 1;
+                    self.events.push(Reverse((ready_at, Event::Handshake { connection })));
+                }
                 all.len() - 1
             }
         };
@@ -341,17 +389,44 @@ impl<'a> Simulation<'a> {
         Some(index)
     }
 
-    fn receive(&mut self, id: usize, server: usize, reply: Reply, connection: Option<usize>) {
+    fn receive(
+        &mut self,
+        id: usize,
+        server: usize,
+        reply: Reply,
+        send: usize,
+        connection: Option<usize>,
+    ) {
         if let Some(index) = connection {
-            self.connections[index].silence.on_response();
+            self.connections[index].silence.on_response(Tick(self.now));
         }
         let Some(query) = &mut self.queries[id] else { return };
         let now = Tick(self.now);
 
+        let packet = self.run.packets[send];
+        if packet.is_ping {
+            return self.run.pool.health_mut(server).link.on_pong(now);
+        }
+        let send = match (packet.transmit.adds_tcp, packet.is_first) {
+            (true, _) => AnsweredSend::AddedTcp,
+            (false, true) => AnsweredSend::FirstDatagram,
+            (false, false) => AnsweredSend::LaterDatagram,
+        };
+        let is_known = self.run.upstreams[server].is_plain_and_nearby();
+        let send = if is_known { send } else { AnsweredSend::Unknown };
+
         let cause = match reply {
-            Reply::Answer => {
+            Reply::Refusal if is_known && !packet.is_first && !packet.transmit.is_late => {
+                query.retry.on_refused_resend(&mut self.run.pool, server, now);
+                return self.poll(id);
+            }
+            Reply::Denial if query.retry.postpone_denial(&mut self.run.pool, server, now) => {
+                query.denier = Some(server);
+                return self.poll(id);
+            }
+            Reply::Answer | Reply::Denial => {
                 let Run { pool, upstreams, .. } = &mut self.run;
-                query.retry.on_answer(pool, server, now);
+                query.retry.on_answer(pool, server, send, now);
 
                 let lookup = query.lookup;
                 let question = query.retry.question;
@@ -367,10 +442,14 @@ impl<'a> Simulation<'a> {
                 return self.finish(id, Ok(server));
             }
             Reply::Servfail => ExchangeError::Refusal(Rcode::SERVFAIL),
-            Reply::BareRefusal => ExchangeError::Refusal(Rcode::REFUSED),
+            Reply::Refusal | Reply::BareRefusal => ExchangeError::Refusal(Rcode::REFUSED),
+            Reply::Pause(seconds) => {
+                Trouble::Overload { status: 429, pause: Some(Duration::from_secs(seconds)) }.into()
+            }
             Reply::NoRoute => ExchangeError::Io(std::io::ErrorKind::NetworkUnreachable.into()),
         };
-        let error = ServerError { cause, has_question: reply != Reply::BareRefusal };
+        let has_question = reply != Reply::BareRefusal;
+        let error = ServerError { cause, has_question, follows_send: !packet.is_first };
         query.retry.on_error(&mut self.run.pool, server, &error, now);
         self.poll(id);
     }
@@ -590,7 +669,9 @@ fn errors_end_a_query_at_once() {
             simulate(&scenario(TWO, Box::new(move |_| Some((reply, 10)))), &lookups_at(&[0]), 1);
         let servers: Vec<usize> = run.packets.iter().map(|packet| packet.server).collect();
         assert_eq!((servers, &run.outcomes[0].result), (vec![0, 0, 1, 1], &Err(expect)));
-        assert!(run.slowest() < 60);
+        let pauses =
+            if reply == Reply::BareRefusal { 2 * REFUSAL_PAUSE.as_millis() as u64 } else { 0 };
+        assert!(run.slowest() < 60 + pauses);
         assert!(run.pool.servers()[0].trouble().is_some(), "`status` names the cause");
     }
 }

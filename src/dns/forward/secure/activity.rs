@@ -43,7 +43,11 @@ impl Activity {
     }
 
     pub(super) fn record_response(&self) {
-        lock(&self.silence).on_response();
+        lock(&self.silence).on_response(Tick((self.now)()));
+    }
+
+    pub(super) fn record_handshake(&self) {
+        lock(&self.silence).on_established(Tick((self.now)()));
     }
 
     /// Returns after [`SECURE_IDLE`] without a question.

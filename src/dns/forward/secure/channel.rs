@@ -105,6 +105,7 @@ impl UpstreamConnectionPool {
                 {
                     has_lost_as_first |= is_first;
                     losses += 1;
+                    signals.report_earlier_send();
                     if losses >= RECONNECTS_WITHOUT_DELAY {
                         sleep(RECONNECT_DELAY).await;
                     }
@@ -137,6 +138,14 @@ impl UpstreamConnectionPool {
             let queries = Arc::strong_count(connection) - 1;
             CandidateConnection { silence: connection.activity.silence_timer(), queries, sent_at }
         };
+        while all.len() > 1 {
+            let candidates: Vec<CandidateConnection> = all.iter().map(candidate).collect();
+            let Some(index) = connections::find_surplus_connection(&candidates, pause, now) else {
+                break;
+            };
+            all.remove(index);
+        }
+
         let is_older = |connection: &&Arc<UpstreamConnection>| {
             failed.is_none_or(|failed| connection.number < failed)
         };
@@ -153,7 +162,7 @@ impl UpstreamConnectionPool {
             ConnectionChoice::Send(index) => index,
             ConnectionChoice::Open { replaced } => {
                 if let Some(index) = replaced {
-                    all.remove(index);
+                    all.remove(index).close();
                 }
                 let number = self.next_number.fetch_add(1, Ordering::Relaxed);
                 all.push(Arc::new(UpstreamConnection::open(self.connector.clone(), number)));

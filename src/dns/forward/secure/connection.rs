@@ -31,13 +31,15 @@ pub(super) struct UpstreamConnection {
     session: watch::Receiver<Option<Result<Arc<EstablishedSession>, Trouble>>>,
     /// Whether a query was lost. The connection then gets no more, even if its task is still running.
     is_lost: AtomicBool,
+    /// Whether djdns has closed it, which is no fault of the server.
+    is_replaced: AtomicBool,
     has_had_query: AtomicBool,
     streams: Semaphore,
 }
 
 /// What has become of a query on one connection.
 pub(super) struct ConnectionQueryOutcome {
-    /// Whether it was sent before all other queries of the connection.
+    /// Whether it was sent before all other queries of a connection that djdns has not closed.
     pub is_first: bool,
     pub result: Result<Kept, Trouble>,
 }
@@ -71,6 +73,7 @@ impl UpstreamConnection {
             activity,
             session,
             is_lost: AtomicBool::new(false),
+            is_replaced: AtomicBool::new(false),
             has_had_query: AtomicBool::new(false),
             streams: Semaphore::new(SECURE_WAITING_MAX),
         }
@@ -91,6 +94,14 @@ impl UpstreamConnection {
         matches!(*self.session.borrow(), Some(Ok(_)))
     }
 
+    /// Frees its place at the server, although queries wait on it. They get [`Trouble::Closed`].
+    pub(crate) fn close(&self) {
+        self.is_replaced.store(true, Ordering::Relaxed);
+        if let Some(Ok(session)) = &*self.session.borrow() {
+            session.task.abort();
+        }
+    }
+
     /// Sends a query, as soon as the handshake is done and a stream is free.
     pub(crate) async fn send_query(&self, question: &Question) -> ConnectionQueryOutcome {
         let (session, _stream) = match self.wait_for_stream().await {
@@ -106,6 +117,7 @@ impl UpstreamConnection {
         if result.as_ref().is_err_and(Trouble::is_connection_lost) {
             self.is_lost.store(true, Ordering::Relaxed);
         }
+        let is_first = is_first && !self.is_replaced.load(Ordering::Relaxed);
         ConnectionQueryOutcome { is_first, result }
     }
 
@@ -163,6 +175,7 @@ async fn connect(
 ) -> Result<EstablishedSession, Trouble> {
     let address = connector.upstream.address;
     let stream = connector.connect().await?;
+    activity.record_handshake();
     let (speech, task) = match &connector.upstream.transport {
         Transport::Https { host, path } if !is_http2(&stream) => {
             let url = doh::build_query_url(host, address.port(), path).map_err(Trouble::Connect)?;

@@ -3,9 +3,11 @@
 //! GET would put the question into the URL, which servers log and which is a third longer. Its advantage,
 //! HTTP caches, does not exist on a direct connection. Requests have no cookies and no user agent.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use h2::client::{self, Connection, SendRequest};
-use http::{HeaderMap, Request, Response, Uri, header};
+use http::{HeaderMap, Request, Response, StatusCode, Uri, header};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::{Activity, Trouble};
@@ -84,8 +86,19 @@ pub(crate) fn build_request(url: &Uri, length: usize) -> Result<Request<()>, Tro
 /// Checks that the response contains a DNS message. A DNS error comes with status 200 too (RFC 8484 section
 /// 4.2.1). Other statuses have no message, and redirects are not followed.
 pub(crate) fn check_response<B>(response: &Response<B>) -> Result<(), Trouble> {
-    if response.status() != http::StatusCode::OK {
-        return Err(Trouble::Status(response.status().as_u16()));
+    let status = response.status().as_u16();
+    match response.status() {
+        StatusCode::OK => {}
+        StatusCode::TOO_MANY_REQUESTS => {
+            let pause = retry_after(response.headers()).unwrap_or_default();
+            return Err(Trouble::Overload { status, pause: Some(pause) });
+        }
+        // Without a time it may concern only this name.
+        StatusCode::SERVICE_UNAVAILABLE => {
+            return Err(Trouble::Overload { status, pause: retry_after(response.headers()) });
+        }
+        other if other.is_server_error() => return Err(Trouble::ServerStatus(status)),
+        _ => return Err(Trouble::Status(status)),
     }
     let content_type = response.headers().get(header::CONTENT_TYPE);
     let content_type = content_type.and_then(|value| value.to_str().ok()).unwrap_or_default();
@@ -93,6 +106,16 @@ pub(crate) fn check_response<B>(response: &Response<B>) -> Result<(), Trouble> {
     match bare.eq_ignore_ascii_case(DNS_MESSAGE_CONTENT_TYPE) {
         true => Ok(()),
         false => Err(Trouble::ContentType(bare.chars().take(CONTENT_TYPE_CHARS_SHOWN).collect())),
+    }
+}
+
+/// The pause that a server asks for (RFC 9110 section 10.2.3). A date is compared with the server's own clock.
+fn retry_after(headers: &HeaderMap) -> Option<Duration> {
+    let text = |name| headers.get(name)?.to_str().ok();
+    let date = |name| httpdate::parse_http_date(text(name)?).ok();
+    match text(header::RETRY_AFTER)?.trim().parse() {
+        Ok(seconds) => Some(Duration::from_secs(seconds)),
+        Err(_) => date(header::RETRY_AFTER)?.duration_since(date(header::DATE)?).ok(),
     }
 }
 
@@ -150,5 +173,23 @@ mod tests {
         assert!(response(200, "Application/DNS-message; charset=x").is_ok());
         assert!(matches!(response(200, "text/html"), Err(Trouble::ContentType(_))));
         assert!(matches!(response(302, DNS_MESSAGE_CONTENT_TYPE), Err(Trouble::Status(302))));
+        assert!(matches!(response(502, "text/html"), Err(Trouble::ServerStatus(502))));
+    }
+
+    #[test]
+    fn an_overloaded_server_names_its_pause() {
+        let pause = |status: u16, retry_after: &str| {
+            let response = Response::builder()
+                .status(status)
+                .header("date", "Tue, 05 Jan 2027 10:00:00 GMT")
+                .header("retry-after", retry_after);
+            match check_response(&response.body(()).unwrap()) {
+                Err(Trouble::Overload { pause, .. }) => pause.map(|pause| pause.as_secs()),
+                other => panic!("{other:?}"),
+            }
+        };
+        assert_eq!(pause(429, "60"), Some(60));
+        assert_eq!(pause(503, "Tue, 05 Jan 2027 10:02:00 GMT"), Some(120));
+        assert_eq!([pause(429, "soon"), pause(503, "soon")], [Some(0), None]);
     }
 }

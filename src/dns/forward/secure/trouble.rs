@@ -1,5 +1,7 @@
 //! The errors of encrypted upstreams.
 
+use std::time::Duration;
+
 use crate::dns::forward::reply::Fault;
 
 /// Why there is no answer.
@@ -21,10 +23,11 @@ pub enum Trouble {
     Unasked,
     #[error("its response is invalid: {0}")]
     Fault(Fault),
-    /// It no longer occurs: a query waits for a free stream.
-    #[doc(hidden)]
-    #[error("too many queries are waiting for it")]
-    Busy,
+    /// `pause` is how long it wants to be left alone.
+    #[error("it is overloaded, or limits this machine's queries (HTTP status {status})")]
+    Overload { status: u16, pause: Option<Duration> },
+    #[error("it fails with HTTP status {0}")]
+    ServerStatus(u16),
     #[error("it responds with HTTP status {0} instead of 200. Check the path of its URL")]
     Status(u16),
     #[error("it responds with `{0}` instead of application/dns-message. Check the path of its URL")]

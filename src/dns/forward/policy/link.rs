@@ -1,0 +1,74 @@
+//! Estimates whether the datagrams to one server arrive.
+
+use std::time::Duration;
+
+use crate::{limits::*, time::Tick};
+
+/// The chance of a query to be held although all its sends were lost (choice: it then takes as long as without djdns).
+const WRONG_HOLD_CHANCE_MAX: f32 = 0.01;
+/// The weight of one answer in the share of losses (choice: a single loss changes no decision).
+const LOSS_WEIGHT: f32 = 1.0 / 16.0;
+/// How long losses count (choice: longer than the pauses between the lookups for a web page).
+const LOSS_MEMORY: Duration = Duration::from_secs(10);
+
+/// Which send an answer belongs to.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum AnsweredSend {
+    /// The sends cannot be told apart.
+    #[default]
+    Unknown,
+    FirstDatagram,
+    LaterDatagram,
+    /// The one of `SendParams::adds_tcp`.
+    AddedTcp,
+}
+
+/// What is known about the datagrams to and from one server.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LinkQuality {
+    heard_at: Option<Tick>,
+    pinged_at: Option<Tick>,
+    lost_at: Option<Tick>,
+    /// The smoothed share of answers that came only to a resend.
+    loss: f32,
+}
+
+impl LinkQuality {
+    /// Records the response to a ping. It says nothing about the upstream's own servers, so it ends no outage.
+    pub(crate) fn on_pong(&mut self, now: Tick) {
+        self.heard_at = Some(now);
+    }
+
+    pub(super) fn on_answer(&mut self, is_for_resend: bool, now: Tick) {
+        self.heard_at = Some(now);
+        self.loss = self.recent_loss(now) * (1.0 - LOSS_WEIGHT);
+        if is_for_resend {
+            self.loss += LOSS_WEIGHT;
+            self.lost_at = Some(now);
+        }
+    }
+
+    fn recent_loss(&self, now: Tick) -> f32 {
+        if is_within(self.lost_at, LOSS_MEMORY, now) { self.loss } else { 0.0 }
+    }
+
+    /// Whether a ping is due. That counts as sent.
+    pub(super) fn take_ping_if_due(&mut self, now: Tick) -> bool {
+        let is_due = !is_within(self.heard_at.max(self.pinged_at), PING_INTERVAL, now);
+        if is_due {
+            self.pinged_at = Some(now);
+        }
+        is_due
+    }
+
+    /// Whether one of so many sends has probably arrived, if the last of them is made now.
+    pub(super) fn delivers(&self, sends: u32, now: Tick) -> bool {
+        let all_lost = self.recent_loss(now).powf(sends as f32);
+        is_within(self.heard_at, LAST_EARLY_SEND_AFTER - FIRST_PING_AFTER, now)
+            && all_lost < WRONG_HOLD_CHANCE_MAX
+    }
+}
+
+pub(super) fn is_within(time: Option<Tick>, span: Duration, now: Tick) -> bool {
+    time.is_some_and(|time| now <= time + span)
+}
