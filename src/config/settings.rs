@@ -150,11 +150,11 @@ impl Settings {
         }
     }
 
-    /// Applies the setting `upstream-order`. By default the system's servers keep the system's order. Windows asks all adapters.
+    /// Applies the setting `upstream-order`. The first upstream may be a filter, so the default keeps the order. Windows asks all adapters.
     pub(crate) fn set_upstream_order(&mut self, chosen: Option<UpstreamOrder>) {
-        let is_ordered = matches!(self.upstreams_from, Origin::System(_))
-            && Platform::CURRENT != Platform::Windows;
-        let default = if is_ordered { UpstreamOrder::Listed } else { UpstreamOrder::Fastest };
+        let are_adapters = matches!(self.upstreams_from, Origin::System(_))
+            && Platform::CURRENT == Platform::Windows;
+        let default = if are_adapters { UpstreamOrder::Fastest } else { UpstreamOrder::Listed };
         self.upstreams.order = chosen.unwrap_or(default);
     }
 

@@ -18,22 +18,32 @@ use crate::{
 #[derive(Default)]
 pub(crate) struct SearchDomains {
     home: HomeZones,
-    /// They count only in portal mode. At other times a network could use them to block public names.
+    /// Only names below a page's name count, because `berlin.example.net` may exist beside a page `berlin`. Public suffixes are left
+    /// out, or a network could block `www.berlin.com`.
     public: Vec<Name>,
+    /// In portal mode a page's own name counts too, or the login page would take its place.
     is_portal_on: Arc<AtomicBool>,
 }
 
 impl SearchDomains {
     pub(crate) fn new(network: &HomeNetwork, is_portal_on: Arc<AtomicBool>) -> SearchDomains {
-        let public = network.public_domains.clone();
+        let public =
+            network.public_domains.iter().filter(|it| !is_public_suffix(it)).cloned().collect();
         SearchDomains { home: HomeZones::new(network), public, is_portal_on }
     }
 
-    fn contains(&self, wire: &[u8]) -> bool {
+    /// Whether the labels of a name from `cut` on may have been appended.
+    fn may_begin_at(&self, name: &QueryName, cut: usize) -> bool {
+        let wire = name.suffix(cut);
         self.home.has_apex(wire)
-            || self.is_portal_on.load(Ordering::Relaxed)
-                && self.public.iter().any(|domain| domain.wire() == wire)
+            || self.public.iter().any(|domain| domain.wire() == wire)
+                && (cut > 1 || self.is_portal_on.load(Ordering::Relaxed))
     }
+}
+
+/// Whether anyone can register names right below a domain, as below `com` and `co.uk`.
+fn is_public_suffix(domain: &Name) -> bool {
+    psl::domain(domain.to_host().as_bytes()).is_none()
 }
 
 impl View {
@@ -50,7 +60,7 @@ impl View {
         qtype: RecordType,
     ) -> bool {
         let mut cuts =
-            (1..name.labels()).filter(|cut| self.search_domains.contains(name.suffix(*cut)));
+            (1..name.labels()).filter(|cut| self.search_domains.may_begin_at(name, *cut));
         let follows_page_name = |cut: usize| {
             name.graft(cut, Name::root().wire()).is_some_and(|first| self.is_page_name(&first))
         };
@@ -117,18 +127,30 @@ mod tests {
     }
 
     #[test]
-    fn public_search_domains_count_in_portal_mode() {
-        let network =
-            HomeNetwork { public_domains: vec![name("hotel.com")], ..HomeNetwork::default() };
+    fn a_public_search_domain_keeps_names_below_a_page() {
+        let public_domains = ["example.net", "com", "co.uk", "github.io"].map(name).into();
+        let network = HomeNetwork { public_domains, ..HomeNetwork::default() };
         let is_portal_on = Arc::new(AtomicBool::new(false));
         let view = View::new().with_anchor(&name("ourclub"), Id::hash(&[b"ourclub".as_slice()]));
         let view =
             view.with_search_domains(Arc::new(SearchDomains::new(&network, is_portal_on.clone())));
-        assert!(is_forwarded(&view, "www.ourclub.hotel.com"));
+
+        assert!(!is_forwarded(&view, "www.ourclub.example.net"));
+        for text in [
+            "ourclub.example.net",
+            "www.example.net",
+            "www.ourclub.com",
+            "www.ourclub.co.uk",
+            "a.ourclub.github.io",
+        ] {
+            assert!(is_forwarded(&view, text), "{text}");
+        }
+        let with_rule = view.with_special(Special::except([name("ourclub.example.net")]));
+        assert!(is_forwarded(&with_rule, "www.ourclub.example.net"));
 
         is_portal_on.store(true, Ordering::Relaxed);
-        assert!(!is_forwarded(&view, "www.ourclub.hotel.com"));
-        assert!(is_forwarded(&view, "login.hotel.com"));
+        assert!(!is_forwarded(&view, "ourclub.example.net"));
+        assert!(is_forwarded(&view, "login.example.net"));
     }
 
     #[test]

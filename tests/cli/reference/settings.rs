@@ -31,7 +31,7 @@ In the file, these settings stand above the first section.
 const DEFAULTS_IN_WORDS: [(&str, &str); 7] = [
     ("data-dir", "depends on the [platform](platforms.md)"),
     ("upstreams", "the resolvers of this machine"),
-    ("upstream-order", "`fastest`, or `listed` for the resolvers of this machine"),
+    ("upstream-order", "`listed`, or `fastest` for the resolvers of Windows"),
     ("network-resolver", "`true`, unless an upstream is encrypted"),
     ("trust-ad", "as in resolv.conf"),
     ("peers.dht-bootstrap", "the public nodes"),
