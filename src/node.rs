@@ -445,8 +445,9 @@ impl Node {
                 .fold(settings, |view, (name, page)| view.with_anchor(name, *page));
             let now = self.timestamp();
             let copies = state.light.copies.values();
-            let anchored = copies
-                .fold(anchored, |view, copy| light::update_view_with_copy(&view, None, copy, now));
+            let anchored = copies.fold(anchored, |view, copy| {
+                light::update_view_with_copy(&view, &state.light, None, copy, now)
+            });
             let view = state
                 .stored_pages()
                 .fold(anchored, |view, (_, page)| with_page(&view, built(page), page));

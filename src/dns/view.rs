@@ -154,6 +154,8 @@ pub struct PageView {
     asked: Arc<AtomicBool>,
     /// The buckets of a light copy, whose names are `nodes` (N12). None for a whole page.
     buckets: Option<Arc<StoredBuckets>>,
+    /// Whether a light copy leaves the names of wildcards to the whole page.
+    withholds_wildcards: bool,
     trust: PageTrustState,
 }
 
@@ -355,6 +357,7 @@ impl View {
         &self,
         meta: PageMeta,
         buckets: Arc<StoredBuckets>,
+        withholds_wildcards: bool,
         entries: &[(Owner, RecordSets)],
     ) -> View {
         let mut page = match self.page(&meta.id).filter(|page| page.is_light_copy()) {
@@ -363,6 +366,7 @@ impl View {
         };
         // A demonstration is never fetched (P6).
         (page.buckets, page.trust.kind) = (Some(buckets), PageProvenance::Real);
+        page.withholds_wildcards = withholds_wildcards;
         for (owner, sets) in entries {
             page.put_entry(owner.wire(), sets, u32::MAX);
         }
@@ -610,6 +614,7 @@ impl PageView {
             nodes,
             asked: Arc::default(),
             buckets: None,
+            withholds_wildcards: false,
             trust: PageTrustState::default(),
         }
     }
@@ -672,6 +677,10 @@ impl PageView {
     #[inline]
     pub(crate) fn is_light_copy(&self) -> bool {
         self.buckets.is_some()
+    }
+
+    pub(super) fn withholds_wildcards(&self) -> bool {
+        self.withholds_wildcards
     }
 
     /// Whether the page knows if this owner has an entry. A light copy marks the owner's bucket as used.

@@ -86,7 +86,7 @@ impl FollowPolicies {
     }
 
     /// Stores the settings of a page, and notifies the listener.
-    fn set(&self, store: &Store, page: &Id, policy: Wish) -> Result<(), Failure> {
+    pub(super) fn set(&self, store: &Store, page: &Id, policy: Wish) -> Result<(), Failure> {
         let mut rows = self.lock_rows();
         let mut changed = rows.clone();
         match policy {

@@ -1,6 +1,6 @@
 //! Stores and serves the light copies of a node (N12).
 //!
-//! A copy has one file for its seal, one for its seats, and one for each bucket. Peers can supply all of them again. So a change is
+//! A copy has one file for its seal, one for its seats, one for each bucket, and an empty one if its page is too large. Peers can supply all of them again. So a change is
 //! served before it is written, and is still served if the disk is full.
 
 use std::{
@@ -49,6 +49,8 @@ use crate::{
 };
 
 pub(crate) mod state;
+
+use state::{CopyChoice, LightCopyTable};
 
 /// The file with the public keys of this machine's users, 32 bytes each.
 const OWN_KEYS_FILE: &str = "users";
@@ -110,6 +112,8 @@ impl Node {
             );
             copies.insert(id, copy);
         }
+        let too_large = copies.keys().filter(|id| strays.remove(&too_large_file(id)));
+        let too_large = too_large.copied().collect_tree();
         strays.remove(OWN_KEYS_FILE);
         let keys = store.read_light_file(OWN_KEYS_FILE).unwrap_or_default();
         let keys = keys.as_chunks().0.iter().filter_map(|key| PublicKey::admit(RawKey(*key)).ok());
@@ -118,6 +122,7 @@ impl Node {
         let light = &mut self.lock_state().light;
         (light.copies, light.choices) = (copies, choices.unwrap_or_default());
         light.own_keys = keys.collect();
+        light.too_large = too_large;
     }
 
     /// Stores the public keys of a user. Pages in which these keys take part are fetched whole.
@@ -192,7 +197,7 @@ impl Node {
 
     /// The user's choice for a page. True: a light copy.
     pub(crate) fn light_choice(&self, id: &Id) -> Option<bool> {
-        self.lock_state().light.choices.get(id).copied()
+        self.lock_state().light.choices.get(id).map(|choice| choice.is_light())
     }
 
     /// Stores the user's choice for a page, or removes it.
@@ -200,19 +205,59 @@ impl Node {
     /// # Errors
     /// [`Failure`], with nothing changed.
     pub(crate) fn set_light_choice(&self, id: &Id, is_light: Option<bool>) -> Result<(), Failure> {
-        let light = &mut self.lock_state().light;
-        if light.choices.get(id).copied() == is_light {
+        let choice = |is_light| if is_light { CopyChoice::Light } else { CopyChoice::Whole };
+        self.set_copy_choice(id, is_light.map(choice))
+    }
+
+    /// Keeps a light copy of a page to which the user sends a request, unless she has chosen a copy.
+    ///
+    /// # Errors
+    /// [`Failure`], with nothing changed.
+    pub(crate) fn keep_light_copy_for_requests(&self, id: &Id) -> Result<(), Failure> {
+        match self.light_choice(id) {
+            None => self.set_copy_choice(id, Some(CopyChoice::ForRequests)),
+            Some(_) => Ok(()),
+        }
+    }
+
+    fn set_copy_choice(&self, id: &Id, choice: Option<CopyChoice>) -> Result<(), Failure> {
+        let mut state = self.lock_state();
+        let light = &mut state.light;
+        if light.choices.get(id).copied() == choice {
             return Ok(());
         }
         let mut choices = light.choices.clone();
         choices.remove(id);
-        choices.extend(is_light.map(|is_light| (*id, is_light)));
+        choices.extend(choice.map(|choice| (*id, choice)));
         if choices.len() > WISHES_MAX {
             return Err(PageError::TooManyCopyChoices.into());
         }
         self.store.save(files::COPIES, &state::write_choices(&choices)).map_err(sentence)?;
         light.choices = choices;
+        self.update_wildcard_rule(&mut state, id);
         Ok(())
+    }
+
+    /// Notes that the whole page of a light copy is over its size limit. The copy answers from wildcards from now on.
+    pub(crate) fn mark_light_copy_as_too_large(&self, id: &Id) {
+        let mut state = self.lock_state();
+        if !state.light.copies.contains_key(id) || !state.light.too_large.insert(*id) {
+            return;
+        }
+        self.update_wildcard_rule(&mut state, id);
+        drop(state);
+
+        // Without the file, the page is tried once more after a restart.
+        let _ = self.store.set_light_file(&too_large_file(id), &[]);
+    }
+
+    fn update_wildcard_rule(&self, state: &mut NodeState, id: &Id) {
+        if let Some(copy) = state.light.copies.get(id).cloned()
+            && self.view.load().is_light_copy(id)
+        {
+            self.serve_light_copy(state, copy, self.timestamp());
+            self.light.changed.notify_waiters();
+        }
     }
 
     /// Replaces a whole page by a light copy at the same seal.
@@ -267,6 +312,7 @@ impl Node {
         let mut state = self.lock_state();
         let Some(copy) = state.light.copies.remove(id) else { return false };
         state.known_seals.compared.remove(id);
+        state.light.too_large.remove(id);
         if state.is_shown && self.view.load().page(id).is_some_and(PageView::is_light_copy) {
             self.view.store(Arc::new(self.view.load().without_page(id)));
         } else if state.is_shown && copy.forked.is_some() {
@@ -355,7 +401,13 @@ impl Node {
             let view = self.view.load();
             let before =
                 state.light.copies.get(&copy.id()).filter(|_| view.is_light_copy(&copy.id()));
-            self.view.store(Arc::new(update_view_with_copy(&view, before, &copy, now)));
+            self.view.store(Arc::new(update_view_with_copy(
+                &view,
+                &state.light,
+                before,
+                &copy,
+                now,
+            )));
         }
         state.light.copies.insert(copy.id(), copy);
     }
@@ -388,8 +440,8 @@ impl Node {
         let buckets = copy.map(bucket_digests).unwrap_or_default();
         let gone = saved.buckets.keys().filter(|prefix| !buckets.contains_key(prefix));
         let gone = gone.map(|prefix| bucket_file(id, *prefix));
-        let gone: Vec<String> =
-            copy.is_none().then(|| id.to_string()).into_iter().chain(gone).collect();
+        let own_files = copy.is_none().then(|| [id.to_string(), too_large_file(id)]);
+        let gone: Vec<String> = own_files.into_iter().flatten().chain(gone).collect();
         store.remove_light_files(&gone)?;
         saved.buckets.retain(|prefix, _| buckets.contains_key(prefix));
 
@@ -486,6 +538,7 @@ impl LightStore for Node {
 /// The view with the next version of a copy. The view has the version `before`, if any.
 pub(super) fn update_view_with_copy(
     view: &View,
+    table: &LightCopyTable,
     before: Option<&LightCopy>,
     copy: &LightCopy,
     now: Timestamp,
@@ -505,7 +558,8 @@ pub(super) fn update_view_with_copy(
         fresh: copy.staleness(now).is_none(),
         absence_ttl: copy.seal.parameters.soft_ttl_max,
     };
-    let view = view.with_light_copy(meta, copy.buckets.clone(), &entries);
+    let withholds_wildcards = table.withholds_wildcards(&copy.id());
+    let view = view.with_light_copy(meta, copy.buckets.clone(), withholds_wildcards, &entries);
     match copy.forked {
         Some(height) => view.with_trouble(&copy.id(), Trouble::Forked(height)),
         None => view,
@@ -558,6 +612,10 @@ fn find_seats_to_evict(copies: &mut BTreeMap<Id, LightCopy>) -> Option<&mut Ligh
 
 fn seats_file(page: &Id) -> String {
     format!("{page}.seats")
+}
+
+fn too_large_file(page: &Id) -> String {
+    format!("{page}.large")
 }
 
 fn bucket_digests(copy: &LightCopy) -> BTreeMap<KeyPrefix, Id> {

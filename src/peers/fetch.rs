@@ -8,7 +8,7 @@ use tokio::time::timeout;
 
 use super::{
     PeersContext, PeersService, lock,
-    wanted::{FetchReason, selection},
+    wanted::{FetchReason, PageDemand, selection},
 };
 use crate::{
     api::{page::JoinProgress, problem::FetchProgress, report::peers::JoinState},
@@ -27,6 +27,9 @@ use crate::{
 
 impl Fetch for PeersService {
     fn is_worth_waiting(&self, lacking: &Lacking) -> bool {
+        if self.shared.view.load().needs_whole_page(lacking) {
+            return self.shared.request_whole_page(&lacking.page);
+        }
         if self.shared.view.load().is_light_copy(&lacking.page) {
             return self.shared.request_bucket(lacking);
         }
@@ -38,6 +41,9 @@ impl Fetch for PeersService {
     }
 
     fn wait(&self, lacking: Lacking) -> Waiting<'_> {
+        if self.shared.view.load().needs_whole_page(&lacking) {
+            return Box::pin(async move { self.shared.wait_for_whole_page(&lacking).await });
+        }
         if self.shared.view.load().is_light_copy(&lacking.page) {
             return Box::pin(async move { self.shared.wait_for_bucket(&lacking).await });
         }
@@ -279,13 +285,27 @@ impl PeersService {
 impl PeersContext {
     /// Requests a missing page as a query does. Returns whether it can be expected soon.
     pub(super) fn request_missing_page(&self, lacking: &Lacking) -> bool {
+        self.request_for_query(FetchReason::Query.demand_for_page(lacking.clone()))
+    }
+
+    /// Does the same for the whole page of a light copy.
+    fn request_whole_page(&self, page: &Id) -> bool {
+        // The whole page may have arrived since the query was looked up.
+        let Some(copy) = self.node.light_copy(page) else { return true };
+        let mut demand =
+            FetchReason::Query.demand_for_page(Lacking { page: *page, name: copy.name });
+        demand.terms.needs_whole = true;
+        self.request_for_query(demand)
+    }
+
+    fn request_for_query(&self, demand: PageDemand) -> bool {
         let now = clock::monotonic_now();
-        let demand = FetchReason::Query.demand_for_page(lacking.clone());
+        let page = demand.page;
         let (is_new, may_wait) = self.update_wanted_pages(|wanted| {
-            (wanted.request_for_query(demand, now), wanted.may_query_wait(&lacking.page, now))
+            (wanted.request_for_query(demand, now), wanted.may_query_wait(&page, now))
         });
         if is_new {
-            self.update_engine_status(|facts| _ = facts.given_up.remove(&lacking.page));
+            self.update_engine_status(|facts| _ = facts.given_up.remove(&page));
         }
         may_wait
     }

@@ -98,11 +98,15 @@ impl PeersContext {
     }
 
     async fn wait_for_bucket_of_key(&self, page: &Id, key: &Id) {
+        self.wait_for_light_copies(|view| !is_bucket_missing(view, page, key)).await;
+        lock(&self.buckets.requested).remove(&(*page, *key));
+    }
+
+    async fn wait_for_light_copies(&self, is_ready: impl Fn(&View) -> bool) {
         loop {
             let mut changed = pin!(self.node.light.changed.notified());
             changed.as_mut().enable();
-            if !is_bucket_missing(&self.view.load(), page, key) {
-                lock(&self.buckets.requested).remove(&(*page, *key));
+            if is_ready(&self.view.load()) {
                 return;
             }
             changed.await;
@@ -144,6 +148,13 @@ impl PeersContext {
         let is_young = is_within(request.first, MISS_HOPE);
         drop(requested);
         is_young && self.can_fetch_buckets(&page)
+    }
+
+    /// Waits until a wildcard is no longer withheld. False if that takes too long, or too many queries wait.
+    pub(super) async fn wait_for_whole_page(&self, lacking: &Lacking) -> bool {
+        let Ok(_permit) = self.buckets.waiting.try_acquire() else { return false };
+        let arrival = self.wait_for_light_copies(|view| !view.needs_whole_page(lacking));
+        timeout(MISS_PATIENCE, arrival).await.is_ok()
     }
 
     /// Waits until the bucket of a name is no longer missing. False if that takes too long, or too many queries wait.

@@ -328,9 +328,9 @@ impl SyncEngine {
         copies
     }
 
-    /// Lets pages be light copies (N12), if the replica can store them.
-    pub(crate) fn enable_light_copies(&mut self) {
-        self.manager.has_light_copies = true;
+    /// Lets pages be light copies (N12), if the replica can store them. A page for a query is one above so many bytes.
+    pub(crate) fn enable_light_copies(&mut self, threshold_bytes: u64) {
+        self.manager.light_threshold_bytes = Some(threshold_bytes);
     }
 
     /// Requests large ladders in parts (N20). Drivers that were written for earlier releases expect only a [`Request`].

@@ -54,7 +54,7 @@ pub(crate) fn light_store<'r>(
     manager: &PeerManager,
     replica: &'r dyn Replica,
 ) -> Option<&'r dyn LightStore> {
-    replica.light_store().filter(|_| manager.has_light_copies)
+    replica.light_store().filter(|_| manager.light_threshold_bytes.is_some())
 }
 
 /// Chooses the peers of a poll. The first has reported the newest seal, because stuck peers could fill a poll. The others are
@@ -189,7 +189,10 @@ impl LightSync {
             _ if offer.genesis.raw().name.is_root() => false,
             CopyPolicy::Light => true,
             CopyPolicy::BySize
-                if is_on_demand && offer.fetched_bytes > LIGHT_COPY_THRESHOLD_BYTES =>
+                if is_on_demand
+                    && manager
+                        .light_threshold_bytes
+                        .is_some_and(|max| offer.fetched_bytes > max) =>
             {
                 true
             }

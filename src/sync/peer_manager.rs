@@ -160,8 +160,8 @@ pub(crate) struct PeerManager {
     pub gone: Vec<PublicKey>,
     /// The last page that has exceeded its size limit, with that limit.
     pub too_large: Option<(Id, u64)>,
-    /// Whether pages may be light copies (N12).
-    pub has_light_copies: bool,
+    /// The size above which a page for a query is a light copy (N12). `None` if there are no light copies.
+    pub light_threshold_bytes: Option<u64>,
     /// Whether the driver sends requests for ladders in parts (N20).
     pub has_ladder_parts: bool,
     /// The transfers of ladders so far, of all pages.
@@ -259,7 +259,7 @@ impl PeerManager {
             orphaned: Vec::new(),
             gone: Vec::new(),
             too_large: None,
-            has_light_copies: false,
+            light_threshold_bytes: None,
             has_ladder_parts: false,
             ladder_transfers: 0,
             were_peers_busy: false,

@@ -5,7 +5,8 @@
 //! an owner. So an empty non-terminal looks like an absent name, and neither of them gets NXDOMAIN.
 //!
 //! If the name has no entry, the lookup tries the wildcard below each name above it, from the closest name up to the first
-//! name that has an entry.
+//! name that has an entry. An empty non-terminal on the way would hide that wildcard (RFC 4592 section 2.2.2), and only the whole page
+//! shows one. So the query waits for the whole page, unless the user has chosen the light copy or the page is too large.
 
 use super::{LookupState, PagePosition};
 use crate::{
@@ -14,7 +15,7 @@ use crate::{
         packed_name::PackedName,
         query_name::QueryName,
         source::Source,
-        view::PageView,
+        view::{PageView, View},
     },
     id::Id,
     page::{name::Name, record::RecordType, trie::partial::StoredBuckets},
@@ -27,9 +28,29 @@ impl Answer<'_> {
         let failed = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
         Answer { source: Source::Page, lacking: Some(Lacking { page, name }), ..failed }
     }
+
+    fn for_withheld_wildcard(lacking: Lacking) -> Answer<'static> {
+        let text = format!(
+            "only the whole page shows whether {} covers this name, and it has not arrived yet",
+            lacking.name
+        );
+        let failed = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
+        Answer { source: Source::Page, lacking: Some(lacking), ..failed }
+    }
 }
 
-/// An owner, in wire form, whose bucket is missing.
+impl View {
+    /// Whether a lookup has ended at a wildcard that a light copy does not answer from.
+    pub(crate) fn needs_whole_page(&self, lacking: &Lacking) -> bool {
+        let Some(page) = self.page(&lacking.page) else { return false };
+        let Ok(owner) = lacking.name.relative_to(&page.meta().name) else { return false };
+        page.withholds_wildcards()
+            && owner.is_wildcard()
+            && page.node(owner.wire()).is_some_and(|node| !node.is_empty())
+    }
+}
+
+/// An owner, in wire form, whose bucket is missing. Or a wildcard that is withheld.
 type MissingBucketOwner = Vec<u8>;
 
 /// The entry at an owner. Empty non-terminals do not count, since only some of them are known.
@@ -50,7 +71,12 @@ impl<'v> LookupState<'v> {
             let meta = at.page.meta();
             // The owner is no longer than a name in the page: a wildcard replaces a label.
             let name = Name::from_wire(&[&owner, meta.name.wire()].concat()).ok()?;
-            (self.answer, self.stale) = (Answer::for_missing_bucket(meta.id, name), None);
+            let lacking = Lacking { page: meta.id, name };
+            self.answer = match self.view.needs_whole_page(&lacking) {
+                true => Answer::for_withheld_wildcard(lacking),
+                false => Answer::for_missing_bucket(lacking.page, lacking.name),
+            };
+            self.stale = None;
             None
         })
     }
@@ -86,8 +112,11 @@ impl<'v> LookupState<'v> {
             return Ok(self.descend_labels(at));
         }
         for above in 1..=encloser {
-            if let Some(node) = find_entry(page, &[b"\x01*", name.owner(above, cut)].concat())? {
-                return Ok(self.answer_matched_name(at, node));
+            let wildcard = [b"\x01*", name.owner(above, cut)].concat();
+            match find_entry(page, &wildcard)? {
+                Some(_) if page.withholds_wildcards() => return Err(wildcard),
+                Some(node) => return Ok(self.answer_matched_name(at, node)),
+                None => {}
             }
         }
         // NXDOMAIN would deny all names below this name too (RFC 8020).

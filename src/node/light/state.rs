@@ -2,7 +2,7 @@
 //!
 //! The choices are stored as text, with a line such as `<page id> light` for each page.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     id::Id,
@@ -14,37 +14,66 @@ use crate::{
 pub(crate) struct LightCopyTable {
     /// No page has both a light and a whole copy.
     pub copies: BTreeMap<Id, LightCopy>,
-    /// True: the user chose a light copy. False: the whole page.
-    pub choices: BTreeMap<Id, bool>,
+    pub choices: BTreeMap<Id, CopyChoice>,
+    /// The copies whose whole page has turned out to be over its size limit.
+    pub too_large: BTreeSet<Id>,
     /// Whether the configuration forbids light copies.
     pub is_forbidden: bool,
     /// The public identity keys of this machine's users, as clients have reported them. The keys reported last come last.
     pub own_keys: Vec<PublicKey>,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CopyChoice {
+    Light,
+    Whole,
+    /// The user has sent a request, for which a light copy is enough.
+    ForRequests,
+}
+
+impl CopyChoice {
+    const WORDS: [(CopyChoice, &str); 3] = [
+        (CopyChoice::Light, "light"),
+        (CopyChoice::Whole, "whole"),
+        (CopyChoice::ForRequests, "requests"),
+    ];
+
+    pub(crate) fn is_light(self) -> bool {
+        self != CopyChoice::Whole
+    }
+}
+
 impl LightCopyTable {
+    /// Whether a copy leaves the names of wildcards to the whole page.
+    pub(crate) fn withholds_wildcards(&self, page: &Id) -> bool {
+        self.choices.get(page) != Some(&CopyChoice::Light) && !self.too_large.contains(page)
+    }
+
     pub(crate) fn policy(&self, page: &Id) -> CopyPolicy {
         match self.choices.get(page) {
             _ if self.is_forbidden => CopyPolicy::Whole,
-            Some(true) => CopyPolicy::Light,
-            Some(false) => CopyPolicy::Whole,
-            None => CopyPolicy::BySize,
+            Some(CopyChoice::Light) => CopyPolicy::Light,
+            Some(CopyChoice::Whole) => CopyPolicy::Whole,
+            Some(CopyChoice::ForRequests) if !self.copies.contains_key(page) => CopyPolicy::Light,
+            Some(CopyChoice::ForRequests) | None => CopyPolicy::BySize,
         }
     }
 }
 
-pub(super) fn write_choices(choices: &BTreeMap<Id, bool>) -> Vec<u8> {
-    let word = |is_light: bool| if is_light { "light" } else { "whole" };
-    let lines = choices.iter().map(|(page, is_light)| format!("{page} {}\n", word(*is_light)));
-    lines.collect::<String>().into_bytes()
+pub(super) fn write_choices(choices: &BTreeMap<Id, CopyChoice>) -> Vec<u8> {
+    let line = |(page, choice): (&Id, &CopyChoice)| {
+        let (_, word) = CopyChoice::WORDS.iter().find(|(other, _)| other == choice)?;
+        Some(format!("{page} {word}\n"))
+    };
+    choices.iter().filter_map(line).collect::<String>().into_bytes()
 }
 
 /// None if the text is damaged.
-pub(super) fn read_choices(bytes: &[u8]) -> Option<BTreeMap<Id, bool>> {
-    let choice = |line: &str| match line.split_once(' ')? {
-        (page, "light") => Some((Id::from_hex(page)?, true)),
-        (page, "whole") => Some((Id::from_hex(page)?, false)),
-        _ => None,
+pub(super) fn read_choices(bytes: &[u8]) -> Option<BTreeMap<Id, CopyChoice>> {
+    let choice = |line: &str| {
+        let (page, word) = line.split_once(' ')?;
+        let (choice, _) = CopyChoice::WORDS.iter().find(|(_, other)| *other == word)?;
+        Some((Id::from_hex(page)?, *choice))
     };
     str::from_utf8(bytes).ok()?.lines().map(choice).collect()
 }

@@ -6,7 +6,7 @@ use super::*;
 use crate::{
     clock,
     config::peers::Lan,
-    dns::Lacking,
+    dns::{Answer, Lacking, Rcode, query_name::QueryName},
     governance::chain::ChainProof,
     key::SecretKey,
     limits::{BUCKET_BYTES_MAX, LIGHT_COPY_THRESHOLD_BYTES},
@@ -70,7 +70,7 @@ fn only_entries_of_a_light_copy_are_authentic() {
         lab.ask(asked);
         let view = lab.node.view().load_full();
         let path = (&name(asked)).into();
-        let answer = crate::dns::Answer::look_up(&view, &path, RecordType::A);
+        let answer = Answer::look_up(&view, &path, RecordType::A);
         assert_eq!((answer.authentic, answer.lacking), (expect, None), "{asked}");
     }
 }
@@ -492,9 +492,8 @@ fn the_least_recently_used_buckets_are_surplus() {
     assert_eq!([kept.len(), lab.node.store.list_light_files().len() - 1], [LIGHT_BUCKETS_MAX; 2]);
 }
 
-#[test]
-fn a_query_waits_for_its_bucket_over_the_network() {
-    let lab = Lab::with_light_copy(1, hosts(2000));
+/// Connects the node to its first peer over loopback, and runs a test with the node's side.
+fn over_the_network(lab: &Lab, test: impl FnOnce(&PeersService)) {
     let runtime = crate::runtime::SharedRuntime::start().unwrap();
     let start = |node: &Arc<Node>, contacts| {
         let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
@@ -524,15 +523,76 @@ fn a_query_waits_for_its_bucket_over_the_network() {
     };
     let (giving, at) = start(&lab.peers[0], Vec::new());
     let (taking, _) = start(&lab.node, vec![at.parse().unwrap()]);
-    let (asked, _) = unfetched(&lab);
-    let lacking = Lacking { page: lab.page, name: name(&asked) };
-    let begun = clock::ticks();
-    while !taking.fetch_now(&lacking) {
-        assert!(clock::ticks() - begun < 30_000);
-        clock::pause(std::time::Duration::from_millis(5));
-    }
-    assert_ne!(unfetched(&lab).0, asked);
-    assert!(!taking.fetch_now(&Lacking { page: lab.page, name: name("n1.other") }));
+    test(&taking);
     taking.stop();
     giving.stop();
+}
+
+/// The response code of a name, once the node has fetched all that it lacks.
+fn resolve(lab: &Lab, peers: &PeersService, asked: &str) -> Rcode {
+    let begun = clock::ticks();
+    loop {
+        let view = lab.node.view().load_full();
+        let answer = Answer::look_up(&view, &QueryName::from(&name(asked)), RecordType::A);
+        let Some(lacking) = answer.lacking else { return answer.rcode };
+        assert!(clock::ticks() - begun < 30_000, "{lacking:?}");
+        if !peers.fetch_now(&lacking) {
+            clock::pause(std::time::Duration::from_millis(5));
+        }
+    }
+}
+
+#[test]
+fn a_query_waits_for_its_bucket_over_the_network() {
+    let lab = Lab::with_light_copy(1, hosts(2000));
+    over_the_network(&lab, |peers| {
+        let (asked, _) = unfetched(&lab);
+        assert_eq!(resolve(&lab, peers, &asked), Rcode::NOERROR);
+        assert_ne!(unfetched(&lab).0, asked);
+        assert!(!peers.fetch_now(&Lacking { page: lab.page, name: name("n1.other") }));
+    });
+}
+
+/// `a.b` hides the wildcard from `x.b`.
+fn hosts_with_wildcard() -> Vec<Record> {
+    let address = |owner: &str| (owner.to_owned(), RecordType::A, vec![10, 0, 0, 7]);
+    hosts(3000).into_iter().chain(["*", "a.b"].map(address)).collect()
+}
+
+#[test]
+fn a_wildcard_makes_an_unchosen_copy_whole() {
+    for has_sent_request in [false, true] {
+        let lab = Lab::with_unchosen_light_copy(hosts_with_wildcard());
+        if has_sent_request {
+            lab.node.keep_light_copy_for_requests(&lab.page).unwrap();
+        }
+        over_the_network(&lab, |peers| {
+            assert_eq!(resolve(&lab, peers, "n7.ct"), Rcode::NOERROR);
+            assert!(lab.node.has_light_copy(&lab.page));
+            assert_eq!(resolve(&lab, peers, "x.b.ct"), Rcode::NXDOMAIN);
+            assert!(lab.node.page(&lab.page).is_some());
+        });
+    }
+}
+
+#[test]
+fn a_page_over_its_size_limit_keeps_its_wildcards() {
+    let mut lab = Lab::with_unchosen_light_copy(hosts_with_wildcard());
+    let limit = Wish { pace: Pace::Live, bytes_max: Some(1000), bytes_per_second_max: None };
+    lab.node.wishes.set(&lab.node.store, &lab.page, limit).unwrap();
+    over_the_network(&lab, |peers| assert_eq!(resolve(&lab, peers, "x.ct"), Rcode::NOERROR));
+
+    lab.restart();
+    assert!(lab.node.has_light_copy(&lab.page));
+    assert_eq!(lab.ask("x.ct"), "NOERROR 7");
+    lab.node.remove_light_copy(&lab.page);
+    assert_eq!(lab.node.store.list_light_files(), [""; 0]);
+}
+
+#[test]
+fn choosing_the_light_copy_releases_its_wildcards() {
+    let mut lab = Lab::with_unchosen_light_copy(hosts_with_wildcard());
+    assert_eq!(lab.ask("x.ct"), "SERVFAIL");
+    lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
+    assert_eq!(lab.ask("x.ct"), "NOERROR 7");
 }

@@ -50,7 +50,10 @@ pub(crate) fn fetch_page_for_request(
     }
     let peers = api.peers().ok_or(ProposalError::NoPeersForRequest { page })?;
     let before = node.light_choice(&page);
-    node.set_light_choice(&page, Some(!node.forbids_light_copies() && !name.is_root()))?;
+    match node.forbids_light_copies() || name.is_root() {
+        true => node.set_light_choice(&page, Some(false))?,
+        false => node.keep_light_copy_for_requests(&page)?,
+    }
     let progress: Progress = &mut |_, _, _| {};
     peers.join(&Lacking { page, name }, progress).map(Some).or_else(|why| {
         node.set_light_choice(&page, before)?;
@@ -98,9 +101,7 @@ pub(super) fn queue_in_outbox(
     RecordSets::admit(asking.sets.clone(), &asking.owner, &copy.name).map_err(|refusal| {
         Failure::refused(format!("the request is refused: {}", PetitionRefusal::from(refusal)))
     })?;
-    if node.light_choice(&copy.id()).is_none() {
-        node.set_light_choice(&copy.id(), Some(true))?;
-    }
+    node.keep_light_copy_for_requests(&copy.id())?;
     outbox::enqueue_petition(node, petition, now).map(drop)
 }
 

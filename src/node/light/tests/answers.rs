@@ -103,13 +103,26 @@ fn use_small_buckets(lab: &Lab) {
 /// N12 accepts: answers that equal the whole page's answers, but for the differences that the rule lists.
 #[test]
 fn answers_equal_those_of_the_whole_page() {
+    compare_random_pages(true);
+}
+
+/// A copy that the user has not chosen has no exception for hidden wildcards. It asks for the whole page instead.
+#[test]
+fn an_unchosen_copy_gives_no_denied_records() {
+    compare_random_pages(false);
+}
+
+fn compare_random_pages(is_chosen: bool) {
     let seeds = if std::env::var_os("DJDNS_FULL").is_some() { 400 } else { 8 };
     let types = [RecordType::A, RecordType::MX, RecordType::DS, RecordType::PAGE, RecordType::ANY];
     let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
     for seed in 0..seeds {
         let chance = &mut Chance(seed << 32);
         let (sub, raw) = found("sub.ct", vec![("a".to_owned(), RecordType::A, vec![10, 9, 9, 9])]);
-        let mut lab = Lab::with_light_copy(1, random_page(chance, sub));
+        let mut lab = match is_chosen {
+            true => Lab::with_light_copy(1, random_page(chance, sub)),
+            false => Lab::with_unchosen_light_copy(random_page(chance, sub)),
+        };
         [&lab.node, &lab.peers[0]].into_iter().for_each(|node| hold(node, &raw));
         lab.change(0, &format!("{}.a", chance.owner(1)), Some(1));
         lab.change(0, "n5", None);
@@ -136,8 +149,17 @@ fn answers_equal_those_of_the_whole_page() {
                 assert_eq!(Some(fast), respond(&light_view, &query(&asked, rtype), Transport::Udp));
                 *seen.entry("fast").or_default() += 1;
             }
+            let is_withheld =
+                light.lacking.as_ref().is_some_and(|it| light_view.needs_whole_page(it));
             if hides_wildcard(whole_view.page(&lab.page).unwrap(), &asked, &whole) {
                 *seen.entry("hidden wildcard").or_default() += 1;
+                if is_chosen {
+                    continue;
+                }
+            }
+            if is_withheld {
+                assert!(!is_chosen && light.rcode == Rcode::SERVFAIL, "{context}");
+                assert!(light.answer.is_empty(), "{context}");
                 continue;
             }
             let is_absent = whole.rcode == Rcode::NXDOMAIN && light.rcode == Rcode::NOERROR;

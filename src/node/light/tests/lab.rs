@@ -19,6 +19,7 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, SecretKey},
+    limits::LIGHT_COPY_THRESHOLD_BYTES,
     node::{Node, env::Environment, log::replay::PageLog},
     page::{
         Page, RawPage,
@@ -118,7 +119,7 @@ fn open(disk: &FakeDisk, number: u8, clock: &Arc<AtomicU64>) -> Arc<Node> {
 
 fn engine(node: &Node) -> SyncEngine {
     let mut engine = SyncEngine::new(node.key(), 1, None);
-    engine.enable_light_copies();
+    engine.enable_light_copies(LIGHT_COPY_THRESHOLD_BYTES);
     engine
 }
 
@@ -162,6 +163,17 @@ impl Lab {
         lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
         lab.connect(0);
         lab.want(Want::Anchor);
+        assert!(lab.node.has_light_copy(&lab.page));
+        lab
+    }
+
+    /// The same, but a query has brought the page, and every page counts as too large to be whole.
+    pub(crate) fn with_unchosen_light_copy(records: Vec<Record>) -> Lab {
+        let mut lab = Lab::new(1, records);
+        lab.engine.enable_light_copies(0);
+        lab.host(0, 1);
+        lab.connect(0);
+        lab.want(Want::Resolve);
         assert!(lab.node.has_light_copy(&lab.page));
         lab
     }
@@ -338,8 +350,8 @@ impl Lab {
         loop {
             let view = self.node.view().load_full();
             let lacking = Answer::look_up(&view, &path, rtype).lacking;
-            let Some(Lacking { page, name: missing }) =
-                lacking.filter(|link| view.is_light_copy(&link.page))
+            let Some(Lacking { page, name: missing }) = lacking
+                .filter(|link| view.is_light_copy(&link.page) && !view.needs_whole_page(link))
             else {
                 return fetched;
             };
