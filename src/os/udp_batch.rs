@@ -80,6 +80,31 @@ mod tests {
     }
 
     #[test]
+    fn answers_to_one_client_stay_separate_datagrams() {
+        let (server, client) = pair("127.0.0.1:0");
+        let other = UdpSocket::bind("127.0.0.1:0").unwrap();
+        other.connect(server.local_addr().unwrap()).unwrap();
+        // Equal, shorter, longer and missing answers, and a second client between them.
+        let lengths = [40, 40, 40, 25, 25, 60, 0, 60, 60, 60, 1232, 1232, 1];
+        let source = |n: usize| if n == 8 { &other } else { &client };
+        (0..lengths.len()).for_each(|n| assert_eq!(source(n).send(b"q").unwrap(), 1));
+
+        let mut batch = Batch::new();
+        assert_eq!(receive(&mut batch, &server), lengths.len());
+        for (n, len) in lengths.into_iter().enumerate() {
+            batch.slot(n).1.fill(n as u8);
+            batch.answer(n, len);
+        }
+        assert_eq!(batch.send_on(&server), 0);
+
+        let mut received = [0; 4096];
+        for (n, len) in lengths.into_iter().enumerate().filter(|(_, len)| *len > 0) {
+            let count = source(n).recv(&mut received).unwrap();
+            assert_eq!(received[..count], vec![n as u8; len]);
+        }
+    }
+
+    #[test]
     fn a_datagram_is_cut_to_the_length_of_its_buffer() {
         let (server, client) = pair("127.0.0.1:0");
         let mut batch = Batch::new();

@@ -4,6 +4,9 @@
 //! one lookup. A batch allocates its buffers once. Each answer reuses the address that the kernel wrote for
 //! the query. On `0.0.0.0` and `[::]` it also leaves from the address that was queried, as clients require.
 //!
+//! A busy client on this machine, such as a proxy, has several queries in one batch. Its answers of equal length pass the network stack
+//! as one packet, which the kernel divides at the client's socket (`UDP_SEGMENT` in udp(7)). Other devices may refuse such packets.
+//!
 //! A single query finds the processor's caches cold, and each call into another part of the program then costs more than
 //! its work. So the loops use indices: builds without link-time optimisation do not inline nested `zip`s.
 //!
@@ -19,8 +22,10 @@ use std::{
     mem::zeroed,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6, UdpSocket},
     os::fd::{AsRawFd, BorrowedFd, RawFd},
-    ptr,
+    ptr, slice,
 };
+
+use nix::sys::socket::{getsockopt, sockopt};
 
 use super::Room;
 use crate::limits::{DNS_UDP_BATCH, DNS_UDP_QUERY_BYTES_MAX, UDP_ANSWER_BYTES_MAX};
@@ -38,6 +43,8 @@ pub struct Batch {
     controls: Box<[ControlMessage]>,
     /// How many slots hold a datagram.
     received: usize,
+    /// Whether the kernel can divide packets. An older one would send them whole.
+    can_segment: bool,
 }
 
 /// A received datagram, with the buffer for its answer.
@@ -75,7 +82,7 @@ union RawSocketAddress {
     v6: libc::sockaddr_in6,
 }
 
-/// A control message with the local address of a datagram (cmsg(3), ip(7), ipv6(7)). Plain old data as well.
+/// A control message with the local address of a datagram (cmsg(3), ip(7), ipv6(7)), or the size of segments. Plain old data as well.
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct ControlMessage {
@@ -88,6 +95,7 @@ struct ControlMessage {
 union PacketInfo {
     v4: libc::in_pktinfo,
     v6: libc::in6_pktinfo,
+    segment_bytes: u16,
 }
 
 /// Distance between the buffers of queries. At a power of two all of them would compete for the same cache sets.
@@ -95,6 +103,9 @@ const QUERY_STRIDE: usize = DNS_UDP_QUERY_BYTES_MAX + 64;
 
 /// Answers that have waited, and are sent with one call (choice: more are rarely ready together).
 const DEFERRED_ANSWERS_PER_CALL: usize = 16;
+
+/// Answers in one packet (choice: within the kernel's 64 segments, and its 64 KiB).
+const SEGMENTS_MAX: usize = 32;
 
 const ADDRESS_BYTES: libc::socklen_t = size_of::<RawSocketAddress>() as libc::socklen_t;
 
@@ -115,6 +126,7 @@ impl Batch {
             answers: vec![[0; UDP_ANSWER_BYTES_MAX as usize]; DNS_UDP_BATCH].into(),
             controls: vec![control; DNS_UDP_BATCH].into(),
             received: 0,
+            can_segment: can_segment(),
         }
     }
 
@@ -140,7 +152,7 @@ impl Batch {
             let part = &mut self.parts[n];
             let header = &mut self.headers[n];
             *part = to_iovec(&mut self.queries[n][..DNS_UDP_QUERY_BYTES_MAX]);
-            header.msg_hdr = message(&mut self.slots[n].from, ADDRESS_BYTES, part);
+            header.msg_hdr = message(&mut self.slots[n].from, ADDRESS_BYTES, slice::from_mut(part));
             attach_control_message(
                 &mut header.msg_hdr,
                 &mut self.controls[n],
@@ -209,7 +221,7 @@ impl Batch {
         slot.answer_len = len.min(usize::from(UDP_ANSWER_BYTES_MAX));
     }
 
-    /// Sends each answer to the source of its query. Returns how many could not be sent; when the socket's
+    /// Sends each answer to the source of its query. Returns how many packets could not be sent; when the socket's
     /// send buffer is full, that includes all remaining ones.
     pub fn send(&mut self, socket: BorrowedFd<'_>) -> usize {
         self.flush(socket.as_raw_fd())
@@ -218,16 +230,29 @@ impl Batch {
     #[inline]
     fn flush(&mut self, socket: RawFd) -> usize {
         let mut total = 0;
-        for (n, slot) in self.slots[..self.received].iter_mut().enumerate() {
-            if slot.answer_len == 0 {
+        let mut first = 0;
+        while first < self.received {
+            if self.slots[first].answer_len == 0 {
+                first += 1;
                 continue;
             }
-            let part = &mut self.parts[total];
-            let header = &mut self.headers[total];
-            *part = to_iovec(&mut self.answers[n][..slot.answer_len]);
-            header.msg_hdr = message(&mut slot.from, slot.from_len, part);
-            attach_control_message(&mut header.msg_hdr, &mut self.controls[n], slot.control_len);
+
+            let end = self.end_of_packet(first);
+            for n in first..end {
+                self.parts[n] = to_iovec(&mut self.answers[n][..self.slots[n].answer_len]);
+            }
+
+            let slot = &mut self.slots[first];
+            let control = &mut self.controls[first];
+            let header = &mut self.headers[total].msg_hdr;
+            *header = message(&mut slot.from, slot.from_len, &mut self.parts[first..end]);
+            let control_len = match end - first {
+                1 => slot.control_len,
+                _ => control.set_segment_size(slot.answer_len),
+            };
+            attach_control_message(header, control, control_len);
             total += 1;
+            first = end;
         }
         let mut done = 0;
         let mut lost = 0;
@@ -236,8 +261,8 @@ impl Batch {
             let list = rest.as_mut_ptr();
             let len = rest.len() as libc::c_uint;
             // On 64 bits, musl's sendmmsg makes one system call for each datagram.
-            // SAFETY: each of the `len` headers was made above, and leads to the address, control and part of
-            // a slot of its own, with correct lengths. Its padding is zero, as the kernel requires.
+            // SAFETY: each of the `len` headers was made above, and leads to the address, control and parts of
+            // slots of its own, with correct lengths. Its padding is zero, as the kernel requires.
             let sent =
                 unsafe { libc::syscall(libc::SYS_sendmmsg, socket, list, len, libc::MSG_DONTWAIT) };
             match usize::try_from(sent) {
@@ -252,6 +277,34 @@ impl Batch {
         }
         lost
     }
+
+    /// The slot after the answers that leave in one packet with the answer in `first`. Only the last of them may be shorter.
+    #[inline]
+    fn end_of_packet(&self, first: usize) -> usize {
+        let mut end = first + 1;
+        let head = &self.slots[first];
+        // The place of the control message may be taken by the local address.
+        if end == self.received || !self.can_segment || head.control_len != 0 {
+            return end;
+        }
+        let Some(client) = head.from.read(head.from_len).filter(|it| it.ip().is_loopback()) else {
+            return end;
+        };
+
+        while end < self.received.min(first + SEGMENTS_MAX)
+            && self.slots[end - 1].answer_len == head.answer_len
+            && (1..=head.answer_len).contains(&self.slots[end].answer_len)
+            && self.slots[end].from.read(self.slots[end].from_len) == Some(client)
+        {
+            end += 1;
+        }
+        end
+    }
+}
+
+fn can_segment() -> bool {
+    let socket = socket2::Socket::new(socket2::Domain::IPV4, socket2::Type::DGRAM, None);
+    socket.is_ok_and(|socket| getsockopt(&socket, sockopt::UdpGsoSegment).is_ok())
 }
 
 impl Datagram<'_> {
@@ -292,7 +345,8 @@ impl ReturnPath {
         for (((path, answer), part), header) in answers.iter_mut().zip(&mut parts).zip(&mut headers)
         {
             *part = to_iovec(answer);
-            header.msg_hdr = message(&mut path.slot.from, path.slot.from_len, part);
+            header.msg_hdr =
+                message(&mut path.slot.from, path.slot.from_len, slice::from_mut(part));
             attach_control_message(&mut header.msg_hdr, &mut path.control, path.slot.control_len);
         }
 
@@ -313,6 +367,16 @@ impl ReturnPath {
 }
 
 impl ControlMessage {
+    /// Makes the kernel divide a packet into datagrams of this size. Returns the length of the message in octets.
+    fn set_segment_size(&mut self, bytes: usize) -> u32 {
+        let len = size_of::<libc::cmsghdr>() + size_of::<u16>();
+        self.header.cmsg_level = libc::SOL_UDP;
+        self.header.cmsg_type = libc::UDP_SEGMENT;
+        self.header.cmsg_len = len as _;
+        self.info.segment_bytes = bytes as u16;
+        len as u32
+    }
+
     /// Turns the destination of a query into the source of its answer. Returns the length in octets, or 0 if the
     /// kernel has to choose the source. The routing table chooses the interface, unless the address is link-local.
     fn reverse(&mut self) -> u32 {
@@ -367,19 +431,19 @@ fn to_iovec(bytes: &mut [u8]) -> libc::iovec {
     libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() }
 }
 
-/// A message header with one part and an address of at most `len` octets.
+/// A message header with these parts and an address of at most `len` octets.
 #[inline]
 fn message(
     from: &mut RawSocketAddress,
     len: libc::socklen_t,
-    part: &mut libc::iovec,
+    parts: &mut [libc::iovec],
 ) -> libc::msghdr {
     // SAFETY: all zeros is a valid value: numbers and null pointers.
     let mut header: libc::msghdr = unsafe { zeroed() };
     header.msg_name = ptr::from_mut(from).cast();
     header.msg_namelen = len;
-    header.msg_iov = part;
-    header.msg_iovlen = 1;
+    header.msg_iov = parts.as_mut_ptr();
+    header.msg_iovlen = parts.len() as _;
     header
 }
 
