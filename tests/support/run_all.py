@@ -22,7 +22,7 @@ RESULTS = ROOT / "target/suites"
 # .ci/run runs the first suite, and a release runs the second.
 ELSEWHERE = ["rust", "platforms"]
 # These suites measure time or keep all processors busy. The other suites mostly wait, so two run at once.
-ALONE = ["heavy", "timed", "slow", "namespaces", "progress", "readers", "registry"]
+ALONE = ["heavy", "timed", "slow", "namespaces", "progress", "readers", "registry", "upstreams"]
 PARALLEL = 2
 # These variables would leave out a part of a suite.
 FILTERS = ["TARGETS", "PARTS", "SCALE", "MODERATORS", "DJDNS_STORIES"]
