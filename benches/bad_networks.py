@@ -25,8 +25,8 @@ The exit code is 0 if in every scenario DJDNS
     With loss it is the expected number of names for which both sends of A or of AAAA get no response, plus two standard
     deviations. A name does not count if the filter was down in the 3 s before its lookup, or in the second after it;
 
-and if in sum it fails at most half as many lookups as Unbound, both in the basic scenarios and in all. A sum is judged only if
-all its scenarios have run.
+and if in sum it fails at most a third as many lookups as Unbound, both in the basic scenarios and in all. A sum is judged only
+if all its scenarios have run.
 
 It is 1 if not, and 2 if the setup fails or the machine is too busy to keep time. Each peer is judged by the same rule against
 the other peers, for information. Unbound is the only peer with an encrypted upstream (always over TLS), with validation, with
@@ -111,9 +111,9 @@ def sum_up(title: str, scenarios: dict[str, Scenario], results: dict[str, dict[s
         failed[contestant] = sum(len(it.failed) for it in own)
         print(f"  {Path(contestant).name:30}{failed[contestant]:6}{sum(it.lookups for it in own):9}")
 
-    is_complete, is_worse = len(ran) == len(scenarios), 2 * failed[DJDNS] > failed["unbound"]
+    is_complete, is_worse = len(ran) == len(scenarios), 3 * failed[DJDNS] > failed["unbound"]
     verdict = "not judged" if not is_complete else "WORSE" if is_worse else "ok"
-    print(f"  failed lookups of djdns / unbound (at most half): {failed[DJDNS]} / {failed['unbound']}, {verdict}")
+    print(f"  failed lookups of djdns / unbound (at most a third): {failed[DJDNS]} / {failed['unbound']}, {verdict}")
     return is_complete and is_worse
 
 

@@ -145,10 +145,10 @@ def says(*words):
 
 class Order(lab.Test):
     def test_a_reload_sets_the_order(self):
-        configure(PIHOLE, f"{SPARE}#5335")
+        configure(PIHOLE, f"{SPARE}#5335", more='upstream-order = "fastest"')
         self.assertIn("192.0.2.2", [Response(new_name()).address for _ in range(10)])
         rules = f'[rules]\n"corp.example" = ["{SPARE}#5335", "{PIHOLE}"]\n"lab.example" = ["{PIHOLE}", "{SPARE}#5335"]'
-        write(PIHOLE, f"{SPARE}#5335", more=LISTED + rules)
+        write(PIHOLE, f"{SPARE}#5335", more=rules)
         home.run("config", "reload")
         lab.wait_for(lambda: "upstream-order" in home.log.read_text(), "the reload")
         self.assertRegex(says("config", "show"), r"upstream-order \S* ?listed")
