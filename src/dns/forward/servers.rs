@@ -236,6 +236,9 @@ impl ServerSet {
                 ExchangeEvent::News(ExchangeNews::RefusedResend) => {
                     retry.on_refused_resend(&mut pool, n, now)
                 }
+                ExchangeEvent::News(ExchangeNews::TcpDenial) => {
+                    retry.on_tcp_denial(&mut pool, n, now)
+                }
                 ExchangeEvent::Pong(Err(ServerError { cause: ExchangeError::Io(_), .. })) => {}
                 ExchangeEvent::Pong(_) => pool.health_mut(n).link.on_pong(now),
                 ExchangeEvent::End(Err(error), _) => retry.on_error(&mut pool, n, &error, now),

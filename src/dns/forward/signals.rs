@@ -27,6 +27,7 @@ pub(super) struct ResendSignals {
 pub(super) enum ExchangeNews {
     Truncation,
     RefusedResend,
+    TcpDenial,
 }
 
 /// What triggers the resends.

@@ -40,7 +40,9 @@ class SlowRelay:
             wire, client = self.socket.recvfrom(4096)
             question = dns.message.from_wire(wire).question[0]
             key = (question.name.to_text().lower(), dns.rdatatype.to_text(question.rdtype))
-            self.rounds.setdefault(key, self.answered + 1)
+            # A query for localhost only shows that the link works, and no lookup waits for it.
+            if key[0] != "localhost.":
+                self.rounds.setdefault(key, self.answered + 1)
             threading.Thread(target=self.respond, args=(wire, client, key, time.monotonic() + self.delay), daemon=True).start()
 
     def respond(self, wire, client, key, due):

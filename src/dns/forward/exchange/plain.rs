@@ -57,6 +57,8 @@ const TCP_TIMEOUT: Duration = Duration::from_secs(1);
 const LOWER_CASE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the answer to a send without EDNS waits for the answer with it. Unbound answers the newest copy of a query first.
 const EDNS_ANSWER_TIMEOUT: Duration = Duration::from_millis(100);
+/// How long a denial over TCP waits for the answer in a datagram (choice: the client still gets it before glibc's timeout).
+const TCP_DENIAL_DELAY: Duration = Duration::from_secs(4);
 /// Response codes of servers that do not support EDNS or its version.
 const NO_EDNS_RCODES: [Rcode; 3] = [Rcode::FORMERR, Rcode::NOTIMP, Rcode::BADVERS];
 
@@ -326,6 +328,11 @@ impl Plain {
                 },
                 kept = await_optional_future(&mut fallback) => return Ok(kept),
                 result = await_optional_future(&mut added_tcp) => match result {
+                    Ok(kept) if self.renews_ids && kept.rcode == Rcode::NXDOMAIN && kept.blocking_error().is_none() => {
+                        request.signals.report_news(ExchangeNews::TcpDenial);
+                        fallback = Some(Box::pin(delay_tcp_denial(kept)));
+                        continue;
+                    }
                     Ok(kept) if kept.is_answer() || kept.blocking_error().is_some() => {
                         request.signals.report_answered_send(AnsweredSend::AddedTcp);
                         return Ok(kept);
@@ -548,6 +555,12 @@ impl Plain {
         }
         (message, asked)
     }
+}
+
+/// Returns a denial after the datagram's answer has had its time. If the first server of a dnsmasq has no TCP, its next server answers.
+async fn delay_tcp_denial(kept: Kept) -> Kept {
+    sleep(TCP_DENIAL_DELAY).await;
+    kept
 }
 
 fn message_id(message: &[u8]) -> Option<u16> {

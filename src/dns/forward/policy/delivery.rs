@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use super::{RetryAction, RetryState};
+use super::{AnsweredSend, RetryAction, RetryState};
 use crate::{
     dns::forward::{exchange::Question, pool::Pool},
     limits::*,
@@ -65,20 +65,27 @@ impl RetryState<'_> {
     /// Takes note of a spare's NXDOMAIN, if the first upstream is still working on the name and may know it. The query then waits for
     /// that upstream as long as glibc would. Returns false if the denial ends the query.
     pub(crate) fn postpone_denial(&mut self, pool: &mut Pool, server: usize, now: Tick) -> bool {
-        if self.target_index(server) == Some(0) {
+        if self.target_index(server) == Some(0) || !pool.uses_listed_order() {
             return false;
         }
         let first = &self.targets[0];
-        let Some(exchange) = first.exchange.as_ref().filter(|_| pool.uses_listed_order()) else {
-            return false;
+        let may_answer = match &first.exchange {
+            Some(exchange) => now < exchange.held_until || !first.is_silent(pool),
+            None => first.postponement.is_some(),
         };
-        if now >= exchange.held_until && first.is_silent(pool) {
+        if !may_answer {
             return false;
         }
 
-        self.deadline = self.deadline.min(exchange.started_at + STUB_RESEND_AFTER);
+        self.deadline = self.deadline.min(self.started_at + STUB_RESEND_AFTER);
         self.targets.truncate(1);
         pool.record_response(server, now);
         true
+    }
+
+    /// Takes note that the first upstream has denied the name over TCP, and its exchange waits for the datagram. No spare is asked then.
+    pub(crate) fn on_tcp_denial(&mut self, pool: &mut Pool, server: usize, now: Tick) {
+        pool.health_mut(server).on_answer(self.question.qtype(), AnsweredSend::AddedTcp, now);
+        self.targets.truncate(1);
     }
 }

@@ -117,6 +117,18 @@ fn a_full_upstream_gets_a_burst_bit_by_bit() {
 }
 
 #[test]
+fn a_spares_denial_waits_for_a_full_upstream() {
+    let link = |packet: Packet| match packet.server {
+        0 if packet.lookup >= 50 && packet.at < 1400 => Some((Reply::Refusal, 2)),
+        0 => answer_after(2000u64.saturating_sub(packet.at) + 2),
+        _ => Some((Reply::Denial, 10)),
+    };
+    let times: Vec<u64> = (0..70).collect();
+    let run = simulate(&scenario(ROUTER_AND_SPARE, Box::new(link)), &lookups_at(&times), 1);
+    assert!(run.outcomes[50..].iter().all(|outcome| outcome.result == Ok(0)));
+}
+
+#[test]
 fn a_refused_resend_does_not_end_its_query() {
     let link = |packet: Packet| match packet.is_first {
         true => answer_after(1500),
