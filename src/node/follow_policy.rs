@@ -145,6 +145,9 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
         node.wishes.set(&node.store, &id, policy)?;
         node.on_page_choice_changed(&id);
     }
+    if policy.bytes_max != before.bytes_max {
+        node.unmark_light_copy_as_too_large(&id)?;
+    }
     if let Some(yes) = change.announce {
         // The DHT gets the announcement when the whole page has arrived.
         if yes && node.has_light_copy(&id) && node.light_choice(&id) != Some(false) {

@@ -1,7 +1,7 @@
 //! Stores and serves the light copies of a node (N12).
 //!
-//! A copy has one file for its seal, one for its seats, one for each bucket, and an empty one if its page is too large. Peers can supply all of them again. So a change is
-//! served before it is written, and is still served if the disk is full.
+//! A copy has one file for its seal, one for its seats, one for each bucket, and an empty one if its page is too large. Peers can supply
+//! all of them again. So a change is served before it is written, and is still served if the disk is full.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,7 +33,8 @@ use crate::{
     id::Id,
     key::{PublicKey, RawKey},
     limits::{
-        LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX, LIGHT_SEATS_MEMORY_MAX, WISHES_MAX,
+        ASKED_PAGE_BYTES_MAX, LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX,
+        LIGHT_SEATS_MEMORY_MAX, WISHES_MAX,
     },
     page::{
         entry::RecordSets,
@@ -197,7 +198,11 @@ impl Node {
 
     /// The user's choice for a page. True: a light copy.
     pub(crate) fn light_choice(&self, id: &Id) -> Option<bool> {
-        self.lock_state().light.choices.get(id).map(|choice| choice.is_light())
+        self.copy_choice(id).map(CopyChoice::is_light)
+    }
+
+    pub(crate) fn copy_choice(&self, id: &Id) -> Option<CopyChoice> {
+        self.lock_state().light.choices.get(id).copied()
     }
 
     /// Stores the user's choice for a page, or removes it.
@@ -220,7 +225,11 @@ impl Node {
         }
     }
 
-    fn set_copy_choice(&self, id: &Id, choice: Option<CopyChoice>) -> Result<(), Failure> {
+    pub(crate) fn set_copy_choice(
+        &self,
+        id: &Id,
+        choice: Option<CopyChoice>,
+    ) -> Result<(), Failure> {
         let mut state = self.lock_state();
         let light = &mut state.light;
         if light.choices.get(id).copied() == choice {
@@ -238,8 +247,12 @@ impl Node {
         Ok(())
     }
 
-    /// Notes that the whole page of a light copy is over its size limit. The copy answers from wildcards from now on.
-    pub(crate) fn mark_light_copy_as_too_large(&self, id: &Id) {
+    /// Notes that the whole page of a light copy has exceeded a limit. If that is its limit for queries, the copy answers from wildcards.
+    pub(crate) fn mark_light_copy_as_too_large(&self, id: &Id, bytes_max: u64) {
+        if bytes_max < self.wishes.of(id).bytes_max.unwrap_or(ASKED_PAGE_BYTES_MAX) {
+            return;
+        }
+
         let mut state = self.lock_state();
         if !state.light.copies.contains_key(id) || !state.light.too_large.insert(*id) {
             return;
@@ -249,6 +262,17 @@ impl Node {
 
         // Without the file, the page is tried once more after a restart.
         let _ = self.store.set_light_file(&too_large_file(id), &[]);
+    }
+
+    /// Lets the whole page be tried again, after its size limit has changed.
+    pub(super) fn unmark_light_copy_as_too_large(&self, id: &Id) -> Result<(), Failure> {
+        let mut state = self.lock_state();
+        if !state.light.too_large.remove(id) {
+            return Ok(());
+        }
+        self.update_wildcard_rule(&mut state, id);
+        drop(state);
+        self.store.remove_light_files(&[too_large_file(id)]).map_err(sentence)
     }
 
     fn update_wildcard_rule(&self, state: &mut NodeState, id: &Id) {
@@ -287,10 +311,10 @@ impl Node {
             let prefix = KeyPrefix::among(&entry_key(&owner), names);
             Arc::make_mut(&mut copy.buckets).copy(prefix, page.state(), now);
         }
-        let before = self.light_choice(&page.id());
+        let before = self.copy_choice(&page.id());
         self.set_light_choice(&page.id(), Some(true))?;
         if let Err(error) = self.remove_page(&page.id()) {
-            self.set_light_choice(&page.id(), before)?;
+            self.set_copy_choice(&page.id(), before)?;
             return Err(sentence(error));
         }
         self.add_light_copy(copy);

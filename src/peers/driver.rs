@@ -224,7 +224,7 @@ impl SyncDriver {
             if let Output::Event(Event::GaveUp { page, .. }) = &output
                 && let Some(bytes_max) = self.engine.take_exceeded_limit(page)
             {
-                self.shared.node.mark_light_copy_as_too_large(page);
+                self.shared.node.mark_light_copy_as_too_large(page, bytes_max);
                 if self.shared.lock_wanted_pages().is_searching(page, FetchReason::Tree) {
                     self.shared.node.on_tree_download_too_large(*page, bytes_max);
                 }

@@ -19,7 +19,7 @@ use crate::{
     hooks::Features,
     id::Id,
     key::PublicKey,
-    node::{Node, Progress, petitions::inbox, select::stored_name},
+    node::{Node, Progress, light::state::CopyChoice, petitions::inbox, select::stored_name},
     util::sort::CompactSort as _,
 };
 
@@ -141,7 +141,8 @@ fn copy_settings(
         has_copied = true;
     }
 
-    if let (Some(is_light), None) = (node.light_choice(&old.id), node.light_choice(&new.id)) {
+    let chosen = node.copy_choice(&old.id).filter(|choice| *choice != CopyChoice::ForRequests);
+    if let (Some(is_light), None) = (chosen.map(CopyChoice::is_light), node.copy_choice(&new.id)) {
         // A page that is needed whole here stays whole.
         let request = LightCopyRequest::Follow { page: new.id.to_string(), is_light };
         has_copied |= light::handle(api, request, progress).is_ok();

@@ -145,7 +145,7 @@ fn convert_to_full_copy(
     name: Option<Name>,
     progress: Progress,
 ) -> Result<PageCopyState, Failure> {
-    let before = api.node.light_choice(id);
+    let before = api.node.copy_choice(id);
     api.node.set_light_choice(id, Some(false))?;
     if api.node.page(id).is_some() {
         return Ok(PageCopyState::Whole);
@@ -157,7 +157,7 @@ fn convert_to_full_copy(
         Ok(joining) if joining.state() == JoinState::Fetched => Ok(PageCopyState::Whole),
         Ok(joining) => Ok(PageCopyState::WholeOnceFetched(Some(joining))),
         Err(why) => {
-            api.node.set_light_choice(id, before)?;
+            api.node.set_copy_choice(id, before)?;
             Err(Failure::refused(format!("the page stays a light copy: {why}")))
         }
     }

@@ -585,8 +585,12 @@ fn a_page_over_its_size_limit_keeps_its_wildcards() {
     lab.restart();
     assert!(lab.node.has_light_copy(&lab.page));
     assert_eq!(lab.ask("x.ct"), "NOERROR 7");
-    lab.node.remove_light_copy(&lab.page);
-    assert_eq!(lab.node.store.list_light_files(), [""; 0]);
+
+    // A tree's budget is not the page's limit.
+    lab.node.unmark_light_copy_as_too_large(&lab.page).unwrap();
+    lab.node.mark_light_copy_as_too_large(&lab.page, 999);
+    lab.restart();
+    assert_eq!(lab.ask("x.ct"), "SERVFAIL");
 }
 
 #[test]

@@ -49,14 +49,14 @@ pub(crate) fn fetch_page_for_request(
             .ok_or_else(|| ProposalError::OtherName { page, name, its_name }.into());
     }
     let peers = api.peers().ok_or(ProposalError::NoPeersForRequest { page })?;
-    let before = node.light_choice(&page);
+    let before = node.copy_choice(&page);
     match node.forbids_light_copies() || name.is_root() {
         true => node.set_light_choice(&page, Some(false))?,
         false => node.keep_light_copy_for_requests(&page)?,
     }
     let progress: Progress = &mut |_, _, _| {};
     peers.join(&Lacking { page, name }, progress).map(Some).or_else(|why| {
-        node.set_light_choice(&page, before)?;
+        node.set_copy_choice(&page, before)?;
         Err(Failure::refused(format!("{page} cannot be fetched: {why}")))
     })
 }
