@@ -115,6 +115,6 @@ pub struct ProposedEntry {
     pub sets: Vec<RecordSet>,
     /// The paths and hashes of its site's files, sorted by path, if the node may not have that version.
     pub files: Option<Vec<(String, Id)>>,
-    /// The version of the site that the folder last equalled.
-    pub folder_version: Option<Id>,
+    /// The versions of the site whose work the folder has.
+    pub folder_versions: Vec<Id>,
 }

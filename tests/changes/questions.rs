@@ -87,6 +87,9 @@ fn a_file_that_both_have_edited_needs_consent() {
     decide(&mut club, "site publish anns www.ourclub --as ann");
     club.run("site get www.ourclub bens");
     club.run("site get www.ourclub cleos");
+    club.write("cleos/style.css", "green");
+    club.run("site publish cleos www.ourclub --as cleo");
+    club.run("undo --yes --as cleo");
     club.write("bens/index.html", "Sunday");
     decide(&mut club, "site publish bens www.ourclub --as ben");
 

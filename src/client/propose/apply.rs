@@ -270,7 +270,7 @@ fn confirm_undone_work(
         owner: entry.owner.clone(),
         sets: entry.after.clone(),
         files: None,
-        folder_version: None,
+        folder_versions: Vec::new(),
     };
     copy.confirm_undone_work(client, difference.entries.iter().map(proposed), is_given)
 }

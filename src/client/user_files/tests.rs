@@ -34,7 +34,7 @@ fn user(home: &Path) -> Client {
     let removal = format!("{page} {page} {friend} {old}\n");
     client.write_user_file(UserFile::Removals, removal.as_bytes()).unwrap();
     client.write_user_file(UserFile::Seen, format!("{page} {old} 3\n").as_bytes()).unwrap();
-    client.record_folder_version(home, &name, page);
+    client.record_folder_versions(home, &name, vec![page]);
     for file in [UserFile::Dismissed, SENT] {
         client.write_user_file(file, &format_id_lines(&[page])).unwrap();
     }

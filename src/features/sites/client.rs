@@ -207,7 +207,15 @@ impl Client {
             published.proposal = proposal_unless_claimed(self, &plan, proposal, name, "is served")
                 .filter(|proposal| proposal.state != ProposalState::Withdrawn);
         }
-        self.record_folder_version(path, name, layout.record.root);
+
+        // The proposal may fail, so the version that it replaces counts too.
+        let served = place
+            .sets
+            .iter()
+            .filter(|set| set.rtype == RecordType::SITE)
+            .flat_map(|set| &set.rdata);
+        let served = served.filter_map(|data| Some(SiteRecord::from_rdata(&data.0)?.root));
+        self.record_folder_versions(path, name, served.chain([layout.record.root]).collect());
         if !self.daemon_runs()? {
             self.show_hint(SiteNote::NoDaemon);
         }
@@ -339,8 +347,8 @@ fn confirm_undone_work(
     let mut sets = place.sets.clone();
     entry::set_record(&mut sets, RecordType::SITE, None, Rdata(layout.record.to_rdata().into()))?;
     let files = Some(layout.file_hashes());
-    let folder_version = client.folder_version(folder, name);
-    let entry = ProposedEntry { owner: place.owner.clone(), sets, files, folder_version };
+    let folder_versions = client.folder_versions(folder, name);
+    let entry = ProposedEntry { owner: place.owner.clone(), sets, files, folder_versions };
 
     let page = client.page_name(&place.selector)?;
     let remedy = super::text::older_folder_remedy(name);

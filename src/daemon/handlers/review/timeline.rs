@@ -105,7 +105,7 @@ fn candidate_from_proposal(
             owner: set.owner.clone(),
             sets: set.sets.clone(),
             files: None,
-            folder_version: None,
+            folder_versions: Vec::new(),
         };
         entries.push((entry, set.parent));
     }
@@ -143,7 +143,7 @@ fn candidate_from_request(
             owner: diff.entry.owner.clone(),
             sets,
             files: None,
-            folder_version: None,
+            folder_versions: Vec::new(),
         };
         proposed.entries.push(pair_with_served_version(reviewer.page, entry));
     }

@@ -53,7 +53,7 @@ impl SiteGetCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let version = context.find_site_version(&self.name, self.version.as_deref())?;
         let copy = context.copy_site(version.record, &self.folder)?;
-        context.record_folder_version(&self.folder, &self.name, version.record.root);
+        context.record_folder_versions(&self.folder, &self.name, vec![version.record.root]);
         if context.json {
             output::print_json(
                 &json!({ "version": version.record.root.to_string(), "copy": copy }),

@@ -57,9 +57,9 @@ pub(crate) fn find_reverted_files(
         None => listed.as_ref()?.file_hash(path),
     };
 
-    // The changes since the folder's version. It may be the version of a proposal that has failed.
+    // The changes since the folder's newest version that was served.
     let is_folders = |sets: &[RecordSet]| {
-        find_site_record(sets).is_some_and(|record| Some(record.root) == entry.folder_version)
+        find_site_record(sets).is_some_and(|record| entry.folder_versions.contains(&record.root))
     };
     let unseen = match history.iter().position(|change| is_folders(&change.after)) {
         Some(nth) => nth,
