@@ -234,10 +234,10 @@ impl ServerSet {
             match event {
                 ExchangeEvent::News(ExchangeNews::Truncation) => pool.record_response(n, now),
                 ExchangeEvent::News(ExchangeNews::RefusedResend) => {
-                    retry.on_refused_resend(&mut pool, n, now)
+                    retry.on_refused_resend(&mut pool, n, now);
                 }
                 ExchangeEvent::News(ExchangeNews::TcpDenial) => {
-                    retry.on_tcp_denial(&mut pool, n, now)
+                    retry.on_tcp_denial(&mut pool, n, now);
                 }
                 ExchangeEvent::Pong(Err(ServerError { cause: ExchangeError::Io(_), .. })) => {}
                 ExchangeEvent::Pong(_) => pool.health_mut(n).link.on_pong(now),
