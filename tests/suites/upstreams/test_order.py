@@ -1,5 +1,6 @@
 """A first server that knows better than the second: a company's resolver, or a filter. Its answers must count, even if they are late."""
 
+import subprocess
 import time
 
 import lab
@@ -51,6 +52,23 @@ class StrictOrder(Story):
 
 class StrictOrderOnLoopback(StrictOrder):
     addresses = "127.0.1.1", "127.0.1.2"
+
+
+class StrictOrderBeforeASpare(Story):
+    """Before the spare, djdns tries TCP. The company's server has none, so dnsmasq passes that query to its public server."""
+
+    @classmethod
+    def prepare(cls):
+        cls.mock(COMPANY)
+        cls.mock(PUBLIC, origin.deny_company)
+        chain = f"type filter hook output priority 0; ip daddr {COMPANY} tcp dport 53 reject with tcp reset;"
+        subprocess.run(["nft", f"table ip company {{ chain output {{ {chain} }}; }}"], check=True)
+        cls.start_resolvers(resolvers.Dnsmasq, COMPANY, f"--server={PUBLIC} --strict-order", StrictOrder.addresses)
+        cls.start_djdns(cls.upstream.address, PUBLIC)
+
+    def test_a_slow_name(self):
+        self.warm_up()
+        self.all_resolve(self.pair(internal_name(3000)))
 
 
 class PublicSpare(Story):
