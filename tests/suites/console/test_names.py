@@ -122,12 +122,11 @@ class Names(lab.Test):
         self.ann.sees("You are the only member")
         self.ann.click("Stop trusting the club")
         self.ann.click("Stop trusting diary")
-        self.ann.sees("This may be the only copy")
+        self.ann.sees("If none has them, they are lost")
         self.assertEqual(self.ann.faults(), [])
         self.ann.screenshot("names-settings")
         self.assertIn("diary", self.home.run("page", "list"))
-        self.ann.click("Delete it even if")
-        self.ann.click("Stop trusting diary")
+        self.ann.click("Yes, go on")
         self.ann.sees("You removed diary")
         # The line about the DHT describes the last announcements, which end in the background.
         status = [line for line in self.home.run("status", "--details").splitlines() if not line.startswith("others can see")]
