@@ -30,6 +30,7 @@ mod lending;
 mod machines;
 pub(crate) mod markup;
 mod membership;
+pub(crate) mod name_form;
 mod name_notices;
 mod notices;
 mod own_machines;
@@ -189,6 +190,14 @@ impl FormFields {
     /// Every field of this name.
     pub(crate) fn get_all<'f>(&'f self, name: &'f str) -> impl Iterator<Item = &'f str> {
         self.0.iter().filter(move |(known, _)| known == name).map(|(_, value)| value.as_str())
+    }
+
+    /// The fields whose names begin with a prefix, without that prefix.
+    pub(crate) fn with_prefix(&self, prefix: &str) -> FormFields {
+        let strip = |(name, value): &(String, String)| {
+            Some((name.strip_prefix(prefix)?.to_owned(), value.clone()))
+        };
+        FormFields(self.0.iter().filter_map(strip).collect())
     }
 
     /// The first field of this name as it was typed.

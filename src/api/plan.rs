@@ -10,6 +10,7 @@ use crate::{
         delta::EntryDelta,
         entry::RecordSet,
         name::{Name, Owner},
+        open_rename::OpenRename,
         record::RecordType,
         relations::NameReference,
     },
@@ -29,6 +30,8 @@ pub enum PlanRequest {
     RowsToReplace { page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id> },
     /// The other operations that this author wants of the batches with these operations.
     RestOfBatches { page: Id, author: PublicKey, replaced: Vec<Id> },
+    /// The open rename of this author that has this old or new name.
+    OpenRename { page: Id, author: PublicKey, owner: Owner },
     /// The open operations by which this author has granted requests that later requests have replaced.
     OutdatedGrants(Id, PublicKey),
     /// The proposals of other participants that equal the grants of these voters.
@@ -54,6 +57,7 @@ pub enum PlanAnswer {
     Rest(Vec<RetainedOperation>),
     EqualGrants(Vec<DuplicateProposal>),
     AddedTypes(Vec<RecordType>),
+    OpenRename(Option<OpenRename>),
 }
 
 /// Another participant's proposal for a request that a voter has proposed too, with the same changes (G13).
@@ -78,9 +82,6 @@ pub struct RetainedOperation {
     pub removal: Option<(Owner, Id)>,
     /// Whether it comes from a zone file.
     pub is_imported: bool,
-    /// Whether it is no half of a rename whose other half is replaced. A daemon before 0.9 does not tell.
-    #[serde(default)]
-    pub is_independent: bool,
 }
 
 /// A page that is to be changed.
@@ -118,6 +119,10 @@ pub struct EntryDraft {
     /// The types whose first records the included operations add, and do not set.
     #[serde(default)]
     pub added_types: Vec<RecordType>,
+    /// The author's own words for the newest included operation.
+    pub reason: String,
+    /// The open operation by which the author has granted a request for the name, with its records.
+    pub grant: Option<(Id, Vec<RecordSet>)>,
 }
 
 impl EntryDraft {
@@ -132,12 +137,20 @@ impl EntryDraft {
             failed: Vec::new(),
             is_imported: false,
             added_types: Vec::new(),
+            reason: String::new(),
+            grant: None,
         }
     }
 
     /// The records from which the author's next change starts.
     pub fn records(&self) -> &[RecordSet] {
         self.pending.as_deref().unwrap_or(&self.ratified)
+    }
+
+    /// The records that a form shows. A name that the author has proposed to remove still has its served records there.
+    pub fn shown_records(&self) -> &[RecordSet] {
+        let open = self.pending.as_ref().or(self.grant.as_ref().map(|(_, sets)| sets));
+        open.filter(|sets| !sets.is_empty()).unwrap_or(&self.ratified)
     }
 }
 

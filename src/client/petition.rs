@@ -35,7 +35,7 @@ use crate::{
         },
     },
     id::Id,
-    key::SecretKey,
+    key::{PublicKey, SecretKey},
     limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_PUNCH_DURATION, PETITION_AHEAD_MAX},
     page::{
         entry::Rdata,
@@ -137,10 +137,20 @@ impl Client {
         key: &SecretKey,
         owners: Vec<Owner>,
     ) -> Result<RequestDraft> {
-        let draft = self.call(calls::draft_request(page, key.public().raw(), owners))?;
+        self.draft_request_of(page, key.public(), owners)
+    }
+
+    /// [`Client::draft_request`] for a key that may be locked.
+    pub(crate) fn draft_request_of(
+        &mut self,
+        page: &str,
+        key: PublicKey,
+        owners: Vec<Owner>,
+    ) -> Result<RequestDraft> {
+        let draft = self.call(calls::draft_request(page, key.raw(), owners))?;
         if draft.takes_part {
             return Err(ClientError::AlreadyParticipant {
-                key: key.public().to_string(),
+                key: key.to_string(),
                 page: draft.name.to_string(),
                 command_page: shell_quote(page).to_string(),
             });

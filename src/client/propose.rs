@@ -18,6 +18,7 @@ mod removal;
 pub(crate) mod rename;
 pub(crate) mod retry;
 pub(crate) mod revert;
+pub(crate) mod revision;
 mod track2;
 pub(crate) mod typed;
 

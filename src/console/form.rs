@@ -23,7 +23,7 @@ const SECRET_FIELDS: [(&str, &str); 2] = [("passphrase", "Passphrase"), ("token"
 #[derive(Debug)]
 pub(crate) struct RefusedForm {
     input: FormFields,
-    field: Option<&'static str>,
+    field: Option<String>,
     message: String,
     is_shown: AtomicBool,
     /// The question of consent at which the action has stopped.
@@ -34,11 +34,7 @@ pub(crate) struct RefusedForm {
 
 impl RefusedForm {
     /// Keeps the input, except secrets. `field` is the field that the error is about.
-    pub(crate) fn new(
-        input: &FormFields,
-        field: Option<&'static str>,
-        message: &str,
-    ) -> RefusedForm {
+    pub(crate) fn new(input: &FormFields, field: Option<String>, message: &str) -> RefusedForm {
         let mut secrets = SECRET_FIELDS.to_vec();
         secrets.retain(|(name, _)| !input.get_untrimmed(name).is_empty());
         let input = FormFields(
@@ -124,6 +120,11 @@ impl FormState {
         self.refused.is_some()
     }
 
+    /// All input of the refused form.
+    pub(crate) fn input(&self) -> Option<&FormFields> {
+        self.refused.as_ref().map(|form| &form.input)
+    }
+
     /// The user's input in a field of the refused form, or else `default`.
     pub(crate) fn value_or<'a>(&'a self, field: &str, default: &'a str) -> &'a str {
         self.refused.as_ref().map_or(default, |form| form.input.get_untrimmed(field))
@@ -138,13 +139,14 @@ impl FormState {
 
     /// Whether the error is about this field. Unlike [`FormState::show_field_error`], this leaves the error to the frame.
     pub(crate) fn has_error_at(&self, field: &str) -> bool {
-        self.refused.as_ref().is_some_and(|form| form.field == Some(field))
+        self.refused.as_ref().is_some_and(|form| form.field.as_deref() == Some(field))
     }
 
     /// The error of a field. The caller must show it, because the frame then does not.
     pub(crate) fn show_field_error(&self, field: &str) -> Option<&str> {
-        let is_here =
-            |form: &&Arc<RefusedForm>| form.field == Some(field) && form.question.is_none();
+        let is_here = |form: &&Arc<RefusedForm>| {
+            form.field.as_deref() == Some(field) && form.question.is_none()
+        };
         let form = self.refused.as_ref().filter(is_here)?;
         form.is_shown.store(true, Ordering::Relaxed);
         Some(&form.message)

@@ -296,6 +296,10 @@ fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     let end = html! {
         (badge(tone, one.progress().label()))
         @if one.can_be_withdrawn() && !keys.is_empty() {
+            @if one.joins_as.is_none() && one.link.is_none() {
+                @let name = one.owner.to_string();
+                a .button .small .quiet href=(build_url("page", &[("id", &page), ("show", "name"), ("name", &name)])) { "Correct this request" }
+            }
             form .decide-request method="post" action="do" {
                 (hidden_field("id", &one.id.to_string())) (render_signing_fields(&keys))
                 button .small .quiet name="act" value="withdraw-request" { "Withdraw the request" }

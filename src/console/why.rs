@@ -6,7 +6,7 @@ use super::{
     Console, ConsoleView, FormFields, OwnKey, history,
     hooks::ViewHooks,
     markup::{StatusTone, badge, build_url, render_sentence, render_untrusted_text},
-    proposals::{VotableItem, VotingContext, hidden_field, render_cards, render_signing_fields},
+    proposals::{VotableItem, VotingContext, render_cards},
     ui::{
         Icon, card, collapsible, empty_state, equivalent_command, icon_tile, labelled_field,
         notice, page_header, row,
@@ -92,7 +92,7 @@ fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) 
         @if !is_answered { (render_answer(&resolved, &explanation)) }
         (remarks)
         (render_last_changes(console, &explanation, &seats))
-        @if explanation.code == Some(ResponseCode::NxDomain) { (request_form(console, &explanation, &seats)) }
+        @if explanation.code == Some(ResponseCode::NxDomain) { (render_name_offer(console, &explanation, &seats)) }
         (render_resolution_path(console, &resolved, &explanation))
         (render_related_proposals(console, &explanation, &seats))
     })
@@ -266,38 +266,23 @@ fn render_related_proposals(
     }
 }
 
-/// The form that proposes or requests a name that does not exist.
-fn request_form(console: &Console<'_>, explanation: &NameExplanation, seats: &[OwnKey]) -> Markup {
+/// The way to propose or request a name that does not exist.
+fn render_name_offer(
+    console: &Console<'_>,
+    explanation: &NameExplanation,
+    seats: &[OwnKey],
+) -> Markup {
     let (Some(page), Some(owner)) = (&explanation.page, &explanation.owner) else {
         return html! {};
     };
     let owner = &owner.to_string();
-    let votes = !seats.is_empty();
-    let keys = if votes { seats } else { console.keys.unwrap_or_default() };
-    let (verb, act, label) =
-        if votes { ("propose", "set", "Propose it") } else { ("request", "ask", "Request it") };
-    let form = console.form_state("wanted");
-    let input = |label: &str, name: &str, example: &str, is_required: bool| {
-        let error = form.show_field_error(name);
-        let control = html! {
-            input name=(name) value=(form.value_or(name, "")) required[is_required] maxlength="500" autocomplete="off"
-                placeholder=(example) aria-invalid=[error.map(|_| "true")];
-        };
-        labelled_field(label, control, "", error.unwrap_or_default())
-    };
+    let (verb, label) =
+        if seats.is_empty() { ("request", "Request it") } else { ("propose", "Propose it") };
+    let form =
+        build_url("page", &[("id", &page.page.to_string()), ("show", "add"), ("name", owner)]);
     let body = html! {
         p .dim { "The members of " (render_untrusted_text(&display_domain(&page.name))) " decide." }
-        @if !keys.is_empty() {
-            form method="post" action="do" {
-                (form.render_form_name_field()) (hidden_field("page", &page.page.to_string())) (hidden_field("owner", owner)) (hidden_field("type", "A"))
-                div .fields {
-                    (input("Address", "data", "192.0.2.1", true))
-                    (input("Message", "reason", "Optional", false))
-                }
-                (render_signing_fields(keys))
-                button name="act" value=(act) { (label) }
-            }
-        }
+        @if console.keys.is_some() { div .buttons { a .button href=(form) { (label) } } }
         (equivalent_command(&[verb, &display_domain(&page.name), "set", owner, "A", "ADDRESS"]))
     };
     card("Do you want this name?", html! {}, body)

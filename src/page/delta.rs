@@ -35,6 +35,12 @@ impl EntryDelta {
         types
     }
 
+    /// Whether it changes the addresses of the name, or makes the name an alias.
+    pub(crate) fn changes_addresses(&self) -> bool {
+        let types = [RecordType::A, RecordType::AAAA, RecordType::CNAME];
+        types.into_iter().any(|rtype| self.changes_type(rtype))
+    }
+
     fn changes_type(&self, rtype: RecordType) -> bool {
         find_record_set(&self.before, rtype) != find_record_set(&self.after, rtype)
     }

@@ -94,7 +94,7 @@ pub(crate) fn rebase_name(name: &Name, from: &Name, to: &Name) -> Option<Name> {
     name.relative_to(from).ok()?.at(to).ok()
 }
 
-fn rebase_names_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
+pub(super) fn rebase_names_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
     // The labels in front keep their case. A name that gets too long is refused with its entry.
     let map = |wire: &[u8]| {
         let owner = Name::from_wire(wire).ok()?.relative_to(from).ok()?;

@@ -21,6 +21,18 @@ fn a_correction_replaces_a_contradicting_change() {
 }
 
 #[test]
+fn a_correction_keeps_the_reason() {
+    let mut club = Club::new(3, WWW, "");
+    club.run("set nas.ourclub 192.0.2.2 --reason photos --as ann");
+    club.run("add nas.ourclub TXT cellar --as ann");
+    club.says("inbox --as ben", 0, "“photos”");
+
+    club.run("set nas.ourclub 192.0.2.3 --reason films --as ann");
+    club.run("names rename nas.ourclub box --as ann");
+    club.says("inbox --as ben", 0, "“films”");
+}
+
+#[test]
 fn a_change_back_only_withdraws() {
     let mut club = Club::new(2, "www 300 A 192.0.2.1\n", "");
     let deletion = club.run("propose ourclub delete www --as ann");

@@ -165,7 +165,7 @@ fn a_rename_in_an_import_stays_whole() {
 }
 
 #[test]
-fn a_rename_whose_old_name_stays_is_replaced() {
+fn a_rename_whose_old_name_stays_is_taken_back() {
     let mut club = Club::new(3, NAS, "");
     let rename = club.run(RENAME);
     club.run("set nas.ourclub 192.0.2.20 --as ann");
@@ -173,8 +173,7 @@ fn a_rename_whose_old_name_stays_is_replaced() {
     club.says(&format!("vote ourclub {rename} --as ben"), 1, "got no vote");
     assert_eq!(club.zone(), NAS);
 
-    assert_eq!(club.approve_all("host", "ben"), 1);
-    assert_eq!(club.zone(), format!("{NAS}storage A 192.0.2.20\n"));
+    assert_eq!(club.approve_all("host", "ben"), 0);
 }
 
 #[test]
@@ -208,17 +207,14 @@ fn a_rejected_and_corrected_rename_gets_no_vote() {
 }
 
 #[test]
-fn a_rename_without_its_new_name_is_another_proposal() {
+fn a_rename_without_its_new_name_is_taken_back() {
     let mut club = Club::new(3, NAS, "");
     let rename = club.run(RENAME);
-    club.run("delete storage.ourclub --as ann");
+    club.says("delete storage.ourclub --as ann", 0, "your proposal to rename nas to storage");
 
     club.says(&format!("vote ourclub {rename} --as ben"), 1, "got no vote");
+    assert_eq!(club.approve_all("host", "ben"), 0);
     assert_eq!(club.zone(), NAS);
-
-    club.says("inbox --as ben", 0, "ann wants to remove nas.ourclub");
-    assert_eq!(club.approve_all("host", "ben"), 1);
-    assert_eq!(club.zone(), "");
 }
 
 #[test]

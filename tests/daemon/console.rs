@@ -105,7 +105,7 @@ impl Person {
         assert!(said.as_str().is_some_and(|said| said.contains(says)), "{act}: {said}");
         assert_eq!(self.browser.eval("sent.isConnected"), true);
         for (name, value) in fields {
-            assert_eq!(self.browser.eval(&format!("sent.elements.{name}.value")), *value);
+            assert_eq!(self.browser.eval(&format!("sent.elements['{name}'].value")), *value);
         }
     }
 
@@ -122,10 +122,11 @@ impl Person {
         self.browser.wait("!sent.hasAttribute('aria-busy')");
     }
 
-    /// Proposes a record with the form of "Why?", whose hidden fields can name any owner and type.
-    fn propose(&mut self, fields: &[(&str, &str)]) {
-        self.open("why?name=unused.ourclub");
-        self.press("set", fields);
+    /// Proposes a name with one record, of the kind "Other".
+    fn propose(&mut self, owner: &str, rtype: &str, data: &str, reason: &str) {
+        self.open("page?id=ourclub&show=add&kind=other");
+        let record = [("n0.other.type", rtype), ("n0.other.data", data)];
+        self.press("revise-name", &[("owner", owner), record[0], record[1], ("reason", reason)]);
     }
 
     /// No page is wider than the window, and the browser's log has no error.
@@ -166,9 +167,9 @@ fn two_people_decide_in_their_browsers() {
     ann.open("found");
     ann.press("found", &[("name", "ourclub"), ("friends", key.as_str().expect("a key"))]);
     ann.press("trust", &[]);
-    ann.open("why?name=www.ourclub");
-    ann.press_in_vain("set", &[("data", "not an address")], "address");
-    ann.propose(&[("owner", "www"), ("data", "192.0.2.7"), ("reason", "<b>our</b> site")]);
+    ann.open("page?id=ourclub&show=add&name=www");
+    ann.press_in_vain("revise-name", &[("n0.address.address", "not an address")], "address");
+    ann.propose("www", "A", "192.0.2.7", "<b>our</b> site");
     ann.check("page");
     ben.open("");
     ben.check("overview-narrow");
@@ -178,14 +179,14 @@ fn two_people_decide_in_their_browsers() {
     ben.press("approve", &[("reason", "yes")]);
     let found = daemon.addresses_over_tcp("www.ourclub.".parse().expect("a name"));
     assert_eq!(found, ["192.0.2.7".parse::<Ipv4Addr>().expect("an address")]);
-    ann.propose(&[("owner", "mail"), ("type", "MX"), ("data", "10 www")]);
+    ann.propose("mail", "MX", "10 www", "");
     // Ann's page stays open, and follows by itself.
     ann.open("page?id=ourclub");
     ben.open("page?id=ourclub");
     ben.press_beside("mail.ourclub", "reject", &[("reason", "no mail")]);
     ann.browser.wait("document.body.textContent.includes('no mail')");
     let script = "\"<script>document.title = 'stolen'</script>\"";
-    ann.propose(&[("owner", "<b>bold</b>"), ("type", "TXT"), ("data", script)]);
+    ann.propose("bold", "TXT", script, "<b>bold</b>");
     ann.check("markup");
     ben.open("inbox");
     ben.press_beside("stolen", "approve", &[("reason", "<i>fine</i>")]);
@@ -251,9 +252,9 @@ fn buttons_need_no_program_file_and_no_parser() {
     ann.open("found");
     ann.press("found", &[("name", "ourclub")]);
     ann.press("trust", &[]);
-    ann.propose(&[("owner", "note"), ("type", "TXT"), ("data", "--help")]);
+    ann.propose("note", "TXT", "--help", "");
     let outcome = ann.browser.eval("document.getElementById('outcome').textContent");
-    let command = "set note TXT --as=ann -- --help";
+    let command = r#"add note TXT '"--help"' --as=ann"#;
     assert!(outcome.as_str().is_some_and(|outcome| outcome.contains(command)), "{outcome}");
     ann.open("page?id=ourclub");
     let page = ann.browser.eval("document.getElementById('live').innerText");

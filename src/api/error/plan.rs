@@ -22,6 +22,14 @@ pub(crate) enum PlanError {
         at: Name,
         by: RecordType,
     },
+    /// Another member has changed what the author changes, since she has seen the name.
+    ChangedMeanwhile {
+        name: Name,
+    },
+    /// The daemon would overwrite the name's new addresses.
+    FollowsMachine {
+        name: Name,
+    },
     /// The change is stored, but no daemon sends it to the page's hosts.
     NotSent,
 }

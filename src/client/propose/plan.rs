@@ -9,6 +9,7 @@ mod dead_targets;
 mod order;
 mod owners;
 mod proposal;
+mod renames;
 mod request;
 mod steps;
 
@@ -33,8 +34,10 @@ use crate::{
     page::{
         delta::{EntryDelta, find_record_set},
         name::{Name, Owner},
+        open_rename::OpenRename,
         record::RecordType,
         relations::find_occluding_type,
+        revision::RevisionBasis,
     },
     util::plural::format_count,
 };
@@ -51,6 +54,8 @@ pub(crate) struct EditPlan {
     pub options: ProposeOptions,
     /// The types to which the change adds records, as `add` does. It replaces the records of any other type.
     pub added_types: Vec<RecordType>,
+    /// The name whose edit starts from the records that a form shows, and takes the place of the author's open change as a whole.
+    pub revised_name: Option<Owner>,
     way: SubmissionMethod,
 }
 
@@ -62,6 +67,27 @@ enum SubmissionMethod {
     Request(SecretKey),
     /// Nothing is signed. Without an author, all slots count as free.
     DryRun(Option<PublicKey>),
+}
+
+/// A name as its author sees it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct NameState {
+    pub basis: RevisionBasis,
+    pub open_change: OpenChange,
+    /// The reason of her open change.
+    pub reason: String,
+}
+
+/// What an author has proposed or requested for a name.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum OpenChange {
+    #[default]
+    None,
+    Records,
+    Removal,
+    /// She has approved a request for the name.
+    Grant,
+    Rename(OpenRename),
 }
 
 /// What a change of a name has become.
@@ -76,7 +102,13 @@ pub enum Submitted {
 
 impl EditPlan {
     fn new(page: PageToChange, options: &ProposeOptions, way: SubmissionMethod) -> EditPlan {
-        EditPlan { page, options: options.clone(), added_types: Vec::new(), way }
+        EditPlan {
+            page,
+            options: options.clone(),
+            added_types: Vec::new(),
+            revised_name: None,
+            way,
+        }
     }
 
     /// For a whole name, in the page that answers for it.
@@ -137,8 +169,17 @@ impl EditPlan {
             named => Some(signing::signer_public_key(client, named)?),
         };
 
+        Ok(EditPlan { options: options.clone(), ..EditPlan::for_reading(client, page, author)? })
+    }
+
+    /// A plan that only reads, with the open changes of this author.
+    pub(crate) fn for_reading(
+        client: &mut Client,
+        page: &str,
+        author: Option<PublicKey>,
+    ) -> Result<EditPlan> {
         let page = client.call(calls::plan::page(page, author))?;
-        Ok(EditPlan::new(page, options, SubmissionMethod::DryRun(author)))
+        Ok(EditPlan::new(page, &ProposeOptions::default(), SubmissionMethod::DryRun(author)))
     }
 
     fn choose_submission_method(
@@ -238,6 +279,36 @@ impl EditPlan {
             .collect())
     }
 
+    /// A name with the author's open proposal or request.
+    pub(crate) fn fetch_name_state(&self, client: &mut Client, owner: &Owner) -> Result<NameState> {
+        let owners = std::slice::from_ref(owner);
+        let (draft, rename) = match self.author() {
+            Some(_) if !self.page.takes_part => {
+                let requests = PendingRequests::load(client, self, owners)?;
+                (requests.draft_entry(owner), requests.find_open_rename(owner))
+            }
+            _ => {
+                let draft = self.fetch_entry_drafts(client, owners)?.pop();
+                let draft = draft.ok_or(ClientError::UnexpectedResponse)?;
+                (draft, renames::fetch_open_rename(client, self, owner)?)
+            }
+        };
+
+        let open_change = match (rename, &draft.pending) {
+            (Some(rename), _) => OpenChange::Rename(rename),
+            (None, Some(pending)) if pending.is_empty() => OpenChange::Removal,
+            (None, Some(_)) => OpenChange::Records,
+            (None, None) if draft.grant.is_some() => OpenChange::Grant,
+            (None, None) => OpenChange::None,
+        };
+        let basis = RevisionBasis { shown: draft.shown_records().to_vec(), served: draft.ratified };
+        Ok(NameState { basis, open_change, reason: draft.reason })
+    }
+
+    fn revises(&self, owner: &Owner) -> bool {
+        self.revised_name.as_ref() == Some(owner)
+    }
+
     /// The reason why a record of this type at `owner` would never answer.
     pub(crate) fn find_record_obstacle(
         &self,
@@ -290,7 +361,7 @@ impl EditPlan {
         edits: &[RequestEdit<'_>],
     ) -> Result<Petition> {
         let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
-        self.load_pending_requests(client, &owners)?.request_edits(client, edits, self.message())
+        PendingRequests::load(client, self, &owners)?.request_edits(client, edits, self.message())
     }
 
     /// Sends a request that replaces or removes a link.
@@ -299,17 +370,8 @@ impl EditPlan {
         client: &mut Client,
         wanted: RequestedEntry,
     ) -> Result<Petition> {
-        let requesting = self.load_pending_requests(client, std::slice::from_ref(&wanted.owner))?;
+        let requesting = PendingRequests::load(client, self, std::slice::from_ref(&wanted.owner))?;
         requesting.request_link_change(client, wanted, self.message())
-    }
-
-    fn load_pending_requests(
-        &self,
-        client: &mut Client,
-        owners: &[Owner],
-    ) -> Result<PendingRequests<'_>> {
-        let key = self.key().ok_or(ClientError::UnexpectedResponse)?;
-        PendingRequests::load(client, self, key, owners)
     }
 
     fn message(&self) -> &str {

@@ -53,36 +53,49 @@ pub(crate) fn rename(
     }
 
     let plan = EditPlan::for_page(client, &page.selector, options)?;
+    let sets = plan.fetch_records(client, std::slice::from_ref(&from))?.concat();
+    submit_rename(client, &plan, &from, &to, sets, |client, edits| plan.change_names(client, edits))
+}
+
+/// Plans a rename that gives the new name the records `sets`, and passes its edits to `submit`.
+pub(super) fn submit_rename<T>(
+    client: &mut Client,
+    plan: &EditPlan,
+    from: &Owner,
+    to: &Owner,
+    sets: EntryRecordSets,
+    submit: impl FnOnce(&mut Client, &[NameEdit<'_>]) -> Result<T>,
+) -> Result<T> {
     let rename = RenamePlan {
-        plan: &plan,
-        old: from.at(&page.name).map_err(ClientError::invalid)?,
-        new: to.at(&page.name).map_err(ClientError::invalid)?,
+        plan,
+        old: from.at(&plan.page.name).map_err(ClientError::invalid)?,
+        new: to.at(&plan.page.name).map_err(ClientError::invalid)?,
     };
 
-    let sets = rename.load_movable_records(client, &from, &to)?;
-    let (mut moves, staying) = rename.partition_names_below(client, &from)?;
-    moves.insert(0, RecordMove { from, to, sets });
+    rename.check_movable_records(client, from, to, &sets)?;
+    let (mut moves, staying) = rename.partition_names_below(client, from)?;
+    moves.insert(0, RecordMove { from: from.clone(), to: to.clone(), sets });
     rename.rewrite_targets(&mut moves);
 
     let edits: Vec<NameEdit<'_>> = moves.iter().flat_map(RecordMove::to_edits).collect();
-    let batch = plan.change_names(client, &edits)?;
+    let result = submit(client, &edits)?;
 
     if !staying.is_empty() {
         let names = format_first_names(to_strings(&staying).iter().map(String::as_str));
         client.warn(PlanNote::NotRenamed { below: rename.old, names });
     }
-    Ok(batch)
+    Ok(result)
 }
 
 impl RenamePlan<'_> {
-    /// The records of the old name, if they can stand at the new name.
-    fn load_movable_records(
+    /// Checks that the records of the old name can stand at the new name.
+    fn check_movable_records(
         &self,
         client: &mut Client,
         from: &Owner,
         to: &Owner,
-    ) -> Result<EntryRecordSets> {
-        let sets = self.plan.fetch_records(client, std::slice::from_ref(from))?.concat();
+        sets: &[RecordSet],
+    ) -> Result<()> {
         if sets.is_empty() {
             return Err(ClientError::not_found(format!(
                 "{} has no name `{from}`",
@@ -93,7 +106,7 @@ impl RenamePlan<'_> {
             return Err(ClientError::Unchanged { name: from.to_string() });
         }
 
-        for set in &sets {
+        for set in sets {
             // The node shares its own service under the new name too, once it sees the batch.
             if set.rtype == RecordType::SERVICE && leads_to_own_node(client, set) {
                 continue;
@@ -113,7 +126,7 @@ impl RenamePlan<'_> {
                 RecordInputSource::Person,
             )?;
         }
-        Ok(sets)
+        Ok(())
     }
 
     /// The names below the old name that move with it, and the names that stay.

@@ -221,5 +221,16 @@
     if (form) choose(form, folderOf(files));
   });
 
+  // The way from the form of a name to the form of a site keeps the name and the reason.
+  document.addEventListener('click', (event) => {
+    const link = event.target.closest('a[data-carries-input]');
+    if (!link) return;
+    const { owner, reason } = link.closest('form').elements;
+    const url = new URL(link.href);
+    url.searchParams.set('name', owner.value);
+    url.searchParams.set('reason', reason?.value ?? '');
+    link.href = url;
+  });
+
   addEventListener('pagehide', () => discard(current));
 }

@@ -3,27 +3,44 @@
 use maud::{Markup, html};
 
 use super::{DisplayedPage, editor};
-use crate::console::{
-    Console, ConsoleView, FormFields,
-    form::{FormState, TextInput},
-    markup::{StatusTone, render_sentence, sanitize},
-    ui::{self, Icon, equivalent_command},
+use crate::{
+    client::propose::revision,
+    console::{
+        Console, ConsoleView, FormFields,
+        form::FormState,
+        markup::{StatusTone, render_sentence, sanitize},
+        proposals::hidden_field,
+        ui::{self, Icon, equivalent_command},
+    },
+    page::name::Owner,
 };
 
 pub(super) fn site_view(
-    console: &Console<'_>,
+    console: &mut Console<'_>,
     page: &DisplayedPage,
     query: &FormFields,
 ) -> ConsoleView {
     let form = console.form_state("site");
     let name = match query.get("to") {
-        "" => "www",
+        "" => query.get("name"),
         "@" => "",
         name => name,
     };
+    // The form suggests www, unless that would replace a name.
+    let is_www_free = |console: &mut Console<'_>| {
+        let www = Owner::parse("www", &page.info.name).ok();
+        let state =
+            www.and_then(|www| revision::read_name(console.client, page.id(), None, &www).ok());
+        state.is_some_and(|state| state.basis.served.is_empty())
+    };
+    let has_name = !query.get("to").is_empty() || !name.is_empty();
+    let name = if has_name || !is_www_free(console) { name } else { "www" };
+
     let fields = html! {
         (drop_area(&form, "Drop the site's folder here", "The folder with index.html. Hidden files are left out."))
         (editor::name_field(page, &form, name))
+        (hidden_field("replaces", query.get("to")))
+        (editor::reason_field(&form, query.get("reason")))
         (render_form_footer(page, &form, "publish-site", "Propose the site"))
         (equivalent_command(&["site", "publish", "FOLDER", &format!("www{}", page.domain_suffix())]))
     };
@@ -36,6 +53,7 @@ pub(super) fn music_view(console: &Console<'_>, page: &DisplayedPage) -> Console
     let form = console.form_state("music");
     let fields = html! {
         (drop_area(&form, "Drop a folder of music here", "One album or many. Titles and covers come from the files."))
+        (editor::reason_field(&form, ""))
         (render_form_footer(page, &form, "add-music", "Propose the music"))
         (equivalent_command(&["track", "add", "FOLDER", "--page", page.title()]))
     };
@@ -52,7 +70,7 @@ fn view(
 ) -> ConsoleView {
     let main = html! {
         (page.render_subheading(title, lead))
-        @if console.keys.is_none() { (editor::render_no_key_message(console)) }
+        @if console.keys.is_none() { (editor::render_read_only_message()) }
         @else if !page.can_propose() {
             (ui::empty_state(Icon::People, "Only members can add sites and music", "", html! {
                 a .button href=(page.view_url("")) { "Back to the names" }
@@ -86,10 +104,9 @@ fn drop_area(form: &FormState, title: &str, hint: &str) -> Markup {
     }
 }
 
-/// The reason, the signature, the progress and the buttons.
+/// The signature, the progress and the buttons.
 fn render_form_footer(page: &DisplayedPage, form: &FormState, act: &str, button: &str) -> Markup {
     html! {
-        (form.render_text_input(TextInput::new("reason", "Reason (optional)").with_hint("The members see it when they vote.")))
         (page.render_common_fields(form))
         div .upload-progress hidden { (ui::progress_bar("Progress", 0, 1)) p .dim .small {} }
         div .buttons {

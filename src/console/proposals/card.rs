@@ -23,7 +23,9 @@ use crate::{
         requests::render_request_badge,
         ui::{avatar, collapsible, equivalent_command, notice},
     },
+    governance::owners::owned_name_for_record,
     hooks::Features,
+    page::name::Owner,
     text::{request, review::standing, sentence::words},
     time::left,
 };
@@ -141,21 +143,21 @@ impl CardRenderer<'_, '_> {
             return html! {};
         }
 
-        let names = Vec::from_iter(item.affected_names().into_iter().take(2));
+        let mut names = item.affected_names();
+        names.retain(|name| owned_name_for_record(name).is_none());
 
         let page = ("id", self.place.id);
-        let (address, label) = match &names[..] {
-            [] => return html! {},
-            [name] => {
-                let name = name.to_string();
-                (
-                    build_url("page", &[page, ("show", "name"), ("name", &name)]),
-                    "Correct this proposal",
-                )
-            }
-            _ => (build_url("page", &[page]) + "#names", "Correct one of its names"),
+        let form = |name: &Owner| {
+            build_url("page", &[page, ("show", "name"), ("name", &name.to_string())])
         };
-        html! { p { a href=(address) { (label) } } }
+        match &names[..] {
+            [] => html! {},
+            [name] => html! { p { a href=(form(name)) { "Correct this proposal" } } },
+            _ => collapsible(
+                "Correct one of its names",
+                html! { p .cluster { @for name in &names { a href=(form(name)) { (render_untrusted_text(&name.to_string())) } } } },
+            ),
+        }
     }
 
     fn render_conflicts(&self, item: VotableItem<'_>) -> Markup {

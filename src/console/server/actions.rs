@@ -18,6 +18,7 @@ mod successors;
 mod undo;
 pub(crate) mod uploads;
 mod votes;
+mod wanted_records;
 
 use super::{
     dismissed,
@@ -102,11 +103,6 @@ pub(crate) mod tests {
             &format!("act=reject&{vote}&reason=not+his"),
             "vote ab cd --reject --as=ann '--reason=not his'",
         );
-        check("act=set&page=ab&owner=www&type=MX&data=10+mail", "propose ab set www MX '10 mail'");
-        check(
-            "act=ask&page=ab&owner=www&type=A&data=192.0.2.1&reason=hi",
-            "request ab set www A 192.0.2.1 --words=hi",
-        );
         check(
             "act=lend&page=ab&to=ben&percent=50+%25&until=14d",
             "delegate ab --to=ben=50 --until=14d",
@@ -129,17 +125,14 @@ pub(crate) mod tests {
         check("act=portal-off", "portal --off");
         check("act=end-founding&page=ab&as=ann", "admit ab --done --as=ann");
         let id = "ab".repeat(32);
-        check(
-            &format!("act=set&page={id}&owner=www&type=TXT&data={id}"),
-            &format!("propose abababab set www TXT {id}"),
-        );
+        check(&format!("act=leave&page={id}"), "page leave abababab");
     }
 
     #[test]
     fn data_that_looks_like_an_option_stays_data() {
         for data in ["--help", "-h", "--data-dir=/x"] {
-            let form = parsed(&format!("act=set&page=ab&owner=www&type=TXT&data={data}&as=ann"));
-            assert_eq!(form.unwrap(), format!("djdns propose ab set www TXT --as=ann -- {data}"));
+            let form = parsed(&format!("act=new-key&name={data}&passphrase=x"));
+            assert_eq!(form.unwrap(), format!("djdns key new --passphrase -- {data}"));
         }
     }
 

@@ -1,9 +1,11 @@
-//! Limits of the folders that a browser sends to the console.
+//! Limits of the forms and folders that a browser sends to the console.
 
 use std::time::Duration;
 
 use crate::limits::MIB;
 
+/// Bytes of a form (choice: the largest entry, as it is served, as it is shown, and as it is typed with escapes).
+pub(crate) const FORM_BYTES_MAX: usize = 2 * MIB;
 /// Files of an upload (choice: the largest site).
 pub(crate) const UPLOAD_FILES_MAX: u64 = 50_000;
 /// Bytes of an upload (choice: about 25 albums without lossy compression).

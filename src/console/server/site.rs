@@ -19,7 +19,7 @@ use super::{
     gate::{AccessDecision, AccessGate},
     hooks::ServerHooks,
     joins::JoinWorkers,
-    limits::UPLOAD_REQUEST_BYTES_MAX,
+    limits::{FORM_BYTES_MAX, UPLOAD_REQUEST_BYTES_MAX},
     submission::{FormRefusal, FormSubmission},
     uploads::Uploads,
 };
@@ -213,7 +213,8 @@ impl ConsoleSite {
         }
         let (result, refused) = match outcome {
             Ok(result) => (result, None),
-            Err(FormRefusal { field, message }) => {
+            Err(FormRefusal { field, row, message }) => {
+                let field = field.map(|field| row + field);
                 let refused = RefusedForm::new(fields, field, &message).with_question(question);
                 (message, Some(Arc::new(refused)))
             }
@@ -249,6 +250,7 @@ impl SiteHandler for ConsoleSite {
             Some(AccessDecision::Inside(path)) if Uploads::is_upload_path(&path) => {
                 UPLOAD_REQUEST_BYTES_MAX
             }
+            Some(AccessDecision::Inside(_)) => FORM_BYTES_MAX,
             _ => HTTP_BODY_BYTES_MAX,
         }
     }

@@ -38,18 +38,25 @@ pub(crate) fn accept_with_action(
 pub(crate) struct FormRefusal {
     /// The field that the user must correct, if the error is about one field.
     pub field: Option<&'static str>,
+    /// The prefix of the field's name, in a form that has several rows with the same fields.
+    pub row: String,
     pub message: String,
 }
 
 impl FormRefusal {
     /// An error of the whole form.
     pub(crate) fn new(message: impl Display) -> FormRefusal {
-        FormRefusal { field: None, message: message.to_string() }
+        FormRefusal { field: None, row: String::new(), message: message.to_string() }
     }
 
     /// An error that is shown at a field.
     pub(crate) fn for_field(field: &'static str, message: impl Display) -> FormRefusal {
-        FormRefusal { field: Some(field), message: message.to_string() }
+        FormRefusal { field: Some(field), ..FormRefusal::new(message) }
+    }
+
+    /// Shows the error in the row whose fields have this prefix.
+    pub(crate) fn in_row(self, prefix: &str) -> FormRefusal {
+        FormRefusal { row: prefix.to_owned(), ..self }
     }
 
     /// Shows the error at this field, unless it has a field.

@@ -14,6 +14,7 @@ use crate::{
     page::{
         delta::EntryDelta,
         name::{Name, Owner},
+        open_rename::OpenRename,
         record::RecordType,
         relations::NameReference,
     },
@@ -35,6 +36,9 @@ declare_calls! {
     rest_of_batches(page: Id, author: PublicKey, replaced: Vec<Id>) -> Vec<RetainedOperation>
         = InternalRequest::Plan(PlanRequest::RestOfBatches { page, author, replaced }),
         InternalAnswer::Plan(PlanAnswer::Rest(rest)) => rest;
+    open_rename(page: Id, author: PublicKey, owner: Owner) -> Option<OpenRename>
+        = InternalRequest::Plan(PlanRequest::OpenRename { page, author, owner }),
+        InternalAnswer::Plan(PlanAnswer::OpenRename(rename)) => rename;
     outdated_grants(page: Id, author: PublicKey) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::OutdatedGrants(page, author)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
     equal_grants(voters: Vec<PublicKey>) -> Vec<DuplicateProposal>

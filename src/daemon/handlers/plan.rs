@@ -11,6 +11,7 @@
 mod entries;
 mod equal_grants;
 mod next_seal;
+mod renames;
 
 use super::{Api, references::NameReferences};
 use crate::{
@@ -66,6 +67,9 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
                 &replaced,
             ))
         }
+        PlanRequest::OpenRename { page, author, owner } => PlanAnswer::OpenRename(
+            renames::find_open_rename(&require_stored_page(node, &page)?, &author, &owner),
+        ),
         PlanRequest::RowsToReplace { page, author, replaced, moved } => PlanAnswer::Ids(
             require_stored_page(node, &page)?.replacement_ballot_rows(&author, &replaced, &moved),
         ),
@@ -185,10 +189,15 @@ fn write_with_name_key(
     changes: &[(Owner, EntryDelta)],
 ) -> Result<Vec<Id>, Failure> {
     let origin = require_stored_page(node, page)?.page().name().clone();
+    let key = node.name_key(page);
 
     let mut updates = Vec::new();
     for (owner, delta) in changes {
         let name = owner.at(&origin).map_err(Failure::refused)?;
+        let is_followed = key.as_ref().is_some_and(|key| key.followed_names().contains_key(&name));
+        if is_followed && delta.changes_addresses() {
+            return Err(PlanError::FollowsMachine { name }.into());
+        }
 
         // Deletions come first, because an update ignores an alias beside other records.
         for rtype in delta.types() {

@@ -37,6 +37,18 @@ impl fmt::Display for PlanError {
                 display_domain(name),
                 display_domain(at)
             ),
+            PlanError::ChangedMeanwhile { name } => write!(
+                f,
+                "{} was changed in the meantime, so nothing was proposed\n\
+                 Check its present records, and try again",
+                display_domain(name)
+            ),
+            PlanError::FollowsMachine { name } => write!(
+                f,
+                "{0} follows this machine's addresses, which would overwrite the change\n\
+                 Run `djdns name follow {0} --stop` first",
+                quote_page_name(name)
+            ),
             PlanError::NotSent => f.write_str(
                 "nothing was sent to the page's hosts, because no daemon runs\n\
                  The change is stored. `djdns serve --background` sends it",

@@ -45,7 +45,7 @@ class Console:
 
     def add(self, home, kind, fields):
         with visit(home, club("add")) as person:
-            person.click(kind, selector=".kinds a")
+            person.click(kind, selector=".kinds input")
             for label, text in fields.items():
                 person.type(label, text)
             person.click("Propose the name")

@@ -172,11 +172,12 @@ class Frame(lab.Test):
     def test_an_outcome_is_a_sentence(self):
         ann = self.ann
         ann.go("why?name=bass.ourclub")
-        ann.type("Address", "nonsense")
         ann.click("Propose it")
+        ann.type("IP address", "nonsense")
+        ann.click("Propose the name")
         self.assertEqual(ann.js("return [document.activeElement.value, document.activeElement.ariaInvalid]"), ["nonsense", "true"])
-        ann.type("Address", "192.0.2.78")
-        ann.click("Propose it")
+        ann.type("IP address", "192.0.2.78")
+        ann.click("Propose the name")
         outcome = ann.js("return document.getElementById('outcome').innerText")
         self.assertIn("bass.ourclub", outcome)
         self.assertNotRegex(outcome, r"djdns|[0-9a-f]{8}")

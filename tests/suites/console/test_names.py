@@ -20,7 +20,7 @@ class Names(lab.Test):
 
     def add(self, kind, fields):
         self.ann.go("page?id=ourclub&show=add")
-        self.ann.click(kind, selector=".kinds a")
+        self.ann.click(kind, selector=".kinds input")
         for label, text in fields.items():
             self.ann.type(label, text)
         self.ann.click("Propose the name")
@@ -54,6 +54,7 @@ class Names(lab.Test):
         self.add("Mail", {"Name": "mail", "Mail server": "mx.example.org"})
         self.add("Server", {"Name": "game", "Service": "minecraft", "Runs on": "nas", "Port": "25565"})
         self.add("Other", {"Name": "nas", "Type": "caa", "Data": '0 issue "example.org"'})
+        self.ann.click("Yes, go on")
         self.add("Service", {"Name": "films", "Port": "8096"})
         self.ann.sees("No app listens on port 8096")
         self.assertEqual(self.records("xn--kche-0ra"), ["CNAME nas.ourclub."])
@@ -66,9 +67,7 @@ class Names(lab.Test):
             self.assertEqual(self.ann.faults(), [])
             self.ann.screenshot("names-table")
 
-    def test_a_name_that_is_taken_is_refused(self):
-        self.add("Address", {"Name": "nas", "IP address": "192.0.2.99"})
-        self.assertRegex(self.error(), "(?s)^Name.*exists already")
+    def test_an_alias_cannot_join_other_records(self):
         self.add("Alias", {"Name": "nas", "Points to": "note"})
         self.assertIn("cannot be an alias", self.error())
 
@@ -87,8 +86,8 @@ class Names(lab.Test):
         ann.go("page?id=ourclub")
         ann.click("Edit nas.ourclub")
         ann.click("Add a record")
-        ann.type("IP address", "192.0.2.11")
-        ann.click("Propose the record")
+        ann.type("IP address", "192.0.2.11", near="Such as 192.168")
+        ann.click("Propose the change")
         ann.click("Edit nas.ourclub")
         self.assertEqual(ann.faults(), [])
         ann.screenshot("names-edit")
@@ -96,7 +95,8 @@ class Names(lab.Test):
         ann.click("Propose the change")
         self.assertEqual(self.records("nas")[:2], ["A 192.0.2.11", "AAAA 2001:db8::10"])
         ann.click("Edit nas.ourclub")
-        ann.click("Remove this record", near="CAA record")
+        ann.click("Remove 0 issue")
+        ann.click("Propose the change")
         self.assertEqual(self.records("nas"), ["A 192.0.2.11", "AAAA 2001:db8::10"])
 
     def test_a_stale_form_overwrites_nothing(self):

@@ -128,6 +128,7 @@ mod tests {
             kept: None,
             added_types: Vec::new(),
             has_stale_mark: false,
+            earlier_reason: String::new(),
         }
     }
 

@@ -45,11 +45,17 @@ pub(super) fn sync_owner_removals(
     for ((place, record), draft) in
         places.into_iter().zip(&records).zip(plan.fetch_entry_drafts(client, &records)?)
     {
+        let EntryPlanStep { change, parent, group, .. } = &steps[place];
         if draft.ratified.is_empty() {
+            // The requester does not get a name that her moderator has taken back.
+            let is_taken_back = plan.revises(&change.owner) && change.after.is_empty();
+            if let Some((grant, _)) = draft.grant.clone().filter(|_| is_taken_back) {
+                let step = EntryPlanStep::new(record, draft, Vec::new());
+                added.push((place, EntryPlanStep { replaces: vec![grant], ..step }));
+            }
             continue;
         }
 
-        let EntryPlanStep { change, parent, group, .. } = &steps[place];
         let is_original = *parent == origin_version(&plan.page.id, &change.owner);
         let after = if direct::ends_owner_record(
             !change.before.is_empty(),

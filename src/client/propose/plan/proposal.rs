@@ -11,7 +11,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    EditPlan, dead_targets, order, owners,
+    EditPlan, dead_targets, order, owners, renames,
     steps::{self, EntryPlanStep, NameEdit},
 };
 use crate::{
@@ -46,7 +46,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::{BATCH_ROWS_MAX, OPEN_OPERATIONS_MAX},
-    page::record::RecordType,
+    page::{open_rename::OpenRename, record::RecordType},
     util::plural::format_count,
 };
 
@@ -74,8 +74,12 @@ struct ClassifiedSteps {
     replaced: Vec<Id>,
     /// The names of these operations.
     replaced_names: Vec<String>,
+    /// Her own words for one of these operations.
+    replaced_reason: String,
     /// The other operations of their batches, which she keeps.
     rest: Vec<RetainedOperation>,
+    /// The rename that the steps take back.
+    undone_rename: Option<OpenRename>,
 }
 
 /// The rest of a corrected batch, as it goes into the new batch.
@@ -236,8 +240,8 @@ impl ProposalBuilder<'_> {
         let has_moved = !moved.is_empty();
 
         // So does the rest of a batch that she corrects. On its own, the rest of a rename would only delete the name.
-        // If she only drops a change, the batch keeps the id that she and the voters know, unless that splits a rename.
-        let keeps_batch = targets.is_empty() && work.rest.iter().all(|part| part.is_independent);
+        // If she only drops a change, the batch keeps the id that she and the voters know.
+        let keeps_batch = targets.is_empty();
         let mut carried = BatchRemainder::default();
         if can_batch && !keeps_batch {
             carried = self.carry_batch_remainder(work, taken.len())?;
@@ -259,6 +263,9 @@ impl ProposalBuilder<'_> {
         }
 
         if let Some(mut reason) = self.plan.options.approval_reason() {
+            if self.plan.options.reason.is_none() {
+                reason.clone_from(&work.replaced_reason);
+            }
             // Her next zone file replaces a corrected import too.
             if kept > 0 && !is_import(&reason) && work.rest.iter().any(|part| part.is_imported) {
                 reason = import_reason(&reason);
@@ -416,12 +423,13 @@ impl ProposalBuilder<'_> {
             [only] => format!("your proposal {}", only.short()),
             all => format!("{} of your open changes", all.len()),
         };
-        if self.form == SingleOrBatch::Batch {
+        if let Some(OpenRename { from, to, .. }) = &work.undone_rename {
+            earlier = format!("your proposal to rename {from} to {to}");
+        } else if self.form == SingleOrBatch::Batch {
             earlier += &format!(" ({})", work.format_replaced_names());
         }
 
         let result = match batch.proposals.is_empty() {
-            // The rest of a rename removes the old name.
             true if !work.rest.is_empty() => {
                 let rest = format_count(work.rest.len(), "other change");
                 format!("withdrew {earlier}. Your batch still proposes {rest}")
@@ -450,6 +458,7 @@ impl ClassifiedSteps {
         if form == SingleOrBatch::Batch {
             owners::preserve_owner_dates(&mut steps);
         }
+        let undone_rename = renames::take_back_whole_rename(client, plan, edits, &mut steps)?;
 
         let mut work = ClassifiedSteps {
             draft,
@@ -458,12 +467,17 @@ impl ClassifiedSteps {
             open_batch: None,
             replaced: Vec::new(),
             replaced_names: Vec::new(),
+            replaced_reason: String::new(),
             rest: Vec::new(),
+            undone_rename,
         };
         for step in owners::sync_owner_removals(client, plan, steps)? {
             if !plan.options.no_vote && !step.replaces.is_empty() {
                 work.replaced.extend(&step.replaces);
                 work.replaced_names.push(step.change.owner.to_string());
+                if work.replaced_reason.is_empty() {
+                    work.replaced_reason.clone_from(&step.earlier_reason);
+                }
             }
             match step.kept {
                 Some(id) => work.open.push((step, id)),
@@ -518,9 +532,8 @@ impl ClassifiedSteps {
             return Ok(());
         }
 
-        // With a daemon of 0.6, the rest stays in the earlier batch.
         let call = calls::plan::rest_of_batches(plan.page.id, author, self.replaced.clone());
-        self.rest = client.call_if_possible(call).unwrap_or_default();
+        self.rest = client.call(call)?;
         let open = BTreeSet::from_iter(self.open.iter().map(|(_, id)| *id));
         self.rest.retain(|part| !open.contains(&part.id));
 

@@ -28,9 +28,13 @@ use crate::{
         },
     },
     id::Id,
-    key::SecretKey,
+    key::PublicKey,
     limits::REASON_BYTES_MAX,
-    page::{entry::RecordSet, name::Owner},
+    page::{
+        entry::RecordSet,
+        name::Owner,
+        open_rename::{ChangeGroup, EntryChange, OpenRename},
+    },
     time::Timestamp,
     util::sort::CompactSort as _,
 };
@@ -56,7 +60,6 @@ struct EarlierRequest {
 /// What an author has asked for so far, around some names.
 pub(super) struct PendingRequests<'a> {
     plan: &'a EditPlan,
-    key: &'a SecretKey,
     /// Has the served records of `names`.
     draft: RequestDraft,
     names: Vec<Owner>,
@@ -69,9 +72,9 @@ impl<'a> PendingRequests<'a> {
     pub(crate) fn load(
         client: &mut Client,
         plan: &'a EditPlan,
-        key: &'a SecretKey,
         owners: &[Owner],
     ) -> Result<PendingRequests<'a>> {
+        let key = plan.author().ok_or(ClientError::UnexpectedResponse)?;
         let mut undecided = client.own_petitions()?;
         undecided.retain(|request| is_replaceable_request(request, plan, key));
 
@@ -91,7 +94,7 @@ impl<'a> PendingRequests<'a> {
         reports.order_by_key(|report| report.created);
 
         let draft = draft_for_all_names(client, plan, key, &names)?;
-        let mut requesting = PendingRequests { plan, key, draft, names, earlier: Vec::new() };
+        let mut requesting = PendingRequests { plan, draft, names, earlier: Vec::new() };
         for report in reports {
             let parts = requesting.open_parts(client, &report)?;
             if !parts.is_empty() {
@@ -116,15 +119,16 @@ impl<'a> PendingRequests<'a> {
         let mut wanted = Vec::new();
         let mut is_repeated = true;
         for RequestEdit { owner, edit, adds } in edits {
-            let mut history = self.earlier_changes(owner);
-            let draft = EntryDraft {
-                pending: history.last().map(|part| part.sets.clone()),
-                ..EntryDraft::unchanged(Id::ZERO, self.served_records(owner).to_vec())
-            };
-            let sets = steps::apply_edit_to_draft(&self.plan.page.name, owner, &draft, *edit)?;
-
+            let draft = self.draft_entry(owner);
+            let sets = steps::apply_edit_to_draft(self.plan, owner, &draft, *edit)?;
             is_repeated &= sets == draft.records();
-            let edit = Edit::from_diff(draft.records(), &sets, *adds);
+
+            // A revision says all that she wants of the name, so nothing of her earlier changes remains.
+            let (mut history, before) = match self.plan.revises(owner) {
+                true => (Vec::new(), &draft.ratified[..]),
+                false => (self.earlier_changes(owner), draft.records()),
+            };
+            let edit = Edit::from_diff(before, &sets, *adds);
             history.push(RequestedEntry { owner: owner.clone(), sets, edit });
             wanted.extend(self.combine_changes(&history));
         }
@@ -132,7 +136,14 @@ impl<'a> PendingRequests<'a> {
             return Err(RequestError::TooManyNames(wanted.len()).into());
         }
 
-        let mut requests = self.untouched_earlier_changes(edits);
+        // Half of a rename is nothing that she has asked for.
+        let mut settled: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
+        if wanted.is_empty() {
+            let renames = edits.iter().filter_map(|edit| self.find_open_rename(&edit.owner));
+            settled.extend(renames.flat_map(|rename| rename.names));
+        }
+
+        let mut requests = self.untouched_earlier_changes(&settled);
         let carried: usize = requests.iter().map(|(_, parts)| parts.len()).sum();
         if wanted.len() + carried <= PARTS_MAX {
             wanted.extend(requests.drain(..).flat_map(|(_, parts)| parts));
@@ -172,6 +183,30 @@ impl<'a> PendingRequests<'a> {
 
         let requests = [(self.choose_message(message), vec![wanted])];
         self.replace_requests(client, &requests)
+    }
+
+    /// A name with the author's undecided requests.
+    pub(crate) fn draft_entry(&self, owner: &Owner) -> EntryDraft {
+        EntryDraft {
+            pending: self.earlier_changes(owner).pop().map(|part| part.sets),
+            reason: self.choose_message(""),
+            ..EntryDraft::unchanged(Id::ZERO, self.served_records(owner).to_vec())
+        }
+    }
+
+    /// The undecided request that renames a name, from or to `owner`.
+    pub(crate) fn find_open_rename(&self, owner: &Owner) -> Option<OpenRename> {
+        self.earlier.iter().find_map(|request| {
+            let changes: Vec<EntryChange<'_>> = (request.parts.iter())
+                .map(|part| EntryChange {
+                    owner: part.owner.clone(),
+                    before: self.served_records(&part.owner).to_vec(),
+                    after: &part.sets,
+                })
+                .collect();
+            let batch = ChangeGroup { page: &self.plan.page.name, changes, is_import: false };
+            batch.find_rename(owner, &|_| Vec::new())
+        })
     }
 
     fn served_records(&self, owner: &Owner) -> &[RecordSet] {
@@ -250,12 +285,9 @@ impl<'a> PendingRequests<'a> {
         Some(RequestedEntry { owner, sets, edit })
     }
 
-    /// The message of each earlier request, with its changes of the names that `edits` leave alone.
-    fn untouched_earlier_changes(
-        &self,
-        edits: &[RequestEdit<'_>],
-    ) -> Vec<(String, Vec<RequestedEntry>)> {
-        let mut done: Vec<&Owner> = edits.iter().map(|edit| &edit.owner).collect();
+    /// The message of each earlier request, with its changes of other names than `settled`.
+    fn untouched_earlier_changes(&self, settled: &[Owner]) -> Vec<(String, Vec<RequestedEntry>)> {
+        let mut done: Vec<&Owner> = settled.iter().collect();
         let mut requests = Vec::new();
 
         for request in &self.earlier {
@@ -299,10 +331,12 @@ impl<'a> PendingRequests<'a> {
         client: &mut Client,
         requests: &[(String, Vec<RequestedEntry>)],
     ) -> Result<Petition> {
+        let key = self.plan.key().ok_or(ClientError::UnexpectedResponse)?;
+
         // An invalid request must not cost the author her earlier request.
         let mut signed = Vec::new();
         for (message, wanted) in requests {
-            let petitions = client.sign_request(&self.draft, self.key, message, wanted)?;
+            let petitions = client.sign_request(&self.draft, key, message, wanted)?;
             if let Some(petition) = petitions.first() {
                 self.draft.newest = Timestamp(petition.asking().created);
             }
@@ -312,8 +346,7 @@ impl<'a> PendingRequests<'a> {
         // The withdrawals come first, because an inbox holds only a few waiting requests of one key.
         let mut result = Err(ClientError::UnexpectedResponse);
         for request in &self.earlier {
-            result =
-                Ok(client.withdraw_request_with_key(&request.report, self.key, REPLACED_REASON)?);
+            result = Ok(client.withdraw_request_with_key(&request.report, key, REPLACED_REASON)?);
         }
 
         let withdrawn: Vec<Id> = self.earlier.iter().map(|request| request.report.id).collect();
@@ -336,8 +369,8 @@ impl<'a> PendingRequests<'a> {
 }
 
 /// Whether a request of this author may still be granted as a whole. A job's request is replaced only by its next file.
-fn is_replaceable_request(request: &Petition, plan: &EditPlan, key: &SecretKey) -> bool {
-    let is_own = request.page_id == plan.page.id && request.author == key.public();
+fn is_replaceable_request(request: &Petition, plan: &EditPlan, key: PublicKey) -> bool {
+    let is_own = request.page_id == plan.page.id && request.author == key;
     let is_for_records = request.joins_as.is_none() && !is_zone_file_message(&request.message);
 
     // A request whose vote is unknown here may have been decided long ago.
@@ -355,15 +388,15 @@ fn affects_names(request: &Petition, names: &[Owner]) -> bool {
 fn draft_for_all_names(
     client: &mut Client,
     plan: &EditPlan,
-    key: &SecretKey,
+    key: PublicKey,
     names: &[Owner],
 ) -> Result<RequestDraft> {
     let mut parts = names.chunks(PARTS_MAX);
     let first = parts.next().unwrap_or_default();
-    let mut draft = client.draft_request(&plan.page.selector, key, first.to_vec())?;
+    let mut draft = client.draft_request_of(&plan.page.selector, key, first.to_vec())?;
 
     for part in parts {
-        let more = client.draft_request(&plan.page.selector, key, part.to_vec())?;
+        let more = client.draft_request_of(&plan.page.selector, key, part.to_vec())?;
         draft.entries.extend(more.entries);
         draft.newest = draft.newest.max(more.newest);
     }

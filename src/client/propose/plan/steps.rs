@@ -14,7 +14,7 @@ use crate::{
     page::{
         delta::{EntryDelta, find_record_set},
         entry::RecordSet,
-        name::{Name, Owner},
+        name::Owner,
         record::RecordType,
     },
 };
@@ -65,6 +65,8 @@ pub(super) struct EntryPlanStep {
     pub added_types: Vec<RecordType>,
     /// Whether her open operations mark a type as added that is no longer in `added_types`.
     pub has_stale_mark: bool,
+    /// Her own words for her open change of the entry.
+    pub earlier_reason: String,
 }
 
 impl EntryPlanStep {
@@ -82,6 +84,7 @@ impl EntryPlanStep {
             kept,
             added_types: Vec::new(),
             has_stale_mark: false,
+            earlier_reason: draft.reason,
         }
     }
 
@@ -104,8 +107,14 @@ pub(super) fn build_steps(
             draft = EntryDraft::unchanged(*version, records.clone());
         }
 
-        let after = apply_edit_to_draft(&plan.page.name, &edit.owner, &draft, &edit.edit)?;
-        let settled = find_obsolete_failures(edit, &draft, &after);
+        let after = apply_edit_to_draft(plan, &edit.owner, &draft, &edit.edit)?;
+        let mut settled = find_obsolete_failures(edit, &draft, &after);
+        if let Some((grant, granted)) = draft.grant.as_ref().filter(|_| plan.revises(&edit.owner)) {
+            if *granted == after {
+                continue;
+            }
+            settled.push(*grant);
+        }
         let added_types = find_added_types(plan, edit, &draft, &after);
         let has_stale_mark = draft.added_types.iter().any(|rtype| !added_types.contains(rtype));
 
@@ -193,11 +202,18 @@ fn find_obsolete_failures(
 
 /// The whole entry after an edit.
 pub(super) fn apply_edit_to_draft(
-    page: &Name,
+    plan: &EditPlan,
     owner: &Owner,
     draft: &EntryDraft,
     edit: EditFn<'_>,
 ) -> Result<EntryRecordSets> {
+    let page = &plan.page.name;
+    if plan.revises(owner) {
+        let mut sets = draft.shown_records().to_vec();
+        edit(&mut sets)?;
+        return entry::validate_records(page, owner, &draft.ratified, sets);
+    }
+
     let Some(pending) = &draft.pending else {
         return entry::apply_edit(page, owner, &draft.ratified, edit);
     };

@@ -19,35 +19,38 @@ use crate::{
     text::record_kinds::{self, RecordFormKind},
 };
 
-/// The name in the field `owner`, with the service of an SRV record. An empty field means the page itself.
+/// The name in the field `owner`. An empty field means the page itself.
 pub(crate) fn parse_owner_name(
     form: &FormSubmission<'_>,
     page: &Name,
 ) -> Result<Owner, FormRefusal> {
     let text = form.get("owner");
-    let owner = match text {
-        "" => Owner::apex(),
-        // The view wrote it, and it may have any characters.
-        _ if form.is_checked("exists") => Owner::parse(text, page).at_field("owner")?,
-        "@" => Owner::apex(),
-        _ => {
-            let ascii = to_ascii_host_name(text.strip_prefix("*.").unwrap_or(text), text == "*")
-                .at_field("owner")?;
-            let ascii = if text.starts_with("*.") { format!("*.{ascii}") } else { ascii };
-            let whole = Name::parse(&ascii).ok().and_then(|name| name.relative_to(page).ok());
-            whole
-                .map_or_else(|| Owner::parse(&ascii, page), Ok)
-                .map_err(explain_name_error)
-                .at_field("owner")?
-        }
-    };
-    // Only the form of a new SRV record has this field.
-    let Some(protocol) = form.optional_field("protocol") else { return Ok(owner) };
+    if text.is_empty() || text == "@" {
+        return Ok(Owner::apex());
+    }
+
+    let ascii = to_ascii_host_name(text.strip_prefix("*.").unwrap_or(text), text == "*")
+        .at_field("owner")?;
+    let ascii = if text.starts_with("*.") { format!("*.{ascii}") } else { ascii };
+    let whole = Name::parse(&ascii).ok().and_then(|name| name.relative_to(page).ok());
+    whole
+        .map_or_else(|| Owner::parse(&ascii, page), Ok)
+        .map_err(explain_name_error)
+        .at_field("owner")
+}
+
+/// The name of an SRV record, from the fields `service` and `protocol` (RFC 2782).
+pub(crate) fn prefix_service(
+    form: &FormSubmission<'_>,
+    owner: &Owner,
+    page: &Name,
+) -> Result<Owner, FormRefusal> {
+    let protocol = form.get("protocol");
     let service = form.get("service").trim_start_matches('_');
     let is_word = |word: &str| {
         !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
     };
-    if !is_word(service) || !is_word(&protocol) {
+    if !is_word(service) || !is_word(protocol) {
         return Err(FormRefusal::for_field(
             "service",
             "enter one word for the service, such as minecraft",
@@ -170,7 +173,7 @@ pub(crate) fn check_type_conflicts(
         RecordType::SERVICE if has(RecordType::SITE) => "is a site",
         _ => return Ok(()),
     };
-    Err(format!("the name {name} {problem}. Choose another name, or remove this name first"))
+    Err(format!("the name {name} {problem}. Choose another name, or remove its records"))
 }
 
 #[cfg(test)]
@@ -183,7 +186,10 @@ mod tests {
         let fields = FormFields::from_urlencoded(fields.as_bytes());
         let page = Name::parse("club").unwrap();
         let form = FormSubmission::new(&fields, 0);
-        let read = parse_owner_name(&form, &page).and_then(|owner| {
+        let read = parse_owner_name(&form, &page).and_then(|mut owner| {
+            if !form.get("protocol").is_empty() {
+                owner = prefix_service(&form, &owner, &page)?;
+            }
             let client = Client::new(Options::default());
             let (rtype, data, _) = parse_record(
                 &client,
@@ -213,7 +219,7 @@ mod tests {
         check("kind=text&owner=a&text=+b+", r#"a TXT " b ""#);
         check("kind=other&owner=a&type=txt&data=we+meet", r#"a TXT "we meet""#);
         check("kind=other&owner=a&type=txt&data=%5C%23+2+0161", r#"a TXT "a""#);
-        check("kind=other&owner=a%5C032b&exists=on&type=ns&data=nas", r"a\032b NS nas.club.");
+        check("kind=other&owner=a&type=ns&data=nas", "a NS nas.club.");
     }
 
     #[test]

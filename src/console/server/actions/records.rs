@@ -1,62 +1,84 @@
-//! Actions that add, change and remove the records of a name, as a proposal or as a request.
+//! The actions of a name's form: they change, rename or remove the name, as a proposal or as a request.
 //!
-//! A form proposes nothing if another member has changed its record meanwhile, so that no change is overwritten unseen. Removing the name
-//! of a service that this machine shares stops the sharing at once, without waiting for the vote.
+//! Removing the name of a service that this machine shares stops the sharing at once, without waiting for the vote.
 
-use super::record_fields;
+use super::{
+    record_fields,
+    wanted_records::{self, TypedRecord},
+};
 use crate::{
+    api::error::plan::PlanError,
     client::{
-        Client, ClientError, Name, ProposalState, RecordType,
+        Client, ClientError, Name, ProposeOptions, RecordType, Risk,
         propose::{
-            entry::{self, EntryRecordSets},
-            plan::{EditPlan, Submitted},
+            batch::format_first_names,
+            plan::EditPlan,
+            revision::{self, RevisionOutcome},
             typed::{self, RecordInputSource},
         },
     },
-    console::server::{
-        hooks::ServerHooks,
-        outcome,
-        submission::{
-            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+    console::{
+        name_form::{self, NameInput},
+        server::{
+            hooks::ServerHooks,
+            outcome,
+            submission::{
+                FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+            },
         },
     },
     hooks::Features,
     page::{
-        entry::{EntryRefusal, Rdata, RecordSets},
+        delta::{EntryDelta, find_record_set},
+        entry::RecordSet,
         name::Owner,
-        rdata,
+        revision::Revision,
+        zonefile::TTL_DEFAULT,
     },
     text::{
         change::{diff::format_rdata, full_name},
-        record_kinds::RecordFormKind,
+        record_kinds::{self, RecordFormKind},
     },
     util::plural::format_count,
 };
 
+const DAMAGED_FORM: &str = "the form is incomplete. Reload the page";
+
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let run = match form.get("act") {
         // A feature shares the app.
-        "add-record" if form.get("kind") == RecordFormKind::Service.as_str() => return Ok(None),
-        "add-record" => add_record,
-        "change-record" => change_record,
-        "remove-record" => remove_record,
+        "revise-name" if adds_service(form) => return Ok(None),
+        "revise-name" => revise_name,
         "remove-name" => remove_name,
         _ => return Ok(None),
     };
     action_on_name(form, run)
 }
 
+/// Whether the form adds a name for an app on this machine.
+pub(crate) fn adds_service(form: &FormSubmission<'_>) -> bool {
+    form.get("act") == "revise-name"
+        && form.get(&name_form::kind_field(0)) == RecordFormKind::Service.as_str()
+}
+
 /// Accepts a form that is about one name of a page.
 pub(crate) fn action_on_name(
     form: &mut FormSubmission<'_>,
-    run: fn(&mut Client, &mut FormSubmission<'_>, &TargetName) -> Result<String, FormRefusal>,
+    run: fn(&mut Client, &mut FormSubmission<'_>, TargetName) -> Result<String, FormRefusal>,
 ) -> FormParseResult {
     let page = form.page_field()?;
     accept_with_action(move |client, form| {
         let origin = client.page_name(&page)?;
-        let owner = record_fields::parse_owner_name(form, &origin)?;
-        let name = full_name(&origin, &owner);
-        run(client, form, &TargetName { page, origin, owner, name })
+        let shown = form.optional_field("name").map(|name| Owner::parse(&name, &origin));
+        let shown = shown.transpose().map_err(FormRefusal::new)?;
+
+        // The view wrote the name, and it may have any characters.
+        let is_untouched = form.fields.get_all("owner").all(|typed| typed == form.get("name"));
+        let owner = match &shown {
+            Some(shown) if is_untouched => shown.clone(),
+            _ => record_fields::parse_owner_name(form, &origin)?,
+        };
+        run(client, form, TargetName { page, origin, owner, shown })
     })
 }
 
@@ -65,254 +87,276 @@ pub(crate) struct TargetName {
     /// The page as the form names it.
     pub page: String,
     pub origin: Name,
+    /// The name as the user wants it.
     pub owner: Owner,
-    /// The full name, for messages.
-    pub name: String,
+    /// The name that the form has shown. `None` for a new name.
+    shown: Option<Owner>,
 }
 
-/// A record from the fields of a form.
-struct RecordInput {
-    rtype: RecordType,
-    data: Rdata,
-    ttl: Option<u32>,
-    /// The field at which errors about the record are shown.
-    field: &'static str,
-}
-
-impl RecordInput {
-    fn from_form(
-        client: &Client,
-        form: &FormSubmission<'_>,
-        target: &TargetName,
-    ) -> Result<RecordInput, FormRefusal> {
-        let kind = RecordFormKind::parse(form.get("kind"))
-            .ok_or_else(|| FormRefusal::new("the form has no kind of record. Reload the page"))?;
-        let (rtype, data, field) = record_fields::parse_record(client, form, kind, &target.origin)?;
-        let ttl =
-            form.optional_field("ttl").map(|ttl| ttl.parse::<u32>()).transpose().at_field("ttl")?;
-        Ok(RecordInput { rtype, data, ttl, field })
+impl TargetName {
+    /// The whole name, for messages.
+    pub(crate) fn full_name(&self) -> String {
+        full_name(&self.origin, &self.owner)
     }
 
-    /// Adds the record, and checks the result.
-    fn add_to(
-        &self,
-        sets: &mut EntryRecordSets,
-        target: &TargetName,
-        name_field: &'static str,
-    ) -> Result<(), FormRefusal> {
-        record_fields::check_type_conflicts(self.rtype, sets, &target.name).at_field(name_field)?;
-        entry::add_record(sets, self.rtype, self.ttl, self.data.clone())?;
-        match RecordSets::admit(sets.clone(), &target.owner, &target.origin) {
-            Ok(_) => Ok(()),
-            Err(EntryRefusal::TooLarge(_)) => {
-                Err(FormRefusal::for_field(self.field, "this is too long for one name"))
-            }
-            Err(EntryRefusal::AtApex(RecordType::CNAME)) => Err(FormRefusal::for_field(
-                name_field,
-                "enter a name. The page itself cannot be an alias",
-            )),
-            Err(refusal) => Err(FormRefusal::for_field(self.field, refusal)),
+    fn old_owner(&self) -> &Owner {
+        self.shown.as_ref().unwrap_or(&self.owner)
+    }
+}
+
+fn revise_name(
+    client: &mut Client,
+    form: &mut FormSubmission<'_>,
+    mut target: TargetName,
+) -> Result<String, FormRefusal> {
+    let mut input = NameInput::read(form.fields).ok_or_else(|| FormRefusal::new(DAMAGED_FORM))?;
+    if let Some(row) = input.new.first().filter(|row| !row.fields.get("protocol").is_empty()) {
+        let fields = FormSubmission::new(&row.fields, form.now);
+        target.owner = record_fields::prefix_service(&fields, &target.owner, &target.origin)
+            .map_err(|refusal| refusal.in_row(&row.prefix))?;
+        // The further rows are hidden then.
+        input.new.truncate(1);
+    }
+    let typed = wanted_records::read_typed_records(client, form, &input, &target.origin)?;
+
+    let mut plan = make_plan(client, form, &target)?;
+    plan.added_types = typed.iter().filter(|record| record.is_new).map(|new| new.rtype).collect();
+    check_records_can_answer(client, &plan, &target.owner, &typed)?;
+
+    if target.shown.is_none() {
+        input.basis = plan.fetch_name_state(client, &target.owner)?.basis;
+    }
+    let wanted =
+        wanted_records::build_wanted_records(form, &input, &typed, &target.owner, &target.origin)?;
+    if target.shown.is_none() && wanted != input.basis.shown {
+        confirm_addition(client, &target.full_name(), &input.basis.shown)?;
+    }
+
+    let revision = Revision { basis: input.basis, wanted };
+    submit_revision(client, form, plan, &target, &revision)
+}
+
+/// The plan for a form. It first makes the key of a user who has none.
+fn make_plan(
+    client: &mut Client,
+    form: &FormSubmission<'_>,
+    target: &TargetName,
+) -> Result<EditPlan, FormRefusal> {
+    let mut options = form.propose_options();
+    // The form of an existing name shows the reason of her open change, so an empty field drops that reason.
+    if target.shown.is_some() {
+        options.reason = Some(form.get("reason").to_owned());
+    }
+
+    if form.fields.get_all("new-key").next().is_some() {
+        let name =
+            form.optional_field("new-key").ok_or("enter a name for your key, such as your own");
+        let name = name.at_field("new-key")?;
+        // The answer to a question sends the form again.
+        if client.keys()?.iter().all(|key| key.name != name) {
+            client.new_key(&name, form.passphrase()).at_field("new-key")?;
+            client.show_note(format!(
+                "you now have the key {name}. Save its recovery code, under “Your key” on Home"
+            ));
         }
+        options = ProposeOptions { key: Some(name), ..options };
+    }
+    Ok(EditPlan::for_page(client, &target.page, &options)?)
+}
+
+fn check_records_can_answer(
+    client: &mut Client,
+    plan: &EditPlan,
+    owner: &Owner,
+    typed: &[TypedRecord],
+) -> Result<(), FormRefusal> {
+    for record in typed {
+        typed::check_record_can_answer(
+            client,
+            plan,
+            owner,
+            record.rtype,
+            &record.data,
+            RecordInputSource::Person,
+        )
+        .map_err(|error| record.refusal(error))?;
+    }
+    Ok(())
+}
+
+/// Asks before a form for a new name changes a name that has these records.
+pub(crate) fn confirm_addition(
+    client: &Client,
+    name: &str,
+    present: &[RecordSet],
+) -> Result<(), FormRefusal> {
+    if present.is_empty() {
+        return Ok(());
     }
 
-    /// The words of the command that sets or adds it.
-    fn command_arguments(&self, verb: &str, target: &TargetName) -> Vec<String> {
-        vec![
-            verb.to_owned(),
-            target.owner.to_string(),
-            self.rtype.to_string(),
-            format_rdata(self.rtype, &self.data.0),
-        ]
-    }
-}
+    let rows = name_form::list_existing_rows(present);
+    let records = rows.iter().filter_map(|row| record_kinds::describe(row.rtype, &row.data.0));
+    let records: Vec<String> =
+        records.map(|record| format!("{} {}", record.label, record.value)).collect();
 
-fn add_record(
-    client: &mut Client,
-    form: &mut FormSubmission<'_>,
-    target: &TargetName,
-) -> Result<String, FormRefusal> {
-    let record = RecordInput::from_form(client, form, target)?;
-    let exists = form.is_checked("exists");
-    submit_edit(client, form, target, Some(&record), &|sets| {
-        // A second address is rarely what a person means who adds a name.
-        if !exists && sets.iter().any(|set| set.rtype == record.rtype) {
-            let taken = format!(
-                "the name {} exists already, or waits for votes. Choose another name, or edit it in the list of names",
-                target.name
-            );
-            return Err(FormRefusal::for_field("owner", taken));
-        }
-        record.add_to(sets, target, if exists { record.field } else { "owner" })?;
-        Ok(record.command_arguments("add", target))
-    })
-}
-
-fn change_record(
-    client: &mut Client,
-    form: &mut FormSubmission<'_>,
-    target: &TargetName,
-) -> Result<String, FormRefusal> {
-    let record = RecordInput::from_form(client, form, target)?;
-    let old = parse_old_record(form)?;
-    submit_edit(client, form, target, Some(&record), &|sets| {
-        let was_last = remove_from_sets(sets, &old)?;
-        record.add_to(sets, target, record.field)?;
-        // No single command replaces one record of several.
-        Ok(if was_last && old.0 == record.rtype {
-            record.command_arguments("set", target)
-        } else {
-            Vec::new()
-        })
-    })
-}
-
-fn remove_record(
-    client: &mut Client,
-    form: &mut FormSubmission<'_>,
-    target: &TargetName,
-) -> Result<String, FormRefusal> {
-    let old = parse_old_record(form)?;
-    let result = submit_edit(client, form, target, None, &|sets| {
-        let words = ["delete".to_owned(), target.owner.to_string(), old.0.to_string()];
-        Ok(if remove_from_sets(sets, &old)? { words.to_vec() } else { Vec::new() })
-    })?;
-    Ok(if old.0 == RecordType::SERVICE { result + stop_sharing(client, target) } else { result })
+    let facts = format!(
+        "the name {name} exists already, or waits for votes\nIt has: {}",
+        format_first_names(records.iter().map(String::as_str))
+    );
+    Ok(client.require_consent(&Risk::new(facts, format!("Change {name}?")), false)?)
 }
 
 fn remove_name(
     client: &mut Client,
     form: &mut FormSubmission<'_>,
-    target: &TargetName,
+    target: TargetName,
 ) -> Result<String, FormRefusal> {
-    if form.is_checked("below") {
-        let page = form.abbreviated_field("page");
-        let name = target.owner.to_string();
-        form.command.add_arguments(&["propose", &page, "delete", &name]).add_flag("below", true);
-        let batch =
-            client.remove_name_recursively(&target.page, &target.owner, &form.propose_options())?;
-        let mut result = match batch.vote_on[..] {
-            [id] => outcome::describe_new_proposal(client, &target.page, id),
-            _ => format!("You proposed to remove {} and the names below it.", target.name),
-        };
-        if batch.left_out > 0 {
-            let left = format_count(batch.left_out, "name");
-            result += &format!(
-                "\nYou have no free slots for {left}. Remove the rest when this is final."
-            );
-        }
-        return Ok(result + stop_sharing(client, target));
+    let basis = name_form::decode_basis(form.get("basis"));
+    let basis = basis.ok_or_else(|| FormRefusal::new(DAMAGED_FORM))?;
+    let plan = make_plan(client, form, &target)?;
+
+    // She must not remove a record that she has not seen.
+    let present = plan.fetch_name_state(client, &target.owner)?.basis.shown;
+    let is_seen = |set: &RecordSet| {
+        let seen = find_record_set(&basis.shown, set.rtype).map_or(&[][..], |seen| &seen.rdata);
+        set.rdata.iter().all(|data| seen.contains(data))
+    };
+    if !present.iter().all(is_seen) {
+        let name = target.owner.at(&target.origin).map_err(FormRefusal::new)?;
+        return Err(FormRefusal::new(PlanError::ChangedMeanwhile { name }));
     }
-    let result = submit_edit(client, form, target, None, &|sets| {
-        entry::delete_records(sets, None)?;
-        Ok(vec!["delete".to_owned(), target.owner.to_string()])
-    })?;
-    Ok(result + stop_sharing(client, target))
+
+    if !form.is_checked("below") {
+        return submit_revision(
+            client,
+            form,
+            plan,
+            &target,
+            &Revision { basis, wanted: Vec::new() },
+        );
+    }
+
+    let page = form.abbreviated_field("page");
+    let name = target.owner.to_string();
+    form.command.add_arguments(&["propose", &page, "delete", &name]).add_flag("below", true);
+    let batch = client.remove_name_recursively(&target.page, &target.owner, &plan.options)?;
+    let mut result = match batch.vote_on[..] {
+        [id] => outcome::describe_new_proposal(client, &target.page, id),
+        _ => format!("You proposed to remove {} and the names below it.", target.full_name()),
+    };
+    if batch.left_out > 0 {
+        let left = format_count(batch.left_out, "name");
+        result +=
+            &format!("\nYou have no free slots for {left}. Remove the rest when this is final.");
+    }
+    Ok(result + stop_sharing(client, &target))
+}
+
+/// Proposes or requests a revision, and says what it has become.
+fn submit_revision(
+    client: &mut Client,
+    form: &mut FormSubmission<'_>,
+    plan: EditPlan,
+    target: &TargetName,
+    revision: &Revision,
+) -> Result<String, FormRefusal> {
+    let change = EntryDelta::new(&revision.basis.shown, &revision.wanted);
+    let is_rename = *target.old_owner() != target.owner;
+    if plan.page.is_claimed && (is_rename || change.changes_addresses()) {
+        stop_following(client, target)?;
+    }
+
+    let verb = if plan.needs_request() { "request" } else { "propose" };
+    let outcome = revision::revise_name(client, plan, target.old_owner(), &target.owner, revision);
+    let mut result = match outcome {
+        Ok(RevisionOutcome::Proposal(id)) => {
+            outcome::describe_new_proposal(client, &target.page, id)
+        }
+        Ok(RevisionOutcome::Withdrawal) => "You withdrew your earlier proposal.".to_owned(),
+        Ok(RevisionOutcome::Request(request)) => {
+            form.reason_option = "words";
+            outcome::describe_new_request(client, &target.page, &request)
+        }
+        Err(ClientError::Unchanged { .. }) => {
+            let name = target.full_name();
+            return Err(FormRefusal::new(format!("{name} has exactly these records already")));
+        }
+        Err(error) => return Err(error.into()),
+    };
+
+    if !is_rename {
+        add_equivalent_command(form, verb, &target.owner, &change);
+    } else if change.types().is_empty() {
+        let old = full_name(&target.origin, target.old_owner());
+        form.command.add_arguments(&["names", "rename", &old, &target.full_name()]);
+    }
+
+    let has_service = |sets| find_record_set(sets, RecordType::SERVICE).is_some();
+    if has_service(&change.before) && !has_service(&change.after) {
+        result += stop_sharing(client, target);
+    }
+    Ok(result)
+}
+
+/// Writes the command that makes the same change, if one command does.
+fn add_equivalent_command(
+    form: &mut FormSubmission<'_>,
+    verb: &str,
+    owner: &Owner,
+    change: &EntryDelta,
+) {
+    let page = form.abbreviated_field("page");
+    let owner = owner.to_string();
+    if change.after.is_empty() {
+        form.command.add_arguments(&[verb, &page, "delete", &owner]);
+        return;
+    }
+
+    let [rtype] = change.types()[..] else { return };
+    let Some(after) = find_record_set(&change.after, rtype) else {
+        form.command.add_arguments(&[verb, &page, "delete", &owner, &rtype.to_string()]);
+        return;
+    };
+
+    let before = find_record_set(&change.before, rtype);
+    let known = before.map_or(&[][..], |before| &before.rdata);
+    let new: Vec<_> = after.rdata.iter().filter(|data| !known.contains(data)).collect();
+    let (action, data) = match (&after.rdata[..], &new[..]) {
+        (all, [new]) if all.len() == known.len() + 1 => ("add", *new),
+        ([only], _) => ("set", only),
+        _ => return,
+    };
+
+    let data = format_rdata(rtype, &data.0);
+    form.command.add_arguments(&[verb, &page, action, &owner, &rtype.to_string(), &data]);
+    if after.ttl != before.map_or(TTL_DEFAULT, |before| before.ttl) {
+        form.command.add_option("ttl", &after.ttl.to_string());
+    }
+}
+
+/// Asks before a name stops following this machine's addresses, which would overwrite the user's change.
+fn stop_following(client: &mut Client, target: &TargetName) -> Result<(), FormRefusal> {
+    let name = target.old_owner().at(&target.origin).map_err(FormRefusal::new)?;
+    let claims = client.claimed_names()?;
+    if claims.iter().flat_map(|claim| &claim.followed).all(|followed| followed.name != name) {
+        return Ok(());
+    }
+
+    let shown = full_name(&target.origin, target.old_owner());
+    let risk = Risk::new(
+        format!("{shown} follows this machine's addresses, which would overwrite your change"),
+        "Stop following them?",
+    );
+    client.require_consent(&risk, false)?;
+    client.follow_name(&name, None)?;
+    Ok(())
 }
 
 /// Stops sharing the app of a name that is to be removed. Returns a line that says so, if this machine shared it.
 fn stop_sharing(client: &mut Client, target: &TargetName) -> &'static str {
-    let name = target.owner.at(&target.origin);
+    let name = target.old_owner().at(&target.origin);
     match name.is_ok_and(|name| Features::stop_sharing(client, &name)) {
         true => "\nThis machine no longer shares the app.",
         false => "",
     }
-}
-
-/// The record that the form showed.
-fn parse_old_record(form: &FormSubmission<'_>) -> Result<(RecordType, Rdata), FormRefusal> {
-    let rtype: RecordType = form.required_field("old-type")?.parse().map_err(FormRefusal::new)?;
-    let data =
-        rdata::parse_text(rtype, form.get("old"), &Name::root()).map_err(FormRefusal::new)?;
-    Ok((rtype, Rdata(data.into())))
-}
-
-/// Removes a record. Returns whether it was the last record of its type.
-fn remove_from_sets(
-    sets: &mut EntryRecordSets,
-    (rtype, data): &(RecordType, Rdata),
-) -> Result<bool, FormRefusal> {
-    let set = sets.iter_mut().find(|set| set.rtype == *rtype && set.rdata.contains(data));
-    let set = set.ok_or_else(|| {
-        FormRefusal::new(
-            "this record was changed in the meantime\nCheck its new value, and try again",
-        )
-    })?;
-    set.rdata.retain(|other| other != data);
-    let was_last = set.rdata.is_empty();
-    sets.retain(|set| !set.rdata.is_empty());
-    Ok(was_last)
-}
-
-/// Changes the records of a name. Returns the words of the equivalent command after the page, if there is a command.
-type RecordEditFn<'e> = &'e dyn Fn(&mut EntryRecordSets) -> Result<Vec<String>, FormRefusal>;
-
-/// Proposes or requests an edit. `record` is the record that it adds.
-fn submit_edit(
-    client: &mut Client,
-    form: &mut FormSubmission<'_>,
-    target: &TargetName,
-    record: Option<&RecordInput>,
-    edit: RecordEditFn<'_>,
-) -> Result<String, FormRefusal> {
-    let mut plan = EditPlan::for_page(client, &target.page, &form.propose_options())?;
-    if form.get("act") == "add-record" {
-        plan.added_types.extend(record.map(|record| record.rtype));
-    }
-
-    let field = record.map_or("owner", |record| record.field);
-    if let Some(RecordInput { rtype, data, .. }) = record {
-        typed::check_record_can_answer(
-            client,
-            &plan,
-            &target.owner,
-            *rtype,
-            data,
-            RecordInputSource::Person,
-        )
-        .at_field(field)?;
-    }
-
-    // The plan knows nothing of fields, so the form is checked first.
-    let mut intended = plan.fetch_records(client, std::slice::from_ref(&target.owner))?.concat();
-    let words = match edit(&mut intended) {
-        Err(refusal) if refusal.field.is_some() => return Err(refusal),
-        result => result.unwrap_or_default(),
-    };
-
-    // The view shows the served records. If her open change has removed the form's record, the plan looks among them.
-    let submitted = plan.propose_or_request(client, &target.owner, &|sets| match edit(sets) {
-        Ok(_) => Ok(()),
-        Err(FormRefusal { field: None, message }) => Err(ClientError::not_found(message)),
-        // The list of names lacks what she has only requested, so she corrects a request by adding its name again.
-        Err(FormRefusal { message, .. }) if plan.needs_request() => {
-            Err(ClientError::not_found(message))
-        }
-        Err(FormRefusal { message, .. }) => Err(ClientError::refused(message)),
-    });
-    let submitted = submitted.map_err(|error| match error {
-        ClientError::Unchanged { .. } => {
-            FormRefusal::for_field(field, "the name has exactly this record already")
-        }
-        error => error.into(),
-    })?;
-    let (verb, result) = match submitted {
-        Submitted::Proposal(proposal) if proposal.state == ProposalState::Withdrawn => {
-            ("propose", "You withdrew your earlier proposal.".to_owned())
-        }
-        Submitted::Proposal(proposal) => {
-            ("propose", outcome::describe_new_proposal(client, &target.page, proposal.id))
-        }
-        Submitted::Petition(petition) => {
-            form.reason_option = "words";
-            ("request", outcome::describe_new_request(client, &target.page, &petition))
-        }
-    };
-    if !words.is_empty() {
-        let page = form.abbreviated_field("page");
-        let ttl = form.get("ttl");
-        let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        form.command.add_arguments(&[verb, &page]).add_arguments(&words);
-        form.command.add_option("ttl", if words[0] == "delete" { "" } else { ttl });
-    }
-    Ok(result)
 }

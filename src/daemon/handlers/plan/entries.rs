@@ -1,6 +1,6 @@
 //! Drafts an entry: its ratified records, with the open changes that their author still approves.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
 use crate::{
     api::plan::{EntryDraft, RetainedOperation},
@@ -8,17 +8,16 @@ use crate::{
     governance::{
         BlockingOperation, Governance, Proposal, State,
         agenda::{self, AgendaItem},
-        ballot::Choice,
+        ballot::{Choice, strip_reason_marks},
         corrections::{added_types, is_import},
         operation::Register,
-        owners::owned_name_for_record,
         petition::citation::RequestCitation,
         statement::Statement,
     },
     id::Id,
     key::PublicKey,
     node::Node,
-    page::{codec, delta::EntryDelta, entry::RecordSets, name::Owner, record::RecordType},
+    page::{delta::EntryDelta, entry::RecordSets, name::Owner, record::RecordType},
     util::sort::CompactSort as _,
 };
 
@@ -48,12 +47,13 @@ pub(super) fn draft_entry(
         EntryDraft::unchanged(page.version(&register), page.ratified(owner).0.into_vec());
     let Some(author) = author else { return draft };
 
-    // An author has several open changes of one entry if two of her machines, or a released version, made them.
-    let mut own: Vec<&Proposal> = page.proposals_on(&register).collect();
-    own.retain(|proposal| author_approval_sequence(page, proposal, &author).is_some());
-    own.order_by_key(|proposal| author_approval_sequence(page, proposal, &author));
+    let grant = page.proposals_on(&register).find(|proposal| {
+        is_open_grant(page, proposal, &author) && !stranded.contains(&proposal.statement().id())
+    });
+    draft.grant =
+        grant.and_then(|grant| Some((grant.statement().id(), grant.sets()?.as_slice().to_vec())));
 
-    for proposal in own {
+    for proposal in find_open_operations(page, &author, owner) {
         let Some(after) = proposal.sets() else { continue };
         let id = proposal.statement().id();
         let parent = proposal.operation().change.parent();
@@ -81,8 +81,43 @@ pub(super) fn draft_entry(
         draft.pending = Some(merged.into_vec());
         draft.included.push(id);
         draft.added_types.extend(added_types(author_vote_reason(proposal, &author)));
+        strip_reason_marks(author_vote_reason(proposal, &author)).clone_into(&mut draft.reason);
     }
     draft
+}
+
+/// The operations on a name that an author has proposed and still approves, oldest first.
+///
+/// She has several if two of her machines, or a released version, made them.
+pub(super) fn find_open_operations<'p>(
+    page: &'p Governance,
+    author: &PublicKey,
+    owner: &Owner,
+) -> Vec<&'p Proposal> {
+    let mut own: Vec<&Proposal> = page.proposals_on(&Register::Entry(owner.clone())).collect();
+    own.retain(|proposal| author_approval_sequence(page, proposal, author).is_some());
+    own.order_by_key(|proposal| author_approval_sequence(page, proposal, author));
+    own
+}
+
+/// Whether an author has made this operation for another person's request, and still approves it.
+fn is_open_grant(page: &Governance, proposal: &Proposal, author: &PublicKey) -> bool {
+    proposal.statement().author() == *author
+        && proposal.author_citation().is_some()
+        && can_take_effect(page, proposal)
+}
+
+/// Whether an operation of a batch is this author's own change, which she still wants, and which can take effect.
+pub(super) fn is_wanted_part(
+    page: &Governance,
+    batch: &AgendaItem<'_>,
+    operation: &Proposal,
+    author: &PublicKey,
+) -> bool {
+    operation.statement().author() == *author
+        && author_approval_sequence(page, operation, author).is_some()
+        && can_take_effect(page, operation)
+        && !batch.is_operation_stranded(operation)
 }
 
 /// The types that an author's approval of an operation or a batch marks as added. Only the log has the votes on ended proposals.
@@ -118,72 +153,21 @@ pub(super) fn find_remaining_batch_parts(
         batches.extend(batch.map(Statement::id));
     }
 
-    let mut halves = HashSet::new();
-    for operation in replaced.iter().filter_map(|id| page.proposal(id)) {
-        halves.extend(RenameHalf::candidates_for(page, operation));
-    }
-
     let mut seen = BTreeSet::from_iter(replaced.iter().copied());
     let mut rest = Vec::new();
     for item in batches.iter().filter_map(|batch| AgendaItem::find(page, batch)) {
         for operation in &item.operations {
             let id = operation.statement().id();
-            let is_wanted = operation.statement().author() == *author
-                && author_approval_sequence(page, operation, author).is_some()
-                && can_take_effect(page, operation)
-                && !item.is_operation_stranded(operation);
-            if is_wanted && seen.insert(id) {
-                let mut own_halves = RenameHalf::candidates_for(page, operation).into_iter();
+            if is_wanted_part(page, &item, operation, author) && seen.insert(id) {
                 rest.push(RetainedOperation {
                     id,
                     removal: find_removed_name(page, operation),
                     is_imported: is_import(author_vote_reason(operation, author)),
-                    is_independent: !own_halves.any(|half| halves.contains(&half.counterpart())),
                 });
             }
         }
     }
     rest
-}
-
-/// Records that leave a name or arrive at a name. The two halves of a rename have the same records.
-#[derive(PartialEq, Eq, Hash)]
-struct RenameHalf {
-    is_removal: bool,
-    records: Vec<u8>,
-}
-
-impl RenameHalf {
-    /// The halves that an operation may be.
-    fn candidates_for(page: &Governance, operation: &Proposal) -> Vec<RenameHalf> {
-        let register = operation.register();
-        let (Register::Entry(owner), Some(sets)) = (&register, operation.sets()) else {
-            return Vec::new();
-        };
-        // The record of an owner only follows its name.
-        if owned_name_for_record(owner).is_some() {
-            return Vec::new();
-        }
-
-        let is_removal = sets.is_empty();
-        let half = |sets: &RecordSets| RenameHalf { is_removal, records: codec::encode(sets) };
-
-        let mut halves = Vec::new();
-        if is_removal {
-            halves.push(half(&page.ratified(owner).0));
-        }
-
-        // A rename takes her open changes along, and she may have corrected the new name since.
-        let author = operation.statement().author();
-        for own in page.proposals_on(&register).filter(|own| own.statement().author() == author) {
-            halves.extend(own.sets().filter(|sets| !sets.is_empty()).map(half));
-        }
-        halves
-    }
-
-    fn counterpart(self) -> RenameHalf {
-        RenameHalf { is_removal: !self.is_removal, ..self }
-    }
 }
 
 /// The name that an operation removes, with its version. `None` if it has rejections, which a new operation would lose.
@@ -216,7 +200,7 @@ fn author_approval_sequence(
 }
 
 /// The reason of an author's vote, with its marks.
-fn author_vote_reason<'p>(proposal: &'p Proposal, author: &PublicKey) -> &'p str {
+pub(super) fn author_vote_reason<'p>(proposal: &'p Proposal, author: &PublicKey) -> &'p str {
     let ballot = proposal.vote_by(author).and_then(|cast| cast.ballot.as_ballot());
     ballot.map_or("", |ballot| &ballot.reason)
 }

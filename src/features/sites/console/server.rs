@@ -12,7 +12,7 @@ use crate::{
     console::{
         FormFields,
         server::{
-            actions::{record_fields, uploads},
+            actions::{record_fields, records, uploads},
             outcome,
             submission::{
                 FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
@@ -22,7 +22,7 @@ use crate::{
     },
     features::sites::client::PublishOptions,
     id::Id,
-    page::{name::Name, record::RecordType},
+    page::{entry::RecordSet, name::Name, record::RecordType},
 };
 
 /// The archive of the version that the query names.
@@ -59,10 +59,14 @@ pub(crate) fn parse_publish_form(form: &mut FormSubmission<'_>) -> FormParseResu
 
     accept_with_action(move |client, form| {
         let origin = client.page_name(&page)?;
-        let name = record_fields::parse_owner_name(form, &origin)?.at(&origin).at_field("owner")?;
+        let owner = record_fields::parse_owner_name(form, &origin)?;
+        let name = owner.at(&origin).at_field("owner")?;
         let shown = strip_root_dot(&name.to_string()).to_owned();
         form.command.add_arguments(&["site", "publish", "FOLDER", &shown]);
-        check_web_name(client, &page, &name, RecordType::SITE)?;
+        let present = check_web_name(client, &page, &name, RecordType::SITE)?;
+        if form.get("replaces") != owner.to_string() {
+            records::confirm_addition(client, &shown, &present)?;
+        }
         let options =
             PublishOptions { propose: form.propose_options(), ..PublishOptions::default() };
         let published = client.publish_site(&folder, &name, &options);
@@ -74,13 +78,13 @@ pub(crate) fn parse_publish_form(form: &mut FormSubmission<'_>) -> FormParseResu
     })
 }
 
-/// Checks that a name can become a site or an app, and that this machine finds the name in this page.
+/// Checks that a name can become a site or an app, and that this machine finds the name in this page. Returns its records.
 pub(crate) fn check_web_name(
     client: &mut Client,
     page: &str,
     name: &Name,
     rtype: RecordType,
-) -> Result<(), FormRefusal> {
+) -> Result<Vec<RecordSet>, FormRefusal> {
     let place = client.locate_site(name).at_field("owner")?;
     let name = name.to_string();
 
@@ -91,5 +95,7 @@ pub(crate) fn check_web_name(
         );
         return Err(FormRefusal::for_field("owner", elsewhere));
     }
-    record_fields::check_type_conflicts(rtype, &place.sets, strip_root_dot(&name)).at_field("owner")
+    record_fields::check_type_conflicts(rtype, &place.sets, strip_root_dot(&name))
+        .at_field("owner")?;
+    Ok(place.sets)
 }

@@ -1,0 +1,46 @@
+//! Keeps an open rename whole. Without its new name it would only delete the old name.
+
+use super::{
+    EditPlan,
+    steps::{EntryPlanStep, NameEdit},
+};
+use crate::{
+    client::{Client, Result},
+    control::calls,
+    page::{name::Owner, open_rename::OpenRename},
+};
+
+/// The author's open rename that has this old or new name.
+pub(super) fn fetch_open_rename(
+    client: &mut Client,
+    plan: &EditPlan,
+    owner: &Owner,
+) -> Result<Option<OpenRename>> {
+    let Some(author) = plan.author() else { return Ok(None) };
+    client.call(calls::plan::open_rename(plan.page.id, author, owner.clone()))
+}
+
+/// If the steps only take changes back, and among them half of a rename, adds the steps that take back the rest. Returns that rename.
+pub(super) fn take_back_whole_rename(
+    client: &mut Client,
+    plan: &EditPlan,
+    edits: &[NameEdit<'_>],
+    steps: &mut Vec<EntryPlanStep>,
+) -> Result<Option<OpenRename>> {
+    // A zone file says what becomes of both names.
+    if steps.iter().any(EntryPlanStep::changes_records) || edits.iter().any(|edit| edit.is_whole) {
+        return Ok(None);
+    }
+
+    let top = steps.iter().map(|step| &step.change.owner).min_by_key(|owner| owner.label_count());
+    let Some(top) = top else { return Ok(None) };
+    let Some(rename) = fetch_open_rename(client, plan, top)? else { return Ok(None) };
+
+    let mut rest = rename.names.clone();
+    rest.retain(|owner| steps.iter().all(|step| step.change.owner != *owner));
+    for (owner, draft) in rest.iter().zip(plan.fetch_entry_drafts(client, &rest)?) {
+        let served = draft.ratified.clone();
+        steps.push(EntryPlanStep::new(owner, draft, served));
+    }
+    Ok(Some(rename))
+}

@@ -1,0 +1,128 @@
+//! Recognises a rename among the changes of a batch or a request. No statement says that it is one, so it is found by its shape.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    entry::RecordSet,
+    name::{Name, Owner},
+    renaming,
+};
+use crate::util::collect::CollectTree as _;
+
+/// A rename that waits for votes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenRename {
+    pub from: Owner,
+    pub to: Owner,
+    /// All names that it changes: these two, the names that move along, and the names that point to them.
+    pub names: Vec<Owner>,
+}
+
+/// The change of one name.
+pub(crate) struct EntryChange<'a> {
+    pub owner: Owner,
+    pub before: Vec<RecordSet>,
+    pub after: &'a [RecordSet],
+}
+
+/// The changes of a batch or a request.
+pub(crate) struct ChangeGroup<'a> {
+    pub page: &'a Name,
+    pub changes: Vec<EntryChange<'a>>,
+    /// A zone file removes and creates names that have nothing in common.
+    pub is_import: bool,
+}
+
+/// The records that the author has proposed for a name so far.
+pub(crate) type EarlierVersions<'a> = &'a dyn Fn(&Owner) -> Vec<Vec<RecordSet>>;
+
+impl EntryChange<'_> {
+    fn is_removal(&self) -> bool {
+        !self.before.is_empty() && self.after.is_empty()
+    }
+
+    fn is_creation(&self) -> bool {
+        self.before.is_empty() && !self.after.is_empty()
+    }
+
+    fn is_at_or_below(&self, top: &Owner) -> bool {
+        std::iter::successors(Some(self.owner.clone()), Owner::parent).any(|above| above == *top)
+    }
+}
+
+impl<'a> ChangeGroup<'a> {
+    /// The rename that has `owner` as its old or its new name.
+    pub(crate) fn find_rename(
+        &self,
+        owner: &Owner,
+        earlier: EarlierVersions<'_>,
+    ) -> Option<OpenRename> {
+        let removed = self.select_topmost(EntryChange::is_removal);
+        let created = self.select_topmost(EntryChange::is_creation);
+
+        // The author of a rename may change its records too.
+        let is_sole_pair = removed.len() == 1 && created.len() == 1 && !self.is_import;
+        let is_pair = |from: &EntryChange<'_>, to: &EntryChange<'_>| {
+            is_sole_pair || self.has_moved_records(from, to, earlier)
+        };
+
+        let (from, to) = if let Some(from) = removed.iter().find(|part| part.owner == *owner) {
+            (from, created.iter().find(|to| is_pair(from, to))?)
+        } else {
+            let to = created.iter().find(|part| part.owner == *owner)?;
+            (removed.iter().find(|from| is_pair(from, to))?, to)
+        };
+
+        let belongs = |part: &&EntryChange<'_>| {
+            part.is_removal() && part.is_at_or_below(&from.owner)
+                || part.is_creation() && part.is_at_or_below(&to.owner)
+                || self.points_at_or_below(part.after, &to.owner)
+        };
+        let names = self.changes.iter().filter(belongs).map(|part| part.owner.clone()).collect();
+        Some(OpenRename { from: from.owner.clone(), to: to.owner.clone(), names })
+    }
+
+    /// The selected changes whose names are below no other selected name.
+    fn select_topmost(&self, is_selected: fn(&EntryChange<'a>) -> bool) -> Vec<&EntryChange<'a>> {
+        let mut parts: Vec<_> = self.changes.iter().filter(|part| is_selected(part)).collect();
+        let names: BTreeSet<&Owner> = parts.iter().copied().map(|part| &part.owner).collect_tree();
+
+        parts.retain(|part| {
+            let mut above = std::iter::successors(part.owner.parent(), Owner::parent);
+            !above.any(|name| names.contains(&name))
+        });
+        parts
+    }
+
+    /// Whether the author has given one name the records of another. She may have changed either name before or since.
+    fn has_moved_records(
+        &self,
+        from: &EntryChange<'_>,
+        to: &EntryChange<'_>,
+        earlier: EarlierVersions<'_>,
+    ) -> bool {
+        let (Ok(old), Ok(new)) = (from.owner.at(self.page), to.owner.at(self.page)) else {
+            return false;
+        };
+        let mut arrived = earlier(&to.owner);
+        arrived.push(to.after.to_vec());
+
+        earlier(&from.owner).into_iter().chain([from.before.clone()]).any(|mut sets| {
+            let is_equal = arrived.contains(&sets);
+            sets.iter_mut().for_each(|set| renaming::replace_name_in_set(set, &old, &new));
+            is_equal || arrived.contains(&sets)
+        })
+    }
+
+    /// Whether one of these records points to `top`, or to a name below it.
+    fn points_at_or_below(&self, sets: &[RecordSet], top: &Owner) -> bool {
+        let Ok(top) = top.at(self.page) else { return false };
+        sets.iter().any(|set| {
+            let mut moved = set.clone();
+            renaming::rebase_names_in_set(&mut moved, &top, &Name::root());
+            moved != *set
+        })
+    }
+}
