@@ -4,7 +4,7 @@
 #
 # The compiler needs about 6 GB of memory.
 
-FROM --platform=$BUILDPLATFORM docker.io/library/rust:1.95-bookworm AS build
+FROM --platform=$BUILDPLATFORM docker.io/library/rust:1.100-bookworm AS build
 RUN apt-get update && apt-get install -q -y --no-install-recommends python3-venv
 WORKDIR /source
 COPY . .

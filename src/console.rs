@@ -65,7 +65,7 @@ pub(crate) use crate::text::people::DisplayNames;
 
 use std::sync::Arc;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use zeroize::{Zeroize, Zeroizing};
 
 use self::{frame::ViewFrame, hooks::ViewHooks};
@@ -278,11 +278,11 @@ impl ConsoleRoute {
 /// A part of the console: its title and its content.
 pub(crate) struct ConsoleView {
     title: String,
-    main: Markup,
+    main: Html,
 }
 
 impl ConsoleView {
-    pub(crate) fn new(title: impl Into<String>, main: Markup) -> ConsoleView {
+    pub(crate) fn new(title: impl Into<String>, main: Html) -> ConsoleView {
         ConsoleView { title: title.into(), main }
     }
 

@@ -587,7 +587,7 @@ fn print_dns_addresses(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     }
     // Earlier warnings come first on a terminal.
     log_output::flush();
-    let of_features = api.daemon.map(Features::startup_message_lines).unwrap_or_default();
+    let of_features = api.daemon.map_or_default(Features::startup_message_lines);
     // The reader of standard output may be gone. The daemon goes on.
     let _ =
         io::stdout().write_all(format_startup_message(&status, addresses, of_features).as_bytes());

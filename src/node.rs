@@ -404,7 +404,7 @@ impl Node {
             content_store: OpaqueBox::default(),
             loading,
             checkpoints: OpaqueBox::new(Mutex::new(
-                read_ahead.map(CheckpointPrefetcher::finish).unwrap_or_default(),
+                read_ahead.map_or_default(CheckpointPrefetcher::finish),
             )),
             last_queried: Mutex::new(last_queried),
             verified: Mutex::default(),

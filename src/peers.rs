@@ -381,12 +381,12 @@ impl PeersContext {
 
     /// The connected peers.
     pub(crate) fn connected_peers(&self) -> Vec<network::PeerLook> {
-        self.network().map(Network::peers).unwrap_or_default()
+        self.network().map_or_default(Network::peers)
     }
 
     /// The addresses on which this node listens for peers.
     pub(crate) fn listen_addresses(&self) -> Vec<SocketAddr> {
-        self.network().map(Network::addresses).unwrap_or_default()
+        self.network().map_or_default(Network::addresses)
     }
 
     /// Whether no peer is connected.

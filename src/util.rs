@@ -3,6 +3,7 @@
 pub(crate) mod backoff;
 pub(crate) mod chunks;
 pub(crate) mod collect;
+pub(crate) mod crypto_provider;
 pub(crate) mod folding;
 pub(crate) mod memo;
 pub(crate) mod mutex;

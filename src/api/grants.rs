@@ -249,7 +249,7 @@ impl AccessGrant {
             | GrantedRight::Machine { .. }
             | GrantedRight::PlayerPassword
             | GrantedRight::BorrowedSeats { .. } => {
-                self.page.as_ref().map(|page| page.name.to_host()).unwrap_or_default()
+                self.page.as_ref().map_or_default(|page| page.name.to_host())
             }
         }
     }

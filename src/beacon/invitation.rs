@@ -46,7 +46,7 @@ pub(crate) const INVITATION_PREFIX: &str = "DJDNS:";
 
 impl Invitation {
     fn encode_payload(&self) -> Vec<u8> {
-        let beacon = self.beacon.as_ref().map(Beacon::bytes).unwrap_or_default();
+        let beacon = self.beacon.as_ref().map_or_default(Beacon::bytes);
         [self.page.as_bytes(), beacon].concat()
     }
 }

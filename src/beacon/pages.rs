@@ -183,7 +183,7 @@ pub(crate) fn find_host_names(page: &Governance) -> Vec<(PublicKey, Name, u16)> 
 /// Texts in the records of one name that may be beacons.
 fn extract_beacon_texts(sets: &RecordSets) -> Vec<String> {
     let set = sets.get(RecordType::BEACON).into_iter().flat_map(|set| &set.rdata);
-    let link = sets.page_link().map(|link| join_link_strings(&link.beacons)).unwrap_or_default();
+    let link = sets.page_link().map_or_default(|link| join_link_strings(&link.beacons));
     set.flat_map(|rdata| texts_of_record(&rdata.0)).chain(link).collect()
 }
 

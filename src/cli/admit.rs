@@ -194,9 +194,8 @@ pub(crate) fn confirm_applicant(
     context: &mut CommandContext,
     applicant: &Applicant,
 ) -> Result<bool> {
-    let warning = describe_name_clash(applicant)
-        .map(|warning| format!("warning: {warning}\n"))
-        .unwrap_or_default();
+    let warning =
+        describe_name_clash(applicant).map_or_default(|warning| format!("warning: {warning}\n"));
     let question = match applicant.lost_key() {
         Some(lost) => format!("Replace the key of {}?", describe_replaced_member(applicant, lost)),
         None => format!("Admit {}?", describe_applicant(applicant)),

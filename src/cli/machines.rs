@@ -263,7 +263,7 @@ fn render_machine_lists(
                 .iter()
                 .find(|(_, status)| status.machine.node == machine.node)
                 .and_then(|(_, status)| status.describe_state());
-            let state = state.map(|state| format!("; {state}")).unwrap_or_default();
+            let state = state.map_or_default(|state| format!("; {state}"));
             let label = label(machine);
             let padding = " ".repeat(width - super::wrap::display_width(&label));
             lines.push(format!(

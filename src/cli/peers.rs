@@ -159,7 +159,7 @@ fn build_peer_table(peers: &[Peer], connections: &ConnectionsReport) -> TextTabl
         table.add_row([
             key_cell(&peer.key, &KeyNames::abbreviate_key(&peer.key)),
             text_cell(route.and_then(|route| route.name.as_deref()).unwrap_or_default()),
-            text_cell(route.map(|route| connections.way(route)).unwrap_or_default()),
+            text_cell(route.map_or_default(|route| connections.way(route))),
             text_cell(format!("{direction} {}", peer.display_address())),
             text_cell(&peer.found),
             number_cell(match peer.silent_seconds {

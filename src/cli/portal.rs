@@ -52,7 +52,7 @@ impl PortalCommand {
         let mode = context.set_portal_mode(request)?;
 
         if context.json {
-            return output::print_json(&mode.map(portal_mode_to_json).unwrap_or_default());
+            return output::print_json(&mode.map_or_default(portal_mode_to_json));
         }
         match mode {
             Some(mode) => {

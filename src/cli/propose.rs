@@ -565,8 +565,7 @@ fn describe_proposed_site(
     let site = reviews.get(operation.id).and_then(|review| review.diffs.first()?.site.as_ref());
     Ok(site
         .filter(|site| !matches!(site, SiteChange::Removed))
-        .map(diff::describe_site_change)
-        .unwrap_or_default())
+        .map_or_default(diff::describe_site_change))
 }
 
 /// The change, its state and what is missing, in a sentence.

@@ -139,7 +139,7 @@ pub(super) fn prune_vanished_members(
 
     let summary = propose_removing_vanished(context, page, pruning.as_ref(), options)?;
     if context.json {
-        let members = pruning.map(|pruning| pruning.members).unwrap_or_default();
+        let members = pruning.map_or_default(|pruning| pruning.members);
         let report =
             serde_json::json!({ "proposed": members.len(), "members": to_strings(&members) });
         return output::print_json(&report);

@@ -33,7 +33,7 @@ pub(crate) fn render_indented_review(
     known: &KeyNames,
     style: TerminalStyle,
 ) -> String {
-    let paragraph = review.map(|review| render_review(review, known, style)).unwrap_or_default();
+    let paragraph = review.map_or_default(|review| render_review(review, known, style));
     paragraph.lines().map(|line| format!("    {line}\n")).collect()
 }
 

@@ -28,7 +28,7 @@ fn every_command_explains_itself_with_an_example() {
     assert!(commands.len() > 30);
     for (name, command) in commands {
         assert!(command.get_about().is_some(), "{name} says nothing");
-        let after = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+        let after = command.get_after_help().map_or_default(ToString::to_string);
         // An example comes first, before any other explanation.
         assert!(after.starts_with("EXAMPLE\n  djdns "), "{name} has no example");
         for argument in command.get_arguments() {

@@ -340,9 +340,7 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachineSetup {
     let store = Store::open_read_only(Arc::new(RealDisk), dir);
     OldMachineSetup {
         node: node::key::read_existing_public_key(dir).map(|key| key.to_string()),
-        earlier_nodes: store
-            .map(|store| OldMachineSetup::replaced_nodes(&store))
-            .unwrap_or_default(),
+        earlier_nodes: store.map_or_default(|store| OldMachineSetup::replaced_nodes(&store)),
         had_daemon,
         was_nameserver: is_system_nameserver(),
         had_https,

@@ -308,7 +308,7 @@ fn build_effective_config(
     let of_key = |text: Option<String>| text.into_iter().collect::<Vec<_>>();
     let key = of_key(transfer.key.as_ref().map(KeyName::called));
     row("transfer.key", key, &origin(transfer.key.is_some()));
-    let algorithm = transfer.algorithm.map(|word| word.0).unwrap_or_default().to_string();
+    let algorithm = transfer.algorithm.map_or_default(|word| word.0).to_string();
     row("transfer.algorithm", vec![algorithm], &origin(transfer.algorithm.is_some()));
     let secret = of_key(transfer.secret_file.as_ref().map(|file| file.display().to_string()));
     row("transfer.secret-file", secret, &origin(transfer.secret_file.is_some()));

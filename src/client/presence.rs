@@ -509,7 +509,7 @@ fn check_is_node_key(client: &mut Client, page: &str, named: &PublicKey) -> Resu
 
 /// Why a participant cannot name another node before the next seal.
 fn already_voted_error(draft: &Draft, node: &RawKey) -> ClientError {
-    let node = PublicKey::admit(*node).map(|key| key.to_string()).unwrap_or_default();
+    let node = PublicKey::admit(*node).map_or_default(|key| key.to_string());
     ActionError::NodeMayHaveVoted { name: draft.name.clone(), node }.into()
 }
 

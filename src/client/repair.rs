@@ -39,7 +39,7 @@ pub(crate) struct RepairReport {
 impl Client {
     /// The identity keys that this machine had, and has lost.
     pub(crate) fn missing_keys(&self) -> Vec<MissingKey> {
-        Keyring::open(self).map(|ring| ring.known_keys().missing()).unwrap_or_default()
+        Keyring::open(self).map_or_default(|ring| ring.known_keys().missing())
     }
 
     /// The lost files beside the keys, each with the path that shows its loss.
@@ -116,7 +116,7 @@ impl Client {
     ) -> Result<RepairReport> {
         let wanted = self.find_lost_files()?.wanted;
         let node = self.node_key().map(|key| key.to_string());
-        let known = self.key_dir().map(|dir| KnownKeys::load_and_update(&dir)).unwrap_or_default();
+        let known = self.key_dir().map_or_default(|dir| KnownKeys::load_and_update(&dir));
         let missing = known.missing();
         let has_no_keys = self.keys().is_ok_and(|keys| keys.is_empty());
 

@@ -552,8 +552,7 @@ fn find_hosting_changes(
     has_node_key: bool,
     pages: Vec<PageSummary>,
 ) -> Result<Vec<HostingChange>> {
-    let new =
-        node::key::read_existing_public_key(dir).map(|key| key.to_string()).unwrap_or_default();
+    let new = node::key::read_existing_public_key(dir).map_or_default(|key| key.to_string());
     let own = Keyring::open(client)?.load_all()?.0;
     let named = |key: PublicKey| -> Option<String> {
         let stored = own.iter().find(|own| own.file.public() == key).map(|own| own.name.clone());

@@ -144,7 +144,7 @@ impl Client {
 
     /// The members of a page who have this name. Empty if the page has not arrived.
     pub fn namesakes(&mut self, page: Id, name: &str) -> Vec<PublicKey> {
-        let roster = self.page_info(&page.to_string()).map(|page| page.roster).unwrap_or_default();
+        let roster = self.page_info(&page.to_string()).map_or_default(|page| page.roster);
         let named = roster
             .iter()
             .filter(|seat| seat.name.as_deref().is_some_and(|own| is_namesake(own, name)));

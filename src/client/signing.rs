@@ -257,9 +257,8 @@ impl KeyNames {
             demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
         let own = spelling::own_key_display_names(&own.0, &names).into_iter();
-        let people = AddressBook::open(client)
-            .map(|people| people.display_names(client, &names))
-            .unwrap_or_default();
+        let people =
+            AddressBook::open(client).map_or_default(|people| people.display_names(client, &names));
         let known = own.chain(people).chain(demo).map(|(key, name)| (key.to_string(), name));
 
         // The node has checked these keys, and parsing a hundred thousand would take a second.

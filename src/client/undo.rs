@@ -133,7 +133,7 @@ impl Client {
         for review in proposals.iter().filter_map(|id| reviews.get(*id)) {
             let reader = ReaderContext { people: people.people(), own: Some(&review.author) };
             lines.push(format!("You proposed {}.", review.description.aim().line(reader)));
-            let outlook = review.votes.as_ref().map(VoteSummary::outlook).unwrap_or_default();
+            let outlook = review.votes.as_ref().map_or_default(VoteSummary::outlook);
             lines.extend(outlook.iter().map(|text| text.line(reader)));
             lines.extend(outlook.is_empty().then(|| "The change has enough votes.".to_owned()));
         }

@@ -151,7 +151,7 @@ impl Client {
 
     /// [`UserFile::read`] in this client's key directory.
     pub(crate) fn read_user_file(&self, file: UserFile) -> Vec<u8> {
-        self.key_dir().map(|dir| file.read(&dir)).unwrap_or_default()
+        self.key_dir().map_or_default(|dir| file.read(&dir))
     }
 
     /// [`UserFile::replace`] in this client's key directory.

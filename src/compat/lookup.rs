@@ -33,7 +33,7 @@ pub(crate) fn explanation(explained: NameExplanation) -> Explanation {
         page: explained.page.as_ref().map(step),
         owner: explained.owner.map(|owner| owner.to_string()),
         status: explained.status.protocol_label().to_owned(),
-        rcode: explained.code.map(|code| code.to_string()).unwrap_or_default(),
+        rcode: explained.code.map_or_default(|code| code.to_string()),
         operations: super::proposals::reports(&explained.operations),
     }
 }

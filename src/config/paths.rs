@@ -197,9 +197,8 @@ mod tests {
             let base = Path::new("/none");
             let path = Path::new(written);
             assert_eq!(resolve(base, path, &env), Path::new(meant));
-            let said = explain_unexpanded(base, path, &env)
-                .map(|literal| literal.to_string())
-                .unwrap_or_default();
+            let said =
+                explain_unexpanded(base, path, &env).map_or_default(|literal| literal.to_string());
             assert!(said.contains(reason) && said.is_empty() == reason.is_empty(), "{said}");
         }
     }

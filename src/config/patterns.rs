@@ -121,7 +121,7 @@ pub(super) fn names_for_key(section: &str, key: &str) -> Vec<Name> {
         _ => return Vec::new(),
     };
 
-    let mut names = parse_key(section, key).map(|(_, names)| names).unwrap_or_default();
+    let mut names = parse_key(section, key).map_or_default(|(_, names)| names);
     names.sort();
     names
 }

@@ -93,14 +93,14 @@ impl PublicSettings {
     }
 
     pub(super) fn soa(&self, domain: &Domain) -> SoaFields {
-        self.public.get(domain).map(|entry| entry.soa.clone()).unwrap_or_default()
+        self.public.get(domain).map_or_default(|entry| entry.soa.clone())
     }
 
     /// The settings of a domain's SOA that differ from the defaults.
     pub(crate) fn soa_rows(&self, domain: &Domain) -> Vec<SettingRow> {
         let values = |soa: SoaFields| {
             let timers = soa.timers.map(|seconds| seconds.to_string());
-            [soa.mailbox.map(|name| name.to_string()).unwrap_or_default()].into_iter().chain(timers)
+            [soa.mailbox.map_or_default(|name| name.to_string())].into_iter().chain(timers)
         };
         let rows =
             NAMES[1..].iter().zip(values(self.soa(domain)).zip(values(SoaFields::default())));

@@ -152,9 +152,9 @@ impl ConfigSource {
 
     /// The directory of the file's relative paths.
     pub(crate) fn base_dir(&self) -> PathBuf {
-        let file = self.file.as_deref().map(fallback::original_path).unwrap_or_default();
+        let file = self.file.as_deref().map_or_default(fallback::original_path);
 
-        file.parent().map(Path::to_owned).unwrap_or_default()
+        file.parent().map_or_default(Path::to_owned)
     }
 
     /// An error at a byte of the text.

@@ -123,7 +123,7 @@ fn check_settings_text(
     let written: RawSettings = toml::from_str(text).unwrap_or_default();
     let sections: RawPatternSections = toml::from_str(text).unwrap_or_default();
     let RawSettings { peers, transfer, .. } = &written;
-    let mut found = sections.expand_keys().map(|resolved| resolved.unused).unwrap_or_default();
+    let mut found = sections.expand_keys().map_or_default(|resolved| resolved.unused);
     let mut note = |value: &SpannedString, message: Option<String>| {
         found.extend(message.map(|message| (value.span().start, message)));
     };

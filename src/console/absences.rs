@@ -1,6 +1,6 @@
 //! The warning that absences endanger a page, with the button that proposes to remove the absent members.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
@@ -29,7 +29,7 @@ pub(crate) fn render_absence_warning(
     standing: &LoanSummary,
     warning: &LockWarning,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let page_id = standing.page_id.to_string();
     let whole = warning.advice(&standing.page, console.people);
     let step = match &warning.step {
@@ -59,7 +59,7 @@ pub(crate) fn silence_notice(
     console: &Console<'_>,
     standing: &LoanSummary,
     voters: &SilentVoters,
-) -> Markup {
+) -> Html {
     let page_id = standing.page_id.to_string();
     let view = |name: &str| build_url("page", &[("id", &page_id), ("show", name)]);
     let whole = voters.advice(&standing.page, console.people);
@@ -81,7 +81,7 @@ fn pruning_form(
     standing: &LoanSummary,
     members: &[PublicKey],
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     html! {
         p {
             "If they are permanently gone, remove them while that is still possible. The members then vote on it. "
@@ -102,7 +102,7 @@ fn removal_form(
     standing: &LoanSummary,
     members: &[PublicKey],
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let act = if members.len() == 1 { "remove-member" } else { "remove-members" };
     let choices = html! {
         @for key in members {

@@ -1,6 +1,6 @@
 //! The people who ask to join a page, each with a button, among the people who have joined.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, OwnKey, founding,
@@ -36,7 +36,7 @@ pub(super) fn key_word(key: &PublicKey) -> String {
 pub(crate) fn render_applicants_card(
     console: &mut Console<'_>,
     page: &PageSummary,
-) -> Result<Markup> {
+) -> Result<Html> {
     let id = &page.page_id;
     let mut asking = console.client.petitions(id, false)?.petitions;
     let open = console.client.open_admissions(id)?;
@@ -67,7 +67,7 @@ pub(crate) fn render_applicants_card(
         .filter(|_| !is_closing)
         .map_or(0, |(_, expected)| (expected as usize).saturating_sub(admitted));
     let people = console.people;
-    let person = |key: &PublicKey, details: &str, end: Markup| {
+    let person = |key: &PublicKey, details: &str, end: Html| {
         let name = people.person(key);
         ui::row(ui::avatar(&name), render_untrusted_text(&name), html! { (details) }, end)
     };
@@ -109,7 +109,7 @@ pub(crate) fn render_applicants_card(
 }
 
 /// The names and keys of the people who have no row of their own.
-fn further_requests(requests: &[Petition]) -> Markup {
+fn further_requests(requests: &[Petition]) -> Html {
     if requests.is_empty() {
         return html! {};
     }
@@ -130,7 +130,7 @@ fn render_admit_all_button(
     asking: &[Petition],
     deciders: &[OwnKey],
     roster: &[Member],
-) -> Markup {
+) -> Html {
     let shown = asking.iter().take(ROSTER_BATCH_MAX);
     let ordinary: Vec<&Petition> = shown
         .filter(|request| !request.replaces_key() && !has_taken_name(request, roster))
@@ -159,7 +159,7 @@ fn has_taken_name(request: &Petition, roster: &[Member]) -> bool {
 }
 
 /// A request with its buttons. The name is the person's own choice, so the beginning of the key is always shown.
-fn render_join_request(request: &Petition, deciders: &[OwnKey], roster: &[Member]) -> Markup {
+fn render_join_request(request: &Petition, deciders: &[OwnKey], roster: &[Member]) -> Html {
     let name = request.joins_as.as_deref().unwrap_or_default();
     if request.replaces_key() {
         // Its card has the warning that a voter must read.

@@ -1,6 +1,6 @@
 //! The form that turns notices on, and that sends them to a phone.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console,
@@ -23,7 +23,7 @@ pub(crate) struct NoticeSettingsState {
 }
 
 /// The fold in the card of this machine.
-pub(crate) fn render_notice_settings(console: &Console<'_>) -> Markup {
+pub(crate) fn render_notice_settings(console: &Console<'_>) -> Html {
     let Some(state) = &console.autostart else { return html! {} };
     let form = console.form_state("notices");
     let url = TextInput::new("url", "Address for your phone (optional)").with_value(&state.url).with_hint(

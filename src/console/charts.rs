@@ -5,7 +5,7 @@
 pub(super) mod carriers;
 mod plot;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use plot::{Chart, ChartUnit, Series};
 
 use super::{
@@ -119,7 +119,7 @@ impl LastDayStats {
         self.build_chart("Data per hour", ChartUnit::Bytes, vec![received, sent])
     }
 
-    fn render_key_figures(&self) -> Markup {
+    fn render_key_figures(&self) -> Html {
         let microseconds =
             self.sum(&|hour| hour.latencies.iter().map(|latency| latency.microseconds).sum());
         let responses = self.sum(&|hour| hour.latencies.iter().map(|latency| latency.count).sum());
@@ -151,7 +151,7 @@ fn hit_rate(hits: u64, misses: u64) -> Option<f64> {
 }
 
 /// The tabs of the views about the network.
-pub(crate) fn render_network_tabs(is_charts: bool) -> Markup {
+pub(crate) fn render_network_tabs(is_charts: bool) -> Html {
     ui::tabs(
         "Network",
         &[("peers".to_owned(), "Machines", !is_charts), ("charts".to_owned(), "Charts", is_charts)],
@@ -159,7 +159,7 @@ pub(crate) fn render_network_tabs(is_charts: bool) -> Markup {
 }
 
 /// A card with the queries of the last day. Empty without a daemon.
-pub(crate) fn render_queries_card(console: &mut Console<'_>) -> Markup {
+pub(crate) fn render_queries_card(console: &mut Console<'_>) -> Html {
     let now = console.now;
     let day = console.load_or_default(|client| match client.daemon_runs()? {
         true => LastDayStats::load(client, now).map(Some),
@@ -192,7 +192,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     Ok(ConsoleView::new("Charts", main))
 }
 
-fn render_charts(day: &LastDayStats, stats: &Stats, now: Timestamp) -> Markup {
+fn render_charts(day: &LastDayStats, stats: &Stats, now: Timestamp) -> Html {
     let card = |title: &str, aside: String, chart: Chart<'_>| {
         ui::card(
             title,
@@ -233,7 +233,7 @@ fn render_charts(day: &LastDayStats, stats: &Stats, now: Timestamp) -> Markup {
     }
 }
 
-fn render_upstream_status(upstreams: &[UpstreamReport]) -> Markup {
+fn render_upstream_status(upstreams: &[UpstreamReport]) -> Html {
     let state = |upstream: &UpstreamReport| match (upstream.failures, upstream.round_trip_seconds) {
         (0, Some(seconds)) => {
             ui::status_dot(StatusTone::Good, &ChartUnit::Microseconds.format(seconds * 1e6))

@@ -8,7 +8,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Console, FormFields, OwnKey, markup::render_sentence, ui};
 use crate::text::capitalize;
@@ -63,7 +63,7 @@ impl RefusedForm {
     }
 
     /// The open question, as a form that sends the same input again with the user's yes.
-    pub(super) fn render_question(&self) -> Option<Markup> {
+    pub(super) fn render_question(&self) -> Option<Html> {
         let question = self.question.as_deref()?;
         Some(html! {
             form .stack method="post" action="do" {
@@ -111,7 +111,7 @@ impl Console<'_> {
 
 impl FormState {
     /// The hidden field that tells the forms of a view apart.
-    pub(crate) fn render_form_name_field(&self) -> Markup {
+    pub(crate) fn render_form_name_field(&self) -> Html {
         html! { input type="hidden" name="form" value=(self.name); }
     }
 
@@ -153,7 +153,7 @@ impl FormState {
     }
 
     /// A text field with its label, its value and its error.
-    pub(crate) fn render_text_input(&self, input: TextInput<'_>) -> Markup {
+    pub(crate) fn render_text_input(&self, input: TextInput<'_>) -> Html {
         let error = self.show_field_error(input.name);
         let control = html! {
             input name=(input.name) value=(self.value_or(input.name, input.value)) autocomplete="off"
@@ -168,7 +168,7 @@ impl FormState {
     }
 
     /// The fields that choose the signing key, and that take its passphrase.
-    pub(crate) fn render_signing_fields(&self, keys: &[OwnKey]) -> Markup {
+    pub(crate) fn render_signing_fields(&self, keys: &[OwnKey]) -> Html {
         let locked: Vec<&str> =
             keys.iter().filter(|key| key.locked).map(|key| &*key.name).collect();
         html! {

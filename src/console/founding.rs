@@ -1,6 +1,6 @@
 //! Founding a page: the form, who decides in the meantime, and the form that ends the founding early.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, DisplayNames, OwnKey,
@@ -34,7 +34,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> ConsoleView {
     ConsoleView::new("Found a club", main)
 }
 
-fn render_founding_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
+fn render_founding_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Html {
     let form = console.form_state("found");
     let error = |field| form.show_field_error(field).unwrap_or_default();
     let invalid = |field| form.show_field_error(field).map(|_| "true");
@@ -67,12 +67,12 @@ fn render_founding_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Markup {
     }
 }
 
-fn checkbox(form: &FormState, name: &str, label: &str) -> Markup {
+fn checkbox(form: &FormState, name: &str, label: &str) -> Html {
     html! { label .check { input type="checkbox" name=(name) checked[form.has_value(name, "on")]; (label) } }
 }
 
 /// The fields for founding alone and with records.
-fn render_more_options(form: &FormState) -> Markup {
+fn render_more_options(form: &FormState) -> Html {
     let zone = form.value_or("zone", "");
     let is_used = !zone.is_empty() || form.has_value("alone", "on");
     let records = html! { textarea name="zone" rows="5" spellcheck="false" { (zone) } };
@@ -96,7 +96,7 @@ fn render_more_options(form: &FormState) -> Markup {
 }
 
 /// The field for the user's own name. A user without a key needs a name, because the new key is named after it.
-pub(crate) fn own_name_field(form: &FormState, field: &str, keys: &[OwnKey]) -> Markup {
+pub(crate) fn own_name_field(form: &FormState, field: &str, keys: &[OwnKey]) -> Html {
     let known = if let [key] = keys { key.name.as_str() } else { "" };
     let error = form.show_field_error(field);
     let control = html! {
@@ -112,7 +112,7 @@ pub(crate) fn own_name_field(form: &FormState, field: &str, keys: &[OwnKey]) -> 
 }
 
 /// The form for a user who has the other participants' keys.
-fn render_found_with_keys_form(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
+fn render_found_with_keys_form(console: &Console<'_>, keys: &[OwnKey]) -> Html {
     let form = console.form_state("found-by-keys");
     let own =
         html! { select name="me" { @for key in keys { option value=(key.name) { (key.name) } } } };
@@ -136,7 +136,7 @@ fn render_found_with_keys_form(console: &Console<'_>, keys: &[OwnKey]) -> Markup
 }
 
 /// The first letters of a key, which the founder and a friend can compare.
-pub(crate) fn key_comparison_code(key: &impl ToString) -> Markup {
+pub(crate) fn key_comparison_code(key: &impl ToString) -> Html {
     html! { code { (abbreviate_key(&key.to_string()).trim_end_matches('…')) } }
 }
 
@@ -168,7 +168,7 @@ pub(crate) fn describe_founding_state(page: &PageInfo, people: &DisplayNames) ->
 }
 
 /// The [`describe_founding_state`] in a box. Empty if the page is not being founded.
-pub(crate) fn render_founding_notice(page: &PageInfo, people: &DisplayNames) -> Markup {
+pub(crate) fn render_founding_notice(page: &PageInfo, people: &DisplayNames) -> Html {
     html! {
         @if let Some(state) = describe_founding_state(page, people) {
             (ui::notice(StatusTone::Dim, &format!("{} is being founded", crate::text::display_domain(&page.name)), html! { p { (render_untrusted_text(&state)) } }))
@@ -177,7 +177,7 @@ pub(crate) fn render_founding_notice(page: &PageInfo, people: &DisplayNames) -> 
 }
 
 /// The [`render_founding_notice`], which the user can dismiss until the founding takes its next step.
-pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageInfo) -> Markup {
+pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageInfo) -> Html {
     let state = describe_founding_state(page, console.people).unwrap_or_default();
     console.render_dismissible(
         &format!("founding {} {state}", page.summary.page_id),
@@ -203,7 +203,7 @@ pub(crate) fn founder_keys(page: &PageInfo, seats: &[OwnKey]) -> Vec<OwnKey> {
 }
 
 /// The form with which the founder stops waiting for more friends. Empty for other users, and until a friend is admitted.
-pub(crate) fn render_end_founding_form(info: &PageInfo, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_end_founding_form(info: &PageInfo, seats: &[OwnKey]) -> Html {
     let page = &info.summary;
     let founder = &founder_keys(info, seats);
     if founder.is_empty() || page.participants < 2 {

@@ -1,6 +1,6 @@
 //! The frame of every view: navigation, the outcome of the last action, the content, and the parts of features.
 
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::{
     ActionNotes, ActionReport, ConsoleRoute, ConsoleView, FeatureView, NavigationPlacement,
@@ -71,7 +71,7 @@ pub(crate) struct ViewFrame<'a> {
 
 impl ViewFrame<'_> {
     /// A whole HTML document.
-    pub(crate) fn render_document(&self, view: &ConsoleView) -> Markup {
+    pub(crate) fn render_document(&self, view: &ConsoleView) -> Html {
         html! {
             (DOCTYPE)
             html lang="en" {
@@ -113,7 +113,7 @@ impl ViewFrame<'_> {
         }
     }
 
-    fn render_navigation(&self) -> Markup {
+    fn render_navigation(&self) -> Html {
         let here = self.route.map(navigation_entry_for);
         html! {
             nav #sections aria-label="Console" {
@@ -131,7 +131,7 @@ impl ViewFrame<'_> {
 }
 
 /// The first line of the result is the headline. Warnings have their own box, so that they do not look like a success.
-fn render_action_outcome(report: &ActionReport) -> Markup {
+fn render_action_outcome(report: &ActionReport) -> Html {
     let mut result = non_empty_lines(&report.result);
     let headline = result.next().unwrap_or_default();
     let headline = if report.succeeded { headline.to_owned() } else { sentence_case(headline) };
@@ -170,7 +170,7 @@ fn non_empty_lines(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The style sheet shows it only in Safari, and only in a view with a link that Safari cannot open.
-fn render_safari_warning() -> Markup {
+fn render_safari_warning() -> Html {
     let advice = html! {
         p { "Before macOS 26, it does not find addresses that end in .localhost. Copy the link into Firefox or Chrome." }
         p { "To open sites in Safari, turn on https under " a href="./#machine" { "This machine" } ", and use the links on Home." }

@@ -1,6 +1,6 @@
 //! What a member holds, and the buttons that end what a removed member has kept.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
@@ -21,7 +21,7 @@ pub(super) fn render_grants(
     page: &PageInfo,
     seats: &[OwnKey],
     holder: &str,
-) -> Result<Markup> {
+) -> Result<Html> {
     if console.keys.is_none() {
         return Ok(html! {});
     }
@@ -56,7 +56,7 @@ fn render_leftover_grants(
     page: &PageInfo,
     seats: &[OwnKey],
     left: &RemovedMemberGrants,
-) -> Markup {
+) -> Html {
     let member = left.member.to_string();
     let body = html! {
         p .dim { "What this machine has granted ends at once. The members vote on the rest." }
@@ -75,7 +75,7 @@ fn render_leftover_grants(
     card(&format!("What {name} holds after the removal"), html! {}, body)
 }
 
-fn render_grant_line(console: &Console<'_>, grant: &AccessGrant, member: &PublicKey) -> Markup {
+fn render_grant_line(console: &Console<'_>, grant: &AccessGrant, member: &PublicKey) -> Html {
     render_untrusted_text(
         &describe_member_grant(grant, &member.to_string()).line(console.people.reader()),
     )

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     markup::{build_url, format_number, render_sentence, render_untrusted_text, sentence_case},
@@ -40,7 +40,7 @@ pub(super) fn render_hierarchy_card(
     hierarchy: &PageHierarchy,
     rows: &[&TreeRow],
     now: Timestamp,
-) -> Markup {
+) -> Html {
     if rows.is_empty() {
         return html! {};
     }
@@ -55,7 +55,7 @@ pub(super) fn render_hierarchy_card(
 }
 
 /// Nested lists. In `rows`, each page is followed by the pages below it.
-fn render_nested_lists(mut rows: &[&TreeRow], now: Timestamp) -> Markup {
+fn render_nested_lists(mut rows: &[&TreeRow], now: Timestamp) -> Html {
     let mut items = Vec::new();
     while let Some((top, rest)) = rows.split_first() {
         let count = rest
@@ -72,12 +72,12 @@ fn render_nested_lists(mut rows: &[&TreeRow], now: Timestamp) -> Markup {
     html! { ul .hierarchy { @for item in items { (item) } } }
 }
 
-fn render_page_entry(row: &TreeRow, now: Timestamp) -> Markup {
+fn render_page_entry(row: &TreeRow, now: Timestamp) -> Html {
     let name =
         if row.name.is_root() { "The root page".to_owned() } else { display_domain(&row.name) };
     let mut details = vec![
         format!("stored: {}", tree::storage_label(row)),
-        row.bytes.map(size).unwrap_or_default(),
+        row.bytes.map_or_default(size),
         tree::describe_freshness(row, now),
         tree::page_remark(row).to_owned(),
     ];

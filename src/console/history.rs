@@ -2,7 +2,7 @@
 //!
 //! Why? and Votes show the same rows.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, FormFields, OwnKey,
@@ -47,7 +47,7 @@ pub(crate) fn render_recent_changes(
     console: &mut Console<'_>,
     page: &PageSummary,
     most: usize,
-) -> Markup {
+) -> Html {
     let changes = console
         .client
         .fetch_timeline(&page.page_id, None, most, true)
@@ -66,7 +66,7 @@ pub(crate) fn render_name_history(
     console: &mut Console<'_>,
     explained: &NameExplanation,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let Some(step) = &explained.page else { return html! {} };
     let id = step.page.to_string();
     let name = step.name.to_string();
@@ -84,13 +84,13 @@ pub(crate) fn render_name_history(
 }
 
 /// A card for each club with the changes that the user has not marked as seen.
-pub(crate) fn render_unseen_changes(console: &mut Console<'_>) -> Markup {
+pub(crate) fn render_unseen_changes(console: &mut Console<'_>) -> Html {
     let pages = console
         .load_or_default(|client| timeline::fetch_unseen_changes(client, None, ENTRIES_SHOWN));
     html! { @for page in &pages { (render_unseen_card(console, page)) } }
 }
 
-fn render_unseen_card(console: &mut Console<'_>, page: &UnseenChanges<ChangeReview>) -> Markup {
+fn render_unseen_card(console: &mut Console<'_>, page: &UnseenChanges<ChangeReview>) -> Html {
     let id = page.mark.page.to_string();
     let name = page.name.to_string();
     let seats = console.own_participant_keys(&id);
@@ -118,7 +118,7 @@ pub(crate) fn render_history_section(
     page: &PageSummary,
     seats: &[OwnKey],
     query: &FormFields,
-) -> Result<Markup> {
+) -> Result<Html> {
     if !query.get("events").is_empty() || !query.get("from").is_empty() {
         return render_event_log(console, page, query);
     }
@@ -158,7 +158,7 @@ fn change_row(
     console: &Console<'_>,
     place: VotingContext<'_>,
     change: &FinalChange<ChangeReview>,
-) -> Markup {
+) -> Html {
     let people = console.people.with_replaced_keys(&change.replaced_keys);
     let voice = SentenceRenderer::for_console(console).with_people(&people);
 
@@ -176,7 +176,7 @@ fn change_row(
     )
 }
 
-fn render_undo_form(console: &Console<'_>, place: VotingContext<'_>, id: &str) -> Markup {
+fn render_undo_form(console: &Console<'_>, place: VotingContext<'_>, id: &str) -> Html {
     let form = console.form_state(&format!("undo-{id}"));
     html! {
         details .fold .undo id={ "undo-" (abbreviate_id(id)) } open[form.is_refused()] {
@@ -198,7 +198,7 @@ fn render_event_log(
     console: &mut Console<'_>,
     page: &PageSummary,
     query: &FormFields,
-) -> Result<Markup> {
+) -> Result<Html> {
     let position = |text: &str| {
         let mut numbers = text.split('-').map(|number| number.parse::<u64>().ok());
         let log = numbers.next()??;
@@ -229,7 +229,7 @@ fn is_ballot(event: &HistoryRow) -> bool {
     event.kind == RowKind::Ballot
 }
 
-fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -> Markup {
+fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -> Html {
     let voice = SentenceRenderer::for_console(console);
     let people = console.people;
     let describe = |id: Id, tense: ChangeTense, summary: String| match reviews.get(id) {

@@ -1,13 +1,15 @@
 //! The home view: the sections of features, the votes that wait for the user, the clubs, and this machine.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, OwnKey, charts, founding, history,
     hooks::ViewHooks,
     inbox, joining,
     machines::MachineOverview,
-    markup::{StatusTone, build_url, format_count, render_untrusted_text, strip_root_dot},
+    markup::{
+        StatusTone, build_url, format_count, is_blank, render_untrusted_text, strip_root_dot,
+    },
     pages, recovery, this_machine,
     ui::{self, Icon, icon},
     welcome,
@@ -72,7 +74,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
         (renewals)
         (reader_news)
         (of_features)
-        (render_pending_votes(console, has_seat && renewals.0.is_empty()))
+        (render_pending_votes(console, has_seat && is_blank(&renewals)))
         @if !shown.is_empty() { (super::setbacks::render_setback_notices(console)) }
         (super::name_notices::render_name_notices(console))
         (super::lending::render_loan_notices(console))
@@ -93,7 +95,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
 }
 
 /// The proposals that wait for the user's vote.
-fn render_pending_votes(console: &mut Console<'_>, has_seat: bool) -> Markup {
+fn render_pending_votes(console: &mut Console<'_>, has_seat: bool) -> Html {
     match inbox::count_waiting_items(console) {
         0 if has_seat => {
             html! { p .all-decided { (icon(Icon::Success)) "Nothing waits for your vote." } }
@@ -112,11 +114,11 @@ fn render_club_card(
     page: &PageSummary,
     seats: &[OwnKey],
     is_only: bool,
-) -> Markup {
+) -> Html {
     let tab = |show: &str| build_url("page", &[("id", &page.page_id), ("show", show)]);
     let info = founding::load_page_if_small(console, page);
     let heading = format!("page-{}", page.page_id);
-    let part = |title: &str, more: Markup, body: Markup| html! { div .card { header { h3 { (title) } (more) } (body) } };
+    let part = |title: &str, more: Html, body: Html| html! { div .card { header { h3 { (title) } (more) } (body) } };
     html! {
         section .club aria-labelledby=(heading) {
             header {
@@ -145,7 +147,7 @@ fn render_club_card(
 }
 
 /// The participants, first the user and then the people who are on.
-fn render_participants(console: &mut Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Markup {
+fn render_participants(console: &mut Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Html {
     let network = MachineOverview::load(console, MachinesQuery::Nothing)
         .with_seats(console, &page.summary.page_id);
     let is_user = |seat: &Member| seats.iter().any(|own| own.public == seat.key);
@@ -159,7 +161,7 @@ fn render_participants(console: &mut Console<'_>, page: &PageInfo, seats: &[OwnK
     }
 }
 
-fn render_recent_changes(console: &mut Console<'_>, page: &PageSummary) -> Markup {
+fn render_recent_changes(console: &mut Console<'_>, page: &PageSummary) -> Html {
     let recent = history::render_recent_changes(console, page, CHANGES_SHOWN);
-    html! { @if recent.0.is_empty() { p .dim { "Changes appear here when they are final." } } @else { (recent) } }
+    html! { @if is_blank(&recent) { p .dim { "Changes appear here when they are final." } } @else { (recent) } }
 }

@@ -1,6 +1,6 @@
 //! What the console's views need from features.
 
-use maud::Markup;
+use maud::Html;
 
 use super::{Console, FeatureView, OwnKey};
 use crate::{
@@ -18,22 +18,22 @@ pub(crate) trait ViewHooks {
     fn name_buttons(console: &mut Console<'_>) -> Box<dyn NameButtons>;
 
     /// The parts that stay when the view changes.
-    fn render_persistent_footer() -> Markup;
+    fn render_persistent_footer() -> Html;
 
     /// The sections of the home view for these clubs, and a name of the first club that opens in a browser.
     fn home_sections(
         console: &mut Console<'_>,
         clubs: &[(&PageSummary, Vec<OwnKey>)],
-    ) -> (Markup, Option<String>);
+    ) -> (Html, Option<String>);
 
     /// The buttons beside the name of a club. `seats` are the user's keys in it.
-    fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Markup;
+    fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Html;
 
     /// For the explanation of a name: the card of its destination in a browser, and remarks below its records.
-    fn render_name_explanation(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup);
+    fn render_name_explanation(console: &mut Console<'_>, name: &Name) -> (Option<Html>, Html);
 
     /// The parts of a proposal's card. `media` is the server of songs and pictures.
-    fn render_proposal_extras(review: &ChangeReview, media: Option<&str>) -> Markup;
+    fn render_proposal_extras(review: &ChangeReview, media: Option<&str>) -> Html;
 
     /// The server of songs and pictures as the browser reaches it, if it does.
     fn media_server_url(console: &mut Console<'_>) -> Option<String>;
@@ -42,8 +42,8 @@ pub(crate) trait ViewHooks {
 /// The buttons beside a name. `has` says whether the name has records of a type.
 pub(crate) trait NameButtons {
     /// The buttons in a table.
-    fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup;
+    fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Html;
 
     /// The buttons in the name's own view.
-    fn render_all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup;
+    fn render_all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Html;
 }

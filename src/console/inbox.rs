@@ -2,12 +2,12 @@
 
 use std::collections::HashSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, FormFields, KEY_LOOKUPS_MAX, OwnKey,
     markup::{
-        StatusTone, badge, build_url, format_count, format_number, render_domain_name,
+        StatusTone, badge, build_url, format_count, format_number, is_blank, render_domain_name,
         render_untrusted_text, strip_root_dot,
     },
     proposals::{
@@ -77,7 +77,7 @@ fn group_by_page(inboxes: &[Inbox]) -> Vec<PageInboxItems<'_>> {
 }
 
 /// A list of the first things that wait. Each leads to its card. Empty if nothing waits.
-pub(crate) fn render_waiting_rows(console: &mut Console<'_>, most: usize) -> Markup {
+pub(crate) fn render_waiting_rows(console: &mut Console<'_>, most: usize) -> Html {
     let inboxes = load_inboxes(console).unwrap_or_default();
     let keys = to_raw_keys(own_keys(console));
     let mut rows = Vec::new();
@@ -136,7 +136,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
             (empty_state(Icon::Vote, "Nothing to vote on yet", "You vote on the changes of a club that you belong to.", html! {
                 a .button href="./" { "Found or join a club" }
             }))
-        } @else if count == 0 && renewals.0.is_empty() {
+        } @else if count == 0 && is_blank(&renewals) {
             (empty_state(Icon::Success, "Nothing waits for your vote", "Proposals appear here as your friends make them.", html! {
                 a .button .secondary href="pages" { "Propose a change" }
             }))
@@ -151,7 +151,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     Ok(ConsoleView::new("Votes", main))
 }
 
-fn render_page_items(console: &mut Console<'_>, waiting: &PageInboxItems<'_>) -> Markup {
+fn render_page_items(console: &mut Console<'_>, waiting: &PageInboxItems<'_>) -> Html {
     let PageInboxItems { page, items, more } = waiting;
     let name = page.name.to_string();
     let id = page.page_id.to_string();
@@ -168,7 +168,7 @@ fn render_page_items(console: &mut Console<'_>, waiting: &PageInboxItems<'_>) ->
 }
 
 /// Notices for a key, besides proposals: hosting and removals.
-fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
+fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Html {
     let own: Vec<OwnKey> =
         own_keys(console).iter().filter(|own| own.public == inbox.key).cloned().collect();
     let people = console.people;
@@ -198,7 +198,7 @@ fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Markup {
 
 /// The proposals that the user has voted on, unless they are `shown` already: cards while the vote can be
 /// changed, and then rows.
-fn render_voted_proposals(console: &mut Console<'_>, shown: &HashSet<Id>) -> Markup {
+fn render_voted_proposals(console: &mut Console<'_>, shown: &HashSet<Id>) -> Html {
     let keys = to_raw_keys(own_keys(console));
     let pages = console.load_or_default(|client| client.list_voted_proposals(keys));
     let mut cards = Vec::new();
@@ -236,7 +236,7 @@ fn render_ended_proposal_row(
     voice: SentenceRenderer<'_>,
     item: VotableItem<'_>,
     reviews: &ReviewsById,
-) -> Option<Markup> {
+) -> Option<Html> {
     let review = reviews.get(item.id())?;
     let picture = avatar(&voice.person_name(review.sponsor_key()));
     Some(row(
@@ -247,7 +247,7 @@ fn render_ended_proposal_row(
     ))
 }
 
-fn render_own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Markup {
+fn render_own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Html {
     let rows = html! {
         @for one in requests.iter().take(REQUESTS_SHOWN) { (render_own_request(console, one)) }
     };
@@ -256,7 +256,7 @@ fn render_own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Mark
 }
 
 /// The outcome of a request that this user made.
-fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
+fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Html {
     let page = one.page_id.to_string();
     let reviews = console.load_or_default(|client| match client.fetch_reviews(&page, [one.id]) {
         // The page may be a light copy, or be gone.
@@ -309,7 +309,7 @@ fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Markup {
     row(html! {}, title, about, end)
 }
 
-fn render_own_keys(keys: &[OwnKey]) -> Markup {
+fn render_own_keys(keys: &[OwnKey]) -> Html {
     let body = html! {
         @if !keys.is_empty() { p { "These are your public keys, which you can share. Friends can found a club with them." } }
         @for key in keys { p { strong { (render_untrusted_text(&key.name)) } } (copy_box(&format!("the key {}", key.name), &key.key)) }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use qrcode::{Color, EcLevel, QrCode};
 
 use super::{
@@ -40,10 +40,7 @@ pub(crate) fn build_invitation_line(page: &PageSummary, beacon: Option<Beacon>) 
 }
 
 /// The invitation, to be copied or scanned, and the people who have answered it.
-pub(crate) fn render_invite_section(
-    console: &mut Console<'_>,
-    page: &PageSummary,
-) -> Result<Markup> {
+pub(crate) fn render_invite_section(console: &mut Console<'_>, page: &PageSummary) -> Result<Html> {
     let notice = enter_dht(console, page)?;
     let (line, has_address) = console.client.invitation_line(&page.page_id)?;
     let daemon_runs = welcome::is_daemon_running(console);
@@ -88,7 +85,7 @@ fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<Str
 }
 
 /// A QR code with its quiet zone of four squares (ISO/IEC 18004). `None` if the text is too long.
-pub(crate) fn render_qr_code(text: &str, label: &str) -> Option<Markup> {
+pub(crate) fn render_qr_code(text: &str, label: &str) -> Option<Html> {
     let text = text.to_ascii_uppercase();
     let code = QrCode::with_error_correction_level(text, EcLevel::M).ok()?;
     let width = code.width();

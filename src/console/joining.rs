@@ -1,6 +1,6 @@
 //! Joining a page: the form for an invitation, and the steps until this machine hosts the page.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, FormFields, OwnKey, founding, invite,
@@ -291,7 +291,7 @@ fn render_next_actions(
     join: &PendingJoin,
     progress: &JoinStepProgress,
     page: Option<&PageInfo>,
-) -> Markup {
+) -> Html {
     // A page that is here needs no new invitation.
     let line = page
         .and_then(|page| invite::build_invitation_line(&page.summary, None).ok())
@@ -334,7 +334,7 @@ fn render_next_actions(
 }
 
 /// The pending requests, for the home view.
-pub(crate) fn render_pending_joins_card(console: &mut Console<'_>) -> Result<Markup> {
+pub(crate) fn render_pending_joins_card(console: &mut Console<'_>) -> Result<Html> {
     let mut rows = Vec::new();
     for join in console.joins {
         let JoinStepProgress { words, has_failed, .. } =

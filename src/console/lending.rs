@@ -1,6 +1,6 @@
 //! Lent votes: the form that lends and splits a vote, who carries the votes of a page, and the user's notices about both.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, KEY_LOOKUPS_MAX, OwnKey, absences,
@@ -59,7 +59,7 @@ fn load_standings(console: &mut Console<'_>) -> Vec<LoanSummary> {
 }
 
 /// The user's notices about loans and absences, for all pages.
-pub(crate) fn render_loan_notices(console: &mut Console<'_>) -> Markup {
+pub(crate) fn render_loan_notices(console: &mut Console<'_>) -> Html {
     let mut notices = Vec::new();
 
     for standing in load_standings(console) {
@@ -104,12 +104,12 @@ pub(crate) fn render_loan_notices(console: &mut Console<'_>) -> Markup {
 
 /// The parts of a page's view of its people.
 pub(crate) struct LendingSections {
-    pub absences: Markup,
+    pub absences: Html,
     /// The user's loans, with the buttons that end them.
-    pub own_vote: Markup,
+    pub own_vote: Html,
     /// The fold that lends the user's vote.
-    pub lend: Markup,
-    pub chart: Markup,
+    pub lend: Html,
+    pub chart: Html,
 }
 
 pub(crate) fn render_sections(
@@ -144,18 +144,18 @@ pub(crate) fn render_sections(
     }
 }
 
-fn render_loan_faults(console: &Console<'_>, faults: &[LoanFault]) -> Markup {
+fn render_loan_faults(console: &Console<'_>, faults: &[LoanFault]) -> Html {
     let list = html! { ul { @for fault in faults { li { (render_untrusted_text(&fault.to_clause(console.people))) } } } };
     html! { @if !faults.is_empty() { (ui::notice(StatusTone::Notice, "Some lent votes may not be cast", list)) } }
 }
 
 /// To whom a participant lends: "60 % of the vote to ben and 40 % of the vote to cleo".
-pub(crate) fn describe_loans(console: &Console<'_>, one: &Member) -> Markup {
+pub(crate) fn describe_loans(console: &Console<'_>, one: &Member) -> Html {
     html! {
         @for (n, (to, share)) in one.delegates.iter().enumerate() {
             @if n > 0 { " and " }
             @if *share < BASIS_POINTS { (format_percent(*share)) " of " }
-            "the vote to " (render_untrusted_text(&to.map(|to| console.people.person(&to)).unwrap_or_default()))
+            "the vote to " (render_untrusted_text(&to.map_or_default(|to| console.people.person(&to))))
         }
         @if let Some(until) = one.away_until { ", ending " (render_timestamp(Timestamp(until), console.now)) }
     }
@@ -166,7 +166,7 @@ fn render_own_vote_status(
     page: &PageInfo,
     seats: &[OwnKey],
     standing: Option<&LoanSummary>,
-) -> Markup {
+) -> Html {
     let voice = SentenceRenderer::for_console(console);
     let is_summarized = |own: &OwnKey| {
         standing.is_some_and(|standing| standing.loans.iter().any(|loan| loan.lender == own.public))
@@ -220,7 +220,7 @@ impl LoanForm<'_, '_> {
             .filter(|participant| !matches!(self.seats, [only] if only.public == participant.key))
     }
 
-    fn render_collapsible(&self) -> Markup {
+    fn render_collapsible(&self) -> Html {
         let form = &self.form;
         let rows = (self.page.summary.participants - 1).clamp(1, LENDING_ROWS_MAX);
         let until = html! { input type="date" name="until" value=(form.value_or("until", "")) aria-invalid=[self.aria_invalid("until")]; };
@@ -248,7 +248,7 @@ impl LoanForm<'_, '_> {
         }
     }
 
-    fn render_all_must_vote_warning(&self) -> Markup {
+    fn render_all_must_vote_warning(&self) -> Html {
         let PageInfo { name, summary, parameters, .. } = self.page;
         let Some(warning) =
             warn_if_all_must_vote(name, summary.participants, parameters.min_voters)
@@ -260,7 +260,7 @@ impl LoanForm<'_, '_> {
         ui::notice(StatusTone::Notice, "", lines)
     }
 
-    fn render_delegate_datalist(&self) -> Markup {
+    fn render_delegate_datalist(&self) -> Html {
         let keys = self.delegate_candidates().map(|participant| participant.key);
         html! {
             datalist #delegates { @for key in keys { option value=(sanitize(&member_command_argument(&key, self.console.people))) {} } }
@@ -268,7 +268,7 @@ impl LoanForm<'_, '_> {
     }
 
     /// The rows from `first` to before `end`, a few in each fold.
-    fn render_extra_rows(&self, first: usize, end: usize) -> Markup {
+    fn render_extra_rows(&self, first: usize, end: usize) -> Html {
         if first >= end {
             return html! {};
         }
@@ -285,7 +285,7 @@ impl LoanForm<'_, '_> {
         }
     }
 
-    fn render_delegate_row(&self, n: usize) -> Markup {
+    fn render_delegate_row(&self, n: usize) -> Html {
         let (to, share) = DELEGATE_FIELD_NAMES[n];
         let chosen = self.form.value_or(to, "");
         let member = html! {
@@ -316,7 +316,7 @@ impl LoanForm<'_, '_> {
     }
 
     /// The seat's checkbox.
-    fn render_seat_checkbox(&self) -> Markup {
+    fn render_seat_checkbox(&self) -> Html {
         let form = &self.form;
         let refusal = |name| {
             let lines = html! { @for line in self.field_error(name).lines() { p { (render_sentence(line.trim_end_matches('.'))) "." } } };

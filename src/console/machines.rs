@@ -4,7 +4,7 @@
 
 use std::{cmp::Reverse, time::Duration};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console,
@@ -58,7 +58,7 @@ impl MachineOverview {
     }
 
     /// "Direct connection", or "Relayed by ben".
-    pub(crate) fn render_connection_route(&self, route: &PeerRoute) -> Markup {
+    pub(crate) fn render_connection_route(&self, route: &PeerRoute) -> Html {
         html! {
             @match (&route.relay, &self.connections) {
                 (Some(relay), Some(all)) => { "Relayed by " (render_untrusted_text(&all.name(relay))) }
@@ -69,16 +69,12 @@ impl MachineOverview {
     }
 
     /// A list of participants.
-    pub(crate) fn render_participant_list(
-        &self,
-        console: &Console<'_>,
-        roster: &[Member],
-    ) -> Markup {
+    pub(crate) fn render_participant_list(&self, console: &Console<'_>, roster: &[Member]) -> Html {
         html! { ul .rows .people { @for member in sort_participants(console, roster) { (self.render_participant_row(console, member)) } } }
     }
 
     /// A participant as an item of a `ul.rows`.
-    pub(crate) fn render_participant_row(&self, console: &Console<'_>, member: &Member) -> Markup {
+    pub(crate) fn render_participant_row(&self, console: &Console<'_>, member: &Member) -> Html {
         let (state, about) = self.render_machine_status(member, console.now);
         row(
             avatar(&console.people.person(&member.key)),
@@ -89,7 +85,7 @@ impl MachineOverview {
     }
 
     /// Whether a participant's machine is on, and how it is connected or when it was last seen.
-    pub(crate) fn render_machine_status(&self, one: &Member, now: Timestamp) -> (Markup, Markup) {
+    pub(crate) fn render_machine_status(&self, one: &Member, now: Timestamp) -> (Html, Html) {
         let Some(node) = one.node.or(one.sealing_node) else {
             return (
                 status_dot(StatusTone::Dim, "No machine"),
@@ -154,7 +150,7 @@ pub(crate) fn sort_participants<'r>(
     roster
 }
 
-pub(crate) fn render_participant_name(console: &Console<'_>, member: &Member) -> Markup {
+pub(crate) fn render_participant_name(console: &Console<'_>, member: &Member) -> Html {
     html! {
         (render_untrusted_text(&console.people.person(&member.key)))
         @if is_user(console, member) { " " (badge(StatusTone::Dim, "you")) }
@@ -163,7 +159,7 @@ pub(crate) fn render_participant_name(console: &Console<'_>, member: &Member) ->
 }
 
 /// How far the changes of a page are from being final.
-pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus) -> Markup {
+pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus) -> Html {
     let now = console.now;
     let people = console.people;
     let delay = seal.held_back(people);

@@ -1,6 +1,6 @@
 //! Small parts of pages: text of other people, times, commands, tables.
 
-use maud::{Markup, PreEscaped, Render, html};
+use maud::{Html, Output, ToHtml, html};
 
 pub(crate) use crate::{client::text::abbreviate_id, text::plain_text::sanitize};
 use crate::{
@@ -10,17 +10,17 @@ use crate::{
 };
 
 /// Text of other people: in its own direction, without characters that steer others.
-pub(crate) fn render_untrusted_text(text: &str) -> Markup {
+pub(crate) fn render_untrusted_text(text: &str) -> Html {
     html! { bdi { (sanitize(text)) } }
 }
 
 /// A domain name as it is spelt.
-pub(crate) fn render_domain_name(name: impl ToString) -> Markup {
+pub(crate) fn render_domain_name(name: impl ToString) -> Html {
     render_untrusted_text(&crate::text::display_domain(name))
 }
 
 /// A sentence, with its parts in backquotes as code.
-pub(crate) fn render_sentence(text: &str) -> Markup {
+pub(crate) fn render_sentence(text: &str) -> Html {
     let text = sanitize(text);
     let parts: Vec<&str> = text.split('`').collect();
     let last = parts.len() - 1;
@@ -48,7 +48,7 @@ pub(crate) fn shell_quote_line<S: AsRef<str>>(words: &[S]) -> String {
 }
 
 /// A point in time, with the time since then or until then.
-pub(crate) fn render_timestamp(at: Timestamp, now: Timestamp) -> Markup {
+pub(crate) fn render_timestamp(at: Timestamp, now: Timestamp) -> Html {
     let words = if at <= now {
         at.format_ago(now)
     } else {
@@ -76,7 +76,7 @@ pub(crate) fn format_count(count: usize, noun: &str) -> String {
 }
 
 /// A short word about a state, in its colour.
-pub(crate) fn badge(tone: StatusTone, words: &str) -> Markup {
+pub(crate) fn badge(tone: StatusTone, words: &str) -> Html {
     html! { span class={ "badge " (tone) } { (sanitize(words)) } }
 }
 
@@ -89,18 +89,20 @@ pub(crate) enum StatusTone {
     Dim,
 }
 
-impl Render for StatusTone {
-    fn render(&self) -> Markup {
-        PreEscaped(
-            match self {
-                StatusTone::Good => "good",
-                StatusTone::Notice => "notice",
-                StatusTone::Bad => "bad",
-                StatusTone::Dim => "dim",
-            }
-            .to_owned(),
-        )
+impl ToHtml for StatusTone {
+    fn append_html_to(&self, output: &mut Output) {
+        output.push(match self {
+            StatusTone::Good => "good",
+            StatusTone::Notice => "notice",
+            StatusTone::Bad => "bad",
+            StatusTone::Dim => "dim",
+        });
     }
+}
+
+/// Whether a part of a view has nothing to show.
+pub(crate) fn is_blank(part: &Html) -> bool {
+    part.clone().into_string().is_empty()
 }
 
 /// An address of the console with a query, such as `page?id=3b1a7e`.

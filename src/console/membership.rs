@@ -1,6 +1,6 @@
 //! The forms that remove a member from a club, and that leave it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
@@ -18,7 +18,7 @@ pub(crate) fn render_remove_member_form(
     page: &PageInfo,
     member: &Member,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let form = console.form_state(&format!("remove-member-{}", member.key));
     html! {
         details .fold open[form.is_refused()] {
@@ -40,7 +40,7 @@ pub(crate) fn render_remove_member_form(
 }
 
 /// The choice that a removal leaves the members' grants alone.
-pub(super) fn render_keep_grants_field(is_checked: bool) -> Markup {
+pub(super) fn render_keep_grants_field(is_checked: bool) -> Html {
     html! {
         label .check {
             input type="checkbox" name="keep-grants" checked[is_checked];
@@ -50,11 +50,7 @@ pub(super) fn render_keep_grants_field(is_checked: bool) -> Markup {
 }
 
 /// Empty unless the user is one of several members.
-pub(crate) fn render_leave_form(
-    console: &Console<'_>,
-    page: &PageInfo,
-    seats: &[OwnKey],
-) -> Markup {
+pub(crate) fn render_leave_form(console: &Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Html {
     if seats.is_empty() || page.summary.participants < 2 {
         return html! {};
     }
@@ -84,7 +80,7 @@ pub(crate) fn render_bulk_removal_form(
     console: &Console<'_>,
     page: &PageInfo,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     if seats.is_empty() || page.summary.participants <= 3 {
         return html! {};
     }

@@ -1,6 +1,6 @@
 //! What other pages have lately decided about the user's pages and names, and seals that have overridden her withdrawals.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console,
@@ -9,7 +9,7 @@ use super::{
 };
 
 /// A box for each decision. Empty if there is none.
-pub(crate) fn render_name_notices(console: &mut Console<'_>) -> Markup {
+pub(crate) fn render_name_notices(console: &mut Console<'_>) -> Html {
     if console.keys.unwrap_or_default().is_empty() {
         return html! {};
     }

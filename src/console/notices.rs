@@ -2,11 +2,11 @@
 //!
 //! A notice is known by its subject: a text that changes when the notice has something new to say, and that has no times.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console,
-    markup::StatusTone,
+    markup::{StatusTone, is_blank},
     proposals::{hidden_field, render_advice},
     ui::{Icon, icon},
 };
@@ -29,8 +29,8 @@ impl Console<'_> {
     /// A notice or a card with a button that dismisses it. Empty once the user has dismissed this subject.
     ///
     /// The button has its own form, so the result must not be put inside a form.
-    pub(crate) fn render_dismissible(&self, subject: &str, notice: Markup) -> Markup {
-        if self.keys.is_none() || notice.0.is_empty() {
+    pub(crate) fn render_dismissible(&self, subject: &str, notice: Html) -> Html {
+        if self.keys.is_none() || is_blank(&notice) {
             return notice;
         }
         let id = notice_id(subject);
@@ -56,7 +56,7 @@ pub(crate) fn is_dismissed(console: &Console<'_>, problem: &Problem) -> bool {
 }
 
 /// The notice about a problem. An error cannot be dismissed.
-pub(crate) fn render_problem_notice(console: &Console<'_>, problem: &Problem) -> Markup {
+pub(crate) fn render_problem_notice(console: &Console<'_>, problem: &Problem) -> Html {
     let notice = render_advice(tone_for_problem(problem), &problem.advice(console.people));
     if let Some(Remedy::Other(OtherRemedy(InternalRemedy::CarryOver { old, new }))) =
         &problem.remedy

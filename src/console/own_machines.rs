@@ -1,11 +1,11 @@
 //! The user's machines in a club, with the forms that add or name this machine and remove another.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
     form::{FormState, TextInput},
-    markup::{StatusTone, badge, render_untrusted_text, strip_root_dot},
+    markup::{StatusTone, badge, is_blank, render_untrusted_text, strip_root_dot},
     proposals::hidden_field,
     ui::{Icon, equivalent_command, icon_tile, notice, row},
 };
@@ -22,11 +22,11 @@ use crate::{
 #[derive(Default)]
 pub(crate) struct OwnMachineSections {
     /// A fold for each of the user's keys that is a member.
-    pub folds: Vec<Markup>,
+    pub folds: Vec<Html>,
     /// Whether a fold is open because the user has to do something there.
     pub needs_attention: bool,
     /// The offer to name this machine, while it has its default name.
-    pub naming: Markup,
+    pub naming: Html,
 }
 
 pub(crate) fn render_sections(
@@ -43,7 +43,7 @@ pub(crate) fn render_sections(
             continue;
         };
         let list = MemberMachines::from_draft(&draft, member);
-        if parts.naming.0.is_empty() {
+        if is_blank(&parts.naming) {
             parts.naming = render_naming_notice(console, &list, own);
         }
 
@@ -71,7 +71,7 @@ pub(crate) fn is_machines_form(name: &str) -> bool {
 }
 
 /// The notice that offers to name this machine. Empty once it has a name.
-fn render_naming_notice(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+fn render_naming_notice(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Html {
     let Some(machine) = list.this_machine().filter(|machine| machine.is_unnamed()) else {
         return html! {};
     };
@@ -97,7 +97,7 @@ fn render_machine_name_form(
     own: &OwnKey,
     name: &str,
     button: &str,
-) -> Markup {
+) -> Html {
     html! {
         form method="post" action="do" {
             (hidden_field("page", &list.page_id.to_string())) (form.render_form_name_field())
@@ -109,7 +109,7 @@ fn render_machine_name_form(
     }
 }
 
-fn render_machine_list(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+fn render_machine_list(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Html {
     let machine = |machine: &MemberMachine| {
         let title = html! { (render_untrusted_text(&machine.name)) @if machine.is_this { " " (badge(StatusTone::Dim, "this machine")) } };
         let about = html! { (capitalize(&text::describe_machine(machine, console.now))) };
@@ -134,7 +134,7 @@ fn render_machine_list(console: &Console<'_>, list: &MemberMachines, own: &OwnKe
 }
 
 /// The form that takes the passphrase for a merge.
-fn render_merge_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+fn render_merge_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Html {
     let form = console.form_state(&format!("merge-machines-{}", own.name));
     let body = html! {
         form method="post" action="do" {
@@ -145,7 +145,7 @@ fn render_merge_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey)
     notice(StatusTone::Notice, &text::describe_unmerged_settings(&list.page), body)
 }
 
-fn render_add_machine_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+fn render_add_machine_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Html {
     let form = console.form_state(&format!("add-machine-{}", own.name));
     let name = list.this_machine().map(|machine| machine.name.as_str());
     let button = if name.is_some() { "Save the machine's name" } else { "Add this machine" };
@@ -160,7 +160,7 @@ fn render_add_machine_form(console: &Console<'_>, list: &MemberMachines, own: &O
     }
 }
 
-fn render_always_on_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Markup {
+fn render_always_on_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Html {
     let form = console.form_state(&format!("host-on-{}", own.name));
     let key = TextInput::new("node", "Key of the always-on machine")
         .with_hint("On that machine, Network and `djdns peers` show the key.");
@@ -188,7 +188,7 @@ fn render_remove_machine_form(
     list: &MemberMachines,
     machine: &MemberMachine,
     own: &OwnKey,
-) -> Markup {
+) -> Html {
     let node = machine.node.to_string();
     let form = console.form_state(&format!("remove-machine-{}-{node}", own.name));
     html! {

@@ -6,7 +6,7 @@ mod settings;
 mod table;
 mod upload;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, FormFields, OwnKey,
@@ -73,12 +73,12 @@ impl DisplayedPage {
     }
 
     /// The fields that every form about this page has.
-    fn render_common_fields(&self, form: &FormState) -> Markup {
+    fn render_common_fields(&self, form: &FormState) -> Html {
         html! { (form.render_form_name_field()) (hidden_field("page", self.id())) (form.render_signing_fields(&self.signers)) }
     }
 
     /// The heading of a view that changes the page.
-    fn render_subheading(&self, title: &str, lead: &str) -> Markup {
+    fn render_subheading(&self, title: &str, lead: &str) -> Html {
         html! {
             (ui::back_link(&self.view_url(""), &to_unicode_name(self.title())))
             (ui::page_header(title, html! { (sanitize(lead)) }, html! {}))
@@ -165,7 +165,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     ))
 }
 
-fn render_page_header(console: &Console<'_>, page: &DisplayedPage, show: &str) -> Markup {
+fn render_page_header(console: &Console<'_>, page: &DisplayedPage, show: &str) -> Html {
     let summary = &page.info.summary;
     let lead = html! {
         @if summary.demonstration { "A demonstration that anyone can change. " }

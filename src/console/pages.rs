@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, FormFields, KEY_LOOKUPS_MAX, founding, hierarchy,
     markup::{
-        StatusTone, badge, build_url, format_count, format_number, render_domain_name,
+        StatusTone, badge, build_url, format_count, format_number, is_blank, render_domain_name,
         render_untrusted_text, strip_root_dot,
     },
     proposals::hidden_field,
@@ -26,7 +26,7 @@ use crate::{
 
 /// The consent to replace a page, or the public names at `name`. Without it the command refuses, and shows who has signed
 /// the new page.
-pub(super) fn render_replace_checkbox(name: &str) -> Markup {
+pub(super) fn render_replace_checkbox(name: &str) -> Html {
     let usage = OutsideUse::for_name_text(name);
     html! {
         @if let Some(usage) = usage {
@@ -43,7 +43,7 @@ pub(super) fn render_replace_checkbox(name: &str) -> Markup {
 }
 
 /// Pages that peers have and in which the user participates. Peers are queried once, not with every update.
-fn render_pages_from_peers(console: &mut Console<'_>) -> Markup {
+fn render_pages_from_peers(console: &mut Console<'_>) -> Html {
     let keys = console.keys.unwrap_or_default().iter().take(KEY_LOOKUPS_MAX);
     let keys = keys.map(|own| own.public.raw()).collect();
     let offered = console.load_or_default(|client| client.offered_pages(keys));
@@ -172,7 +172,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
             }
         }
         @if console.keys.is_some() { (render_pages_from_peers(console)) }
-        @if !find.is_empty() && hierarchy.0.is_empty() && own.len() + fetched.len() + light.len() + demonstration.len() == 0 {
+        @if !find.is_empty() && is_blank(&hierarchy) && own.len() + fetched.len() + light.len() + demonstration.len() == 0 {
             (ui::empty_state(Icon::Search, "Nothing matches", "", html! { a .button .secondary href="pages" { "Show all" } }))
         } @else if !has_own && find.is_empty() {
             div .card { (ui::empty_state(Icon::People, "You have no club yet", "Found a club with your friends, or join with an invitation.", begin)) }
@@ -188,7 +188,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
 }
 
 /// A card with a list of pages. Empty without pages.
-fn render_page_group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Markup {
+fn render_page_group(console: &mut Console<'_>, title: &str, pages: &[&PageSummary]) -> Html {
     if pages.is_empty() {
         return html! {};
     }
@@ -207,7 +207,7 @@ fn render_page_group(console: &mut Console<'_>, title: &str, pages: &[&PageSumma
 }
 
 /// A card with the light copies. They have no views of their own, which would need the whole page.
-fn render_light_copies(copies: &[&LightCopyReport]) -> Markup {
+fn render_light_copies(copies: &[&LightCopyReport]) -> Html {
     if copies.is_empty() {
         return html! {};
     }
@@ -235,7 +235,7 @@ fn render_page_row(
     names: usize,
     open: usize,
     founding: Option<String>,
-) -> Markup {
+) -> Html {
     let tile = match page {
         _ if page.damaged.is_some() || page.forked.is_some() => {
             ui::icon_tile(Icon::Error, StatusTone::Bad)

@@ -1,11 +1,13 @@
 //! The list of a page's members, with their machines. The actions of each person are behind one button.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, OwnKey, founding, lending,
     machines::{self, MachineOverview},
-    markup::{build_url, format_count, format_number, render_untrusted_text, strip_root_dot},
+    markup::{
+        build_url, format_count, format_number, is_blank, render_untrusted_text, strip_root_dot,
+    },
     own_machines,
     proposals::hidden_field,
     ui::{Icon, card, copy_box, equivalent_command, icon},
@@ -26,7 +28,7 @@ pub(crate) fn render_member_list(
     console: &mut Console<'_>,
     page: &PageInfo,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let PageInfo { summary, roster, .. } = page;
     let network = MachineOverview::load(console, MachinesQuery::Page(summary.page_id.clone()));
     let mut members = machines::sort_participants(console, roster);
@@ -64,7 +66,7 @@ pub(crate) fn render_member_list(
         (before_leaving)
         (membership::render_leave_form(console, page, seats))
     };
-    let own_loans = html! { @if !own_vote.0.is_empty() || !own_seat.0.is_empty() { div .member-loans { (own_vote) (own_seat) } } };
+    let own_loans = html! { @if !is_blank(&own_vote) || !is_blank(&own_seat) { div .member-loans { (own_vote) (own_seat) } } };
     let is_own = |member: &Member| seats.iter().any(|own| own.public == member.key);
     let people = html! {
         ul .rows .members {
@@ -121,9 +123,9 @@ pub(crate) fn render_member_list(
 }
 
 /// The button that shows the actions of one person. Empty without actions.
-fn render_action_menu(person: &str, is_open: bool, actions: &Markup) -> Markup {
+fn render_action_menu(person: &str, is_open: bool, actions: &Html) -> Html {
     html! {
-        @if !actions.0.is_empty() {
+        @if !is_blank(actions) {
             details .member-menu open[is_open] {
                 summary .button .secondary .small { "Actions" span .visually-hidden { " for " (render_untrusted_text(person)) } }
                 div .member-actions { (actions) }
@@ -132,7 +134,7 @@ fn render_action_menu(person: &str, is_open: bool, actions: &Markup) -> Markup {
     }
 }
 
-fn machine_lines(states: &[MemberMachineStatus], member: &Member) -> Markup {
+fn machine_lines(states: &[MemberMachineStatus], member: &Member) -> Html {
     html! {
         @for status in states.iter().filter(|status| status.member == member.key) {
             p { (icon(Icon::Machine)) " " (render_untrusted_text(&status.machine.name)) @if let Some(state) = status.describe_state() { ": " (state) } }
@@ -148,7 +150,7 @@ fn format_vote_share(basis_points: u32) -> String {
 }
 
 /// A participant's share if the shares differ, and to whom the vote is lent. The user's own loans stand beside their buttons.
-fn render_vote_share(console: &Console<'_>, one: &Member, is_equal: bool, is_own: bool) -> Markup {
+fn render_vote_share(console: &Console<'_>, one: &Member, is_equal: bool, is_own: bool) -> Html {
     html! {
         @if !is_equal { " · " (format_vote_share(one.share_bp)) " of the votes" }
         @if !is_own && !one.delegates.is_empty() { p { "Lends " (lending::describe_loans(console, one)) } }
@@ -161,7 +163,7 @@ fn render_member_actions(
     page: &PageInfo,
     member: &Member,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let Some(keys) = console.keys else { return html! {} };
     let name = console.people.person(&member.key);
     let holdings = build_url(
@@ -176,7 +178,7 @@ fn render_member_actions(
 }
 
 /// The form that gives a member a name, and the key to compare.
-fn render_name_member_form(console: &Console<'_>, page: &PageInfo, member: &Member) -> Markup {
+fn render_name_member_form(console: &Console<'_>, page: &PageInfo, member: &Member) -> Html {
     let key = member.key.to_string();
     let form = console.form_state(&format!("name-key-{key}"));
     let name = console.people.person(&member.key);

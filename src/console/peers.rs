@@ -1,6 +1,6 @@
 //! The network: whether this machine can be reached, the people of the user's pages, and all connections.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView,
@@ -64,7 +64,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     Ok(ConsoleView::new("Network", main))
 }
 
-fn render_own_reachability(console: &Console<'_>, peers: &PeerList) -> Markup {
+fn render_own_reachability(console: &Console<'_>, peers: &PeerList) -> Html {
     let network = &peers.network;
     let reach = peers.network.reachability;
     let (symbol, tone, title, meaning) = match (reach.is_reachable, reach.address) {
@@ -115,7 +115,7 @@ fn render_page_members(
     console: &Console<'_>,
     page: &PageMachines,
     network: &MachineOverview,
-) -> Result<Markup> {
+) -> Result<Html> {
     let roster = convert_roster(page.roster.clone())?;
     let all = html! { a href=(build_url("page", &[("id", &page.page_id), ("show", "people")])) { "People and lending" } };
     let more = page.participants.saturating_sub(page.roster.len());
@@ -131,7 +131,7 @@ fn render_connection_list(
     console: &Console<'_>,
     peers: &PeerList,
     network: &MachineOverview,
-) -> Markup {
+) -> Html {
     let more = peers.peers.len().saturating_sub(ROWS_SHOWN);
     let invite = html! { a .button .secondary href="pages" { "Invite friends to a club" } };
     let body = html! {
@@ -152,7 +152,7 @@ fn render_connection_list(
     card("Connections", count, body)
 }
 
-fn render_connection_row(peer: &Peer, network: &MachineOverview) -> Markup {
+fn render_connection_row(peer: &Peer, network: &MachineOverview) -> Html {
     let route = network.connections.as_ref().and_then(|all| all.route(&peer.key));
     let title = html! {
         @match route.and_then(|route| route.name.as_ref()) {
@@ -175,7 +175,7 @@ fn render_connection_row(peer: &Peer, network: &MachineOverview) -> Markup {
     row(icon_tile(Icon::Machine, StatusTone::Dim), title, about, state)
 }
 
-fn render_peer_addresses(peers: &PeerList, network: &MachineOverview) -> Markup {
+fn render_peer_addresses(peers: &PeerList, network: &MachineOverview) -> Html {
     let name = |key: &str| network.connections.as_ref()?.route(key)?.name.clone();
     html! {
         dl .facts {
@@ -187,7 +187,7 @@ fn render_peer_addresses(peers: &PeerList, network: &MachineOverview) -> Markup 
     }
 }
 
-fn render_connect_form(console: &Console<'_>) -> Markup {
+fn render_connect_form(console: &Console<'_>) -> Html {
     let form = console.form_state("connect");
     let error = form.show_field_error("to").unwrap_or_default();
     let to = html! {

@@ -1,6 +1,6 @@
 //! The notices about a network's login page, with the buttons that turn portal mode on and off.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console,
@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Takes the problems that have a button here, and shows them. A read-only console has the command instead.
-pub(super) fn extract_portal_notices(console: &Console<'_>, problems: &mut Vec<Problem>) -> Markup {
+pub(super) fn extract_portal_notices(console: &Console<'_>, problems: &mut Vec<Problem>) -> Html {
     let mut notice = html! {};
     problems.retain(|problem| {
         notice = match problem.as_public_names() {
@@ -30,7 +30,7 @@ pub(super) fn extract_portal_notices(console: &Console<'_>, problems: &mut Vec<P
     notice
 }
 
-fn render_portal_mode_offer(console: &Console<'_>) -> Markup {
+fn render_portal_mode_offer(console: &Console<'_>) -> Html {
     let duration = lasted(PORTAL_DURATION_DEFAULT.as_secs());
     let body = html! {
         p {
@@ -43,7 +43,7 @@ fn render_portal_mode_offer(console: &Console<'_>) -> Markup {
     ui::notice(StatusTone::Notice, "This network may have a login page", body)
 }
 
-fn render_portal_mode_reminder(console: &Console<'_>, fact: &str) -> Markup {
+fn render_portal_mode_reminder(console: &Console<'_>, fact: &str) -> Html {
     let body = html! {
         p { (capitalize(fact)) ". Open any http:// address in a new tab, and log in." }
         (render_portal_mode_button(console, "portal-off", "I have logged in: protect names again"))
@@ -52,7 +52,7 @@ fn render_portal_mode_reminder(console: &Console<'_>, fact: &str) -> Markup {
     ui::notice(StatusTone::Notice, "", body)
 }
 
-fn render_portal_mode_button(console: &Console<'_>, action: &str, label: &str) -> Markup {
+fn render_portal_mode_button(console: &Console<'_>, action: &str, label: &str) -> Html {
     html! {
         @if console.keys.is_some() {
             form method="post" action="do" { button name="act" value=(action) { (label) } }

@@ -9,7 +9,7 @@ mod words;
 pub(crate) use card::state_badge;
 pub(crate) use contents::{render_details, render_votes_and_details};
 pub(crate) use forms::{VotingContext, hidden_field, render_signing_fields};
-use maud::{Markup, html};
+use maud::{Html, html};
 pub(crate) use words::{SentenceRenderer, render_advice};
 
 pub(crate) use crate::api::item::VotableItem;
@@ -57,7 +57,7 @@ pub(crate) fn render_cards(
     console: &mut Console<'_>,
     place: VotingContext<'_>,
     items: &[VotableItem<'_>],
-) -> Markup {
+) -> Html {
     let rivals = items.iter().flat_map(|item| item.rivals());
     let ids: Vec<Id> = items
         .iter()
@@ -76,7 +76,7 @@ pub(crate) fn render_cards_with_reviews(
     place: VotingContext<'_>,
     items: &[VotableItem<'_>],
     reviews: &ReviewsById,
-) -> Markup {
+) -> Html {
     let media = if reviews.has_albums() { Features::media_server_url(console) } else { None };
     let cards = card::CardRenderer { console, place, reviews, media: media.as_deref() };
     html! { @for item in items { (cards.render_card(*item)) } }
@@ -87,7 +87,7 @@ pub(crate) fn render_open_proposals(
     console: &mut Console<'_>,
     page: &PageSummary,
     seats: &[OwnKey],
-) -> Result<Markup> {
+) -> Result<Html> {
     let ProposalList { batches, proposals: operations, more, .. } =
         console.client.list_proposals_from_offset(&page.page_id, false, 0)?;
     let petitions = console.client.petitions(&page.page_id, false)?.petitions;
@@ -145,7 +145,7 @@ pub(crate) fn batch_view(console: &mut Console<'_>, query: &FormFields) -> Resul
 }
 
 /// The link to the list of requests, if several for records wait.
-pub(crate) fn requests_link(page: &str, requests: &[Petition]) -> Markup {
+pub(crate) fn requests_link(page: &str, requests: &[Petition]) -> Html {
     let count = requests.iter().filter(|request| request.standing.is_some()).count();
     html! {
         @if count > 1 {

@@ -1,6 +1,6 @@
 //! Shows a reader the successors of her pages, and a member that the parent still links the old page.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console,
@@ -26,7 +26,7 @@ use crate::{
 pub(super) fn extract_successor_notices(
     console: &mut Console<'_>,
     problems: &mut Vec<Problem>,
-) -> Markup {
+) -> Html {
     if console.keys.is_none() {
         return html! {};
     }
@@ -53,7 +53,7 @@ pub(super) fn extract_successor_notices(
     }
 }
 
-fn render_successor_cards(console: &mut Console<'_>, news: &SuccessorNews) -> Markup {
+fn render_successor_cards(console: &mut Console<'_>, news: &SuccessorNews) -> Html {
     let page = news.page.to_string();
     let succession = console.load_or_default(|client| {
         client.fetch_succession(&page, SuccessorDetailLevel::Card).map(Some)
@@ -67,7 +67,7 @@ fn render_successor_cards(console: &mut Console<'_>, news: &SuccessorNews) -> Ma
     }
 }
 
-fn render_outdated_link_notice(console: &mut Console<'_>, link: &OutdatedLink) -> Markup {
+fn render_outdated_link_notice(console: &mut Console<'_>, link: &OutdatedLink) -> Html {
     let name = link.name.to_string();
     let seats = console.own_participant_keys(&name);
     let form = console.form_state(&format!("ask-parent-{name}"));

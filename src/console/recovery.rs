@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, FormFields, OwnKey, founding, invite,
@@ -24,7 +24,7 @@ use crate::{
 pub(crate) const RECOVERY_CODE_FILE: &str = "djdns-recovery-code.txt";
 
 /// The reminder on the home view, for a member whose key has no copy.
-pub(crate) fn render_key_backup_reminder(console: &Console<'_>) -> Markup {
+pub(crate) fn render_key_backup_reminder(console: &Console<'_>) -> Html {
     html! {
         @if let Some(key) = &console.key_without_copy {
             (ui::notice(StatusTone::Notice, "Save your recovery code", html! {
@@ -40,7 +40,7 @@ pub(crate) fn render_key_backup_reminder(console: &Console<'_>) -> Markup {
 }
 
 /// The card on the home view that leads to [`key_view`].
-pub(crate) fn render_key_link_card(console: &Console<'_>) -> Markup {
+pub(crate) fn render_key_link_card(console: &Console<'_>) -> Html {
     let body = html! {
         p .dim { "Your key signs your votes. Keep its recovery code on paper, and replace the key if it was stolen." }
         div .buttons { a .button .secondary .small href="key" { "Recovery code" } }
@@ -70,7 +70,7 @@ pub(crate) fn key_view(console: &mut Console<'_>) -> ConsoleView {
     ConsoleView::new("Your key", main)
 }
 
-fn render_recovery_code_forms(console: &Console<'_>, keys: &[OwnKey]) -> Markup {
+fn render_recovery_code_forms(console: &Console<'_>, keys: &[OwnKey]) -> Html {
     let form = console.form_state("show-code");
     let code = console.report.as_ref().and_then(|report| report.recovery_code.as_ref());
     html! {
@@ -94,7 +94,7 @@ fn render_recovery_code_forms(console: &Console<'_>, keys: &[OwnKey]) -> Markup 
 }
 
 /// Asks whether a machine or a name was stolen. `holder` selects it.
-fn theft_question(n: usize, holder: &str, label: &str) -> Markup {
+fn theft_question(n: usize, holder: &str, label: &str) -> Html {
     let field = format!("stolen-{n}");
     html! {
         div role="group" aria-label=(sanitize(label)) {
@@ -106,7 +106,7 @@ fn theft_question(n: usize, holder: &str, label: &str) -> Markup {
 }
 
 /// Lets the user say that her old key has no name in a page that cannot be searched.
-fn light_copy_question(n: usize, page: &str) -> Markup {
+fn light_copy_question(n: usize, page: &str) -> Html {
     html! {
         (hidden_field(&format!("holder-{n}"), page))
         label .check {
@@ -120,7 +120,7 @@ fn render_resume_replacement_form(
     console: &Console<'_>,
     keys: &[OwnKey],
     left: &[OldKeyProblem],
-) -> Markup {
+) -> Html {
     let form = console.form_state("resume-replacement");
     let undecided = left.iter().filter_map(|problem| match problem {
         OldKeyProblem::Undecided { selector, .. } => Some(selector),
@@ -148,7 +148,7 @@ fn render_replace_key_form(
     console: &Console<'_>,
     keys: &[OwnKey],
     lists: &[MemberMachines],
-) -> Markup {
+) -> Html {
     let form = console.form_state("replace-key");
     let machines = lists.iter().flat_map(|list| &list.machines).filter(|machine| !machine.is_this);
     let others: BTreeMap<String, &str> =
@@ -215,7 +215,7 @@ pub(crate) fn render_lost_machines_view(
     Ok(ConsoleView::new("Welcome back", main))
 }
 
-fn render_lost_machines_form(console: &Console<'_>, list: &MemberMachines, own: OwnKey) -> Markup {
+fn render_lost_machines_form(console: &Console<'_>, list: &MemberMachines, own: OwnKey) -> Html {
     let form = console.form_state("restore");
     let others: Vec<_> = list.machines.iter().filter(|machine| !machine.is_this).collect();
     html! {

@@ -1,6 +1,6 @@
 //! The waiting requests of one page as a list, in which a moderator filters them and decides many at once.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, FormFields,
@@ -21,7 +21,7 @@ use crate::{
 const REQUESTS_SHOWN: usize = 100;
 
 /// The mark of a request as a badge.
-pub(crate) fn render_request_badge(request: &Petition) -> Markup {
+pub(crate) fn render_request_badge(request: &Petition) -> Html {
     let tone = |mark: TriageMark| match mark {
         TriageMark::FromOwner | TriageMark::ProvedSeal => StatusTone::Good,
         TriageMark::NotFromOwner | TriageMark::UnprovedSeal => StatusTone::Bad,
@@ -87,7 +87,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     Ok(ConsoleView::new(super::markup::sanitize(&title), main))
 }
 
-fn render_filters(page: &str, filter: &RequestFilter) -> Markup {
+fn render_filters(page: &str, filter: &RequestFilter) -> Html {
     let marks = html! {
         select name="only" {
             option value="" { "all requests" }
@@ -112,7 +112,7 @@ fn render_request_row(
     request: &Petition,
     review: Option<&ChangeReview>,
     is_checked: Option<bool>,
-) -> Markup {
+) -> Html {
     let sentence = review.map_or_else(
         || render_untrusted_text(&request.summary),
         |review| voice.render_proposal_sentence(review),

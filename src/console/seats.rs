@@ -1,6 +1,6 @@
 //! Lent seats: their part of the People view, a newcomer's choice, and the step before a delegate's departure.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
@@ -21,11 +21,11 @@ pub(super) const VANISHED_FIELD: &str = "vanished";
 #[derive(Default)]
 pub(crate) struct SeatSections {
     /// The warnings about powerful nodes.
-    pub warnings: Markup,
+    pub warnings: Html,
     /// The user's lent and borrowed seats, with the buttons that take a seat back.
-    pub own_seat: Markup,
+    pub own_seat: Html,
     /// What a delegate has to know before leaving.
-    pub before_leaving: Markup,
+    pub before_leaving: Html,
 }
 
 pub(crate) fn render_sections(
@@ -92,11 +92,11 @@ pub(crate) fn render_sections(
     SeatSections { warnings, own_seat, before_leaving }
 }
 
-fn render_paragraphs(text: &str) -> Markup {
+fn render_paragraphs(text: &str) -> Html {
     html! { @for line in text.lines() { p { (render_sentence(line)) "." } } }
 }
 
-fn render_remove_vanished_button() -> Markup {
+fn render_remove_vanished_button() -> Html {
     html! {
         button .secondary name="act" value="remove-vanished" { "Remove the vanished first" }
         " " span .dim { (member_batch::DURATION_HINT) }
@@ -104,12 +104,12 @@ fn render_remove_vanished_button() -> Markup {
 }
 
 /// In a form that has stopped before a delegate's departure: the offer to remove the vanished members first.
-pub(crate) fn render_pruning_offer(form: &FormState) -> Markup {
+pub(crate) fn render_pruning_offer(form: &FormState) -> Html {
     html! { @if form.has_error_at(VANISHED_FIELD) { p { (render_remove_vanished_button()) } } }
 }
 
 /// The fields with which a newcomer chooses to lend.
-pub(crate) fn render_newcomer_loan_fields(form: &FormState) -> Markup {
+pub(crate) fn render_newcomer_loan_fields(form: &FormState) -> Html {
     let delegate = TextInput::new("lend-to", "Lend to").with_hint(
         "The name of a member, who then votes and signs for you. You can take both back.",
     );

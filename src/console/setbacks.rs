@@ -1,6 +1,6 @@
 //! The user's proposals that have an objection, have failed or need more votes, each with the reason and the next step.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
@@ -11,7 +11,7 @@ use super::{
 use crate::{client::notices::ObjectedProposal, text::change::own_proposal};
 
 /// A notice for each setback, and for each proposal with an objection. Empty if there is none.
-pub(crate) fn render_setback_notices(console: &mut Console<'_>) -> Markup {
+pub(crate) fn render_setback_notices(console: &mut Console<'_>) -> Html {
     let keys = console.keys.unwrap_or_default();
     if keys.is_empty() {
         return html! {};
@@ -45,7 +45,7 @@ pub(crate) fn render_setback_notices(console: &mut Console<'_>) -> Markup {
 fn render_objection_notice(
     console: &Console<'_>,
     ObjectedProposal { page_id, review, .. }: &ObjectedProposal,
-) -> Markup {
+) -> Html {
     let voice = SentenceRenderer::for_console(console);
     let objections = review.votes.as_ref().map_or(0, |votes| votes.against.len());
     let card =

@@ -1,6 +1,6 @@
 //! The cards of a club's successors, and the form that renews a club.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
@@ -34,7 +34,7 @@ pub(super) fn count_waiting(console: &mut Console<'_>) -> usize {
 }
 
 /// The cards that wait for the user. Empty if none does.
-pub(super) fn render_undecided_cards(console: &mut Console<'_>) -> Markup {
+pub(super) fn render_undecided_cards(console: &mut Console<'_>) -> Html {
     if console.keys.is_none_or(<[OwnKey]>::is_empty) {
         return html! {};
     }
@@ -54,7 +54,7 @@ pub(super) fn render_settings_section(
     console: &mut Console<'_>,
     page: &PageInfo,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let id = &page.summary.page_id;
     let succession = console.load_or_default(|client| {
         client.fetch_succession(id, SuccessorDetailLevel::Card).map(Some)
@@ -75,7 +75,7 @@ pub(super) fn render_settings_section(
 }
 
 /// Leads from the history of a renewed page to the history of the old page, and back.
-pub(super) fn history_link(console: &mut Console<'_>, id: &str) -> Markup {
+pub(super) fn history_link(console: &mut Console<'_>, id: &str) -> Html {
     let succession = console.load_or_default(|client| {
         client.fetch_succession(id, SuccessorDetailLevel::Summary).map(Some)
     });
@@ -87,7 +87,7 @@ fn render_succession_links(
     console: &mut Console<'_>,
     succession: &Succession,
     shown: &str,
-) -> Markup {
+) -> Html {
     let page = succession.page;
     let earlier = if page.to_string() == shown && succession.successors.count > 0 {
         console.load_or_default(|client| client.find_predecessor_succession(page))
@@ -101,7 +101,7 @@ fn render_succession_links(
     }
 }
 
-fn render_succession_link(succession: &Succession, shown: &str) -> Markup {
+fn render_succession_link(succession: &Succession, shown: &str) -> Html {
     let Some(new) = succession.switched_to else { return html! {} };
     let old = succession.page.to_string();
 
@@ -122,7 +122,7 @@ fn new_card_writer<'a>(console: &Console<'a>) -> CardWriter<'a> {
 }
 
 /// The successors of one page, side by side.
-pub(super) fn render_successor_cards(console: &Console<'_>, succession: &Succession) -> Markup {
+pub(super) fn render_successor_cards(console: &Console<'_>, succession: &Succession) -> Html {
     let successors = &succession.successors;
     html! {
         @if successors.count > 0 {
@@ -136,7 +136,7 @@ pub(super) fn render_successor_cards(console: &Console<'_>, succession: &Success
     }
 }
 
-fn render_successor_card(card: &SuccessorCard, form: Markup) -> Markup {
+fn render_successor_card(card: &SuccessorCard, form: Html) -> Html {
     let body = html! {
         @for line in &card.lines {
             @match line {
@@ -155,7 +155,7 @@ fn own_member_keys(console: &Console<'_>, succession: &Succession) -> Vec<OwnKey
     keys.filter(|own| succession.own_keys.contains(&own.public)).cloned().collect()
 }
 
-fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Successor) -> Markup {
+fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Successor) -> Html {
     if console.keys.is_none() {
         return html! {};
     }
@@ -204,7 +204,7 @@ fn decision_form(console: &Console<'_>, succession: &Succession, successor: &Suc
     }
 }
 
-fn render_missed_changes(console: &mut Console<'_>, succession: &Succession) -> Markup {
+fn render_missed_changes(console: &mut Console<'_>, succession: &Succession) -> Html {
     if succession.missed_changes == 0 {
         return html! {};
     }
@@ -231,7 +231,7 @@ fn render_missed_changes(console: &mut Console<'_>, succession: &Succession) -> 
     )
 }
 
-fn render_missed_removals(console: &Console<'_>, succession: &Succession) -> Markup {
+fn render_missed_removals(console: &Console<'_>, succession: &Succession) -> Html {
     let members = &succession.missed_removals.first;
     let Some(new) = succession.switched_to.filter(|_| !members.is_empty()) else { return html! {} };
 
@@ -252,7 +252,7 @@ fn render_missed_removals(console: &Console<'_>, succession: &Succession) -> Mar
     render_successor_card(&new_card_writer(console).build_missed_removals_card(succession), buttons)
 }
 
-fn renew_form(console: &Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Markup {
+fn renew_form(console: &Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Html {
     let form = console.form_state("renew");
     let club = strip_root_dot(&page.summary.name);
     let is_other = |member: &&Member| !matches!(seats, [only] if only.public == member.key);

@@ -1,6 +1,6 @@
 //! This machine on the home view: its health, and the line for root that lets all programs use the pages' names.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console,
@@ -36,7 +36,7 @@ pub(crate) struct MachineDnsSetup {
 }
 
 /// The warning for the top of the home view, if names do not resolve or changes are refused.
-pub(crate) fn render_failure_warning(console: &Console<'_>, report: &NodeStatus) -> Markup {
+pub(crate) fn render_failure_warning(console: &Console<'_>, report: &NodeStatus) -> Html {
     // The page of a request to join is missing until it arrives, and the request shows that.
     let is_awaited = |problem: &Problem| {
         !console.joins.is_empty()
@@ -74,7 +74,7 @@ fn select_urgent_problems<'r>(console: &Console<'_>, report: &'r NodeStatus) -> 
 }
 
 /// The warnings for the upper part of the home view.
-pub(crate) fn render_warnings(console: &Console<'_>, report: &NodeStatus) -> Markup {
+pub(crate) fn render_warnings(console: &Console<'_>, report: &NodeStatus) -> Html {
     html! { @for problem in select_urgent_problems(console, report) { (notices::render_problem_notice(console, problem)) } }
 }
 
@@ -83,7 +83,7 @@ pub(crate) fn render_machine_card(
     console: &Console<'_>,
     report: &NodeStatus,
     example: Option<&str>,
-) -> Markup {
+) -> Html {
     let urgent = select_urgent_problems(console, report);
     let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = listed_problems(&report.problems)
         .filter(|problem| !urgent.contains(problem))
@@ -111,7 +111,7 @@ pub(crate) fn render_machine_card(
     html! { div #machine { (ui::card("This machine", state, body)) } }
 }
 
-fn render_system_dns_setup(machine: &MachineDnsSetup, example: Option<&str>) -> Markup {
+fn render_system_dns_setup(machine: &MachineDnsSetup, example: Option<&str>) -> Html {
     let line = html! {
         @if Platform::CURRENT == Platform::Windows {
             p { "Right-click PowerShell in the Start menu, choose “Run as administrator”, and paste this line:" }

@@ -18,31 +18,31 @@
 //! | `.figure`, `.lead`, `.dim`, `.small`, `.visually-hidden` | text |
 //! | `.needs-script` | hidden without scripts |
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 pub(crate) use super::icon::{Icon, icon};
-use super::markup::{StatusTone, render_untrusted_text, sanitize, shell_quote_line};
+use super::markup::{StatusTone, is_blank, render_untrusted_text, sanitize, shell_quote_line};
 
 /// The heading of a view, a sentence below it, and the view's main buttons. Both may be empty.
-pub(crate) fn page_header(title: &str, lead: Markup, actions: Markup) -> Markup {
+pub(crate) fn page_header(title: &str, lead: Html, actions: Html) -> Html {
     html! {
         header .page-header {
             div {
                 h1 { (render_untrusted_text(title)) }
-                @if !lead.0.is_empty() { p .lead { (lead) } }
+                @if !is_blank(&lead) { p .lead { (lead) } }
             }
-            @if !actions.0.is_empty() { div .buttons { (actions) } }
+            @if !is_blank(&actions) { div .buttons { (actions) } }
         }
     }
 }
 
 /// A link to the view above this view. It comes before the [`page_header`].
-pub(crate) fn back_link(href: &str, text: &str) -> Markup {
+pub(crate) fn back_link(href: &str, text: &str) -> Html {
     html! { a .back href=(href) { (icon(Icon::Back)) (render_untrusted_text(text)) } }
 }
 
 /// Links to the parts of a view: address, text, and whether the part is shown.
-pub(crate) fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Markup {
+pub(crate) fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Html {
     html! {
         nav .tabs aria-label=(sanitize(label)) {
             @for (href, text, is_current) in tabs {
@@ -53,7 +53,7 @@ pub(crate) fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Markup {
 }
 
 /// A card with an `h2`. `aside`, such as a link or a badge, is at the end of the title's line and may be empty.
-pub(crate) fn card(title: &str, aside: Markup, body: Markup) -> Markup {
+pub(crate) fn card(title: &str, aside: Html, body: Html) -> Html {
     html! {
         section .card {
             header { h2 { (render_untrusted_text(title)) } (aside) }
@@ -65,21 +65,21 @@ pub(crate) fn card(title: &str, aside: Markup, body: Markup) -> Markup {
 /// An item of `ul.rows`: a [`icon_tile`] or [`avatar`], a title, details below it, and buttons or a badge at the end.
 ///
 /// All but the title may be empty.
-pub(crate) fn row(picture: Markup, title: Markup, details: Markup, end: Markup) -> Markup {
+pub(crate) fn row(picture: Html, title: Html, details: Html, end: Html) -> Html {
     html! {
         li .row {
             (picture)
             div .row-text {
                 div .row-title { (title) }
-                @if !details.0.is_empty() { div .row-details { (details) } }
+                @if !is_blank(&details) { div .row-details { (details) } }
             }
-            @if !end.0.is_empty() { div .row-end { (end) } }
+            @if !is_blank(&end) { div .row-end { (end) } }
         }
     }
 }
 
 /// An icon on a tinted square. [`StatusTone::Good`] is the accent colour.
-pub(crate) fn icon_tile(symbol: Icon, tone: StatusTone) -> Markup {
+pub(crate) fn icon_tile(symbol: Icon, tone: StatusTone) -> Html {
     html! { span class={ "tile " (tone) } { (icon(symbol)) } }
 }
 
@@ -93,21 +93,21 @@ pub(crate) fn hue_class(name: &str) -> String {
 }
 
 /// A circle with the first letter of a name. Screen readers skip it.
-pub(crate) fn avatar(name: &str) -> Markup {
+pub(crate) fn avatar(name: &str) -> Html {
     let own = name.strip_prefix("demo:").unwrap_or(name);
     let letter = own.chars().find(|letter| letter.is_alphanumeric()).unwrap_or('?');
     html! { span class={ "avatar " (hue_class(own)) } aria-hidden="true" data-letter=(letter) {} }
 }
 
 /// A coloured dot with words, such as "On".
-pub(crate) fn status_dot(tone: StatusTone, words: &str) -> Markup {
+pub(crate) fn status_dot(tone: StatusTone, words: &str) -> Html {
     html! { span class={ "status " (tone) } { (sanitize(words)) } }
 }
 
 /// A message in a box: a success, a warning ([`StatusTone::Notice`]), an error, or information ([`StatusTone::Dim`]).
 ///
 /// The title or the body may be empty.
-pub(crate) fn notice(tone: StatusTone, title: &str, body: Markup) -> Markup {
+pub(crate) fn notice(tone: StatusTone, title: &str, body: Html) -> Html {
     let symbol = match tone {
         StatusTone::Good => Icon::Success,
         StatusTone::Notice => Icon::Warning,
@@ -126,13 +126,13 @@ pub(crate) fn notice(tone: StatusTone, title: &str, body: Markup) -> Markup {
 }
 
 /// The placeholder of an empty list, with the buttons for the next step.
-pub(crate) fn empty_state(symbol: Icon, title: &str, text: &str, next: Markup) -> Markup {
+pub(crate) fn empty_state(symbol: Icon, title: &str, text: &str, next: Html) -> Html {
     html! {
         div .empty {
             (icon_tile(symbol, StatusTone::Dim))
             p .empty-title { (sanitize(title)) }
             @if !text.is_empty() { p { (sanitize(text)) } }
-            @if !next.0.is_empty() { div .buttons { (next) } }
+            @if !is_blank(&next) { div .buttons { (next) } }
         }
     }
 }
@@ -140,7 +140,7 @@ pub(crate) fn empty_state(symbol: Icon, title: &str, text: &str, next: Markup) -
 /// A control (`input`, `select` or `textarea`) with its label. The hint and the error may be empty.
 ///
 /// Both are inside the label, so screen readers read them with the control and no ids are needed.
-pub(crate) fn labelled_field(label: &str, control: Markup, hint: &str, error: &str) -> Markup {
+pub(crate) fn labelled_field(label: &str, control: Html, hint: &str, error: &str) -> Html {
     html! {
         label .field .invalid[!error.is_empty()] {
             span .label { (sanitize(label)) }
@@ -152,12 +152,12 @@ pub(crate) fn labelled_field(label: &str, control: Markup, hint: &str, error: &s
 }
 
 /// Content that is hidden until its summary is clicked. Live updates keep it open.
-pub(crate) fn collapsible(summary: &str, body: Markup) -> Markup {
+pub(crate) fn collapsible(summary: &str, body: Html) -> Html {
     html! { details .fold { summary { (sanitize(summary)) } div { (body) } } }
 }
 
 /// Text with a Copy button. `what` names it for screen readers, such as "the invitation".
-pub(crate) fn copy_box(what: &str, text: &str) -> Markup {
+pub(crate) fn copy_box(what: &str, text: &str) -> Html {
     html! {
         div .copy-box {
             code { (sanitize(text)) }
@@ -169,7 +169,7 @@ pub(crate) fn copy_box(what: &str, text: &str) -> Markup {
 }
 
 /// A command line behind a small toggle. [`equivalent_command`] builds the line from words.
-pub(crate) fn command_toggle(line: &str) -> Markup {
+pub(crate) fn command_toggle(line: &str) -> Html {
     html! {
         details .cli {
             summary { (icon(Icon::Terminal)) "Command" }
@@ -179,21 +179,21 @@ pub(crate) fn command_toggle(line: &str) -> Markup {
 }
 
 /// A bar that shows how much is done.
-pub(crate) fn progress_bar(label: &str, done: u64, total: u64) -> Markup {
+pub(crate) fn progress_bar(label: &str, done: u64, total: u64) -> Html {
     html! { progress aria-label=(sanitize(label)) value=(done.min(total)) max=(total.max(1)) {} }
 }
 
 /// A turning ring, for something that is in progress. The text next to it must say what.
-pub(crate) fn spinner() -> Markup {
+pub(crate) fn spinner() -> Html {
     html! { span .spinner aria-hidden="true" {} }
 }
 
 /// A large number with its label, for a `.stats` row.
-pub(crate) fn stat_figure(label: &str, value: &str) -> Markup {
+pub(crate) fn stat_figure(label: &str, value: &str) -> Html {
     html! { div .stat { span .figure { (sanitize(value)) } span .dim { (sanitize(label)) } } }
 }
 
 /// The command that does the same as the adjacent part of the page, behind a toggle.
-pub(crate) fn equivalent_command(words: &[&str]) -> Markup {
+pub(crate) fn equivalent_command(words: &[&str]) -> Html {
     command_toggle(&format!("djdns {}", shell_quote_line(words)))
 }

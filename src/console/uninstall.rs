@@ -1,6 +1,6 @@
 //! The view that removes djdns from this machine.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleRoute, ConsoleView, HtmlPage,
@@ -36,7 +36,7 @@ pub(crate) fn render_page(console: &mut Console<'_>, found: Result<Installation>
     console.render_in_frame(ConsoleRoute::Home, view)
 }
 
-fn render_content(console: &Console<'_>, installation: &Installation) -> Markup {
+fn render_content(console: &Console<'_>, installation: &Installation) -> Html {
     let is_optional = |item: &&InstalledItem| {
         matches!(
             item.kind,
@@ -90,7 +90,7 @@ fn render_content(console: &Console<'_>, installation: &Installation) -> Markup 
     }
 }
 
-fn render_item_rows(items: &[&InstalledItem]) -> Markup {
+fn render_item_rows(items: &[&InstalledItem]) -> Html {
     html! {
         ul .rows {
             @for item in items {

@@ -1,6 +1,6 @@
 //! The first visit: the three ways to begin, the demonstration, starting the daemon, and making a key.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView,
@@ -15,7 +15,7 @@ const DEMONSTRATION_PAGE: &str = "ff.ct.";
 const DEMONSTRATION_NAME: &str = "brickwindows.ff.ct";
 
 /// The top of the home view for a user without a page.
-pub(crate) fn render_start_choices(has_demonstration: bool) -> Markup {
+pub(crate) fn render_start_choices(has_demonstration: bool) -> Html {
     let lead = html! {
         "Give your group its own names, such as www.ourclub, for its sites, services and music. "
         "You decide on them together, and they live on your own machines."
@@ -42,7 +42,7 @@ pub(crate) fn render_start_choices(has_demonstration: bool) -> Markup {
 }
 
 /// The card that leads to the demonstration, at the end of the home view.
-pub(crate) fn demonstration_card() -> Markup {
+pub(crate) fn demonstration_card() -> Html {
     let body = html! {
         p .dim { "A made-up club in which you can try names and votes. It never leaves this machine." }
         div .buttons { a .button .secondary .small href="demonstration" { "Look at the demonstration" } }
@@ -101,7 +101,7 @@ pub(crate) fn is_daemon_running(console: &mut Console<'_>) -> bool {
 }
 
 /// For a form that needs the daemon: says that the form starts it, if none runs.
-pub(crate) fn render_daemon_start_note(console: &mut Console<'_>) -> Markup {
+pub(crate) fn render_daemon_start_note(console: &mut Console<'_>) -> Html {
     html! {
         @if !is_daemon_running(console) {
             (hidden_field("start", "on"))
@@ -113,7 +113,7 @@ pub(crate) fn render_daemon_start_note(console: &mut Console<'_>) -> Markup {
 }
 
 /// The warning that no daemon runs, with the button that starts it.
-pub(crate) fn render_daemon_stopped_warning(console: &Console<'_>) -> Markup {
+pub(crate) fn render_daemon_stopped_warning(console: &Console<'_>) -> Html {
     let body = html! {
         p { "Names do not resolve, and your friends cannot reach this machine." }
         @if console.keys.is_some() {
@@ -126,7 +126,7 @@ pub(crate) fn render_daemon_stopped_warning(console: &Console<'_>) -> Markup {
 }
 
 /// Stands in place of a form on the daemon's own address.
-pub(crate) fn render_read_only_notice() -> Markup {
+pub(crate) fn render_read_only_notice() -> Html {
     let body = html! {
         p { "To act with your own key, open the console with this command on this machine:" }
         (ui::copy_box("the command", "djdns open"))
@@ -135,7 +135,7 @@ pub(crate) fn render_read_only_notice() -> Markup {
 }
 
 /// The form that makes a key. `back` is the view that shows it.
-pub(crate) fn render_new_key_form(back: &str) -> Markup {
+pub(crate) fn render_new_key_form(back: &str) -> Html {
     let name = html! { input name="name" required maxlength="63" autocomplete="off" pattern="[A-Za-z0-9._\\-]+"; };
     let passphrase = html! { input type="password" name="passphrase" autocomplete="new-password"; };
     html! {

@@ -1,11 +1,11 @@
 //! Why a name is answered as it is.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, FormFields, OwnKey, history,
     hooks::ViewHooks,
-    markup::{StatusTone, badge, build_url, render_sentence, render_untrusted_text},
+    markup::{StatusTone, badge, build_url, is_blank, render_sentence, render_untrusted_text},
     proposals::{VotableItem, VotingContext, render_cards},
     ui::{
         Icon, card, collapsible, empty_state, equivalent_command, icon_tile, labelled_field,
@@ -73,7 +73,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     Ok(ConsoleView::new("Why?", main))
 }
 
-fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Markup> {
+fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) -> Result<Html> {
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
     let (resolved, explanation) = console.client.look_up_and_explain(&name, rtype, offline)?;
@@ -98,7 +98,7 @@ fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) 
     })
 }
 
-fn render_answer(resolved: &LookupResult, explanation: &NameExplanation) -> Markup {
+fn render_answer(resolved: &LookupResult, explanation: &NameExplanation) -> Html {
     let is_found = !resolved.records.is_empty();
     let (tone, state, meaning) = match explanation.status {
         AnswerStatus::Final => (StatusTone::Good, "final", "The members agreed on this answer."),
@@ -159,9 +159,9 @@ fn render_last_changes(
     console: &mut Console<'_>,
     explanation: &NameExplanation,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let rows = history::render_name_history(console, explanation, seats);
-    html! { @if !rows.0.is_empty() { (card("Last final change", html! {}, html! { ul .rows .history { (rows) } })) } }
+    html! { @if !is_blank(&rows) { (card("Last final change", html! {}, html! { ul .rows .history { (rows) } })) } }
 }
 
 /// The pages and resolvers that the answer came through, and the daemon's explanation.
@@ -169,7 +169,7 @@ fn render_resolution_path(
     console: &Console<'_>,
     resolved: &LookupResult,
     explanation: &NameExplanation,
-) -> Markup {
+) -> Html {
     let sentences = explanation.sentences(console.people);
     let reasons = html! {
         @for line in sentences.iter().flat_map(|words| words.lines()) { p { (render_sentence(line)) } }
@@ -200,8 +200,8 @@ fn render_resolution_path(
                 (notice(StatusTone::Dim, &format!("{} may be out of date", page_name(step)), collapsible("Details", html! { p { (render_sentence(&why.to_string_with_names(console.people))) } })))
             }
         }
-        @if !is_settled && !reasons.0.is_empty() { div .stack { (reasons) } }
-        @if is_settled || !proofs.0.is_empty() {
+        @if !is_settled && !is_blank(&reasons) { div .stack { (reasons) } }
+        @if is_settled || !is_blank(&proofs) {
             (collapsible("Technical details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
         }
         (equivalent_command(&["explain", &display_domain(&explanation.name)]))
@@ -213,7 +213,7 @@ fn page_name(step: &LookupPathPage) -> String {
     if step.name.is_root() { "The root page".to_owned() } else { display_domain(&step.name) }
 }
 
-fn page_row(step: &LookupPathPage, above: Option<&LookupPathPage>) -> Markup {
+fn page_row(step: &LookupPathPage, above: Option<&LookupPathPage>) -> Html {
     let is_proved = step.proof.is_valid();
     let (tone, state) = match (is_proved, step.forked, &step.stale) {
         (false, ..) => (StatusTone::Bad, "not verified"),
@@ -232,7 +232,7 @@ fn page_row(step: &LookupPathPage, above: Option<&LookupPathPage>) -> Markup {
     row(icon_tile(Icon::Page, tone), title, details, badge(tone, state))
 }
 
-fn upstream_row(step: &ForwardTrace) -> Markup {
+fn upstream_row(step: &ForwardTrace) -> Html {
     let (tone, title) = match step.origin {
         AnswerOrigin::Override => (StatusTone::Dim, "A local entry on this machine"),
         AnswerOrigin::Cache => (StatusTone::Dim, "This machine's cache"),
@@ -251,12 +251,11 @@ fn render_related_proposals(
     console: &mut Console<'_>,
     explanation: &NameExplanation,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let (page, id) = &explanation
         .page
         .as_ref()
-        .map(|page| (page.name.to_string(), page.page.to_string()))
-        .unwrap_or_default();
+        .map_or_default(|page| (page.name.to_string(), page.page.to_string()));
     let items = VotableItem::select_displayed(&[], &explanation.operations, &[]);
     html! {
         @if !explanation.operations.is_empty() {
@@ -271,7 +270,7 @@ fn render_name_offer(
     console: &Console<'_>,
     explanation: &NameExplanation,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let (Some(page), Some(owner)) = (&explanation.page, &explanation.owner) else {
         return html! {};
     };

@@ -28,7 +28,6 @@ use data_encoding::BASE64;
 use rustls::{
     CertificateError, Error, InconsistentKeys, RootCertStore,
     client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
-    crypto::ring,
     pki_types::{
         CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName, UnixTime, pem::PemObject,
     },
@@ -50,7 +49,7 @@ use crate::{
     },
     store::disk::sync_dir,
     time::Timestamp,
-    util::{mutex::lock, text_file},
+    util::{crypto_provider::crypto_provider, mutex::lock, text_file},
 };
 
 /// The files of the self-signed certificate and its key, in the data directory.
@@ -509,7 +508,7 @@ fn validate_at(certificate: &CertificateDer<'_>, time: Timestamp) -> Result<(), 
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone().into_owned())?;
     let time = UnixTime::since_unix_epoch(Duration::from_secs(time.0));
-    let known = ring::default_provider().signature_verification_algorithms;
+    let known = crypto_provider().signature_verification_algorithms;
     verify_server_cert_signed_by_trust_anchor(&parsed, &roots, &[], time, known.all)
 }
 

@@ -35,6 +35,6 @@ pub(super) async fn keep_names_current(
 
 /// This machine's addresses according to the interfaces and the peers.
 pub(super) fn collect_address_evidence(peers: Option<&PeersService>) -> AddressEvidence {
-    let outside = peers.map(PeersService::public_address_evidence).unwrap_or_default();
+    let outside = peers.map_or_default(PeersService::public_address_evidence);
     AddressEvidence { interfaces: discovery::publishable_addresses(), ..outside }
 }

@@ -19,8 +19,7 @@ pub(crate) fn report_last_day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport
     });
     let sources =
         counted.sources.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree();
-    let (received_bytes, sent_bytes) =
-        daemon.peers().map(PeersService::traffic_bytes).unwrap_or_default();
+    let (received_bytes, sent_bytes) = daemon.peers().map_or_default(PeersService::traffic_bytes);
     daemon.hours.record_totals(
         now,
         &HourReport { start: 0, sources, latencies, received_bytes, sent_bytes },

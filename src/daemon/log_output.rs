@@ -113,7 +113,7 @@ pub(crate) fn flush() {
 
 /// The numbers of dropped lines.
 pub(super) fn dropped_line_counts() -> DropCounts {
-    QUEUE.get().map(OutputQueue::drop_counts).unwrap_or_default()
+    QUEUE.get().map_or_default(OutputQueue::drop_counts)
 }
 
 /// The problem while lines are being dropped.

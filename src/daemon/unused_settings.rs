@@ -67,8 +67,7 @@ impl StartupOptions {
     /// The settings outside [`Config`] that have changed since the start, and need a restart.
     pub(crate) fn settings_needing_restart(&self, config: &Config) -> Vec<&'static str> {
         let mut pending = hooks::Settings::load(config)
-            .map(|now| now.settings_needing_restart(&self.features))
-            .unwrap_or_default();
+            .map_or_default(|now| now.settings_needing_restart(&self.features));
         pending.extend(
             ConnectionSettings::load(config)
                 .unwrap_or(self.connections)

@@ -268,7 +268,7 @@ fn build_service_info(beacon: &Beacon) -> Result<ServiceInfo, mdns_sd::Error> {
 }
 
 fn instance_fullname(beacon: &Beacon) -> String {
-    build_service_info(beacon).map(|info| info.get_fullname().to_owned()).unwrap_or_default()
+    build_service_info(beacon).map_or_default(|info| info.get_fullname().to_owned())
 }
 
 /// Splits a beacon into strings of the TXT record.

@@ -438,7 +438,7 @@ impl Transfers {
 
     fn nameservers_for_zone(&self, zone: &ZoneHistory) -> Nameservers {
         let rules = self.shared.rules.load();
-        rules.as_ref().as_ref().map(|rules| rules.nameservers_for_zone(zone)).unwrap_or_default()
+        rules.as_ref().as_ref().map_or_default(|rules| rules.nameservers_for_zone(zone))
     }
 
     /// Answers with the newest SOA alone.

@@ -131,7 +131,7 @@ impl Agents {
     fn is_content_needed(&self, content: &Id) -> bool {
         let of_asked = self.asked.values().flat_map(|task| task.input.iter().chain(&task.result));
         let of_jobs = self.jobs.values().flat_map(|job| {
-            let input = Some(&job.order.input).filter(|_| !job.state.is_final());
+            let input = (!job.state.is_final()).then_some(&job.order.input);
             input.into_iter().chain(&job.result)
         });
         of_asked

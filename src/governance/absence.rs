@@ -32,7 +32,7 @@ impl Governance {
                 sealed_presences.remove(key);
             }
             let sealed = sealed_presences.get(key).and_then(Statement::as_presence);
-            let machines = sealed.map(Presence::further_machines).unwrap_or_default();
+            let machines = sealed.map_or_default(Presence::further_machines);
             seating.set_further_machines(key.raw(), machines);
         }
 
@@ -199,7 +199,7 @@ impl Governance {
         self.seating.remove_seat(before, power);
         self.seating.add_seat(self.signing_nodes_for(author), power);
         let newest = self.presence(author).and_then(Statement::as_presence);
-        let machines = newest.map(Presence::further_machines).unwrap_or_default();
+        let machines = newest.map_or_default(Presence::further_machines);
         self.seating.set_further_machines(author.raw(), machines);
     }
 

@@ -43,7 +43,7 @@ pub(crate) fn addition_reason(own: &str, types: &[RecordType]) -> String {
 /// The types in a reason that was made by [`addition_reason`].
 pub(crate) fn added_types(reason: &str) -> Vec<RecordType> {
     let reason = reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason);
-    split_addition_mark(reason).map(|(_, types)| types).unwrap_or_default()
+    split_addition_mark(reason).map_or_default(|(_, types)| types)
 }
 
 /// The marks of a co-author or of an addition, which a later approval of the same voter has to repeat.

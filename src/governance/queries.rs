@@ -38,7 +38,7 @@ impl Governance {
         let chain = self.chain(&Register::Entry(owner.clone()));
         match chain.last().and_then(|id| self.operations.get(id)?.sets.clone()) {
             Some(sets) => (sets, true),
-            None => (self.page.entry(owner).map(|entry| entry.sets).unwrap_or_default(), false),
+            None => (self.page.entry(owner).map_or_default(|entry| entry.sets), false),
         }
     }
 

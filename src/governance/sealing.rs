@@ -560,7 +560,7 @@ impl Governance {
         let pending = changes.entries.iter().rev().find(|(owner, ..)| *owner == link.owner);
         let before = match pending {
             Some((_, _, sets)) => sets.clone(),
-            None => self.page.entry(&link.owner).map(|entry| entry.sets).unwrap_or_default(),
+            None => self.page.entry(&link.owner).map_or_default(|entry| entry.sets),
         };
         Ok(before.with_page(page, &link.owner, self.page.name())?)
     }

@@ -14,7 +14,7 @@ use rustls::{
         Resumption,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
     },
-    crypto::{CryptoProvider, ring, verify_tls13_signature_with_raw_key},
+    crypto::{CryptoProvider, verify_tls13_signature_with_raw_key},
     pki_types::{
         CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName, SubjectPublicKeyInfoDer,
         UnixTime,
@@ -26,7 +26,10 @@ use rustls::{
     version::TLS13,
 };
 
-use crate::key::{KeyRefusal, PublicKey, RawKey, SecretKey};
+use crate::{
+    key::{KeyRefusal, PublicKey, RawKey, SecretKey},
+    util::crypto_provider::crypto_provider,
+};
 
 /// The protocol's name in the handshake (RFC 7301, N1).
 pub const ALPN: &[u8] = b"djdns/2";
@@ -82,7 +85,7 @@ impl PeerTlsConfigs {
         key: &SecretKey,
         protocols: &[&[u8]],
     ) -> Result<PeerTlsConfigs, CryptoError> {
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(crypto_provider());
         let verifier = Arc::new(NodeKeyVerifier(provider.clone()));
         let certificate = build_self_signed_certificate(key)?;
         let pkcs8 = || PrivateKeyDer::Pkcs8(to_pkcs8(key));
@@ -243,7 +246,7 @@ pub(super) mod tests {
 
     /// The verifier for peers, for tests that connect without a node.
     pub(in crate::network) fn verifier() -> Arc<dyn ServerCertVerifier> {
-        Arc::new(NodeKeyVerifier(Arc::new(ring::default_provider())))
+        Arc::new(NodeKeyVerifier(Arc::new(crypto_provider())))
     }
 
     fn alice() -> SecretKey {

@@ -106,7 +106,7 @@ impl Node {
     pub(crate) fn named_participants(&self, page: &Governance) -> Vec<(PublicKey, String)> {
         let mut state = self.lock_state();
         for id in std::mem::take(&mut state.directory.changed) {
-            let people = state.page(&id).map(chosen_names).unwrap_or_default();
+            let people = state.page(&id).map_or_default(chosen_names);
             state.directory.set_participant_names(&id, people);
         }
         let named =

@@ -461,7 +461,7 @@ impl Node {
         saved: &mut LightCopyFiles,
     ) -> Result<(), StoreError> {
         let store = &self.store;
-        let buckets = copy.map(bucket_digests).unwrap_or_default();
+        let buckets = copy.map_or_default(bucket_digests);
         let gone = saved.buckets.keys().filter(|prefix| !buckets.contains_key(prefix));
         let gone = gone.map(|prefix| bucket_file(id, *prefix));
         let own_files = copy.is_none().then(|| [id.to_string(), too_large_file(id)]);
@@ -469,7 +469,7 @@ impl Node {
         store.remove_light_files(&gone)?;
         saved.buckets.retain(|prefix, _| buckets.contains_key(prefix));
 
-        let seats = copy.map(|copy| copy.seats.clone()).unwrap_or_default();
+        let seats = copy.map_or_default(|copy| copy.seats.clone());
         if seats.outdates(&saved.seats) {
             if seats.excerpts().is_empty() {
                 store.remove_light_files(&[seats_file(id)])?;

@@ -25,7 +25,7 @@ impl Node {
             state.page(&parent).is_some_and(|parent| parent.page().is_demonstration());
         let link = next_link_towards(&state, &parent, name)?;
 
-        Some(parent).filter(|_| link.page == *page && !is_demonstration)
+        (link.page == *page && !is_demonstration).then_some(parent)
     }
 
     /// The first linked page at or above a name that is not stored.
@@ -55,7 +55,7 @@ pub(super) fn missing_link(state: &NodeState, name: &Name) -> Option<Lacking> {
     let page = next_link_towards(state, &last, name)?.page;
     let mut names = std::iter::successors(Some(name.clone()), Name::parent);
     let name = names.find(|name| name.parent().as_ref() == state.page_name(&last))?;
-    Some(Lacking { page, name }).filter(|_| state.page_name(&page).is_none())
+    state.page_name(&page).is_none().then_some(Lacking { page, name })
 }
 
 /// [`list_linked_pages`] for a caller that reads the page once.

@@ -65,7 +65,7 @@ impl Node {
         let overdue = held.filter(|held| was_due && held.changed_at <= earlier);
         let voters = overdue.map(|held| {
             let height = held.sealing.open_height().filter(|height| height.is_above(page));
-            height.map(OpenHeight::newest_voters).unwrap_or_default()
+            height.map_or_default(OpenHeight::newest_voters)
         });
         NodeLiveness {
             attestations: state.attestations(&page.page().id()),

@@ -113,7 +113,7 @@ impl Node {
 }
 
 fn hidden_page_problem(name: Name, page: Id) -> Problem {
-    let suffix = Name::from_wire(suffix::SUFFIX).map(|name| name.to_string()).unwrap_or_default();
+    let suffix = Name::from_wire(suffix::SUFFIX).map_or_default(|name| name.to_string());
     let remedy = Remedy::JoinPage { name: name.clone(), page: Some(page) };
     Problem::new(ProblemKind::PageHidden { page, name, suffix }).with_remedy(remedy)
 }

@@ -75,14 +75,12 @@ impl Node {
         let next = state.page(pages_towards(&state, old.name()).last()?)?.page();
         let is_other = next.id() != old.id() && next.name() == old.name();
         let is_endorsed = || {
-            let endorsed =
-                state.page(&old.id()).map(Governance::endorsed_successors).unwrap_or_default();
+            let endorsed = state.page(&old.id()).map_or_default(Governance::endorsed_successors);
             endorsed.iter().any(|successor| successor.page == next.id())
         };
 
         // Version 0.4 endorses nothing.
-        Some(next.id())
-            .filter(|_| is_other && (is_renewal_of(old, next, self.now()) || is_endorsed()))
+        (is_other && (is_renewal_of(old, next, self.now()) || is_endorsed())).then(|| next.id())
     }
 
     /// The name of a page for commands.

@@ -120,7 +120,7 @@ impl Node {
     }
 
     fn stored_items(&self) -> Vec<StoredItem> {
-        let mut items = self.content().map(ContentStore::stored_items).unwrap_or_default();
+        let mut items = self.content().map_or_default(ContentStore::stored_items);
         items.extend(Features::stored_items(self));
         items
     }

@@ -190,7 +190,7 @@ impl NodeState {
 
     /// The nodes' attestations of a page (T6).
     pub(crate) fn attestations(&self, id: &Id) -> Attestations {
-        self.pages.get(id).map(|page| page.attestations.clone()).unwrap_or_default()
+        self.pages.get(id).map_or_default(|page| page.attestations.clone())
     }
 
     pub(crate) fn partial_download(&self, id: &Id) -> Option<&PartialState> {

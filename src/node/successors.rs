@@ -153,11 +153,8 @@ impl Node {
         };
 
         for id in self.watchlists.successors.take_pending_pages(&state) {
-            let endorsed = state
-                .page(&id)
-                .filter(is_chosen)
-                .map(Governance::endorsed_successors)
-                .unwrap_or_default();
+            let endorsed =
+                state.page(&id).filter(is_chosen).map_or_default(Governance::endorsed_successors);
             let strongest: Vec<Id> =
                 endorsed.iter().take(SUCCESSORS_MAX).map(|successor| successor.page).collect();
 
@@ -181,7 +178,7 @@ impl Node {
         let is_namesake = state.page_name(&id).is_none_or(|name| name == old.name());
         let is_back = is_namesake && pages_towards(state, old.name()).last() == Some(&old.id());
 
-        Some(id).filter(|_| !is_back)
+        (!is_back).then_some(id)
     }
 
     /// The stored page that the user has left for this page.

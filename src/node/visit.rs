@@ -235,7 +235,7 @@ impl<'a> BundleVisitSession<'a> {
         let start_height = page.page().height();
 
         let stored = node.store.read_page_file(&id, PageFile::Visits);
-        let visits = stored.as_deref().map(BundleVisitLog::decode).unwrap_or_default();
+        let visits = stored.as_deref().map_or_default(BundleVisitLog::decode);
         Ok(BundleVisitSession {
             node,
             state,

@@ -20,7 +20,7 @@ pub(crate) fn daemon_plist(label: &str, command: &[String], user: Option<&str>) 
     let keys = |name| {
         format!("  <key>UserName</key>\n  <string>{}</string>\n{INTERACTIVE}", escape_xml(name))
     };
-    plist(label, command, &user.map(keys).unwrap_or_default())
+    plist(label, command, &user.map_or_default(keys))
 }
 
 /// Whether a job of the system has a process. `None` if the job is not loaded. Every user may ask.

@@ -31,7 +31,7 @@ pub fn soa_rdata(serial: u32) -> [u8; SOA_BYTES] {
     let minimum = NEGATIVE_TTL.as_secs() as u32;
     let [refresh, retry, expire] = SOA_TIMERS;
     let all = [serial, refresh, retry, expire, minimum];
-    for (place, number) in numbers.chunks_exact_mut(4).zip(all) {
+    for (place, number) in numbers.as_chunks_mut::<4>().0.iter_mut().zip(all) {
         place.copy_from_slice(&number.to_be_bytes());
     }
     rdata

@@ -141,7 +141,7 @@ impl EntryDelta {
             set.is_some_and(|set| set.rdata.binary_search(record).is_ok())
         };
 
-        let mut rdata = present.map(|set| set.rdata.clone()).unwrap_or_default();
+        let mut rdata = present.map_or_default(|set| set.rdata.clone());
         rdata.retain(|record| has(after, record) || !has(before, record));
         for record in after.iter().flat_map(|set| &set.rdata) {
             if !has(before, record) {

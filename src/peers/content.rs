@@ -505,7 +505,7 @@ impl PeersContext {
 
     fn build_claims_response(&self, files: &InventoryOf) -> ClaimsResponse {
         let offer = Features::content_offer(&self.node, &files.page);
-        let stored = self.node.content().map(ContentStore::claims_for_peers).unwrap_or_default();
+        let stored = self.node.content().map_or_default(ContentStore::claims_for_peers);
         let stored = offer.add_declined_claims(stored);
 
         let (heads, _) = files.roots.0.as_chunks::<8>();
@@ -520,7 +520,7 @@ impl PeersContext {
     /// A keeper before 0.7 names a page, and counts every file of the response as a copy. So it is not told of caches.
     fn build_inventory_response(&self, files: &InventoryOf) -> Inventory {
         let offer = Features::content_offer(&self.node, &files.page);
-        let stored = self.node.content().map(ContentStore::claims_for_peers).unwrap_or_default();
+        let stored = self.node.content().map_or_default(ContentStore::claims_for_peers);
 
         let (heads, _) = files.roots.0.as_chunks::<8>();
         let mut held = Pieces::none(heads.len() as u32);

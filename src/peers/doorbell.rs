@@ -420,7 +420,7 @@ impl PeersContext {
         self.doorbell.expect_callers();
         // The key of the last lookup, and when the lookup is repeated.
         let mut looked_up: Option<(DhtKey, Tick)> = None;
-        for turn in 0.. {
+        for turn in 0..usize::MAX {
             let is_eager = clock::monotonic_now() < *lock(&self.doorbell.eager_until);
             let pause =
                 if is_eager { DOORBELL_EAGER_POLL_INTERVAL } else { DOORBELL_POLL_INTERVAL };

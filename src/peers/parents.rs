@@ -84,8 +84,9 @@ impl PeersContext {
         let parent = self.node.reported_parent(page)?;
         self.request_parent_link_bucket(ParentReport { page: *page, parent });
 
-        Some(Lacking { page: parent, name: name.clone() })
-            .filter(|_| stored_name(&self.node, &parent).is_none())
+        stored_name(&self.node, &parent)
+            .is_none()
+            .then(|| Lacking { page: parent, name: name.clone() })
     }
 
     /// A light copy of the parent shows the link only with its bucket (N12).

@@ -52,7 +52,7 @@ impl PeersContext {
         let mut tasks = HostTasks::new(PETITION_HOSTS_MAX);
         let marks = LastPollDigests::default();
         let delivered = DeliveredObjections::default();
-        for round in 0_u64.. {
+        for round in 0..u64::MAX {
             let node = self.node.clone();
             let due = spawn_blocking(move || polls::list_due_polls(&node, node.timestamp())).await;
             let due = due.unwrap_or_default();

@@ -80,7 +80,7 @@ impl PeersContext {
     fn known_addresses(&self, key: &PublicKey, beacon: Option<Beacon>) -> Vec<SocketAddr> {
         let now = self.node.now();
         let current = beacon.filter(|beacon| !beacon.is_expired(now));
-        let signed = current.map(|beacon| beacon.addresses().to_vec()).unwrap_or_default();
+        let signed = current.map_or_default(|beacon| beacon.addresses().to_vec());
         let found = lock(&self.sightings).addresses_for_key(key).unwrap_or_default();
         let key = *key;
         let known = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {

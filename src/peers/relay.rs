@@ -27,7 +27,7 @@ impl PeersService {
         let of = |network: &Network| {
             (network.relay_stats(), network.peers().iter().filter(|look| look.is_relayed()).count())
         };
-        self.shared.network().map(of).unwrap_or_default()
+        self.shared.network().map_or_default(of)
     }
 }
 

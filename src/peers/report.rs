@@ -127,7 +127,7 @@ impl PeersService {
         let shared = &self.shared;
         let is_on_lan = lock(&self.shared.discovery).is_some();
         NetworkStatus {
-            listening: shared.network().map(Network::addresses).unwrap_or_default(),
+            listening: shared.network().map_or_default(Network::addresses),
             is_on_lan,
             router: shared.router_report(),
             dht: shared.dht.report(),
@@ -147,7 +147,7 @@ impl PeersService {
 
     /// The bytes that were received from and sent to peers since the start, including connections that have ended.
     pub(crate) fn traffic_bytes(&self) -> (u64, u64) {
-        self.shared.network().map(Network::traffic_bytes).unwrap_or_default()
+        self.shared.network().map_or_default(Network::traffic_bytes)
     }
 
     /// The part of `djdns status` about peers, and their problems.
@@ -253,7 +253,7 @@ impl PeersService {
     }
 
     fn build_peer_entry(&self, look: &PeerLook, report: Option<&PeerReport>) -> Peer {
-        let pages = report.map(|report| report.pages.as_slice()).unwrap_or_default();
+        let pages = report.map_or_default(|report| report.pages.as_slice());
         let view = self.shared.view.load();
         let common = pages.iter().filter(|page| view.page(page).is_some());
         let shared_page =

@@ -15,7 +15,7 @@ impl PeersService {
     /// The connected peers, with nodes of participants first. Does not wait for the sync engine.
     pub fn routes(&self) -> Vec<PeerRoute> {
         let network = self.shared.network();
-        let peers = network.map(Network::peers).unwrap_or_default();
+        let peers = network.map_or_default(Network::peers);
         let keys: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
         let participants = self.participants_by_node(&keys);
         let stream = |key: &PublicKey| {

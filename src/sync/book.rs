@@ -377,7 +377,7 @@ impl Book {
     /// Forgets an unverified node, but for its failures.
     fn forget_unverified_node(&mut self, key: &PublicKey) {
         let Some(known) = self.heard.remove(key) else { return };
-        let addresses = known.beacon.map(|beacon| beacon.addresses().to_vec()).unwrap_or_default();
+        let addresses = known.beacon.map_or_default(|beacon| beacon.addresses().to_vec());
         self.given_up.insert(*key, (addresses, known.tries));
         if self.given_up.len() > BOOK_GIVEN_UP_MAX {
             let first = self.given_up.iter().min_by_key(|(_, (_, tries))| tries.next);

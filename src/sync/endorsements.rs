@@ -309,7 +309,7 @@ impl EndorsementReport {
         let sealed = Timestamp(seal.newest.time);
         let signers: BTreeSet<PublicKey> = seal.signing_nodes().collect_tree();
         let last_signed = |node: &PublicKey| {
-            let commit = Some(sealed).filter(|_| signers.contains(node));
+            let commit = signers.contains(node).then_some(sealed);
             self.attested.get(node).copied().max(commit).unwrap_or_default()
         };
         let presence_of = |key: &PublicKey| self.members.get(key)?.newest_presence();

@@ -158,7 +158,7 @@ impl LightCopy {
             buckets.remove(prefix);
         }
         self.sampled = proofs.last().map(|proof| deciding_excerpt(proof).sample_paths().leaves());
-        self.seats = proofs.last().map(LightSeats::of).unwrap_or_default();
+        self.seats = proofs.last().map_or_default(LightSeats::of);
         self.attested_until = seal.attested_until(&[], now);
         self.seal = Arc::new(seal);
     }

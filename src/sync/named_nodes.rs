@@ -96,7 +96,7 @@ impl NamedNodes {
     }
 
     pub(crate) fn seating(&self, page: &Id) -> Seating {
-        self.read().pages.get(page).map(|page| page.seating.clone()).unwrap_or_default()
+        self.read().pages.get(page).map_or_default(|page| page.seating.clone())
     }
 
     /// Whether a named node is likely to be at this IP address.

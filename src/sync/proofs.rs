@@ -48,7 +48,7 @@ pub(crate) fn respond(
         ProofRequest::Roll((page, height)) => {
             let held = replica.held(&page);
             let milestone = held.as_ref().and_then(|held| held.ladder.milestone_at(height));
-            milestone.map(|(_, roll)| codec::encode(roll)).unwrap_or_default()
+            milestone.map_or_default(|(_, roll)| codec::encode(roll))
         }
         ProofRequest::Seals((page, seal, above)) => seals_response(&page, seal, above, replica),
         ProofRequest::Founding((page, position)) => {

@@ -139,7 +139,7 @@ pub fn answer(
         Request::Open(parts) => open_set_response(held, parts),
         Request::Peers(page) => peers_response(page, held.is_some(), peer, handed),
         Request::Forks(_) => {
-            let forks = held.map(|held| held.forks).unwrap_or_default();
+            let forks = held.map_or_default(|held| held.forks);
             write_items(forks.open().map(SealRecord::encode), SEAL_BYTES_MAX)
         }
         Request::Petition(petition) => codec::encode(&replica.petition(address, &petition.0)),

@@ -609,7 +609,7 @@ impl SnapshotDownload {
         if self.fetch.is_none() && self.state.is_none() {
             let local = match held {
                 Some(held) => held.governance.page().state().clone(),
-                None => target.seats.as_ref().map(excerpt_to_trie).unwrap_or_default(),
+                None => target.seats.as_ref().map_or_default(excerpt_to_trie),
             };
             let stashed = std::mem::take(&mut self.stashed);
             self.fetch = Some(Fetch::resumed(target.known.state_root, local, stashed));

@@ -65,7 +65,7 @@ pub(crate) fn right_label(right: &GrantedRight) -> &'static str {
 
 fn describe_granted_right(grant: &AccessGrant) -> RichText {
     let host = |name: &Name| SentencePart::Name(quote_page_name(name));
-    let page = grant.page.as_ref().map(|page| words![" in ", host(&page.name)]).unwrap_or_default();
+    let page = grant.page.as_ref().map_or_default(|page| words![" in ", host(&page.name)]);
 
     match &grant.right {
         GrantedRight::Vote { power: 1 } => words!["a vote", page],

@@ -187,7 +187,7 @@ fn describe_news_item(
         None => "A proposal".into(),
     };
     let votes = review.and_then(|review| review.votes.as_ref());
-    let objections = || votes.map(|votes| cut(votes.describe_objections())).unwrap_or_default();
+    let objections = || votes.map_or_default(|votes| cut(votes.describe_objections()));
     let undo_hint = || {
         if !review.is_some_and(ChangeReview::changes_names) {
             return String::new();

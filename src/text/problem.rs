@@ -179,7 +179,7 @@ impl DisplayWithNames for Problem {
 
 impl Problem {
     pub(crate) fn advice(&self, people: &DisplayNames) -> Advice {
-        let command = self.remedy.as_ref().map(|remedy| format!("`{remedy}`")).unwrap_or_default();
+        let command = self.remedy.as_ref().map_or_default(|remedy| format!("`{remedy}`"));
         describe_problem_kind(&self.kind, &command, people)
     }
 }

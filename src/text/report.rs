@@ -88,7 +88,7 @@ impl PageAnswer {
     /// The earlier choice, and a note about the copy that the node has now.
     pub(crate) fn into_copy_choice(self) -> Option<(Option<bool>, String)> {
         let PageAnswer::CopyChosen { before, copy } = self else { return None };
-        Some((before, copy.map(|copy| copy.to_string()).unwrap_or_default()))
+        Some((before, copy.map_or_default(|copy| copy.to_string())))
     }
 }
 
@@ -196,8 +196,8 @@ impl PageInbox {
             change: superseded.subject.to_string(),
             by: Rival {
                 id: superseded.by.to_string(),
-                author: superseded.by_author.map(|key| key.to_string()).unwrap_or_default(),
-                change: superseded.by_subject.as_ref().map(ToString::to_string).unwrap_or_default(),
+                author: superseded.by_author.map_or_default(|key| key.to_string()),
+                change: superseded.by_subject.as_ref().map_or_default(ToString::to_string),
             },
             height: superseded.sealed.map(|(height, _)| height),
             time: superseded.sealed.map(|(_, time)| time.0),

@@ -29,8 +29,8 @@ impl SecondaryProblem {
     pub(crate) fn advice(&self) -> Advice {
         use SecondaryFault::*;
         let start = self.since.map(|since| time::since(since.0, self.now.0));
-        let since = start.as_ref().map(|start| format!(" since {start}")).unwrap_or_default();
-        let aside = start.map(|start| format!(" (since {start})")).unwrap_or_default();
+        let since = start.as_ref().map_or_default(|start| format!(" since {start}"));
+        let aside = start.map_or_default(|start| format!(" (since {start})"));
         let pages = |page: &Name, more: &usize| match more {
             0 => page.to_string(),
             more => format!("{page} and {more} more"),

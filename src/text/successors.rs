@@ -159,11 +159,8 @@ impl CardWriter<'_> {
         let mut warnings = Vec::new();
         if comparison.added.count > 0 {
             let keys = format_sample(&comparison.added, |(key, power)| {
-                let name = self
-                    .people
-                    .known(&key.to_string())
-                    .map(|name| format!("{name}, "))
-                    .unwrap_or_default();
+                let name =
+                    self.people.known(&key.to_string()).map_or_default(|name| format!("{name}, "));
                 format!("{} ({name}power {power})", key.stub())
             });
             let count = format_count(comparison.added.count, "member");

@@ -19,7 +19,7 @@ use crate::{
 pub(crate) const NO_PROPOSAL_MESSAGE: &str = "You have no proposal to undo";
 
 fn person_part(key: RawKey) -> SentencePart {
-    SentencePart::Person(PublicKey::admit(key).map(|key| key.to_string()).unwrap_or_default())
+    SentencePart::Person(PublicKey::admit(key).map_or_default(|key| key.to_string()))
 }
 
 impl UndoCandidate {

@@ -1,6 +1,6 @@
 //! The views, forms and downloads that features add to the console.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{
     api::{report::PageSummary, sentence::ChangeReview},
@@ -28,22 +28,22 @@ impl ViewHooks for Features {
         Box::new(gateway::console::OpenSiteButtons::new(console))
     }
 
-    fn render_persistent_footer() -> Markup {
+    fn render_persistent_footer() -> Html {
         music::console::player::render_player_bar()
     }
 
     fn home_sections(
         console: &mut Console<'_>,
         clubs: &[(&PageSummary, Vec<OwnKey>)],
-    ) -> (Markup, Option<String>) {
+    ) -> (Html, Option<String>) {
         gateway::console::render_home_section(console, clubs)
     }
 
-    fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Markup {
+    fn club_buttons(club: &PageSummary, seats: &[OwnKey]) -> Html {
         gateway::console::render_add_site_button(club, seats)
     }
 
-    fn render_name_explanation(console: &mut Console<'_>, name: &Name) -> (Option<Markup>, Markup) {
+    fn render_name_explanation(console: &mut Console<'_>, name: &Name) -> (Option<Html>, Html) {
         match console.load_or_default(|client| client.find_web_target(name)) {
             Some(web) => {
                 (Some(gateway::console::render_web_status_card(console, name, &web)), html! {})
@@ -52,7 +52,7 @@ impl ViewHooks for Features {
         }
     }
 
-    fn render_proposal_extras(review: &ChangeReview, media: Option<&str>) -> Markup {
+    fn render_proposal_extras(review: &ChangeReview, media: Option<&str>) -> Html {
         html! {
             (music::console::render_proposed_albums(&review.albums, media))
             (sites::console::render_proposed_sites(review))

@@ -70,9 +70,7 @@ impl HandlerHooks for Features {
             }
             Request::Https(request) => {
                 let https = require_daemon(api)?.https();
-                Answer::Https(
-                    https.map(|https| https.handle(api.node, request)).unwrap_or_default(),
-                )
+                Answer::Https(https.map_or_default(|https| https.handle(api.node, request)))
             }
             Request::GatewayScope => Answer::GatewayScope(api.node.gateway_scope()),
             Request::PublicGateway => {

@@ -4,7 +4,7 @@ import functools
 import pathlib
 import subprocess
 
-VERSION = "4.14.1"
+VERSION = "4.14.2"
 FOLDER = pathlib.Path(__file__).resolve().parents[2] / f"target/axe-core-{VERSION}"
 SCRIPT = FOLDER / "node_modules/axe-core/axe.min.js"
 

@@ -152,7 +152,7 @@ pub fn show_name(wire: &[u8]) -> String {
     while let Some(len @ 1..=63) = wire.get(at).map(|len| usize::from(*len)) {
         for byte in &wire[at + 1..at + 1 + len] {
             match byte {
-                b'!'..=b'~' if ![b'.', b'\\'].contains(byte) => text.push(char::from(*byte)),
+                b'!'..=b'~' if !b".\\".contains(byte) => text.push(char::from(*byte)),
                 _ => text.push_str(&format!("\\{byte:03}")),
             }
         }

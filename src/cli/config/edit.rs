@@ -52,7 +52,7 @@ pub(super) fn set(context: &mut CommandContext, words: &[String]) -> Result<()> 
         .collect();
     let has_several_values = pairs.is_none() && values.len() > 1;
     let values = values.join(",");
-    let rows = context.effective_config().map(|report| report.settings).unwrap_or_default();
+    let rows = context.effective_config().map_or_default(|report| report.settings);
 
     let mut changes = Vec::new();
     for (name, value) in pairs.unwrap_or_else(|| vec![(&words[0], &values)]) {

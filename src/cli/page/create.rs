@@ -223,8 +223,7 @@ pub(crate) fn propose_or_suggest_link(
         context.show_note(format!("to use it as your root page: djdns page join . {page}"));
         return Ok(None);
     };
-    let label =
-        shell_quote(name.relative_to(&above).map(|owner| owner.to_string()).unwrap_or_default());
+    let label = shell_quote(name.relative_to(&above).map_or_default(|owner| owner.to_string()));
     let by_command = |command: &str, parent: &str| {
         format!("djdns {command} {} link {label} {page}", quote_page_name(parent))
     };

@@ -34,7 +34,7 @@ pub(super) fn list(context: &mut CommandContext) -> Result<()> {
                 .with_color(TextColor::Bold),
             text_cell(row.page.short()),
             text_cell(tree::storage_label(row)),
-            number_cell(row.bytes.map(size).unwrap_or_default()),
+            number_cell(row.bytes.map_or_default(size)),
             text_cell(tree::describe_freshness(row, now)),
             text_cell(tree::page_remark(row)).with_color(TextColor::Notice),
         ]);

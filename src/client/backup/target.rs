@@ -199,7 +199,7 @@ mod tests {
     use super::*;
 
     fn said(outcome: Result<BackupDestination>) -> String {
-        outcome.err().map(|error| error.to_string()).unwrap_or_default()
+        outcome.err().map_or_default(|error| error.to_string())
     }
 
     #[test]

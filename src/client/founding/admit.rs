@@ -490,7 +490,7 @@ mod tests {
         let refusal = |state, is_founder, count, done| {
             let error =
                 check_admission_allowed("club".into(), state, is_founder, count, done).err();
-            error.map(|error| error.to_string()).unwrap_or_default()
+            error.map_or_default(|error| error.to_string())
         };
         assert_eq!(refusal(open, true, 2, false), "");
         assert!(

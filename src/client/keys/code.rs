@@ -92,7 +92,7 @@ impl Client {
                 "Keep the code of your old key until then"
             ));
         }
-        let name = stored.map(|stored| stored.name).unwrap_or_default();
+        let name = stored.map_or_default(|stored| stored.name);
         Ok(RecoveryCode { name, key, code: format_recovery_code(&secret) })
     }
 

@@ -166,7 +166,7 @@ impl KeyFile {
         Zeroizing::new(match &self.secret {
             StoredSecret::Plain(key) => {
                 let secret = Zeroizing::new(BASE64URL_NOPAD.encode(&*Zeroizing::new(key.seed())));
-                format!("{VERSION}\npublic {}\nsecret {}\n", self.public, &*secret)
+                format!("{VERSION}\npublic {}\nsecret {}\n", self.public, *secret)
             }
             StoredSecret::Encrypted(encrypted) => {
                 let sealed = BASE64URL_NOPAD.encode(&encrypted.sealed);
@@ -353,7 +353,7 @@ mod tests {
         check(&plain.replace("secret", "sekret"), Line(3));
         check(&plain.replace("secret ", "secret !"), Line(3));
         check(&plain.replace("secret ", "secret AAAA"), OtherKey);
-        check(&format!("{}x\n", &*plain), Line(4));
+        check(&format!("{}x\n", *plain), Line(4));
         check(&sealed.replace("m=65536", "m=4000000000"), TooCostly);
         check(&sealed.replace("t=3", "t=17"), TooCostly);
         check(&sealed.replace("m=65536", "m=1"), Line(3));

@@ -259,7 +259,7 @@ impl Client {
             let page = page.to_string();
             let presence =
                 signing::fetch_draft_unchecked(self, &page, new, Vec::new(), 0)?.presence;
-            let joined_by = presence.map(|own| own.joined_by).unwrap_or_default();
+            let joined_by = presence.map_or_default(|own| own.joined_by);
             for change in self.call(calls::changes(&page, joined_by))? {
                 if matches!(change.content, ChangeContent::Operations(all) if all.listed.iter().any(replaces))
                 {

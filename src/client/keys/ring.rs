@@ -362,7 +362,7 @@ mod tests {
     }
 
     fn said<T>(outcome: Result<T>) -> String {
-        outcome.err().map(|error| error.to_string()).unwrap_or_default()
+        outcome.err().map_or_default(|error| error.to_string())
     }
 
     #[test]

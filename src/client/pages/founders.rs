@@ -228,7 +228,7 @@ fn doubtful_header(header: &NumberedCells, first: &NumberedCells) -> Option<Foun
     // In a plain list, the name `Public key` has become two cells.
     let name =
         if first.cells.len() == 1 { header.cells.last() } else { header.cells.get(key_column) };
-    let name = name.map(|name| name.to_lowercase()).unwrap_or_default();
+    let name = name.map_or_default(|name| name.to_lowercase());
 
     let names_keys = name.contains("key") || name.contains("did");
     (!names_keys).then_some(FoundersDoubt::RowAsHeader { line: header.line })

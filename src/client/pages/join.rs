@@ -334,9 +334,7 @@ fn start_inviter_search(client: &mut Client, invitation: &Invitation, line: &str
     if invitation.beacon.is_some() {
         client.show_note("looking for the machine that invited you");
     }
-    let web = WebAddress::find_in_text(line)
-        .map(|address| address.to_invitation_word())
-        .unwrap_or_default();
+    let web = WebAddress::find_in_text(line).map_or_default(|address| address.to_invitation_word());
     let line = format!("{invitation} {} {web}", ConnectionHints::find_in_text(line));
     if client.call(calls::accept_invitation(line))? {
         return Ok(true);

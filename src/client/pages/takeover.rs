@@ -40,7 +40,7 @@ impl Client {
         }
 
         // A page that has not arrived has no known members.
-        let roster = self.page_info(&page.to_string()).map(|info| info.roster).unwrap_or_default();
+        let roster = self.page_info(&page.to_string()).map_or_default(|info| info.roster);
         let own = self.readable_keys();
         let is_member =
             roster.iter().any(|seat| own.contains(&seat.key) || signing::is_demo_key(&seat.key));

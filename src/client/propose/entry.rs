@@ -308,7 +308,7 @@ mod tests {
                 Ok(())
             });
             assert_eq!(done.is_ok(), expect);
-            done.err().map(|error| error.to_string()).unwrap_or_default()
+            done.err().map_or_default(|error| error.to_string())
         };
         let page =
             |id: Id| Rdata(PageLink { page: id, beacons: vec![] }.to_rdata().unwrap().into());

@@ -212,6 +212,6 @@ impl Proposer {
             }
             Ok(statements)
         })?;
-        client.fetch_proposal(&self.page, made.first().map(Statement::id).unwrap_or_default())
+        client.fetch_proposal(&self.page, made.first().map_or_default(Statement::id))
     }
 }

@@ -115,7 +115,7 @@ impl Client {
             }
             _ => None,
         };
-        let reason = name.map(|name| Joining::format_vote_reason(&name, "")).unwrap_or_default();
+        let reason = name.map_or_default(|name| Joining::format_vote_reason(&name, ""));
         let key =
             signing::unlock_signer(self, Some(key.unwrap_or(&format_key(failed.change.author))))?;
         let signer = key.public();

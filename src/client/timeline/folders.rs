@@ -22,7 +22,7 @@ impl Client {
     pub(crate) fn folder_versions(&self, folder: &Path, name: &Name) -> Vec<Id> {
         let key = folder_key(folder, name);
         let row = read_rows(self).into_iter().find(|(other, _)| Some(*other) == key);
-        row.map(|(_, versions)| versions).unwrap_or_default()
+        row.map_or_default(|(_, versions)| versions)
     }
 
     /// Records the versions of a folder. The command has done its job by then, so a failure does not end it.

@@ -1,6 +1,6 @@
 //! The chart of who carries how much of a page's votes. It is a table with a bar in each row, so it needs no separate text.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{
     api::vote_flow::VoteDistribution,
@@ -15,7 +15,7 @@ use crate::{
 pub(crate) fn render_vote_weight_chart(
     voice: SentenceRenderer<'_>,
     carriers: &VoteDistribution,
-) -> Markup {
+) -> Html {
     let longest = carriers.strongest.first().map_or(0, |carrier| carrier.share);
     let longest =
         longest.max(carriers.others_share).max(carriers.abstains).max(carriers.names_need);

@@ -2,7 +2,7 @@
 //!
 //! Coordinates are percentages, so a chart fills any width while its text keeps its size. It needs no script.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{
     console::{markup::format_number, ui},
@@ -138,7 +138,7 @@ fn format_time_of_day(seconds: u64) -> String {
     date(seconds)[11..16].to_owned()
 }
 
-fn render_hour_range(start: u64) -> Markup {
+fn render_hour_range(start: u64) -> Html {
     html! { span data-hour=(start) { (format_time_of_day(start)) } "–" span data-hour=(start + 3600) { (format_time_of_day(start + 3600)) } }
 }
 
@@ -166,7 +166,7 @@ impl Chart<'_> {
     }
 
     /// The chart with its legend.
-    pub(crate) fn render_figure(&self) -> Markup {
+    pub(crate) fn render_figure(&self) -> Html {
         let axis = self.compute_value_axis();
         let count = self.hours.len();
         html! {
@@ -200,7 +200,7 @@ impl Chart<'_> {
         }
     }
 
-    fn render_bars(&self, axis: &ValueAxis) -> Markup {
+    fn render_bars(&self, axis: &ValueAxis) -> Html {
         let mut bars = Vec::new();
         for hour in 0..self.hours.len() {
             let mut below = 0.0;
@@ -217,7 +217,7 @@ impl Chart<'_> {
         html! { g { @for bar in bars { (bar) } } }
     }
 
-    fn render_lines(&self, axis: &ValueAxis) -> Markup {
+    fn render_lines(&self, axis: &ValueAxis) -> Html {
         let x = |hour: usize| format_percent(self.x_position(hour as f64 + 0.5));
         html! {
             @for series in &self.series {
@@ -237,7 +237,7 @@ impl Chart<'_> {
     }
 
     /// The area of an hour, which shows its values. Only the newest hour is a stop for the Tab key.
-    fn render_hover_area(&self, hour: usize, is_newest: bool) -> Markup {
+    fn render_hover_area(&self, hour: usize, is_newest: bool) -> Html {
         html! {
             div .slot tabindex=(if is_newest { "0" } else { "-1" }) {
                 div .tip {
@@ -252,7 +252,7 @@ impl Chart<'_> {
     }
 
     /// The values as a table in a fold, newest first.
-    pub(crate) fn render_table(&self) -> Markup {
+    pub(crate) fn render_table(&self) -> Html {
         let hours =
             (0..self.hours.len()).rev().filter(|hour| self.values_at_hour(*hour).next().is_some());
         let table = html! {
@@ -276,7 +276,7 @@ impl Chart<'_> {
     }
 }
 
-fn render_colour_swatch(series: &Series) -> Markup {
+fn render_colour_swatch(series: &Series) -> Html {
     html! { span class={ "swatch series-" (series.colour) } {} }
 }
 

@@ -3,7 +3,7 @@
 mod rows;
 mod ttls;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use self::rows::{FormRows, ROWS_SHOWN, RowRenderer};
 use super::DisplayedPage;
@@ -65,7 +65,7 @@ pub(super) fn render_add_name_view(
 }
 
 /// The text in place of a form in the daemon's own console.
-pub(super) fn render_read_only_message() -> Markup {
+pub(super) fn render_read_only_message() -> Html {
     ui::notice(
         StatusTone::Dim,
         "This console only shows the page",
@@ -74,7 +74,7 @@ pub(super) fn render_read_only_message() -> Markup {
 }
 
 /// The field for a name in the page, followed by the page's name.
-pub(super) fn name_field(page: &DisplayedPage, form: &FormState, default: &str) -> Markup {
+pub(super) fn name_field(page: &DisplayedPage, form: &FormState, default: &str) -> Html {
     let error = form.show_field_error("owner");
     let control = html! {
         span .name-field {
@@ -88,7 +88,7 @@ pub(super) fn name_field(page: &DisplayedPage, form: &FormState, default: &str) 
 }
 
 /// The field for the reason of a change.
-pub(super) fn reason_field(form: &FormState, default: &str) -> Markup {
+pub(super) fn reason_field(form: &FormState, default: &str) -> Html {
     let input = TextInput::new("reason", "Reason (optional)").with_value(default);
     form.render_text_input(input.with_hint("The members see it when they vote."))
 }
@@ -162,7 +162,7 @@ fn load_edited_name(
 }
 
 /// Says which open change the form replaces.
-fn render_open_change(page: &DisplayedPage, change: &OpenChange) -> Markup {
+fn render_open_change(page: &DisplayedPage, change: &OpenChange) -> Html {
     let noun = if page.can_propose() { "proposal" } else { "request" };
     let text = match change {
         OpenChange::None => return html! {},
@@ -189,7 +189,7 @@ fn render_name_form(
     page: &DisplayedPage,
     name: Option<&EditedName>,
     query: &FormFields,
-) -> Markup {
+) -> Html {
     let form = console.form_state("name");
     let input = form.input().and_then(NameInput::read);
     let shown = name.map_or(&[][..], |name| &name.state.basis.shown);
@@ -223,7 +223,7 @@ fn render_name_form(
 }
 
 /// The hidden fields that say which name a form has shown, and in which state.
-fn render_basis_fields(name: &EditedName) -> Markup {
+fn render_basis_fields(name: &EditedName) -> Html {
     html! {
         (hidden_field("name", &name.owner.to_string()))
         (hidden_field("basis", &name_form::encode_basis(&name.state.basis)))
@@ -231,7 +231,7 @@ fn render_basis_fields(name: &EditedName) -> Markup {
 }
 
 /// The fields with which a user who has no key makes one together with her request.
-fn render_new_key_fields(form: &FormState) -> Markup {
+fn render_new_key_fields(form: &FormState) -> Html {
     let hint = "A key signs your requests, and its secret stays on this machine. Use letters, digits and . _ -";
     let passphrase = html! { input type="password" name="passphrase" autocomplete="new-password"; };
     html! {
@@ -241,7 +241,7 @@ fn render_new_key_fields(form: &FormState) -> Markup {
 }
 
 /// The records of a name that the user cannot edit here.
-fn render_record_list(state: &NameState, title: &str) -> Markup {
+fn render_record_list(state: &NameState, title: &str) -> Html {
     let rows = name_form::list_existing_rows(&state.basis.shown);
     let descriptions = rows.iter().filter_map(|row| record_kinds::describe(row.rtype, &row.data.0));
     html! {
@@ -262,7 +262,7 @@ fn render_remove_name_form(
     page: &DisplayedPage,
     name: &EditedName,
     title: &str,
-) -> Markup {
+) -> Html {
     if name.state.open_change == OpenChange::Removal || name.signers.is_empty() && !page.is_claimed
     {
         return html! {};

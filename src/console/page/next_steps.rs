@@ -1,6 +1,6 @@
 //! The steps that a page still needs from this user: trust, a request to join, a host.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{
     api::report::PageSummary,
@@ -19,7 +19,7 @@ pub(crate) fn render_missing_steps(
     page: &PageInfo,
     console: &Console<'_>,
     seats: &[OwnKey],
-) -> Markup {
+) -> Html {
     let summary = &page.summary;
     let name = strip_root_dot(&summary.name);
     html! {
@@ -44,7 +44,7 @@ pub(crate) fn render_missing_steps(
 }
 
 /// The form that hosts the page, if one of the user's keys has no node yet.
-pub(crate) fn host_form(page: &PageInfo, seats: &[OwnKey]) -> Markup {
+pub(crate) fn host_form(page: &PageInfo, seats: &[OwnKey]) -> Html {
     let summary = &page.summary;
     let is_unnamed =
         |own: &&OwnKey| page.find_member(&own.public).is_some_and(|member| member.node.is_none());
@@ -65,7 +65,7 @@ pub(crate) fn host_form(page: &PageInfo, seats: &[OwnKey]) -> Markup {
 }
 
 /// The form that requests to join the page, as an invitation does.
-fn join_form(console: &Console<'_>, page: &PageSummary) -> Markup {
+fn join_form(console: &Console<'_>, page: &PageSummary) -> Html {
     let (Some(keys), Ok(line)) = (console.keys, invite::build_invitation_line(page, None)) else {
         return html! {};
     };

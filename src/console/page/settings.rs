@@ -1,6 +1,6 @@
 //! The facts about a page, and the forms that leave it and that remove it from this machine.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::DisplayedPage;
 use crate::{
@@ -23,7 +23,7 @@ pub(super) fn render_settings_section(
     page: &DisplayedPage,
     signers: &[String],
     count: usize,
-) -> Markup {
+) -> Html {
     let info = &page.info;
     let facts = html! {
         dl .facts {
@@ -47,7 +47,7 @@ pub(super) fn render_settings_section(
     }
 }
 
-fn render_leave_form(console: &Console<'_>, page: &DisplayedPage) -> Markup {
+fn render_leave_form(console: &Console<'_>, page: &DisplayedPage) -> Html {
     let form = console.form_state("leave");
     let body = html! {
         @if page.info.summary.participants == 1 {
@@ -70,7 +70,7 @@ fn render_leave_form(console: &Console<'_>, page: &DisplayedPage) -> Markup {
     ui::card("Leave", html! {}, body)
 }
 
-fn render_forget_page_form(console: &Console<'_>, page: &DisplayedPage) -> Markup {
+fn render_forget_page_form(console: &Console<'_>, page: &DisplayedPage) -> Html {
     let form = console.form_state("forget");
     let summary = &page.info.summary;
     let is_trusted =

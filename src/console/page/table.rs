@@ -1,6 +1,6 @@
 //! The table of a page's names, with its search.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::DisplayedPage;
 use crate::{
@@ -33,7 +33,7 @@ pub(super) fn render_name_table(
     names: &[NameRow],
     more: usize,
     query: &FormFields,
-) -> Markup {
+) -> Html {
     let find = query.get("find");
     let is_first = query.get("after").is_empty();
     let is_whole = find.is_empty() && is_first && more == 0;
@@ -104,7 +104,7 @@ pub(super) fn render_name_table(
     }
 }
 
-fn render_empty_state(console: &Console<'_>, page: &DisplayedPage) -> Markup {
+fn render_empty_state(console: &Console<'_>, page: &DisplayedPage) -> Html {
     let text = format!(
         "A name such as www{} can lead to a site, a machine or a service.",
         page.domain_suffix()
@@ -131,7 +131,7 @@ pub(super) fn record_icon(rtype: RecordType) -> Icon {
 }
 
 /// A full name, with the page's part dimmed. A name in another script also has its readable form.
-fn name_cell(page: &DisplayedPage, owner: &str) -> Markup {
+fn name_cell(page: &DisplayedPage, owner: &str) -> Html {
     let readable = owner.contains("xn--").then(|| idna::domain_to_unicode(owner).0);
     html! {
         @if let Some(readable) = readable { (render_untrusted_text(&readable)) " " span .suffix { "(" (render_untrusted_text(owner)) (render_untrusted_text(&page.domain_suffix())) ")" } }
@@ -146,7 +146,7 @@ fn table_row(
     row: &ListedName,
     buttons: &dyn NameButtons,
     can_edit: bool,
-) -> Markup {
+) -> Html {
     let owner = row.owner.to_string();
     let has = |wanted| row.records.iter().any(|record| record.rtype == wanted);
     let unlisted = row.records.len().saturating_sub(RECORDS_SHOWN) + row.more;
@@ -171,7 +171,7 @@ fn table_row(
 }
 
 /// The link to the view of one name.
-fn edit_link(page: &DisplayedPage, owner: &Owner, can_edit: bool) -> Markup {
+fn edit_link(page: &DisplayedPage, owner: &Owner, can_edit: bool) -> Html {
     let view =
         build_url("page", &[("id", page.id()), ("show", "name"), ("name", &owner.to_string())]);
     html! {

@@ -1,6 +1,6 @@
 //! The forms that add a site or music from a folder. `assets/upload.js` sends the files.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{DisplayedPage, editor};
 use crate::{
@@ -66,7 +66,7 @@ fn view(
     page: &DisplayedPage,
     (title, lead): (&str, &str),
     kind: &str,
-    fields: Markup,
+    fields: Html,
 ) -> ConsoleView {
     let main = html! {
         (page.render_subheading(title, lead))
@@ -87,7 +87,7 @@ fn view(
     ConsoleView::new(title, main)
 }
 
-fn drop_area(form: &FormState, title: &str, hint: &str) -> Markup {
+fn drop_area(form: &FormState, title: &str, hint: &str) -> Html {
     let error = form.show_field_error("upload");
     html! {
         div .drop .invalid[error.is_some()] {
@@ -105,7 +105,7 @@ fn drop_area(form: &FormState, title: &str, hint: &str) -> Markup {
 }
 
 /// The signature, the progress and the buttons.
-fn render_form_footer(page: &DisplayedPage, form: &FormState, act: &str, button: &str) -> Markup {
+fn render_form_footer(page: &DisplayedPage, form: &FormState, act: &str, button: &str) -> Html {
     html! {
         (page.render_common_fields(form))
         div .upload-progress hidden { (ui::progress_bar("Progress", 0, 1)) p .dim .small {} }

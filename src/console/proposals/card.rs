@@ -4,7 +4,7 @@
 //! votes, the missing votes depend on who votes, so the card has a range or an estimate. A requested album or site can be previewed only
 //! once a member has proposed it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     ReviewsById, SentenceRenderer, VotableItem, VotingContext, contents, forms, render_advice,
@@ -17,8 +17,8 @@ use crate::{
         Console,
         hooks::ViewHooks,
         markup::{
-            StatusTone, badge, build_url, format_number, render_sentence, render_timestamp,
-            render_untrusted_text, strip_root_dot,
+            StatusTone, badge, build_url, format_number, is_blank, render_sentence,
+            render_timestamp, render_untrusted_text, strip_root_dot,
         },
         requests::render_request_badge,
         ui::{avatar, collapsible, equivalent_command, notice},
@@ -40,7 +40,7 @@ pub(crate) struct CardRenderer<'c, 's> {
 }
 
 impl CardRenderer<'_, '_> {
-    pub(crate) fn render_card(&self, item: VotableItem<'_>) -> Markup {
+    pub(crate) fn render_card(&self, item: VotableItem<'_>) -> Html {
         let voice = SentenceRenderer::for_console(self.console);
         let people = self.console.people;
         let id = item.id();
@@ -118,14 +118,14 @@ impl CardRenderer<'_, '_> {
                 }
                 @if !is_taken_back { (self.render_correction_link(item, author)) }
                 footer {
-                    @if review.is_some() && !records.0.is_empty() { (collapsible(records_title(item), records)) }
+                    @if review.is_some() && !is_blank(&records) { (collapsible(records_title(item), records)) }
                     (self.render_cli_command(item))
                 }
             }
         }
     }
 
-    fn render_contents(&self, item: VotableItem<'_>, review: &ChangeReview) -> Markup {
+    fn render_contents(&self, item: VotableItem<'_>, review: &ChangeReview) -> Html {
         html! {
             (contents::render_details(SentenceRenderer::for_console(self.console), review))
             @if let VotableItem::Batch(batch) = item {
@@ -138,7 +138,7 @@ impl CardRenderer<'_, '_> {
     }
 
     /// The link by which the user corrects her own proposal of names.
-    fn render_correction_link(&self, item: VotableItem<'_>, author: &str) -> Markup {
+    fn render_correction_link(&self, item: VotableItem<'_>, author: &str) -> Html {
         if self.place.seats.iter().all(|seat| seat.key != author) {
             return html! {};
         }
@@ -160,7 +160,7 @@ impl CardRenderer<'_, '_> {
         }
     }
 
-    fn render_conflicts(&self, item: VotableItem<'_>) -> Markup {
+    fn render_conflicts(&self, item: VotableItem<'_>) -> Html {
         let voice = SentenceRenderer::for_console(self.console);
         html! {
             @for rival in item.rivals() {
@@ -180,7 +180,7 @@ impl CardRenderer<'_, '_> {
     }
 
     /// Warnings, and what an operation waits for besides votes.
-    fn render_warnings(&self, operation: &Proposal) -> Markup {
+    fn render_warnings(&self, operation: &Proposal) -> Html {
         use ProposalState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
         let state = operation.state;
         let reader = self.console.people.reader();
@@ -209,7 +209,7 @@ impl CardRenderer<'_, '_> {
     }
 
     /// The command that decides the item, for users who can run it.
-    fn render_cli_command(&self, item: VotableItem<'_>) -> Markup {
+    fn render_cli_command(&self, item: VotableItem<'_>) -> Html {
         let page = strip_root_dot(self.place.page);
         let id = item.id().short();
         match item {
@@ -239,7 +239,7 @@ fn records_title(item: VotableItem<'_>) -> &'static str {
 }
 
 /// How far an item is, in a word or two. A batch has a badge for each state of its operations.
-pub(crate) fn state_badge(item: VotableItem<'_>) -> Markup {
+pub(crate) fn state_badge(item: VotableItem<'_>) -> Html {
     let of = |state: ProposalState| match state {
         ProposalState::Open => (StatusTone::Dim, "needs votes"),
         ProposalState::Ratified => (StatusTone::Good, "in effect"),

@@ -1,6 +1,6 @@
 //! The contents of a proposal besides its sentence: its parts and consequences, and records.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::SentenceRenderer;
 use crate::{
@@ -22,7 +22,7 @@ use crate::{
 pub(crate) const WARNING_HEADING: &str = "Check this before you vote";
 
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.
-pub(crate) fn render_details(voice: SentenceRenderer<'_>, review: &ChangeReview) -> Markup {
+pub(crate) fn render_details(voice: SentenceRenderer<'_>, review: &ChangeReview) -> Html {
     let parts = review.description.parts(review.tense);
     html! {
         @if !parts.is_empty() { ul .parts { @for part in &parts { li { (voice.render_text(part)) } } } }
@@ -31,10 +31,7 @@ pub(crate) fn render_details(voice: SentenceRenderer<'_>, review: &ChangeReview)
 }
 
 /// All that a row shows below the sentence of a proposal: the votes with their reasons, the parts and the notes.
-pub(crate) fn render_votes_and_details(
-    voice: SentenceRenderer<'_>,
-    review: &ChangeReview,
-) -> Markup {
+pub(crate) fn render_votes_and_details(voice: SentenceRenderer<'_>, review: &ChangeReview) -> Html {
     let votes = review.votes.iter().flat_map(|votes| [votes.cast(), votes.outlook()]).flatten();
     let votes = Vec::from_iter(votes);
     html! {
@@ -45,7 +42,7 @@ pub(crate) fn render_votes_and_details(
 }
 
 /// The reasons that voters gave, each after its voter.
-pub(crate) fn render_voter_reasons(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> Markup {
+pub(crate) fn render_voter_reasons(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> Html {
     html! { @for reason in votes.describe_reasons() { blockquote { (voice.render_text(&reason)) } } }
 }
 
@@ -54,7 +51,7 @@ pub(crate) fn render_notes(
     voice: SentenceRenderer<'_>,
     notes: &[DescriptionNote],
     is_open: bool,
-) -> Markup {
+) -> Html {
     let (tone, title) =
         if is_open { (StatusTone::Notice, WARNING_HEADING) } else { (StatusTone::Dim, "") };
     html! {
@@ -74,7 +71,7 @@ pub(crate) fn render_notes(
 pub(crate) fn render_record_changes(
     review: Option<&ChangeReview>,
     reports: &[(Id, &[DiffLine])],
-) -> Markup {
+) -> Html {
     let mut lines = Vec::new();
     for (id, report) in reports {
         let Some(data) = review.and_then(|review| review.diff(*id)) else {
@@ -89,7 +86,7 @@ pub(crate) fn render_record_changes(
     html! { @if !lines.is_empty() { (render_diff_lines(&lines)) } }
 }
 
-pub(crate) fn render_diff_lines(lines: &[DiffLine]) -> Markup {
+pub(crate) fn render_diff_lines(lines: &[DiffLine]) -> Html {
     html! {
         ul .diff {
             @for line in lines {

@@ -1,6 +1,6 @@
 //! The forms that vote on a proposal and decide a request, and the fields that every signed form has.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::SentenceRenderer;
 use crate::{
@@ -15,17 +15,17 @@ use crate::{
 };
 
 /// A field that is not shown.
-pub(crate) fn hidden_field(name: &str, value: &str) -> Markup {
+pub(crate) fn hidden_field(name: &str, value: &str) -> Html {
     html! { input type="hidden" name=(name) value=(value); }
 }
 
 /// Which key signs, and its passphrase, for a form that shows no errors at its fields.
-pub(crate) fn render_signing_fields(keys: &[OwnKey]) -> Markup {
+pub(crate) fn render_signing_fields(keys: &[OwnKey]) -> Html {
     FormState::default().render_signing_fields(keys)
 }
 
 /// The fields that say what a form decides. Without a first button that does nothing, Enter would press "Approve".
-fn render_target_fields(place: VotingContext<'_>, id: &str) -> Markup {
+fn render_target_fields(place: VotingContext<'_>, id: &str) -> Html {
     html! {
         button disabled hidden {}
         (hidden_field("page", place.id)) (hidden_field("id", id)) (hidden_field("back", place.back))
@@ -33,7 +33,7 @@ fn render_target_fields(place: VotingContext<'_>, id: &str) -> Markup {
 }
 
 /// "You approved this", for each of the user's keys that has voted.
-pub(crate) fn render_own_votes(voice: SentenceRenderer<'_>, own: &[(String, Choice)]) -> Markup {
+pub(crate) fn render_own_votes(voice: SentenceRenderer<'_>, own: &[(String, Choice)]) -> Html {
     html! {
         @for (key, choice) in own {
             @let (tone, symbol, verb) = match choice {
@@ -56,7 +56,7 @@ pub(crate) fn render_vote_form(
     id: &str,
     own: &[(String, Choice)],
     is_taken_back: bool,
-) -> Markup {
+) -> Html {
     let choice =
         |seat: &OwnKey| own.iter().find(|(key, _)| *key == seat.key).map(|(_, choice)| *choice);
     let mut seats = place.seats.to_vec();
@@ -97,7 +97,7 @@ pub(crate) fn render_request_decision_form(
     console: &Console<'_>,
     place: VotingContext<'_>,
     petition: &Petition,
-) -> Markup {
+) -> Html {
     let form = console.form_state(&format!("request-{}", petition.id));
     let error = form.show_field_error("reason").unwrap_or_default();
     let reason = html! {

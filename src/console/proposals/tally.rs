@@ -1,6 +1,6 @@
 //! The votes on a proposal as people: who agreed, who is against, who is missing, and how many more are needed.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{SentenceRenderer, contents::render_voter_reasons};
 use crate::{
@@ -12,7 +12,7 @@ use crate::{
     text::sentence::{format_number, format_number_with_noun},
 };
 
-pub(crate) fn render_tally(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> Markup {
+pub(crate) fn render_tally(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> Html {
     let groups = [
         (&votes.agreed, "Agreed", "good", Icon::Check),
         (&votes.against, "Against", "bad", Icon::Cross),
@@ -37,11 +37,11 @@ pub(crate) fn render_tally(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> 
     }
 }
 
-fn render_voter_name(voice: SentenceRenderer<'_>, key: &str) -> Markup {
+fn render_voter_name(voice: SentenceRenderer<'_>, key: &str) -> Html {
     html! { @if voice.is_own_key(key) { "you" } @else { (render_untrusted_text(&voice.person_name(key))) } }
 }
 
-fn render_voter_group(voice: SentenceRenderer<'_>, group: &VoterGroup) -> Markup {
+fn render_voter_group(voice: SentenceRenderer<'_>, group: &VoterGroup) -> Html {
     html! {
         @for (n, voter) in group.named.iter().enumerate() { @if n > 0 { ", " } (render_voter(voice, voter)) }
         @if group.named.is_empty() { (format_number_with_noun(group.more, "member")) }
@@ -49,7 +49,7 @@ fn render_voter_group(voice: SentenceRenderer<'_>, group: &VoterGroup) -> Markup
     }
 }
 
-fn render_voter(voice: SentenceRenderer<'_>, voter: &Voter) -> Markup {
+fn render_voter(voice: SentenceRenderer<'_>, voter: &Voter) -> Html {
     html! {
         (render_voter_name(voice, &voter.key))
         @if voter.has_lent_power { " " span .dim { "(with lent votes)" } }

@@ -1,6 +1,6 @@
 //! Renders the daemon's sentences with the names that the user knows.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{
     api::sentence::{ChangeReview, RichText, SentencePart},
@@ -39,7 +39,7 @@ impl<'v> SentenceRenderer<'v> {
     }
 
     /// Users' text has its own direction, so that it cannot reorder the sentence around it.
-    pub(crate) fn render_text(self, text: &RichText) -> Markup {
+    pub(crate) fn render_text(self, text: &RichText) -> Html {
         html! {
             @for (n, word) in text.0.iter().enumerate() {
                 @let shown = word.text(self.0, n == 0);
@@ -53,22 +53,22 @@ impl<'v> SentenceRenderer<'v> {
     }
 
     /// Sentences in a row.
-    pub(crate) fn render_texts(self, texts: &[RichText]) -> Markup {
+    pub(crate) fn render_texts(self, texts: &[RichText]) -> Html {
         html! { @for (n, text) in texts.iter().enumerate() { @if n > 0 { " " } (self.render_text(text)) } }
     }
 
-    pub(crate) fn render_proposal_sentence(self, review: &ChangeReview) -> Markup {
+    pub(crate) fn render_proposal_sentence(self, review: &ChangeReview) -> Html {
         self.render_text(&review.sentence(self.0))
     }
 
     /// "to make wiki.ourclub point to …".
-    pub(crate) fn render_proposal_purpose(self, review: &ChangeReview) -> Markup {
+    pub(crate) fn render_proposal_purpose(self, review: &ChangeReview) -> Html {
         self.render_text(&review.description.aim())
     }
 }
 
 /// A fact as a notice. Its remedy needs a terminal, so it is folded away.
-pub(crate) fn render_advice(tone: StatusTone, Advice { fact, remedy, .. }: &Advice) -> Markup {
+pub(crate) fn render_advice(tone: StatusTone, Advice { fact, remedy, .. }: &Advice) -> Html {
     let steps = html! {
         @for line in remedy.lines() { p { (render_sentence(&to_full_sentence(line.trim_start().trim_start_matches("- ")))) } }
     };

@@ -23,7 +23,7 @@ const IDS_MAX: usize = 256;
 
 /// The ids of the dismissed notices.
 pub(crate) fn load_dismissed_ids(client: &Client) -> Vec<Id> {
-    client.key_dir().map(|dir| read_ids(&dir)).unwrap_or_default()
+    client.key_dir().map_or_default(|dir| read_ids(&dir))
 }
 
 /// The action that dismisses a notice. It has no result to show.

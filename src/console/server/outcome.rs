@@ -88,7 +88,7 @@ fn describe_outcome(
     let keys = client.keys().unwrap_or_default();
     let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());
     let reader = ReaderContext { people: known.people(), own: own.as_deref() };
-    let outlook = review.votes.as_ref().map(VoteSummary::outlook).unwrap_or_default();
+    let outlook = review.votes.as_ref().map_or_default(VoteSummary::outlook);
     let state = match review.tense {
         ChangeTense::Done => "The change has enough votes and is in effect.".to_owned(),
         _ if outlook.is_empty() && review.votes.as_ref().is_some_and(|votes| votes.is_accepted) => {

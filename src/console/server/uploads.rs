@@ -103,7 +103,7 @@ impl Uploads {
             ),
             (&Method::POST, Some(id)) => self.write_pieces(id, request.body(), now),
             (&Method::GET, Some(id)) => {
-                Ok(self.get(id).map(|upload| lock(&upload.progress).clone()).unwrap_or_default())
+                Ok(self.get(id).map_or_default(|upload| lock(&upload.progress).clone()))
             }
             (&Method::DELETE, Some(id)) => {
                 self.discard(id);

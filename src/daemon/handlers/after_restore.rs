@@ -159,7 +159,7 @@ fn check_replacement_machine(
     }
 
     // A signature on the newest seal does not show that a machine still runs.
-    let met = survey.api.peers().map(PeersService::all_met).unwrap_or_default();
+    let met = survey.api.peers().map_or_default(PeersService::all_met);
 
     let machine = page.page().roster().iter().find_map(|(participant, _)| {
         let list = MachineList::from_presence(page.presence(participant)?.as_presence()?);

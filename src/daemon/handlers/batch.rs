@@ -105,7 +105,7 @@ pub(crate) fn report_batch(
         expires_at: expires,
         expires_in: expires.map(|at| at.since(Timestamp(page.page().head().time))),
         first: first.collect(),
-        rivals: item.map(|item| find_rivals(page, &item)).unwrap_or_default(),
+        rivals: item.map_or_default(|item| find_rivals(page, &item)),
         is_stranded,
         names: Vec::new(),
     }

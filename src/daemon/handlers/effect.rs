@@ -199,7 +199,7 @@ fn find_previous_value(
 /// Why there is nothing to undo, and what to do instead.
 fn explain_nothing_to_undo(page: &Governance, versions: &EntryVersionLog, id: &Id) -> String {
     let short = id.short();
-    let change = find_subject(versions, id).map(|subject| subject.to_string()).unwrap_or_default();
+    let change = find_subject(versions, id).map_or_default(|subject| subject.to_string());
     if let Some(outcome) = page.outcome(id) {
         return format!(
             "{short} ({change}) never took effect: {outcome}. There is nothing to undo"

@@ -9,7 +9,7 @@ use crate::{
 /// The record sets in a version of an entry.
 pub(crate) fn find_records_at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
     if version == page.page().version(owner) {
-        return page.page().entry(owner).map(|entry| entry.sets).unwrap_or_default();
+        return page.page().entry(owner).map_or_default(|entry| entry.sets);
     }
     page.proposal(&version).and_then(Proposal::sets).cloned().unwrap_or_default()
 }

@@ -155,7 +155,7 @@ impl<'a> GrantSearch<'a> {
         right: GrantedRight,
         node: Option<PublicKey>,
     ) {
-        let mut people = node.map(|node| self.find_machine_owners(&node)).unwrap_or_default();
+        let mut people = node.map_or_default(|node| self.find_machine_owners(&node));
         let proposer = self.find_proposer(page, owner);
         let is_listed = proposer.is_some_and(|proposer| people.contains(&proposer));
         let is_sure = is_listed && people.len() == 1;

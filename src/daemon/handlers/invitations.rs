@@ -41,8 +41,7 @@ pub(crate) fn permit_public_dht(
 /// The line that invites to a page.
 pub(crate) fn create_invitation(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failure> {
     let held = api.node.select(page)?;
-    let hints =
-        api.peers().map(|peers| peers.invitation_hints(&held.page().id())).unwrap_or_default();
+    let hints = api.peers().map_or_default(|peers| peers.invitation_hints(&held.page().id()));
     let long = api.beacon_report(PEERS_PORT, PRESENCE_BEACON_BYTES_MAX)?.long;
     let beacon = long.and_then(|long| match long.parse() {
         Ok(crate::beacon::Code::Long(beacon)) => Some(beacon),

@@ -111,8 +111,7 @@ fn report_succession(node: &Node, copy: &LightCopy) -> Succession {
     let hearing =
         report.map_or_else(unknown, |report| node.light_copy_member_activity(copy, report));
 
-    let endorsed =
-        hearing.rank(report.map(|report| report.endorsed_successors(&id)).unwrap_or_default());
+    let endorsed = hearing.rank(report.map_or_default(|report| report.endorsed_successors(&id)));
     let successor = |endorsed: &EndorsedPage| Successor {
         page: endorsed.page,
         endorsers: TruncatedList::new(endorsed.endorsers.iter().copied(), ITEMS_MAX),

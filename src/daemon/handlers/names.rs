@@ -154,7 +154,7 @@ fn release_name(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
 
 /// Deletes all names of a page, except the links to its own subpages.
 fn delete_page_entries(node: &Node, key: &NameKey) -> Result<(), Failure> {
-    let contents = node.page(&key.page()).map(|page| page.contents()).unwrap_or_default();
+    let contents = node.page(&key.page()).map_or_default(|page| page.contents());
     let owners = contents.iter().filter(|(_, sets)| sets.page_link().is_none());
     let names: Vec<Name> = owners.filter_map(|(owner, _)| owner.at(key.name()).ok()).collect();
     for part in names.chunks(OPEN_OPERATIONS_DEFAULT as usize) {
@@ -243,7 +243,7 @@ fn report_claim(node: &Node, key: &NameKey) -> ClaimReport {
     let page = node.page(&id);
     let followed = key.followed_names().iter().map(|(followed, scope)| {
         let entry = page.as_ref().zip(followed.relative_to(name).ok());
-        let sets = entry.map(|(page, owner)| page.ratified(&owner).0).unwrap_or_default();
+        let sets = entry.map_or_default(|(page, owner)| page.ratified(&owner).0);
         FollowedName {
             name: followed.clone(),
             scope: *scope,

@@ -347,7 +347,7 @@ fn list_votes(proposal: &Open) -> impl Iterator<Item = (&PublicKey, &Cast)> {
 fn report_away_delegates(page: &Governance, key: &PublicKey) -> Option<Away> {
     let presence = page.presence(key).and_then(Statement::as_presence);
     let presence = presence.filter(|_| page.is_away(key))?;
-    let delegate = |key: &RawKey| PublicKey::admit(*key).map(|k| k.to_string()).unwrap_or_default();
+    let delegate = |key: &RawKey| PublicKey::admit(*key).map_or_default(|k| k.to_string());
     let to = presence.away.iter().map(|(key, share)| (delegate(key), *share)).collect();
     Some(Away { participant: key.to_string(), to })
 }

@@ -548,7 +548,7 @@ fn offered_pages(
     let keys: Result<Vec<(PublicKey, Signature)>, _> = keys.into_iter().map(admit).collect();
     let keys = keys.map_err(Failure::refused)?;
     let peers = api.peers();
-    Ok(peers.map(|peers| peers.offered_pages(&keys)).unwrap_or_default())
+    Ok(peers.map_or_default(|peers| peers.offered_pages(&keys)))
 }
 
 fn report_connections(peers: &PeersService) -> ConnectionsReport {

@@ -61,7 +61,7 @@ impl Api<'_> {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             daemon: daemon.map(|_| std::process::id()),
             data_dir: node.data_dir().display().to_string(),
-            dns: daemon.map(|daemon| daemon.dns.clone()).unwrap_or_default(),
+            dns: daemon.map_or_default(|daemon| daemon.dns.clone()),
             encrypted: daemon.and_then(DaemonHandle::encrypted).map(Box::new),
             http: daemon.and_then(DaemonHandle::http),
             secondaries: daemon.and_then(DaemonHandle::secondary_states),
@@ -120,9 +120,8 @@ impl Api<'_> {
         let participant = |(key, power): (&PublicKey, u32)| {
             let presence = governance.presence(key).and_then(Statement::as_presence);
             let lending = presence.filter(|_| governance.is_away(key));
-            let away = lending.map(|presence| presence.away.as_slice()).unwrap_or_default();
-            let to =
-                |key: &RawKey| PublicKey::admit(*key).map(|k| k.to_string()).unwrap_or_default();
+            let away = lending.map_or_default(|presence| presence.away.as_slice());
+            let to = |key: &RawKey| PublicKey::admit(*key).map_or_default(|k| k.to_string());
             let voting = governance.speaker(key).map(|speaker| speaker.node);
             Participant {
                 key: key.to_string(),

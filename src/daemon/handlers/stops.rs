@@ -21,7 +21,7 @@ use crate::{
 
 /// Adds a problem for each page that has stopped, unless `problems` has the cause.
 pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut Vec<Problem>) {
-    let stalls = survey.api.peers().map(PeersService::stalled_pages).unwrap_or_default();
+    let stalls = survey.api.peers().map_or_default(PeersService::stalled_pages);
 
     for page in survey.votable_pages() {
         let id = page.page().id();

@@ -409,6 +409,6 @@ impl SuccessorDescriber<'_> {
 
         let is_kept =
             expected.contains(&Some(current)) || self.node.hides_only_demonstration(&current, name);
-        Some(current).filter(|_| !is_kept)
+        (!is_kept).then_some(current)
     }
 }

@@ -62,7 +62,7 @@ impl Port53Conflicts {
             };
 
             // systemd holds the package's own socket, and `Ports` settles the conflicts of two daemons.
-            let name = holder.map(|holder| holder.name).unwrap_or_default();
+            let name = holder.map_or_default(|holder| holder.name);
             let is_own = name.starts_with("djdns") || (is_package && name == "systemd");
             if !is_own {
                 self.found.insert(ip);

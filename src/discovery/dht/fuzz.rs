@@ -35,7 +35,7 @@ pub(crate) fn run(bytes: &[u8]) {
         engine.on_datagram(&KrpcQuery::Get([7; 20]).encode(b"aa", [1; 20], false), from, Tick(1));
         let token = sent(&mut engine, Tick(1)).into_iter().find_map(|response| response.r?.token);
         message.a.iter_mut().for_each(|arguments| arguments.token.clone_from(&token));
-        message.t = queries.first().map(|query| query.t.clone()).unwrap_or_default();
+        message.t = queries.first().map_or_default(|query| query.t.clone());
         engine.on_datagram(&message.encode(), from, Tick(2));
     }
     sent(&mut engine, Tick(3));

@@ -141,9 +141,11 @@ impl KrpcQuery {
 impl KrpcBody {
     /// The nodes of a response, without impossible addresses.
     pub(crate) fn contacts(&self) -> impl Iterator<Item = DhtContact> {
-        let rows = self.nodes.iter().flat_map(|nodes| nodes.chunks_exact(26));
-        let rows = rows.chain(self.nodes6.iter().flat_map(|nodes| nodes.chunks_exact(38)));
-        rows.filter_map(|row| {
+        let rows =
+            self.nodes.iter().flat_map(|nodes| nodes.as_chunks::<26>().0).map(|row| &row[..]);
+        let rows6 =
+            self.nodes6.iter().flat_map(|nodes| nodes.as_chunks::<38>().0).map(|row| &row[..]);
+        rows.chain(rows6).filter_map(|row| {
             let (id, address) = row.split_first_chunk()?;
             Some(DhtContact { id: *id, address: parse_compact_address(address)? })
         })

@@ -8,10 +8,11 @@ use arc_swap::ArcSwap;
 use quinn::crypto::rustls::QuicServerConfig;
 use tokio_rustls::rustls::{
     self, ServerConfig,
-    crypto::ring,
     pki_types::{CertificateDer, PrivateKeyDer},
     version::TLS13,
 };
+
+use crate::util::crypto_provider::crypto_provider;
 
 /// The certificate of the encrypted listeners. It can be replaced while they serve, and all clones share it.
 #[derive(Clone, Debug)]
@@ -83,7 +84,7 @@ impl ProtocolConfigs {
         chain: &[CertificateDer<'static>],
         key: &PrivateKeyDer<'static>,
     ) -> Result<ProtocolConfigs, TlsError> {
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(crypto_provider());
         let builder = || ServerConfig::builder_with_provider(provider.clone());
         let both = || builder().with_safe_default_protocol_versions();
         let finish = |builder: rustls::ConfigBuilder<ServerConfig, rustls::WantsVerifier>,

@@ -282,7 +282,7 @@ async fn query_nat64_prefixes(network: &ForwardingState) -> Option<(Nat64Prefixe
 
     let (_, kept) = network.query_upstreams(IPV4ONLY_ARPA, &question, &[]).await.ok()?;
     let absent = (Nat64Prefixes::default(), DNS64_REFRESH_WITHOUT_PREFIX);
-    read_prefixes(&kept).or(Some(absent).filter(|_| !has_failed))
+    read_prefixes(&kept).or((!has_failed).then_some(absent))
 }
 
 fn read_prefixes(kept: &Kept) -> Option<(Nat64Prefixes, Duration)> {

@@ -384,7 +384,7 @@ impl<'a> RetryState<'a> {
         }
 
         // All probes have made-up names, or repeat a query that another upstream answers.
-        let question = Some(self.question).filter(|_| self.is_lookup());
+        let question = self.is_lookup().then_some(self.question);
         let is_news = pool.record_failure(server, failure, question, cause.to_string(), now);
         let server = &pool.servers()[server];
         if is_news && server.refusal.is_none() {

@@ -582,7 +582,7 @@ fn read_inbox(
 /// The name of an agent of this node.
 fn own_agent_name(agents: &Agents, agent: &RawKey) -> String {
     let own = agents.own_agent(&PublicKey::from_prevalidated(*agent));
-    own.map(|own| own.name.clone()).unwrap_or_default()
+    own.map_or_default(|own| own.name.clone())
 }
 
 /// Texts in one response (choice: with the longest texts a quarter of the largest message).

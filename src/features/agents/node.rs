@@ -283,7 +283,7 @@ impl Node {
         let nodes = |page: Option<&Id>| {
             let page =
                 pages.iter().find(|stored_page| Some(stored_page.page().id()) == page.copied());
-            let hosts = page.map(|page| self.page_hosts_by_power(page)).unwrap_or_default();
+            let hosts = page.map_or_default(|page| self.page_hosts_by_power(page));
             let others = hosts.into_iter().filter(|place| place.key != home.key);
             [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_PER_PAGE).collect()
         };

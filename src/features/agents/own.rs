@@ -180,7 +180,7 @@ impl OwnAgent {
         now: Timestamp,
     ) -> Result<bool, CardRefusal> {
         let mut capabilities = self.capabilities.clone();
-        let proof = proof.as_ref().map(home_proof::to_capabilities).unwrap_or_default();
+        let proof = proof.as_ref().map_or_default(home_proof::to_capabilities);
         if capabilities.len() + proof.len() <= CAPABILITIES_MAX {
             capabilities.extend(proof);
         }

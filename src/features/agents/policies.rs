@@ -18,7 +18,7 @@ use crate::{
 impl Agents {
     /// The policy of an own agent. Without a program, it admits no sender.
     pub(crate) fn policy(&self, agent: &PublicKey) -> Policy {
-        self.policies.get(&agent.raw()).map(|policy| Policy::clone(policy)).unwrap_or_default()
+        self.policies.get(&agent.raw()).map_or_default(|policy| Policy::clone(policy))
     }
 
     /// The own agents that have a program, each with its policy.

@@ -1,6 +1,6 @@
 //! The links by which the console opens sites and services.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::api::WebLink;
 use crate::{
@@ -39,12 +39,12 @@ impl OpenSiteButtons {
 }
 
 impl NameButtons for OpenSiteButtons {
-    fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
+    fn main(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Html {
         let opens = has(RecordType::SITE) || has(RecordType::SERVICE);
         html! { @if opens { (render_open_link(name, self.gateway_port)) } }
     }
 
-    fn render_all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Markup {
+    fn render_all(&self, name: &Name, has: &dyn Fn(RecordType) -> bool) -> Html {
         html! {
             (self.main(name, has))
             @if has(RecordType::SITE) { (render_versions_link(&name.to_host())) }
@@ -61,7 +61,7 @@ fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
 }
 
 /// The link that opens a site or an app in a new tab.
-fn render_open_link(name: &Name, port: Option<u16>) -> Markup {
+fn render_open_link(name: &Name, port: Option<u16>) -> Html {
     html! {
         @if let Some(url) = port.and_then(|port| host::name_url(name, port)) {
             a .button .quiet .small href=(url) target="_blank" rel="noopener noreferrer" {
@@ -82,12 +82,12 @@ fn describe_service_problem(console: &mut Console<'_>, link: &WebLink) -> Option
     }
 }
 
-fn render_link_tiles(console: &mut Console<'_>, links: &[&WebLink]) -> Markup {
+fn render_link_tiles(console: &mut Console<'_>, links: &[&WebLink]) -> Html {
     html! { ul .launch { @for link in links.iter().take(COLLAPSED_LINKS_MAX) { (render_link_row(console, link)) } } }
 }
 
 /// A site or a service, with its link if this browser can open it.
-fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Markup {
+fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Html {
     let trouble = describe_service_problem(console, link);
     let label = link.host.rsplit('.').next().unwrap_or_default();
     let has_https = console
@@ -125,7 +125,7 @@ fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Markup {
 pub(crate) fn render_home_section(
     console: &mut Console<'_>,
     clubs: &[(&PageSummary, Vec<OwnKey>)],
-) -> (Markup, Option<String>) {
+) -> (Html, Option<String>) {
     let Some((club, _)) = clubs.first() else { return (html! {}, None) };
     let links = console.load_or_default(Client::web_links);
     let first = links.iter().find(|link| link.page == club.page_id && !link.is_service);
@@ -137,7 +137,7 @@ fn render_club_sites(
     console: &mut Console<'_>,
     clubs: &[(&PageSummary, Vec<OwnKey>)],
     links: &[WebLink],
-) -> Markup {
+) -> Html {
     let mut all: Vec<&WebLink> = Vec::new();
     for (club, _) in clubs {
         let own = links.iter().filter(|link| link.page == club.page_id);
@@ -170,7 +170,7 @@ fn render_club_sites(
 }
 
 /// The button that adds a site to a club, for its members.
-pub(crate) fn render_add_site_button(club: &PageSummary, seats: &[OwnKey]) -> Markup {
+pub(crate) fn render_add_site_button(club: &PageSummary, seats: &[OwnKey]) -> Html {
     let href = build_url("page", &[("id", &club.page_id), ("show", "site")]);
     html! { @if !seats.is_empty() { a .button .secondary .small href=(href) { (icon(Icon::Plus)) "Add a site" } } }
 }
@@ -180,7 +180,7 @@ pub(crate) fn render_web_status_card(
     console: &mut Console<'_>,
     name: &Name,
     web: &WebTarget,
-) -> Markup {
+) -> Html {
     let host = name.to_host();
     let is_site = matches!(web.kind, WebTargetKind::Site { .. });
     let state = match web.trouble() {

@@ -1,6 +1,6 @@
 //! The albums of all pages, and the songs of one album.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{
     api::{AlbumDetails, AlbumRow, TrackRow, review::ProposedAlbum},
@@ -68,7 +68,7 @@ fn fetch_albums(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails
 }
 
 /// Leads to the form of each page in which the user votes.
-fn render_add_button(console: &mut Console<'_>) -> Markup {
+fn render_add_button(console: &mut Console<'_>) -> Html {
     let (true, Ok(pages)) = (console.keys.is_some(), lookup::list_current_pages(console.client))
     else {
         return html! {};
@@ -91,7 +91,7 @@ fn render_add_button(console: &mut Console<'_>) -> Markup {
 /// The most pages in which the user's keys are looked up (choice: each costs requests).
 const KEY_LOOKUP_PAGES_MAX: usize = 16;
 
-fn render_unplayable_notice(base: Option<&str>) -> Markup {
+fn render_unplayable_notice(base: Option<&str>) -> Html {
     let why = html! {
         p { "The daemon's content server is off, or does not listen on this address. Start the daemon with " code { "--content" } "." }
     };
@@ -111,7 +111,7 @@ fn render_album_grid(
     albums: &[(AlbumRow, AlbumDetails)],
     query: &FormFields,
     base: Option<&str>,
-) -> Markup {
+) -> Html {
     let find = query.get("find");
     let search = SearchQuery::new(find);
     let found: Vec<&AlbumRow> = albums
@@ -163,7 +163,7 @@ fn to_player_song<'a>(album: &'a AlbumRow, track: &'a TrackRow) -> PlayerSong<'a
     }
 }
 
-fn render_album_songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Markup {
+fn render_album_songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Html {
     let all: Vec<PlayerSong<'_>> =
         album.tracks.iter().map(|track| to_player_song(album, track)).collect();
     let seconds = all.iter().fold(0u32, |sum, song| sum.saturating_add(song.seconds));
@@ -218,7 +218,7 @@ fn render_song_row(
     song: &PlayerSong<'_>,
     album_artist: &str,
     base: Option<&str>,
-) -> Markup {
+) -> Html {
     html! {
         li .song {
             span .place { (place) }
@@ -242,12 +242,12 @@ fn render_song_row(
 }
 
 /// The albums of a proposal.
-pub(crate) fn render_proposed_albums(albums: &[ProposedAlbum], media: Option<&str>) -> Markup {
+pub(crate) fn render_proposed_albums(albums: &[ProposedAlbum], media: Option<&str>) -> Html {
     html! { @if !albums.is_empty() { div .cards { @for album in albums { (render_proposed_album(album, media)) } } } }
 }
 
 /// A proposed album with its cover and songs. `media` is the address of the content server.
-fn render_proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Markup {
+fn render_proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Html {
     let cover = album.cover.map(|cover| cover.to_string());
     let contents: Vec<String> = album.songs.iter().map(|song| song.content.to_string()).collect();
     let songs = album.songs.iter().zip(&contents).map(|(song, content)| PlayerSong {

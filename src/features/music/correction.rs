@@ -67,7 +67,7 @@ impl AlbumCorrection {
 }
 
 fn track_position(item: &AlbumTrack) -> TrackPosition {
-    item.details.as_ref().map(|details| details.place).unwrap_or_default().normalize()
+    item.details.as_ref().map_or_default(|details| details.place).normalize()
 }
 
 /// The positions in `items` of the named tracks. A served track that is missing from `items` is left out.

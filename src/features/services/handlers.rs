@@ -158,7 +158,7 @@ fn validate_share(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
 pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
     let services = api.node.shared_services();
     // Without a daemon nothing is shared.
-    let shares = api.daemon.map(|_| services.list()).unwrap_or_default();
+    let shares = api.daemon.map_or_default(|_| services.list());
     if !shares.is_empty() {
         services.visits.wanted.notify_one();
     }

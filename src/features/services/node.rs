@@ -403,7 +403,7 @@ impl SharedServices {
         share: Option<Share>,
         proposer: Option<PublicKey>,
     ) -> Result<Option<Share>, Failure> {
-        let found = share.as_ref().map(|share| gateway_owners(node, share)).unwrap_or_default();
+        let found = share.as_ref().map_or_default(|share| gateway_owners(node, share));
         let state = node.lock_state();
         let mut stored = self.table.borrow().stored.clone();
 

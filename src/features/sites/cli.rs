@@ -252,7 +252,7 @@ fn format_site_list(report: &SitesReport, context: &CommandContext) -> String {
     if report.more > 0 {
         out += &format!("and {} more\n", report.more);
     }
-    let limit = report.max_bytes.map(|max| format!(" of {}", size(max))).unwrap_or_default();
+    let limit = report.max_bytes.map_or_default(|max| format!(" of {}", size(max)));
     out + &format!("disk space, with previous versions: {}{limit}\n", size(report.stored_bytes))
 }
 

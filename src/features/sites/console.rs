@@ -2,7 +2,7 @@
 
 pub(crate) mod server;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{
     api::{
@@ -30,7 +30,7 @@ pub(crate) const VIEW: FeatureView = FeatureView {
 pub(crate) const DOWNLOAD_PATH: &str = "site.zip";
 
 /// The link to the versions of a site.
-pub(crate) fn render_versions_link(host: &str) -> Markup {
+pub(crate) fn render_versions_link(host: &str) -> Html {
     html! {
         a .button .quiet .small href=(build_url(VIEW.path, &[("name", host)])) {
             (icon(Icon::Folder)) "Get the files" span .visually-hidden { " of " (sanitize(host)) }
@@ -70,7 +70,7 @@ fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleV
 }
 
 /// The notice for a name without a site, if versions of an earlier site are kept.
-pub(crate) fn render_old_versions_notice(console: &mut Console<'_>, name: &Name) -> Markup {
+pub(crate) fn render_old_versions_notice(console: &mut Console<'_>, name: &Name) -> Html {
     html! {
         @if console.client.require_site_versions(name).is_ok() {
             (notice(StatusTone::Dim, "This name has no site now, but versions of a site are kept", render_versions_link(&name.to_host())))
@@ -79,7 +79,7 @@ pub(crate) fn render_old_versions_notice(console: &mut Console<'_>, name: &Name)
 }
 
 /// The previews of proposed sites, the other hosts that they use, and how their files change.
-pub(crate) fn render_proposed_sites(review: &ChangeReview) -> Markup {
+pub(crate) fn render_proposed_sites(review: &ChangeReview) -> Html {
     let sites = review.diffs.iter().filter_map(|diff| match &diff.site {
         Some(SiteChange::Published { changes, hosts, .. }) => Some((changes, hosts)),
         _ => None,
@@ -109,7 +109,7 @@ pub(crate) fn render_proposed_sites(review: &ChangeReview) -> Markup {
 }
 
 /// Almost every site has links, so only hosts that it may load from ask for a check.
-fn render_other_hosts(hosts: &SiteExternalHosts) -> Markup {
+fn render_other_hosts(hosts: &SiteExternalHosts) -> Html {
     let lines = diff::warn_of_external_hosts(hosts);
     let only_mentions =
         matches!(hosts, SiteExternalHosts::Found(found) if found.loaded.total_count() == 0);

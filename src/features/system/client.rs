@@ -337,7 +337,7 @@ impl Client {
         let desired = nameserver.to_desired_setup(
             &root,
             choices.all,
-            daemon.map(|(_, domains)| domains).unwrap_or_default(),
+            daemon.map_or_default(|(_, domains)| domains),
         )?;
         let (record, mut plan) = apply::plan_enable(&root, &desired)?;
         plan.files.extend(firefox::plan_enable(&root, &desired.domains));

@@ -260,7 +260,7 @@ impl UpdateService {
                 _ => "a signed query",
             };
             let name = query.question.as_ref().map(|question| question.path.to_name());
-            let name = name.map(|name| format!(" for {name}")).unwrap_or_default();
+            let name = name.map_or_default(|name| format!(" for {name}"));
             match rejection.is_prerequisite_failure() {
                 true => tracing::info!("refused {what}{name} from {from}: {rejection}"),
                 false => tracing::warn!("refused {what}{name} from {from}: {rejection}"),

@@ -219,9 +219,7 @@ impl<'p> PendingPageEdits<'p> {
                 let soa = apex::soa_rdata(self.page.page().height() as u32);
                 is_sealed.then(|| Rdata(soa.into())).into_iter().collect()
             }
-            _ => {
-                self.record_sets(owner).get(rtype).map(|set| set.rdata.clone()).unwrap_or_default()
-            }
+            _ => self.record_sets(owner).get(rtype).map_or_default(|set| set.rdata.clone()),
         }
     }
 

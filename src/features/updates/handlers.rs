@@ -47,7 +47,7 @@ fn create_secret(api: Api<'_>, name: Name, types: Vec<RecordType>) -> Result<New
         grant: to_update_secret(&credential),
         secret: credential.password().to_string(),
         is_served: page.is_some_and(|page| api.node.is_linked(page.page())),
-        dns: api.daemon.map(|daemon| daemon.dns.clone()).unwrap_or_default(),
+        dns: api.daemon.map_or_default(|daemon| daemon.dns.clone()),
         http: api.daemon.and_then(DaemonHandle::http),
     })
 }

@@ -272,7 +272,7 @@ impl CertificateChain {
             .into_iter()
             .chain(foot)
             .max_by_key(|candidate| candidate.0);
-        newest.map(|(_, roll)| roll.clone()).unwrap_or_default()
+        newest.map_or_default(|(_, roll)| roll.clone())
     }
 
     /// How many rungs there are.

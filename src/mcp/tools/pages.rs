@@ -250,7 +250,7 @@ fn read_page(call: &mut ToolCall) -> Result<Value> {
     let after = call.text_argument("after");
     let info = call.client.page_info(&selector)?;
     let page = Page::from_summary(info.summary.clone())?;
-    let start = after.map(RecordCursor::parse).unwrap_or_default();
+    let start = after.map_or_default(RecordCursor::parse);
     let (records, last_name) =
         export::fetch_records_after(&mut call.client, &page, start.after.as_deref(), MCP_ROWS_MAX)?;
 

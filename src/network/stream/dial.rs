@@ -20,7 +20,7 @@ use hyper_util::client::{
     proxy::matcher::{Intercept, Matcher},
 };
 use hyper_util::rt::TokioIo;
-use rustls::{ClientConfig, RootCertStore, crypto::ring, pki_types::ServerName};
+use rustls::{ClientConfig, RootCertStore, pki_types::ServerName};
 use serde::Deserialize;
 use tokio::{
     net::{TcpStream, lookup_host},
@@ -36,6 +36,7 @@ use crate::{
     beacon::{scope::is_global, web_address::WebAddress},
     limits::*,
     os::root_certificates,
+    util::crypto_provider::crypto_provider,
 };
 
 /// The head start of a proxy (choice). A laptop keeps its setting where the proxy does not exist.
@@ -50,7 +51,7 @@ pub(crate) struct ProxyUrl(String);
 
 impl ProxyUrl {
     fn intercept(&self, to: &Uri) -> Option<Intercept> {
-        Matcher::builder().all(escape_proxy_url(&self.0)).build().intercept(to)
+        Matcher::builder().all(escape_proxy_url(&self.0)).build_lossy().intercept(to)
     }
 }
 
@@ -165,7 +166,7 @@ impl WebSocketDialer {
 
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(spawn_blocking(root_certificates::load).await?.0);
-        let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let config = ClientConfig::builder_with_provider(Arc::new(crypto_provider()))
             .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)
             .with_no_client_auth();
@@ -183,7 +184,7 @@ async fn request_websocket(
     io: Box<dyn StreamIo>,
 ) -> anyhow::Result<WebSocket> {
     let mut nonce = [0; 16];
-    ring::default_provider().secure_random.fill(&mut nonce).map_err(rustls::Error::from)?;
+    crypto_provider().secure_random.fill(&mut nonce).map_err(rustls::Error::from)?;
     let key = data_encoding::BASE64.encode(&nonce);
 
     let request = Request::get(address.uri().path())
@@ -226,7 +227,7 @@ fn proxy_from_environment(
     };
     let proxy = first(&["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"])?;
     let exceptions = first(&["NO_PROXY", "no_proxy"]).unwrap_or_default();
-    Matcher::builder().all(escape_proxy_url(&proxy)).no(exceptions).build().intercept(to)
+    Matcher::builder().all(escape_proxy_url(&proxy)).no(exceptions).build_lossy().intercept(to)
 }
 
 /// Users of Windows domains write `DOMAIN\user`, which is no valid part of a URL.

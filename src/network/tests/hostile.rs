@@ -18,13 +18,14 @@ use crate::{
     },
     network::wire::{AnswerHead, Fault, NOTICE_STREAM_MARKER, NoticeHead, RequestHead, Status},
     time::MonotonicClock,
+    util::crypto_provider::crypto_provider,
 };
 
 /// A QUIC server with another ALPN protocol.
 pub(super) fn server(protocol: &[u8]) -> Endpoint {
     let pair = rcgen::KeyPair::generate().unwrap();
     let certificate = rcgen::CertificateParams::default().self_signed(&pair).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(crypto_provider());
     let mut tls = rustls::ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&TLS13])
         .unwrap()
@@ -391,7 +392,7 @@ async fn clients_without_a_node_key_are_refused() {
     let mut bob = node(2);
     let check =
         async |certificates: Vec<CertificateDer<'static>>, key: Vec<u8>, protocol: &[u8]| {
-            let provider = Arc::new(rustls::crypto::ring::default_provider());
+            let provider = Arc::new(crypto_provider());
             let tls = rustls::ClientConfig::builder_with_provider(provider)
                 .with_protocol_versions(&[&TLS13])
                 .unwrap()

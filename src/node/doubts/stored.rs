@@ -107,7 +107,7 @@ impl DataLossDoubts {
 
         let known = decode_vote_doubts(stored);
         let is_unchanged = known.as_ref().is_some_and(|(known, _)| *known == stamp);
-        for (page, doubt) in known.map(|(_, pages)| pages).unwrap_or_default() {
+        for (page, doubt) in known.map_or_default(|(_, pages)| pages) {
             doubts.set_vote_doubt(page, Some(doubt));
         }
 

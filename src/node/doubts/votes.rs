@@ -85,7 +85,7 @@ impl Node {
 
         // The votes that these peers showed have to survive a restart with their names.
         if self.store_journal(&id, open).is_ok() {
-            doubts.set_vote_doubt(id, Some(updated).filter(|_| !open.may_vote()));
+            doubts.set_vote_doubt(id, (!open.may_vote()).then_some(updated));
             doubts.save_vote_doubts(&self.store);
         }
     }

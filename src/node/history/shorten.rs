@@ -95,7 +95,7 @@ impl Node {
             let is_plain =
                 record.kind == NOTE || Kind::from_tag(record.kind).is_some_and(replay::is_said);
             ensure!(is_plain, "a snapshot or a fork has arrived meanwhile");
-            let listed = decode_seal_record(&record).map(|seal| seal.contents).unwrap_or_default();
+            let listed = decode_seal_record(&record).map_or_default(|seal| seal.contents);
             for missing in listed.ids().filter(|listed| present.insert(**listed)) {
                 records.push(self.store.find_in(id, missing)?.context("the log has a gap")?);
             }

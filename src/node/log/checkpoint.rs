@@ -84,7 +84,7 @@ impl ReplayCheckpoint {
         }
         page.write_checkpoint(&mut to)?;
         ladder.write_checkpoint(&mut to);
-        to.write_bytes(&window.as_ref().map(Window::encode).unwrap_or_default());
+        to.write_bytes(&window.as_ref().map_or_default(Window::encode));
         write_statements(&mut to, &mut unsealed.values());
         self.origin.write_checkpoint(&mut to);
         to.write_list_len(self.forks.len());

@@ -40,7 +40,7 @@ impl Node {
             FormerMember {
                 key,
                 name: presence.and_then(Presence::name).map(str::to_owned),
-                machines: presence.map(Presence::machines).unwrap_or_default(),
+                machines: presence.map_or_default(Presence::machines),
                 height: Some(0),
             }
         };

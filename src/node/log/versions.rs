@@ -63,7 +63,7 @@ impl Node {
                 Change::SetLink(_) => return None,
             };
             let below = below.as_ref().filter(|below| below.version(&set.owner) == set.parent)?;
-            let before = below.entry(&set.owner).map(|entry| entry.sets).unwrap_or_default();
+            let before = below.entry(&set.owner).map_or_default(|entry| entry.sets);
             let after = RecordSets::admit(set.sets.clone(), &set.owner, page.name()).ok()?;
             Some(Some(EntryChange { owner: set.owner.clone(), before: Some(before), after }))
         };
@@ -149,9 +149,7 @@ impl EntryVersionLog {
         for id in ids {
             let Some((owner, version)) = versions.load_with_parent(node, id) else { continue };
             let cached = match below.as_ref().filter(|below| below.version(&owner) == version) {
-                Some(below) => {
-                    Some(below.entry(&owner).map(|entry| entry.sets).unwrap_or_default())
-                }
+                Some(below) => Some(below.entry(&owner).map_or_default(|entry| entry.sets)),
                 None => lock(&node.log_lookups).entry_version(log, &owner, version),
             };
             if let Some(sets) = cached {

@@ -212,10 +212,7 @@ impl Node {
 
     /// The statements that stored seals of a page list and that are not here.
     pub(crate) fn statements_missing_for_repair(&self, id: &Id) -> Vec<Id> {
-        self.lock_state()
-            .recovery(id)
-            .map(PageRecoveryState::missing_statements)
-            .unwrap_or_default()
+        self.lock_state().recovery(id).map_or_default(PageRecoveryState::missing_statements)
     }
 
     /// Takes the [missing statements](Node::statements_missing_for_repair) that a peer or a bundle has. Returns a

@@ -234,6 +234,6 @@ fn proposed_links(page: &Governance) -> impl Iterator<Item = Lacking> {
             Change::SetRoster(_) => return None,
         };
         let link = Lacking { page: link.1, name: link.0.at(page.page().name()).ok()? };
-        Some(link).filter(|_| matches!(page.state(proposal), Standing::Open | Standing::Passed))
+        matches!(page.state(proposal), Standing::Open | Standing::Passed).then_some(link)
     })
 }

@@ -67,7 +67,7 @@ impl Node {
         let has_contact = awake.min(connected.unwrap_or_default()) >= LAST_SEEN_CONNECTED_TIME_MIN
             && self.clock_ahead_since().is_none();
         let listener = LocalContactState {
-            contact: Some(now).filter(|_| has_contact),
+            contact: has_contact.then_some(now),
             search: PeerSearchStage::from_uptime(awake, self.has_listened_long_enough(&id)),
         };
         self.last_signatures(page).measure_activity(listener, now)
@@ -87,7 +87,7 @@ impl Node {
         } else {
             PeerSearchStage::Begun
         };
-        let contact = Some(report.received).filter(|_| self.clock_ahead_since().is_none());
+        let contact = self.clock_ahead_since().is_none().then_some(report.received);
         let listener = LocalContactState { contact, search };
 
         let mut hearing = report.last_signatures(&copy.seal).measure_activity(listener, now);

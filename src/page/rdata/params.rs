@@ -97,7 +97,7 @@ fn check_mandatory(value: &[u8], all: &[u8]) -> Result<(), Fault> {
         return wrong;
     }
     let mut last = MANDATORY;
-    for pair in value.chunks_exact(2) {
+    for pair in value.as_chunks::<2>().0 {
         let key = u16::from_be_bytes([pair[0], pair[1]]);
         if key <= last {
             return wrong;
@@ -250,15 +250,28 @@ fn write_value(key: u16, value: &[u8], out: &mut String) -> Option<()> {
     let joined = |parts: Vec<String>| format!("={}", parts.join(","));
     let text = match key {
         MANDATORY => joined(
-            value.chunks_exact(2).map(|k| format_key(octets::read_big_endian(k) as u16)).collect(),
+            value
+                .as_chunks::<2>()
+                .0
+                .iter()
+                .map(|k| format_key(octets::read_big_endian(k) as u16))
+                .collect(),
         ),
         PORT => format!("={}", octets::read_big_endian(value)),
         IPV4HINT => {
-            let parts = value.chunks_exact(4).map(|a| octets::read_ipv4(a).map(|a| a.to_string()));
+            let parts = value
+                .as_chunks::<4>()
+                .0
+                .iter()
+                .map(|a| octets::read_ipv4(a).map(|a| a.to_string()));
             joined(parts.collect::<Option<_>>()?)
         }
         IPV6HINT => {
-            let parts = value.chunks_exact(16).map(|a| octets::read_ipv6(a).map(|a| a.to_string()));
+            let parts = value
+                .as_chunks::<16>()
+                .0
+                .iter()
+                .map(|a| octets::read_ipv6(a).map(|a| a.to_string()));
             joined(parts.collect::<Option<_>>()?)
         }
         ECH => format!("={}", BASE64.encode(value)),

@@ -72,7 +72,7 @@ impl ServiceRecord {
 
     /// The record's data.
     pub(crate) fn to_rdata(&self) -> Vec<u8> {
-        let node = PublicKey::admit(self.node).map(|key| key.to_string()).unwrap_or_default();
+        let node = PublicKey::admit(self.node).map_or_default(|key| key.to_string());
         write_strings(&[node])
     }
 }

@@ -307,7 +307,7 @@ impl PagePeers<'_> {
         let page = self.page;
         let progress =
             self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.progress(&page));
-        let peers = progress.flatten().map(|progress| progress.peers).unwrap_or_default();
+        let peers = progress.flatten().map_or_default(|progress| progress.peers);
         let mut peers: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();
 
         let stored = self.shared.node.page(&page);

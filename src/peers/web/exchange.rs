@@ -54,7 +54,7 @@ pub(in crate::peers) fn answer_address_request(
 
 /// Runs until the task is aborted, at the end of the connection.
 pub(super) async fn poll_web_addresses(shared: Arc<PeersContext>, peer: PublicKey, at: SocketAddr) {
-    for earlier in 0.. {
+    for earlier in 0..u32::MAX {
         sleep(REQUEST_BACKOFF.nth_delay(earlier)).await;
         request_web_addresses(&shared, peer, at).await;
     }

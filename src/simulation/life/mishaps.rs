@@ -156,7 +156,7 @@ impl ClubSimulation<'_> {
             self.people[person].name
         ));
         let other = self.swap_disk(person, twin, None)?;
-        self.people[person].twin = Some(other).filter(|_| self.happens_with_percent(50));
+        self.people[person].twin = self.happens_with_percent(50).then_some(other);
         Ok(())
     }
 

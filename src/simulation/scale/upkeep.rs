@@ -21,7 +21,7 @@ pub(crate) fn add_upkeep_traffic(network: &mut ScaleNetwork, span: Duration) {
     let relaxed: Vec<_> = network
         .nodes
         .iter()
-        .map(|node| node.engine.as_ref().map(SyncEngine::slow_keepalive_peers).unwrap_or_default())
+        .map(|node| node.engine.as_ref().map_or_default(SyncEngine::slow_keepalive_peers))
         .collect();
 
     for n in 0..network.nodes.len() {

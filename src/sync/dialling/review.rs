@@ -29,7 +29,7 @@ impl SyncEngine {
     }
 
     pub(crate) fn take_dial_actions(&mut self) -> Vec<DialAction> {
-        self.dialler.calls.as_mut().map(take).unwrap_or_default()
+        self.dialler.calls.as_mut().map_or_default(take)
     }
 
     /// Takes what the driver sees of the network.

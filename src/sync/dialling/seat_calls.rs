@@ -371,7 +371,7 @@ impl SyncEngine {
         if let Some(beacon) = beacon {
             self.add_beacon_to_book(&beacon, How::Exchange, None);
         }
-        let addresses = self.manager.book.get(&key).map(Known::addresses).unwrap_or_default();
+        let addresses = self.manager.book.get(&key).map_or_default(Known::addresses);
         self.try_connect(Some(key), addresses);
         Some(key)
     }

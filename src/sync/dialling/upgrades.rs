@@ -40,7 +40,7 @@ impl SyncEngine {
 
         let mut targets: Vec<SocketAddr> =
             peer.beacon.iter().flat_map(Beacon::addresses).copied().collect();
-        let mut known = self.manager.book.get(&key).map(Known::addresses).unwrap_or_default();
+        let mut known = self.manager.book.get(&key).map_or_default(Known::addresses);
         known.retain(|address| !targets.contains(address));
         targets.extend(known);
         addresses.extend(&targets);

@@ -18,7 +18,7 @@ impl AppliedChanges {
     pub fn summary(&self) -> String {
         match self.batch {
             Some(count) => format!("a batch of {count} operations"),
-            None => self.subject.as_ref().map(OperationSubject::to_string).unwrap_or_default(),
+            None => self.subject.as_ref().map_or_default(OperationSubject::to_string),
         }
     }
 

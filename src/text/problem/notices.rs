@@ -14,7 +14,7 @@ impl NoticeProblem {
             ),
             NoticeProblem::WatcherOutdated { version } => advice!(
                 "notices can be lost, because the watcher runs an older version of djdns{}",
-                version.as_ref().map(|version| format!(" ({version})")).unwrap_or_default();
+                version.as_ref().map_or_default(|version| format!(" ({version})"));
                 "To restart it with this version: `djdns autostart`"
             ),
             NoticeProblem::WatcherFails { cause } => advice!(

@@ -45,7 +45,7 @@ impl PeerProblem {
         match self {
             OwnKeyUsedTwice { at } => advice!(
                 "another node uses this node's key{}, so each closes the other's connections",
-                at.map(|at| format!(" (at {at})")).unwrap_or_default();
+                at.map_or_default(|at| format!(" (at {at})"));
                 "Stop one of them and give it a key of its own: {NEW_NODE_KEY_HINT}"
             ),
             KeyUsedTwice { key, at: [one, other] } => advice!(

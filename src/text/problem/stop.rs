@@ -38,7 +38,7 @@ impl PageStall {
                 "{}A machine that replaces a lost one with many seats may wait for members who are away, and its status names them\n\
                  Have each member update djdns and run `djdns status`. `djdns -v serve` logs whom the seal waits for\n\
                  If nothing else helps, the members can move to a new page: {}",
-                progress.as_ref().map(|seal_progress| capitalize(&quorum::describe_seal_progress(seal_progress, people)) + "\n").unwrap_or_default(),
+                progress.as_ref().map_or_default(|seal_progress| capitalize(&quorum::describe_seal_progress(seal_progress, people)) + "\n"),
                 match selector {
                     Some(selector) => format!("`djdns page renew {}`", shell_quote(selector)),
                     None => "`djdns inbox` shows the successor that members have proposed".to_owned(),

@@ -82,7 +82,7 @@ pub(super) fn describe_unsaved_file(name: &str) -> Advice {
 }
 
 pub(super) fn describe_damaged_page(page: &Id, name: Option<&Name>, damage: &LogDamage) -> Advice {
-    let name = name.map(|name| format!("{name}, ")).unwrap_or_default();
+    let name = name.map_or_default(|name| format!("{name}, "));
     match damage {
         LogDamage::Bytes(fault) => advice!("{name}page {page}, is not available: ").quote(fault),
         LogDamage::Refused { cause } => advice!("{name}page {page} is not served: ").quote(cause),

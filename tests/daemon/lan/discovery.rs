@@ -286,7 +286,7 @@ fn services(numbers: std::ops::Range<u32>) -> Vec<u8> {
         let target = name(&format!("h{n}.local."));
         let pointer = RData::PTR(PTR(instance.clone()));
         let place = RData::SRV(SRV::new(0, 0, PORT, target));
-        let text = RData::TXT(TXT::new(vec!["b0=".to_owned()]));
+        let text = RData::TXT(TXT::try_new([&b"b0="[..]].into_iter()).unwrap());
         message.add_answer(Record::from_rdata(service.clone(), 4500, pointer));
         message.add_answer(Record::from_rdata(instance.clone(), 4500, place));
         message.add_answer(Record::from_rdata(instance, 4500, text));

@@ -151,7 +151,7 @@ impl<'a> PendingRequests<'a> {
         wanted.order_by_key(|part| part.owner.label_count());
 
         if self.earlier.is_empty() && wanted.is_empty() {
-            let name = edits.first().map(|edit| edit.owner.to_string()).unwrap_or_default();
+            let name = edits.first().map_or_default(|edit| edit.owner.to_string());
             return Err(ClientError::Unchanged { name });
         }
         if is_repeated && let Some(request) = self.find_reusable_request(client, message) {

@@ -1,6 +1,6 @@
 //! The records in the form of a name: the rows of its existing records, and the rows for new records.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{
     console::{
@@ -73,7 +73,7 @@ pub(super) struct RowRenderer<'a> {
 
 impl RowRenderer<'_> {
     /// The fields of an existing record, or its description if another command makes such records.
-    pub(super) fn render_existing_row(&self, existing: &ExistingRow) -> Markup {
+    pub(super) fn render_existing_row(&self, existing: &ExistingRow) -> Html {
         let ExistingRow { rtype, data, row, is_removed, .. } = existing;
         let Some(description) = record_kinds::describe(*rtype, &data.0) else { return html! {} };
 
@@ -96,7 +96,7 @@ impl RowRenderer<'_> {
     }
 
     /// The rows for new records. Each is in a fold of the row before it.
-    pub(super) fn render_new_rows(&self, rows: &[RecordRow], first_kind: RecordFormKind) -> Markup {
+    pub(super) fn render_new_rows(&self, rows: &[RecordRow], first_kind: RecordFormKind) -> Html {
         let mut rest = html! {};
         for place in (0..NEW_ROWS.max(rows.len())).rev() {
             let typed = rows.get(place);
@@ -122,7 +122,7 @@ impl RowRenderer<'_> {
         place: usize,
         chosen: RecordFormKind,
         typed: Option<&RecordRow>,
-    ) -> Markup {
+    ) -> Html {
         // A service and a server get a name of their own, so they are added alone.
         let starts_name = place == 0 && self.owner.is_none();
         let is_service_name = self.owner.is_some_and(|owner| owner.to_string().starts_with('_'));
@@ -171,7 +171,7 @@ impl RowRenderer<'_> {
     }
 
     /// The fields from which the name of an SRV record is made (RFC 2782).
-    fn render_service_fields(&self, row: &RecordRow) -> Markup {
+    fn render_service_fields(&self, row: &RecordRow) -> Html {
         let hint = "The word that its programs look up, such as minecraft or xmpp-client.";
         let protocol = html! {
             select .short name={ (row.prefix) "protocol" } {
@@ -187,7 +187,7 @@ impl RowRenderer<'_> {
     }
 
     /// The fields of a row's kind. Only a new record has hints, which would repeat in a long list.
-    fn render_fields(&self, row: &RecordRow, has_hints: bool) -> Markup {
+    fn render_fields(&self, row: &RecordRow, has_hints: bool) -> Html {
         let input = |name: &str, label: &str, default: &str, hint: &str| {
             self.render_input(row, name, label, default, if has_hints { hint } else { "" })
         };
@@ -226,7 +226,7 @@ impl RowRenderer<'_> {
         label: &str,
         default: &str,
         hint: &str,
-    ) -> Markup {
+    ) -> Html {
         let field = format!("{}{name}", row.prefix);
         let error = self.form.show_field_error(&field);
         let is_short = row.kind != RecordFormKind::Service

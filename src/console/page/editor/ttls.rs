@@ -1,6 +1,6 @@
 //! The cache times in the form of a name: one for each type of its records, and one for new types.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{
     console::{
@@ -21,7 +21,7 @@ pub(super) fn render_ttl_fields(
     form: &FormState,
     shown: &[RecordSet],
     input: Option<&NameInput>,
-) -> Markup {
+) -> Html {
     let typed = |field: &str| form.value_or(field, "").parse::<u32>().ok();
     let changed = |set: &RecordSet| {
         let earlier = find_record_set(&input?.basis.shown, set.rtype)?;
@@ -48,7 +48,7 @@ pub(super) fn render_ttl_fields(
     }
 }
 
-fn render_select(field: &str, present: Option<u32>, chosen: Option<u32>) -> Markup {
+fn render_select(field: &str, present: Option<u32>, chosen: Option<u32>) -> Html {
     let mut ttls: Vec<u32> = TTL_CHOICES.into_iter().chain(present).collect();
     ttls.order();
     ttls.dedup();

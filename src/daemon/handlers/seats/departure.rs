@@ -121,7 +121,7 @@ pub(super) fn preview_departure(
 
     // A lender may have switched off yesterday, so she counts only while a machine of hers is on.
     let has_machine_on = |key: &PublicKey| {
-        let own = presence_of(page, key).map(Presence::machines).unwrap_or_default();
+        let own = presence_of(page, key).map_or_default(Presence::machines);
         own.iter().any(|machine| attendance.is_there(page, machine) == Some(true))
     };
 

@@ -140,7 +140,7 @@ impl Validator {
             };
 
             if let Some((links, here)) = links.as_mut().zip(QueryName::read(here)) {
-                let keys = zone.as_ref().map(|zone| zone.key_tags()).unwrap_or_default();
+                let keys = zone.as_ref().map_or_default(|zone| zone.key_tags());
                 links.push(TrustChainLink { zone: here.to_name(), keys });
             }
             if zone.is_none() {

@@ -582,7 +582,7 @@ fn a_near_filter_answers_all_queries_after_a_gap() {
 
 #[test]
 fn an_error_response_does_not_wait_for_a_dead_spare() {
-    let link = |packet: Packet| Some((Reply::Servfail, 10)).filter(|_| packet.server == 0);
+    let link = |packet: Packet| (packet.server == 0).then_some((Reply::Servfail, 10));
     let run = simulate(&scenario(TWO, Box::new(link)), &lookups_at(&[0, 10_000]), 1);
 
     assert_eq!(run.outcomes[0].took, LIFETIME, "the spare may only be in a gap");

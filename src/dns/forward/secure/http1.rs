@@ -100,7 +100,7 @@ impl Http1Pool {
         let parts = self.url.clone().into_parts();
         let host = parts.authority.and_then(|host| HeaderValue::from_str(host.as_str()).ok());
         request.headers_mut().extend(host.map(|host| (header::HOST, host)));
-        *request.uri_mut() = parts.path_and_query.map(Uri::from).unwrap_or_default();
+        *request.uri_mut() = parts.path_and_query.map_or_default(Uri::from);
         Ok(request.map(|()| Full::new(Bytes::from(message))))
     }
 }

@@ -18,7 +18,6 @@ use tokio_rustls::{
     rustls::{
         AlertDescription, CertificateError, ClientConfig, Error, RootCertStore,
         client::WebPkiServerVerifier,
-        crypto::ring,
         pki_types::{CertificateDer, ServerName},
     },
 };
@@ -29,6 +28,7 @@ use crate::{
     os::root_certificates,
     page::name::Name,
     time::Timestamp,
+    util::crypto_provider::crypto_provider,
 };
 
 /// The root certificates that this machine trusts.
@@ -147,7 +147,7 @@ fn build_client_config(
                 .to_owned(),
         );
     }
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(crypto_provider());
     let builder = ClientConfig::builder_with_provider(provider.clone());
     let builder =
         builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())?;

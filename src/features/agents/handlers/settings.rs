@@ -41,11 +41,7 @@ fn report_settings(agent: &OwnAgent) -> NewAgent {
         name: agent.name.clone(),
         page: agent.page.map(|page| page.to_string()),
         capabilities: agent.capabilities.iter().map(|capability| capability.name.clone()).collect(),
-        words: agent
-            .capabilities
-            .first()
-            .map(|capability| capability.words.clone())
-            .unwrap_or_default(),
+        words: agent.capabilities.first().map_or_default(|capability| capability.words.clone()),
         program: agent.program.as_ref().map(|program| NewProgram {
             path: program.path.display().to_string(),
             time: program.time.as_secs(),

@@ -1,6 +1,6 @@
 //! The view that makes a pass for the user's phone.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{
     client::Result,
@@ -19,7 +19,7 @@ pub(crate) const VIEW: FeatureView = FeatureView {
 };
 
 /// The link to the view, in a console that can sign.
-pub(super) fn render_view_link(console: &Console<'_>) -> Markup {
+pub(super) fn render_view_link(console: &Console<'_>) -> Html {
     let has_keys = console.keys.is_some_and(|keys| !keys.is_empty());
     html! { @if has_keys { p .small { a href=(VIEW.path) { "Use your phone" } } } }
 }

@@ -13,7 +13,6 @@ use std::{
 use arc_swap::ArcSwap;
 use rustls::{
     ServerConfig,
-    crypto::ring,
     server::{ClientHello, ResolvesServerCert},
     sign::CertifiedKey,
 };
@@ -48,7 +47,7 @@ use crate::{
     os::{platform::Platform, port_helper, sockets::is_address_missing},
     page::name::Name,
     runtime,
-    util::mutex::lock,
+    util::{crypto_provider::crypto_provider, mutex::lock},
 };
 
 pub(crate) mod authority;
@@ -210,7 +209,7 @@ impl HttpsServer {
         })?;
         let failed =
             |error: &dyn fmt::Display| HttpsProblem::NotServed { cause: error.to_string() };
-        let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let mut config = ServerConfig::builder_with_provider(Arc::new(crypto_provider()))
             .with_safe_default_protocol_versions()
             .map_err(|error| failed(&error))?
             .with_no_client_auth()

@@ -39,7 +39,7 @@ pub(crate) struct PassService {
 impl PassService {
     pub(crate) fn new(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) -> PassService {
         let gateway = node.clone();
-        let pages = move || gateway.gateway_scope().map(|scope| scope.pages).unwrap_or_default();
+        let pages = move || gateway.gateway_scope().map_or_default(|scope| scope.pages);
         let music = music::daemon::read_only_subsonic_api(node, daemon, Box::new(pages));
         PassService { node: node.clone(), daemon: daemon.clone(), music, guesses: Mutex::default() }
     }

@@ -150,7 +150,7 @@ async fn exchange_pass_for_cookie(
     let (head, body) = request.into_parts();
     let form =
         timeout(WEB_REQUEST_HEAD_TIMEOUT, Limited::new(body, PASS_FORM_BYTES_MAX).collect()).await;
-    let form = form.ok().and_then(Result::ok).map(Collected::to_bytes).unwrap_or_default();
+    let form = form.ok().and_then(Result::ok).map_or_default(Collected::to_bytes);
     let field = |name: &str| {
         form_urlencoded::parse(&form).find(|(known, _)| known == name).map(|(_, value)| value)
     };

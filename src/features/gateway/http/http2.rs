@@ -171,7 +171,7 @@ fn rewrite_head_to_http1(head: &mut request::Parts) -> Option<HeaderValue> {
     {
         headers.append(header::HOST, authority);
     }
-    head.uri = head.uri.path_and_query().cloned().map(Uri::from).unwrap_or_default();
+    head.uri = head.uri.path_and_query().cloned().map_or_default(Uri::from);
     let crumbs: Vec<&[u8]> =
         headers.get_all(header::COOKIE).iter().map(HeaderValue::as_bytes).collect();
     if crumbs.len() > 1

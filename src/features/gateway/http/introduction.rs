@@ -1,7 +1,7 @@
 //! The built-in page at `djdns.localhost`: what djdns is, and the sites and services that this node knows.
 
 use hyper::{Response, StatusCode};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::pages::{render_gateway_page, render_paragraph};
 use crate::{
@@ -19,7 +19,7 @@ pub(super) fn render_page(
     port: u16,
     has_https: &dyn Fn(&Name) -> bool,
 ) -> Response<Body> {
-    let row = |found: &WebName| -> Option<Markup> {
+    let row = |found: &WebName| -> Option<Html> {
         let url = host::name_url(&found.name, port)?;
         let name = found.name.to_host();
         let kind = match found.destination {
@@ -36,7 +36,7 @@ pub(super) fn render_page(
             }
         })
     };
-    let rows: Vec<Markup> = names.iter().filter_map(row).collect();
+    let rows: Vec<Html> = names.iter().filter_map(row).collect();
     let demonstration = names.iter().find(|found| is_demonstration(found));
     let demonstration = demonstration.and_then(|found| host::name_url(&found.name, port));
     let steps = GatewayNotice::FirstSteps.to_string();

@@ -15,7 +15,7 @@ use hyper::{
     Response, StatusCode,
     header::{self, HeaderValue},
 };
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::{
     features::web::http::{
@@ -60,7 +60,7 @@ pub(crate) fn format_as_sentence(message: &str) -> String {
 }
 
 /// A paragraph in which text between backticks is code, or a link if it is an https URL.
-pub(crate) fn render_paragraph(line: &str) -> Markup {
+pub(crate) fn render_paragraph(line: &str) -> Html {
     html! {
         p {
             @for (index, part) in line.split('`').enumerate() {
@@ -76,11 +76,14 @@ pub(crate) fn render_paragraph(line: &str) -> Markup {
 pub(super) fn render_page_with_script(
     status: StatusCode,
     title: &str,
-    content: &Markup,
+    content: &Html,
     script: &'static str,
 ) -> Response<Body> {
-    let mut page =
-        render_gateway_page(status, title, &html! { (content) script { (PreEscaped(script)) } });
+    let mut page = render_gateway_page(
+        status,
+        title,
+        &html! { (content) script { (Html::from_already_escaped_const(script)) } },
+    );
     let hash = BASE64.encode(Id::hash(&[script.as_bytes()]).as_bytes());
     let policy = format!("{CSP}; script-src 'sha256-{hash}'");
     set_header(page.headers_mut(), "content-security-policy", &policy);
@@ -91,7 +94,7 @@ pub(super) fn render_page_with_script(
 pub(super) fn render_gateway_page(
     status: StatusCode,
     title: &str,
-    content: &Markup,
+    content: &Html,
 ) -> Response<Body> {
     let page = html! {
         (DOCTYPE)
@@ -100,7 +103,7 @@ pub(super) fn render_gateway_page(
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
-                style { (PreEscaped(include_str!("style.css"))) }
+                style { (Html::from_already_escaped_const(include_str!("style.css"))) }
             }
             body {
                 main { (content) }

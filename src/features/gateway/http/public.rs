@@ -182,8 +182,7 @@ impl PublicRouter {
         }
         let is_service = matches!(found.destination, WebDestination::Service(_));
         let host = settings.host_for_name(name);
-        *request.uri_mut() =
-            request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
+        *request.uri_mut() = request.uri().path_and_query().cloned().map_or_default(Uri::from);
         crate::features::web::http::headers::set_header(request.headers_mut(), "host", &host);
         let hosts = self.public_host_lookup(settings);
         if !is_service {

@@ -189,7 +189,7 @@ impl GatewayRouter {
                 if is_confined {
                     isolation::remove_reporting_headers(response.headers_mut());
                     let allowed = response.extensions_mut().remove::<AllowedOrigins>();
-                    let origins = allowed.map(|allowed| allowed.0).unwrap_or_default();
+                    let origins = allowed.map_or_default(|allowed| allowed.0);
                     isolation::add_service_isolation_headers(response.headers_mut(), &origins);
                 }
                 response

@@ -101,7 +101,7 @@ pub(crate) fn read_tags(path: &Path) -> Result<FileTags, AudioFileError> {
     if seconds <= 0.0 {
         return Err(AudioFileError::no_audio());
     }
-    let found = parsed.as_ref().map(tags_by_priority).unwrap_or_default();
+    let found = parsed.as_ref().map_or_default(tags_by_priority);
     let mut tags = FileTags {
         duration: seconds.round().max(1.0) as u32,
         media_type: audio.media_type,

@@ -64,7 +64,7 @@ impl Client {
 
         let served =
             entries::read_rewritable_albums(&listing.served_entries()).into_iter().find(is_meant);
-        let served = served.map(|album| album.items).unwrap_or_default();
+        let served = served.map_or_default(|album| album.items);
 
         let album = correction.apply(&old, &served).map_err(ClientError::refused)?;
         for track in old.items.iter().map(|item| &item.track) {

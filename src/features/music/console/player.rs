@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::console::{
     Console,
@@ -51,7 +51,7 @@ pub(crate) fn format_duration(seconds: u32) -> String {
 }
 
 /// A square cover, as wide as its container. Until the picture arrives, or without it, the title selects a colour.
-pub(crate) fn render_cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Markup {
+pub(crate) fn render_cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Html {
     html! {
         span class={ "cover " (hue_class(title)) } {
             (icon(Icon::Music))
@@ -75,7 +75,7 @@ pub(crate) fn encode_playlist(base: &str, songs: &[PlayerSong<'_>]) -> String {
 }
 
 /// The icon and text of a button that plays. Both change to "Pause" while the button's music plays. The text may be empty.
-pub(crate) fn render_play_label(text: &str) -> Markup {
+pub(crate) fn render_play_label(text: &str) -> Html {
     html! {
         span .when-paused { (icon(Icon::Play)) (sanitize(text)) }
         span .when-playing { (icon(Icon::Pause)) @if !text.is_empty() { "Pause" } }
@@ -87,7 +87,7 @@ pub(crate) fn render_play_button(
     base: Option<&str>,
     songs: &[PlayerSong<'_>],
     label: &str,
-) -> Markup {
+) -> Html {
     html! {
         @if let Some(base) = base.filter(|_| !songs.is_empty()) {
             button .secondary .needs-script type="button" data-play=(encode_playlist(base, songs)) { (render_play_label(label)) }
@@ -96,7 +96,7 @@ pub(crate) fn render_play_button(
 }
 
 /// The player. It is hidden until a song starts.
-pub(crate) fn render_player_bar() -> Markup {
+pub(crate) fn render_player_bar() -> Html {
     let button = |part: &str, label: &str, symbol: Icon| {
         html! { button .quiet .icon-only type="button" data-part=(part) aria-label=(label) { (icon(symbol)) } }
     };

@@ -130,7 +130,7 @@ pub(super) fn configure_copies(
     let limit = if copies == 0 { 0 } else { bytes_max };
 
     let music = node.all_pages_with_music().into_iter().find(|music| music.page == page);
-    let files = music.map(|music| music.planned_files()).unwrap_or_default();
+    let files = music.map_or_default(|music| music.planned_files());
     let mut me = ReplicaHolder::new(node.key(), copies);
     for file in &files {
         if store.by_root(&file.root).is_some_and(|(_, stored)| stored.pin == Pin::Copy) {

@@ -6,7 +6,6 @@ use data_encoding::HEXLOWER;
 use rustls::{
     CertificateError, RootCertStore,
     client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
-    crypto::ring,
     pki_types::{CertificateDer, ServerName, UnixTime},
     server::ParsedCertificate,
 };
@@ -21,6 +20,7 @@ use crate::{
     },
     os::root_certificates,
     runtime::spawn_blocking,
+    util::crypto_provider::crypto_provider,
 };
 
 /// Connects by TLS. Nothing is sent to a server that fails the check. `now` is for the dates of a certificate without a pin.
@@ -66,7 +66,7 @@ fn is_certificate_trusted(
         roots
     });
     let Some((leaf, issuers)) = chain.split_first() else { return false };
-    let algorithms = ring::default_provider().signature_verification_algorithms.all;
+    let algorithms = crypto_provider().signature_verification_algorithms.all;
     ParsedCertificate::try_from(leaf).is_ok_and(|leaf| {
         verify_server_name(&leaf, name).is_ok()
             && verify_server_cert_signed_by_trust_anchor(&leaf, &ROOTS, issuers, now, algorithms)

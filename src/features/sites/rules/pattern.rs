@@ -51,7 +51,7 @@ impl PathPattern {
             rest = match segment.strip_prefix(':').filter(|name| !name.is_empty()) {
                 Some(name) => {
                     let length = rest.find('/').unwrap_or(rest.len());
-                    captures.push((name, Some(&rest[..length]).filter(|_| length > 0)?));
+                    captures.push((name, (length > 0).then(|| &rest[..length])?));
                     &rest[length..]
                 }
                 None => rest.strip_prefix(segment)?,

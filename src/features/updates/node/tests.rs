@@ -52,7 +52,7 @@ fn message(text: &str) -> Result<DnsUpdate, UpdateRefusal> {
             class: class.iter().find(|(word, _)| *word == words[1]).unwrap().1,
             rtype,
             ttl: words.get(3).map_or(0, |ttl| ttl.parse().unwrap()),
-            rdata: words.get(4).map(data).unwrap_or_default(),
+            rdata: words.get(4).map_or_default(data),
         }
     };
     let (prerequisites, changes): (Vec<&str>, Vec<&str>) =

@@ -14,14 +14,16 @@ use rustls::{
         verify_server_cert_signed_by_trust_anchor, verify_server_name,
     },
     crypto::{
-        WebPkiSupportedAlgorithms, ring, verify_tls12_signature,
-        verify_tls13_signature_with_raw_key,
+        WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature_with_raw_key,
     },
     pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, TrustAnchor, UnixTime},
     server::ParsedCertificate,
 };
 
-use crate::features::web::origin::{Tlsa, TlsaUsage};
+use crate::{
+    features::web::origin::{Tlsa, TlsaUsage},
+    util::crypto_provider::crypto_provider,
+};
 
 /// The error for a chain in which no record names a certificate.
 pub(crate) const NO_TLSA_MATCH_ERROR: CertificateError =
@@ -50,7 +52,7 @@ fn build_client_config(
     records: Option<Vec<Tlsa>>,
     base: ServerName<'static>,
 ) -> Result<Arc<ClientConfig>, Error> {
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(crypto_provider());
     let algorithms = provider.signature_verification_algorithms;
     let verifier = DaneVerifier { records, base, algorithms };
     let mut config = ClientConfig::builder_with_provider(provider)
@@ -251,7 +253,7 @@ mod tests {
     /// Checks a chain in the year 2026.
     fn accepts(record: Tlsa, chain: &[&Certificate]) -> bool {
         let base = ServerName::try_from(NAME).unwrap();
-        let algorithms = ring::default_provider().signature_verification_algorithms;
+        let algorithms = crypto_provider().signature_verification_algorithms;
         let verifier = DaneVerifier { records: Some(vec![record]), base: base.clone(), algorithms };
         let issuers: Vec<Certificate> = chain[1..].iter().map(|&issuer| issuer.clone()).collect();
         let now = UnixTime::since_unix_epoch(Duration::from_secs(1_780_000_000));

@@ -109,7 +109,7 @@ fn changed_seats(then: &Excerpt, now: &Excerpt) -> Option<Roll> {
 
 /// The power in the roll `then` of the seats that have changed since. `now` is the roll of `page`.
 fn changed_seat_power(then: &Excerpt, now: &Excerpt, page: &Page) -> u64 {
-    let seats = changed_seats(then, now).map(|roll| roll.seats).unwrap_or_default();
+    let seats = changed_seats(then, now).map_or_default(|roll| roll.seats);
     let moved = seats.iter().filter(|(key, seat)| !is_seat_unchanged(seat, page.seat(key)));
     moved.map(|(_, seat)| u64::from(seat.power)).sum()
 }
@@ -162,12 +162,7 @@ impl CertificateChain {
         earlier: &CertificateChain,
         page: &Page,
     ) -> CertificateChain {
-        let like = self
-            .milestones
-            .kept
-            .front()
-            .map(|milestone| milestone.roll.clone())
-            .unwrap_or_default();
+        let like = self.milestones.kept.front().map_or_default(|milestone| milestone.roll.clone());
         let ladder =
             earlier.rungs.iter().map(|rung| Arc::new(rung.proof().share_memory_with(&like)));
         let milestone = Milestone {

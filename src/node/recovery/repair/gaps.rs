@@ -97,7 +97,7 @@ impl Node {
             statements.into_iter().map(|statement| (statement.id(), statement)).collect_tree();
         let mut records = Vec::new();
         self.store.read(id, Cursor::START, &mut |next| {
-            let listed = decode_seal_record(&next).map(|seal| seal.contents).unwrap_or_default();
+            let listed = decode_seal_record(&next).map_or_default(|seal| seal.contents);
             records.extend(
                 listed
                     .ids()

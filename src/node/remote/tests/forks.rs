@@ -172,9 +172,9 @@ fn a_decision_holds_while_others_keep_the_evidence() {
     for seals in [1, 3] {
         let (mut network, id, [ours, _], clock) = parted(seals);
         let height = 2 + u64::from(seals);
-        for n in 0..4 {
-            let on_ours = seals_of(&network.members[n].home, &id)[2].seal.id() == ours;
-            let chosen = decide(&network.members[n].home, &id, &ours).unwrap();
+        for (n, member) in network.members[..4].iter().enumerate() {
+            let on_ours = seals_of(&member.home, &id)[2].seal.id() == ours;
+            let chosen = decide(&member.home, &id, &ours).unwrap();
             assert_eq!((chosen.gone > 0, chosen.page.forked), (!on_ours, None), "{n}");
             assert_eq!(chosen.at.seal, ours.to_string());
         }

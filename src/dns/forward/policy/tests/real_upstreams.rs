@@ -74,7 +74,7 @@ fn a_spares_denial_waits_for_a_slow_first_upstream() {
     assert_eq!(result(3000).0, Ok(0));
     assert_eq!(result(20_000), (Ok(1), 5000));
 
-    let link = |packet: Packet| Some((Reply::Denial, 10)).filter(|_| packet.server == 1);
+    let link = |packet: Packet| (packet.server == 1).then_some((Reply::Denial, 10));
     let run = simulate(&scenario(ROUTER_AND_SPARE, Box::new(link)), &lookups_at(&[0]), 1);
     assert!(run.slowest() < 1100, "a dead upstream delays no denial");
 }

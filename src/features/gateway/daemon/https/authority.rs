@@ -218,12 +218,12 @@ mod tests {
     use rustls::{
         RootCertStore,
         client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
-        crypto::ring,
         pki_types::{ServerName, UnixTime},
         server::ParsedCertificate,
     };
 
     use super::*;
+    use crate::util::crypto_provider::crypto_provider;
 
     const NOW: u64 = 1_800_000_000;
     const DAY: u64 = 86_400;
@@ -243,7 +243,7 @@ mod tests {
         let leaf = signer.get_or_sign_leaf(host, Timestamp(NOW)).unwrap();
         let parsed = ParsedCertificate::try_from(&leaf.cert[0]).unwrap();
         let time = UnixTime::since_unix_epoch(Duration::from_secs(time));
-        let algorithms = ring::default_provider().signature_verification_algorithms.all;
+        let algorithms = crypto_provider().signature_verification_algorithms.all;
         verify_server_cert_signed_by_trust_anchor(&parsed, roots, &leaf.cert[1..], time, algorithms)
             .and_then(|()| verify_server_name(&parsed, &ServerName::try_from(host).unwrap()))
             .map_err(|error| format!("{error:?}"))

@@ -7,7 +7,7 @@ use hyper::{
     Response, StatusCode,
     header::{self, HeaderValue},
 };
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::services::Availability;
 use crate::{
@@ -90,16 +90,16 @@ pub(super) fn render_start_page(
             }
         }
         form #take method="post" action=(PASS_PATH) hidden { input type="hidden" name="pass"; }
-        script { (PreEscaped(SCRIPT)) }
+        script { (Html::from_already_escaped_const(SCRIPT)) }
     };
     render_page(StatusCode::OK, &domain.to_host(), &content)
 }
 
-fn render_link(settings: &PublicSettings, found: &WebName) -> Markup {
+fn render_link(settings: &PublicSettings, found: &WebName) -> Html {
     html! { a href=(settings.url_for_name(&found.name)) { (found.name.to_host()) } }
 }
 
-fn render_services(settings: &PublicSettings, member: &MemberSection) -> Markup {
+fn render_services(settings: &PublicSettings, member: &MemberSection) -> Html {
     html! {
         h2 { "Services" }
         ul .card .links {
@@ -122,7 +122,7 @@ fn render_services(settings: &PublicSettings, member: &MemberSection) -> Markup 
     }
 }
 
-fn render_sign_out_button() -> Markup {
+fn render_sign_out_button() -> Html {
     html! {
         h2 { "This browser" }
         form .card method="post" action=(SIGN_OUT_PATH) {
@@ -132,7 +132,7 @@ fn render_sign_out_button() -> Markup {
     }
 }
 
-fn render_greeting(member: &MemberSection) -> Markup {
+fn render_greeting(member: &MemberSection) -> Html {
     let name = member.waiting.as_ref().map(|waiting| waiting.people.person(&member.key));
     let count = member.waiting.as_ref().map_or(0, |waiting| waiting.votes.len() + waiting.more);
     html! {
@@ -143,7 +143,7 @@ fn render_greeting(member: &MemberSection) -> Markup {
     }
 }
 
-fn render_pending_votes(member: &MemberSection) -> Markup {
+fn render_pending_votes(member: &MemberSection) -> Html {
     let list = |waiting: &PendingVotes| {
         let own = member.key.to_string();
         let mut reader = waiting.people.reader();
@@ -174,7 +174,7 @@ fn render_pending_votes(member: &MemberSection) -> Markup {
     }
 }
 
-fn render_player_login(domain: &Name, password: &str) -> Markup {
+fn render_player_login(domain: &Name, password: &str) -> Html {
     html! {
         h2 { "Music" }
         div .card {
@@ -220,7 +220,7 @@ pub(super) fn render_error_page(status: StatusCode, title: &str, text: &str) -> 
     render_page(status, title, &content)
 }
 
-fn render_page(status: StatusCode, title: &str, content: &Markup) -> Response<Body> {
+fn render_page(status: StatusCode, title: &str, content: &Html) -> Response<Body> {
     static CSP: LazyLock<String> = LazyLock::new(|| {
         let hash = BASE64.encode(Id::hash(&[SCRIPT.as_bytes()]).as_bytes());
         format!(
@@ -235,7 +235,7 @@ fn render_page(status: StatusCode, title: &str, content: &Markup) -> Response<Bo
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
-                style { (PreEscaped(include_str!("style.css"))) }
+                style { (Html::from_already_escaped_const(include_str!("style.css"))) }
             }
             body { main { (content) } }
         }

@@ -54,7 +54,7 @@ impl RequestAddresses {
 
     pub(crate) fn rewrite_request(&self, head: &mut request::Parts, is_websocket: bool) {
         head.version = Version::HTTP_11;
-        head.uri = head.uri.path_and_query().cloned().map(Uri::from).unwrap_or_default();
+        head.uri = head.uri.path_and_query().cloned().map_or_default(Uri::from);
         head.extensions.clear();
         let headers = &mut head.headers;
         remove_hop_by_hop(headers, is_websocket);

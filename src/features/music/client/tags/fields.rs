@@ -46,7 +46,7 @@ pub(crate) fn fill_from_tags(tags: &mut FileTags, found: &[&Tag]) {
         (number, _) => number,
     };
     let track = number(ItemKey::TrackNumber, ItemKey::TrackTotal);
-    let place = ParsedTrackPosition::parse(&track).map(|(place, _)| place).unwrap_or_default();
+    let place = ParsedTrackPosition::parse(&track).map_or_default(|(place, _)| place);
     let disc = number(ItemKey::DiscNumber, ItemKey::DiscTotal);
     let disc = parse_leading_number(disc.trim_start_matches(|c: char| !c.is_ascii_digit())).0;
     (tags.disc, tags.side, tags.number) = (disc.unwrap_or(place.disc), place.side, place.number);
@@ -94,7 +94,7 @@ impl ParsedTrackPosition {
             let (number, rest) =
                 parse_leading_number(text[1..].strip_prefix(['-', '.']).unwrap_or(&text[1..]));
             // A side with one track has no number.
-            let number = number.or(Some(1).filter(|_| text.len() == 1))?;
+            let number = number.or((text.len() == 1).then_some(1))?;
             return Some((ParsedTrackPosition { disc: 0, side, number }, rest));
         }
         let (first, rest) = parse_leading_number(text);

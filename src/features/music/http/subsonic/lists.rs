@@ -70,7 +70,7 @@ fn sorted_albums(
         "starred" => stars::starred_items(call)?.albums,
         "byGenre" => {
             let genre = index.find_genre(query.required("genre")?);
-            genre.map(|genre| genre.albums.clone()).unwrap_or_default()
+            genre.map_or_default(|genre| genre.albums.clone())
         }
         "byYear" => {
             let (years, is_reversed) = parse_year_range(query)?;
@@ -131,7 +131,7 @@ pub(super) fn get_random_songs(
     let index = call.index;
     query.check_music_folder()?;
     let mut songs: Vec<usize> = match query.get_non_empty("genre") {
-        Some(name) => index.find_genre(name).map(|genre| genre.songs.clone()).unwrap_or_default(),
+        Some(name) => index.find_genre(name).map_or_default(|genre| genre.songs.clone()),
         None => (0..index.songs.len()).collect(),
     };
     if query.get_non_empty("fromYear").or(query.get_non_empty("toYear")).is_some() {
@@ -156,7 +156,7 @@ pub(super) fn get_songs_by_genre(
     let query = call.query;
     query.check_music_folder()?;
     let genre = call.index.find_genre(query.required("genre")?);
-    let songs = genre.map(|genre| &genre.songs[..]).unwrap_or_default();
+    let songs = genre.map_or_default(|genre| &genre.songs[..]);
     let songs = paginate(
         songs,
         query.count_or_default("offset", 0),

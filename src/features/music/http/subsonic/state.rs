@@ -88,7 +88,7 @@ impl SubsonicState {
     }
 
     pub(super) fn random_id(&self) -> Id {
-        let random = self.host.as_ref().map(|host| host.random_bytes()).unwrap_or_default();
+        let random = self.host.as_ref().map_or_default(|host| host.random_bytes());
         Id::hash(&[&random, &self.next_counter().to_be_bytes()])
     }
 

@@ -126,7 +126,7 @@ impl ServiceMachineState {
         let of = |(list, allowed): (SuffixList, Vec<String>)| {
             DesiredRoutes::compute(self.platform(), &list, &allowed, &table)
         };
-        let routes = source.map(of).unwrap_or_default();
+        let routes = source.map_or_default(of);
         Ok((table, routes))
     }
 

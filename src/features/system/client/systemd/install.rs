@@ -240,7 +240,7 @@ pub(crate) fn installed_paths(
     root: &FilesystemRoot,
     record: Option<&ServiceRecord>,
 ) -> Vec<String> {
-    let units = record.map(units::unit_files).unwrap_or_default().into_iter().map(|(path, _)| path);
+    let units = record.map_or_default(units::unit_files).into_iter().map(|(path, _)| path);
     let all = units.chain([PROGRAM_PATH, SERVICE_CHANGES_FILE].map(str::to_owned));
     all.filter(|path| root.exists(path)).collect()
 }
