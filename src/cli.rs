@@ -312,11 +312,15 @@ fn parse_arguments(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Erro
 
     if default_club::is_page_omitted(&matches) {
         let global = GlobalOptions { quiet: true, ..GlobalOptions::from_arg_matches(&matches)? };
-        command =
-            match CommandContext::new(&global, "djdns", LogBuffer::default()).resolve_club(None) {
-                Ok(club) => default_club::set_default_page(strict(), club.leak()),
-                Err(_) => strict(),
-            };
+        let mut context = CommandContext::new(&global, "djdns", LogBuffer::default());
+        let page = match default_club::changes_page(&matches) {
+            true => context.resolve_only_page(None),
+            false => context.resolve_club(None),
+        };
+        command = match page {
+            Ok(club) => default_club::set_default_page(strict(), club.leak()),
+            Err(_) => strict(),
+        };
         matches = command.try_get_matches_from_mut(&arguments)?;
     }
 

@@ -4,6 +4,7 @@
 //! cargo test --test changes                                                    # a few seeds, without daemons
 //! DJDNS_SEED=7 DJDNS_SEEDS=1 cargo test --test changes without_daemons         # one seed
 //! DJDNS_SEEDS=500 cargo test --test changes without_daemons
+//! DJDNS_SEEDS=1000 cargo test --test changes form_stories                      # the console's forms, and the cards
 //! DJDNS_SEEDS=50 cargo test --test changes with_daemons -- --ignored
 //! ```
 //!
@@ -13,8 +14,10 @@
 
 mod changes {
     mod batches;
+    mod cards;
     pub mod club;
     mod corrections;
+    mod form_stories;
     mod history;
     mod ids;
     mod library;
@@ -27,9 +30,11 @@ mod changes {
     mod references;
     mod removals;
     mod requests;
+    mod seeds;
     mod shares;
     mod subpages;
     mod taken_back;
+    mod typed_records;
     mod zone_files;
 }
 mod support;

@@ -65,6 +65,14 @@ pub struct ChangeDetails {
     pub(crate) withdrawal: Option<WithdrawalKind>,
 }
 
+impl ChangeDetails {
+    /// Whether it is the wish of a member who has approved it, because its author has taken it back.
+    pub(crate) fn is_sponsored_by_voter(&self) -> bool {
+        let has_approval = self.votes.as_ref().is_some_and(|votes| !votes.agreed.named.is_empty());
+        self.withdrawal.is_some() && has_approval && self.tense != ChangeTense::Wanted
+    }
+}
+
 /// How an author has given up her proposal. Other members can still pass it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum WithdrawalKind {
@@ -205,11 +213,22 @@ pub struct OperationsSummary {
     pub listed: Vec<OperationEffect>,
     /// The numbers of the other operations, in the order of their kinds.
     pub unlisted: Vec<(EffectKind, usize)>,
+    /// The operations that change only TTLs, if there are several. They are neither listed nor among `unlisted`.
+    pub cache_times: Option<CacheTimeChanges>,
     pub music: MusicChange,
     /// The number of operations that this machine has not received.
     pub unknown: usize,
     /// The number of operations by other participants than the batch's author.
     pub foreign: usize,
+}
+
+/// Changes of several names that change only TTLs.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct CacheTimeChanges {
+    pub names: usize,
+    /// The shortest and the longest new TTL, in seconds.
+    pub shortest: u32,
+    pub longest: u32,
 }
 
 /// The kinds of operation, in the order in which a voter should read them.
@@ -218,12 +237,16 @@ pub enum EffectKind {
     Governance,
     Delegation,
     Wildcard,
+    /// A name that stays, and leads elsewhere.
+    Redirection,
     Removal,
     Replacement,
     Publication,
     Addition,
     /// The owner of a name that is added or removed with it.
     Ownership,
+    /// Only TTLs change.
+    CacheTime,
 }
 
 /// The effect of one operation.
@@ -320,6 +343,15 @@ impl EntryChange {
     pub fn known_before(&self) -> &RecordSets {
         static NONE: RecordSets = RecordSets::NONE;
         self.before.as_ref().unwrap_or(&NONE)
+    }
+
+    /// The types whose records differ, apart from their TTL.
+    pub fn types_with_other_records(&self) -> Vec<RecordType> {
+        let differs = |rtype: &RecordType| {
+            let before = self.known_before().get(*rtype).map(|set| &set.rdata);
+            before != self.after.get(*rtype).map(|set| &set.rdata)
+        };
+        self.changed_types().into_iter().filter(differs).collect()
     }
 
     /// The types whose records or TTL differ.

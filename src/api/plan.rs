@@ -42,6 +42,10 @@ pub enum PlanRequest {
     NextSeal(Id, PublicKey),
     /// The served records of a page that point to these names.
     References(Id, Vec<Owner>),
+    /// [`PlanRequest::References`] in a page of any size, each with whether its record belongs to another person than this author.
+    ReferencesToMove(Id, Option<PublicKey>, Vec<Owner>),
+    /// Those names of a page for which a linked page or the public DNS answers.
+    HiddenNames { page: Id, origin: Name, owners: Vec<Owner> },
     /// Changes entries with the page's name key (U2).
     Write(Id, Vec<(Owner, EntryDelta)>),
 }
@@ -54,6 +58,7 @@ pub enum PlanAnswer {
     Ids(Vec<Id>),
     NextSeal(NextSealEffects),
     References(Vec<NameReference>),
+    ReferencesToMove(Vec<(NameReference, bool)>),
     Rest(Vec<RetainedOperation>),
     EqualGrants(Vec<DuplicateProposal>),
     AddedTypes(Vec<RecordType>),

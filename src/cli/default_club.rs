@@ -2,7 +2,7 @@
 //!
 //! Finding that club needs the global options, so a command line without a page is parsed twice.
 //!
-//! The subpages of a club do not count as further clubs.
+//! For a command that only reads, or that finds its page by an id, the subpages of a club do not count as further clubs.
 
 use clap::{Arg, ArgMatches, Command, parser::ValueSource};
 
@@ -28,6 +28,14 @@ const COMMANDS: &[&[&str]] = &[
     &["page", "successors"],
     &["track", "keep"],
 ];
+
+/// The commands that change their page.
+const CHANGING_COMMANDS: [&str; 5] = ["admit", "delegate", "host", "unhost", "propose"];
+
+/// Whether the command must not guess among a club and its subpages.
+pub(super) fn changes_page(matches: &ArgMatches) -> bool {
+    matches.subcommand_name().is_some_and(|name| CHANGING_COMMANDS.contains(&name))
+}
 
 pub(super) fn set_default_page(command: Command, club: &'static str) -> Command {
     COMMANDS.iter().fold(command, |command, path| set_default_page_at(command, path, club))

@@ -49,8 +49,8 @@ enum NamesSubcommand {
     List,
     /// Move the records of a name to another name, with one vote.
     ///
-    /// Its wildcard and its service names, such as _smb._tcp, move too. Aliases of the old name and other names below it stay,
-    /// with a warning.
+    /// Its wildcard and its service names, such as _smb._tcp, move too. The page's aliases, mail servers and other records that
+    /// point to it get the new name. Other names below it stay.
     #[command(
         after_help = "EXAMPLE\n  djdns names rename shop.brickwindows.ff.ct store.ff.ct --as alice"
     )]
@@ -65,7 +65,8 @@ enum NamesSubcommand {
     },
     /// Add the names of a hosts file, or make a page match a zone file, with one vote.
     ///
-    /// With a zone file, the names that the file lacks are deleted. Sites, services, music and links stay.
+    /// With a zone file, the names that the file lacks are deleted. Sites, services, music and links stay. Its SOA record or
+    /// $ORIGIN chooses the page, or has to agree with the page that you name.
     ///
     /// A hosts file only adds records. So do the local names of Pi-hole, dnsmasq and Unbound. dnsmasq's `address=` and Unbound's
     /// `redirect` zones also give a wildcard. Loopback, link-local IPv6 and blocking addresses are ignored. The command cannot
@@ -117,7 +118,8 @@ impl NamesCommand {
                 batch::show(context, &proposed, false)
             }
             Some(NamesSubcommand::Import { file, dry_run, yes, prune, ending, casting }) => {
-                let page = context.resolve_club(self.page)?;
+                let text = zone::read(&file)?;
+                let page = context.choose_page_for_file(self.page, &text)?;
                 let options = ApplyOptions {
                     propose: ProposeOptions { list_changes, ..casting.options() },
                     dry_run,
@@ -128,7 +130,7 @@ impl NamesCommand {
                     &page,
                     &FileImport {
                         file: &file,
-                        text: &zone::read(&file)?,
+                        text: &text,
                         prune,
                         ending: SuffixPolicy::from_options(ending, yes),
                     },

@@ -174,8 +174,14 @@ impl SigningArgs {
 
 impl PeopleCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let club = context.resolve_club(self.club)?;
-        match self.action.unwrap_or(PeopleSubcommand::List) {
+        let action = self.action.unwrap_or(PeopleSubcommand::List);
+        let club = match action {
+            PeopleSubcommand::List
+            | PeopleSubcommand::Lending { .. }
+            | PeopleSubcommand::Show { .. } => context.resolve_club(self.club)?,
+            _ => context.resolve_only_page(self.club)?,
+        };
+        match action {
             PeopleSubcommand::List => list(context, &club),
             PeopleSubcommand::Lending { author } => {
                 lending::show(context, &club, author.key.as_deref())

@@ -19,10 +19,10 @@ use crate::{
 /// Make a name point to an address, or to another name.
 ///
 /// The value replaces the name's values of the same kind. In a club this is a proposal with your vote, and in another
-/// group's page it is a request.
+/// group's page it is a request. At a reverse name, such as 10.2.0.192.in-addr.arpa, a name makes a PTR record.
 ///
-/// One argument after TXT is stored as you type it. If it begins with a quote, it is read as in a zone file. The escapes of a zone
-/// file, such as \; and \065, count in both forms, but a backslash before a letter stays.
+/// One argument after TXT is stored as you type it. If it begins with a quote, it is read as in a zone file. An escape such as \; counts
+/// in both forms, but a backslash before a letter stays. Outside quotes, two backslashes or one before three digits are refused.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns set nas.ff.ct 192.168.1.20 --as alice\n  djdns set photos.ff.ct nas.ff.ct --as alice\n  djdns set ff.ct MX 10 mail.example.org --as alice"

@@ -80,9 +80,6 @@ pub struct Release {
     pub proposal: Option<Proposal>,
 }
 
-/// The reason that voters read if the user gives none.
-const DEFAULT_REASON: &str = "a name that my machine keeps current";
-
 impl ClaimedName {
     fn from_report(report: ClaimReport) -> Result<ClaimedName> {
         let ClaimReport { name, page, key, state, parent, proposal, followed, trouble } = report;
@@ -136,7 +133,7 @@ impl Client {
             false => join::load_or_create_signer(self, None, None)?.0,
         };
         let page = self.send_claim_request(claim)?.page;
-        let reason = options.reason.as_deref().unwrap_or(DEFAULT_REASON);
+        let reason = options.reason.as_deref().unwrap_or_default();
 
         // The link replaces the name's records.
         let link = |sets: &mut entry::EntryRecordSets| {

@@ -51,6 +51,22 @@ impl Client {
         if let Some(named) = named {
             return Ok(named);
         }
+
+        // A subpage is a part of its club.
+        let mut clubs = self.list_own_pages()?;
+        let linked = clubs.iter().filter(|club| club.linked);
+        let names: Vec<Name> = linked.filter_map(|club| Name::parse(&club.name).ok()).collect();
+        clubs.retain(|club| !is_below_any(&club.name, &names));
+        select_only_page(&clubs)
+    }
+
+    /// [`Client::resolve_club`] for a command that changes the page. A member of a club and of its subpage has to name one.
+    pub(crate) fn resolve_only_page(&mut self, named: Option<String>) -> Result<String> {
+        named.map_or_else(|| select_only_page(&self.list_own_pages()?), Ok)
+    }
+
+    /// The pages in which a key of the user takes part, or else the pages that are stored for her.
+    fn list_own_pages(&mut self) -> Result<Vec<PageSummary>> {
         let mut clubs = super::pages::lookup::list_current_pages(self)?;
         clubs.retain(|page| is_users_page(page) && page.damaged.is_none());
         let mut own: Vec<PageSummary> = Vec::new();
@@ -64,20 +80,7 @@ impl Client {
         let linked: Vec<String> =
             clubs.iter().filter(|club| club.linked).map(|club| club.name.clone()).collect();
         clubs.retain(|club| club.linked || !linked.contains(&club.name));
-        // A subpage is a part of its club.
-        let names: Vec<Name> = linked.iter().filter_map(|name| Name::parse(name).ok()).collect();
-        clubs.retain(|club| !is_below_any(&club.name, &names));
-        match &clubs[..] {
-            [club] if club.linked => Ok(display_domain_ascii(&club.name)),
-            [club] => Ok(club.page_id.clone()),
-            [] => Err(ClientError::not_found(
-                "you are not in a club yet\nFound a club, or join one with an invitation",
-            )),
-            _ => {
-                let pages = clubs.iter().map(|club| quote_page_name(&club.name)).collect();
-                Err(ActionError::SeveralClubs { pages }.into())
-            }
-        }
+        Ok(clubs)
     }
 
     /// Proposes to remove a member from a page. `name` is the name that the user or the member has chosen, or the first
@@ -179,6 +182,20 @@ impl Client {
             members.push(NamedMember::new(seat.key, known.remove(&seat.key).unwrap_or_default()));
         }
         Ok((members, quote_page_name(&info.name)))
+    }
+}
+
+fn select_only_page(clubs: &[PageSummary]) -> Result<String> {
+    match clubs {
+        [club] if club.linked => Ok(display_domain_ascii(&club.name)),
+        [club] => Ok(club.page_id.clone()),
+        [] => Err(ClientError::not_found(
+            "you are not in a club yet\nFound a club, or join one with an invitation",
+        )),
+        _ => {
+            let pages = clubs.iter().map(|club| quote_page_name(&club.name)).collect();
+            Err(ActionError::SeveralClubs { pages }.into())
+        }
     }
 }
 

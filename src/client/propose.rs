@@ -19,6 +19,7 @@ pub(crate) mod rename;
 pub(crate) mod retry;
 pub(crate) mod revert;
 pub(crate) mod revision;
+mod target_page;
 mod track2;
 pub(crate) mod typed;
 

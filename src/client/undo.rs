@@ -9,7 +9,7 @@ use crate::{
     api::{
         review::VoteSummary,
         timeline::ProposalPlace,
-        undo::{UNDO_BALLOT_REASON, UndoCandidate, UndoStep},
+        undo::{UNDO_BALLOT_REASON, UndoCandidate, UndoStep, WITHDRAWAL_REASON},
     },
     control::calls,
     id::Id,
@@ -17,9 +17,6 @@ use crate::{
     text::{sentence::ReaderContext, undo::NO_PROPOSAL_MESSAGE},
     util::plural::format_count,
 };
-
-/// The reason that the other members read.
-const WITHDRAWAL_REASON: &str = "I take this proposal back";
 
 /// The result of [`Client::execute_undo`].
 pub(crate) struct UndoOutcome {

@@ -6,6 +6,7 @@ use maud::{Html, html};
 
 use super::{
     Console, FormFields, OwnKey,
+    form::TextInput,
     markup::{
         StatusTone, abbreviate_id, build_url, format_count, format_number, render_domain_name,
         render_timestamp, render_untrusted_text, strip_root_dot,
@@ -184,7 +185,9 @@ fn render_undo_form(console: &Console<'_>, place: VotingContext<'_>, id: &str) -
             div {
                 form method="post" action="do" {
                     (hidden_field("act", "revert")) (hidden_field("page", place.id)) (hidden_field("id", id)) (form.render_form_name_field())
-                    (hidden_field("back", place.back)) (form.render_signing_fields(place.seats))
+                    (hidden_field("back", place.back))
+                    (form.render_text_input(TextInput::new("reason", "Reason (optional)")))
+                    (form.render_signing_fields(place.seats))
                     button .secondary .small { (icon(Icon::Undo)) "Propose to undo this change" }
                 }
                 (equivalent_command(&["propose", strip_root_dot(place.page), "revert", &abbreviate_id(id)]))

@@ -492,6 +492,12 @@ impl View {
         self.is_hidden_by_public_dns(path, label) && self.page(&id).is_some_and(known)
     }
 
+    /// Whether the public DNS would win against a root page that has this name.
+    pub(crate) fn hides_root_name(&self, name: &Name) -> bool {
+        let path = QueryName::from(name);
+        self.is_hidden_by_public_dns(&path, path.labels())
+    }
+
     /// The deepest anchor at or above the name, and the label at which its name begins.
     #[inline]
     fn find_deepest_anchor(&self, path: &QueryName) -> Option<(usize, Id)> {

@@ -25,12 +25,14 @@ use crate::{
 mod foreign;
 mod generate;
 mod order;
+mod origin;
 mod read;
 mod records;
 mod write;
 
 pub use foreign::{Neighbours, refused_alone, server, servers_of};
 pub(crate) use order::compare_owners as canonical;
+pub(crate) use origin::DeclaredOrigin;
 pub(crate) use write::is_export;
 pub use write::{Writer, write};
 

@@ -23,8 +23,8 @@ use super::{
 use crate::{
     api::{
         change::{
-            ChangeContent, ChangeDetails, ChangeTense, EffectKind, OperationEffect,
-            OperationsSummary, VoterWarning, WithdrawalKind,
+            CacheTimeChanges, ChangeContent, ChangeDetails, ChangeTense, EffectKind,
+            OperationEffect, OperationsSummary, VoterWarning, WithdrawalKind,
         },
         sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
     },
@@ -142,8 +142,9 @@ fn describe_operations(
     change: &ChangeDetails,
     operations: &OperationsSummary,
 ) -> ChangeDescription {
-    let OperationsSummary { count: total, listed, unlisted, unknown, foreign, .. } = operations;
-    let is_whole = unlisted.is_empty() && *unknown == 0;
+    let OperationsSummary { count: total, listed, unlisted, cache_times, unknown, foreign, .. } =
+        operations;
+    let is_whole = unlisted.is_empty() && cache_times.is_none() && *unknown == 0;
     if is_whole && let Some(mut description) = members::describe(change, listed) {
         warn_of_foreign_changes(change, *foreign, &mut description);
         return description;
@@ -165,6 +166,7 @@ fn describe_operations(
     let of_features = Features::describe_operations(&change.page.name, operations);
     let feature_summary = of_features.summary.clone();
     description.extend(of_features);
+    description.clauses.extend(cache_times.map(describe_cache_times));
 
     if let Some((gravest, _)) = unlisted.first() {
         let list = RichText::list(
@@ -186,10 +188,13 @@ fn describe_operations(
         ));
     }
     warn_of_foreign_changes(change, *foreign, &mut description);
-    let is_partial = *unknown > 0 || !unlisted.is_empty() || feature_summary.is_some();
+    let is_partial = *unknown > 0
+        || !unlisted.is_empty()
+        || feature_summary.is_some()
+        || cache_times.is_some() && description.clauses.len() > 2;
     description.summary = match (total, &listed[..]) {
         (1, [OperationEffect::Link(_) | OperationEffect::Roster(_)]) => description.summary.take(),
-        (_, []) if *unknown == 0 => feature_summary,
+        (_, []) if *unknown == 0 && cache_times.is_none() => feature_summary,
         (1, [OperationEffect::Entry(effect)]) if description.clauses.len() > 2 => {
             let name = domain_name_part(&change.page.name, &effect.entry.owner);
             let changes = format_number_with_noun(description.clauses.len(), "change");
@@ -198,6 +203,15 @@ fn describe_operations(
         _ => is_partial.then(|| change_count_clause(*total)),
     };
     description
+}
+
+fn describe_cache_times(CacheTimeChanges { names, shortest, longest }: CacheTimeChanges) -> Clause {
+    let mut time = records::format_exact_duration(longest);
+    if shortest != longest {
+        time = format!("between {} and {time}", records::format_exact_duration(shortest));
+    }
+    let names = format_number_with_noun(names, "name");
+    Clause::act("change", format!("the cache time of {names} to {time}").into())
 }
 
 /// A batch can list any operation, but a vote on it counts only for its author's operations (G5b).
@@ -227,6 +241,8 @@ fn format_effect_count(kind: EffectKind, n: usize) -> String {
         }
         EffectKind::Delegation => format_number_with_noun(n, "change") + " of who controls a name",
         EffectKind::Wildcard => format_number_with_noun(n, "wildcard"),
+        EffectKind::Redirection => format_number_with_noun(n, "change") + " of where a name leads",
+        EffectKind::CacheTime => format_number_with_noun(n, "change") + " of a cache time",
         EffectKind::Removal => format_number_with_noun(n, "removed name"),
         EffectKind::Replacement => format_number_with_noun(n, "changed name"),
         EffectKind::Publication => {

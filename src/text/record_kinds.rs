@@ -119,6 +119,7 @@ fn decode_txt_rdata(data: &[u8]) -> Option<String> {
     let is_plain = !text.is_empty()
         && text.trim() == text
         && !text.contains('\n')
+        && !(text.starts_with('"') && text.ends_with('"'))
         && super::plain_text::sanitize(&text) == text;
     (is_plain && encode_txt_rdata(&text) == data).then_some(text)
 }

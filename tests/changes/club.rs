@@ -3,8 +3,9 @@
 use std::{
     collections::BTreeSet,
     fs,
+    os::unix::fs::PermissionsExt,
     path::PathBuf,
-    process::{Output, Stdio},
+    process::{Child, Output, Stdio},
 };
 
 use data_encoding::HEXLOWER_PERMISSIVE;
@@ -69,6 +70,23 @@ impl Club {
         let mut command = self.home.program(&program());
         command.current_dir(self.path("")).envs(self.clock.environment()).stderr(Stdio::piped());
         command.args(["--data-dir", machine]).args(line.split_whitespace()).output().unwrap()
+    }
+
+    /// The file of a person's key.
+    pub fn key_file(&self, person: &str) -> PathBuf {
+        self.path(&format!(".config/djdns/keys/{person}.key"))
+    }
+
+    /// Starts a command on the host, for a user who has only this person's key.
+    pub fn start_with_only_key(&mut self, person: &str, line: &str) -> Child {
+        let keys = self.path(&format!("keys-of-{person}"));
+        fs::create_dir(&keys).unwrap();
+        fs::set_permissions(&keys, fs::Permissions::from_mode(0o700)).unwrap();
+        fs::copy(self.key_file(person), keys.join(format!("{person}.key"))).unwrap();
+
+        let mut command = self.home.program(&program());
+        command.current_dir(self.path("")).envs(self.clock.environment()).env("DJDNS_KEYS", keys);
+        command.args(["--data-dir", "host"]).args(line.split_whitespace()).spawn().unwrap()
     }
 
     fn succeed_on(&mut self, machine: &str, line: &str) -> Output {

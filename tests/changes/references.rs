@@ -1,4 +1,4 @@
-//! Names depend on each other: a rename takes a wildcard along, and a deletion warns of the aliases that it breaks.
+//! Names depend on each other: a rename takes a wildcard and the aliases along, and a deletion warns of the aliases that it breaks.
 
 use super::club::Club;
 
@@ -28,8 +28,7 @@ fn a_wildcard_stays_if_its_new_name_is_taken() {
 
 #[test]
 fn author_and_voters_read_of_dead_targets() {
-    for command in ["delete nas.ourclub", "delete nas.ourclub A", "names rename nas.ourclub disks"]
-    {
+    for command in ["delete nas.ourclub", "delete nas.ourclub A"] {
         let mut club = Club::new(2, &format!("{NAS}films CNAME nas\nmail MX 10 nas\n"), "");
         club.says(&format!("{command} --as ann"), 0, "mail.ourclub still points to nas.ourclub");
         club.says(
@@ -50,4 +49,39 @@ fn an_alias_that_moves_too_causes_no_warning() {
         let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(said.contains("disks") && !said.contains("still points"), "{said}");
     }
+}
+
+#[test]
+fn aliases_and_mail_records_follow_a_rename() {
+    let zone = format!("{NAS}films CNAME nas\nmail MX 10 nas\nmail MX 20 other.example.\n");
+    let mut club = Club::new(2, &zone, "");
+    club.run("set songs.ourclub nas --as ann");
+    club.run("names rename nas.ourclub disks --as ann");
+
+    assert_eq!(club.approve_all("host", "ben"), 1);
+    assert_eq!(
+        club.zone(),
+        "disks A 192.0.2.1\nfilms CNAME disks.ourclub.\nmail MX 10 disks.ourclub.\n\
+         mail MX 20 other.example.\nsongs CNAME disks.ourclub.\n"
+    );
+}
+
+#[test]
+fn a_rename_that_is_taken_back_leaves_its_aliases() {
+    let mut club = Club::new(2, &format!("{NAS}films CNAME nas\n"), "");
+    for back in ["delete disks.ourclub", "names rename disks.ourclub nas"] {
+        club.run("names rename nas.ourclub disks --as ann");
+        club.run(&format!("{back} --as ann"));
+        assert_eq!(club.approve_all("host", "ben"), 0, "{back}");
+    }
+}
+
+#[test]
+fn another_persons_alias_stops_a_rename() {
+    let mut club = Club::new(1, NAS, "");
+    club.run("key new zoe");
+    let request = club.run("set shop.ourclub nas --as zoe");
+    club.run(&format!("requests ourclub {request} --approve --as ann"));
+
+    club.says("names rename nas.ourclub disks --as ann", 1, "belongs to another person");
 }

@@ -69,3 +69,34 @@ fn found_asks_about_a_name_without_https() {
     club.run("site publish site www.home --as ann");
     club.says("resolve www.home", 0, "djdns makes no certificates below `home`");
 }
+
+#[test]
+fn no_change_guesses_between_a_club_and_its_subpage() {
+    let mut club = with_subpage();
+    club.write("plain", "printer A 192.0.2.9\n");
+    club.says("names import plain --yes --as ann", 2, "you are in several clubs");
+    club.says("people remove ben --as ann", 2, "you are in several clubs");
+    club.says("delegate --to ben --as ann", 2, "<PAGE>");
+}
+
+#[test]
+fn a_zone_file_names_its_page() {
+    let mut club = with_subpage();
+    for head in ["games.ourclub. SOA a. b. 1 2 3 4 5", "$ORIGIN games.ourclub."] {
+        club.write("zone", &format!("{head}\nchess A 192.0.2.9\n"));
+        club.says("names ourclub import zone --yes --as ann", 1, "is the zone of games.ourclub");
+        club.says("names import zone --as ann", 0, "vote");
+        club.says("inbox --as ben", 0, "chess.games.ourclub");
+    }
+}
+
+#[test]
+fn an_import_leaves_out_a_name_below_a_link() {
+    let mut club = with_subpage();
+    club.write("hosts", "192.0.2.9 chess.games\n192.0.2.8 printer\n");
+    club.says("names ourclub import hosts --as ann", 1, "are left out: chess.games");
+
+    club.approve_all("host", "ben");
+    let zone = club.zone();
+    assert!(zone.contains("printer A") && !zone.contains("chess"), "{zone}");
+}

@@ -22,6 +22,12 @@ pub(crate) enum PlanError {
         at: Name,
         by: RecordType,
     },
+    /// The name is in a root page, below a public top-level domain.
+    PublicName {
+        name: Name,
+    },
+    /// A record of another person points to a name that is to be renamed.
+    ForeignReference(Box<(Name, NameReference)>),
     /// Another member has changed what the author changes, since she has seen the name.
     ChangedMeanwhile {
         name: Name,

@@ -18,7 +18,7 @@ use crate::{
         propose::{
             entry::{self, EntryRecordSets},
             plan::EditPlan,
-            typed::{self, RecordInputSource},
+            typed,
         },
     },
     governance::{
@@ -100,14 +100,7 @@ pub(super) fn check_records(
     }
 
     for (owner, rtype, data) in records {
-        typed::check_record_can_answer(
-            client,
-            plan,
-            owner,
-            rtype,
-            data,
-            RecordInputSource::for_client(client),
-        )?;
+        typed::check_record_can_answer(client, plan, owner, rtype, data)?;
     }
     Ok(())
 }

@@ -119,6 +119,7 @@ impl FileImport<'_> {
         may_undo: bool,
     ) -> Result<ZoneFileDiff> {
         let page = &plan.page.name;
+        client.check_file_is_for_page(self.file, self.text, page)?;
         let hosts = hosts::convert_to_zone_file(client, self.file, self.text, page, &self.ending)?;
         let contents = zone::parse(
             client,
@@ -135,7 +136,8 @@ impl FileImport<'_> {
             )));
         }
         if hosts.is_some() {
-            let difference = diff_hosts_additions(client, plan, contents.entries)?;
+            let mut difference = diff_hosts_additions(client, plan, contents.entries)?;
+            leave_out_hidden_names(client, plan, &mut difference)?;
             confirm_undone_work(client, plan, &difference, may_undo)?;
             return Ok(difference);
         }
@@ -149,7 +151,8 @@ impl FileImport<'_> {
         let (present, unserved) = load_current_entries(client, plan, &contents.entries, scope)?;
         let difference = diff::diff_page_with_zone(page, present, contents.entries, scope)
             .map_err(ClientError::refused)?;
-        let difference = ZoneFileDiff { unserved, ..difference };
+        let mut difference = ZoneFileDiff { unserved, ..difference };
+        leave_out_hidden_names(client, plan, &mut difference)?;
 
         if !difference.spared.is_empty() {
             let names =
@@ -160,6 +163,31 @@ impl FileImport<'_> {
         confirm_undone_work(client, plan, &difference, may_undo)?;
         Ok(difference)
     }
+}
+
+/// Leaves out the new names that would never answer, and says so.
+fn leave_out_hidden_names(
+    client: &mut Client,
+    plan: &EditPlan,
+    difference: &mut ZoneFileDiff,
+) -> Result<()> {
+    let new = difference
+        .entries
+        .iter()
+        .filter(|entry| entry.before.is_empty() && !entry.after.is_empty());
+    let hidden =
+        plan.find_hidden_names(client, &Vec::from_iter(new.map(|entry| entry.owner.clone())))?;
+    if hidden.is_empty() {
+        return Ok(());
+    }
+
+    difference.entries.retain(|entry| hidden.binary_search(&entry.owner).is_err());
+    client.report_omission(format!(
+        "these names would never answer, and are left out: {}\n\
+         A page of its own or the public DNS answers for them. `djdns explain NAME` shows which",
+        format_first_names(to_strings(&hidden).iter().map(String::as_str))
+    ));
+    Ok(())
 }
 
 /// All entries of the page, with the open changes of the author that a zone file replaces. Also the names that she has only proposed.

@@ -83,7 +83,7 @@ pub struct NewRecord {
     /// The record type.
     pub rtype: RecordType,
     /// The data as in a zone file: one element for each field, or one element for all fields. Without quotes, an
-    /// element of a TXT record is one string, even if it has spaces.
+    /// element of a TXT record is one string, even if it has spaces. A target with a dot is a whole name, also without its final dot.
     pub data: Vec<String>,
     /// The time to live in seconds. Default: the TTL of the current records of this type, or one hour.
     pub ttl: Option<u32>,

@@ -5,16 +5,14 @@ use std::net::IpAddr;
 use super::{
     entry,
     plan::{EditPlan, Submitted},
-    typed::{self, RecordInputSource},
+    typed,
 };
 use crate::{
-    api::plan::PageToChange,
     client::{Client, ClientError, ProposeOptions, Result},
-    control::calls,
-    demo,
     page::{
         entry::{Rdata, RecordSet},
-        name::{Name, Owner},
+        name::Name,
+        outside_use::is_reverse_zone,
         record::RecordType,
     },
     text::{change::diff::format_rdata, record_kinds::encode_txt_rdata},
@@ -56,8 +54,8 @@ impl SetOptions {
 impl Client {
     /// Makes a whole name point to a value, as `djdns set` does. The value replaces the name's values of the same kind.
     ///
-    /// `value` has addresses, such as `["192.0.2.1", "2001:db8::1"]`, or one name, which makes an alias, or a record type with
-    /// its data, such as `["MX", "10", "mail.example.org"]`. A member proposes the change and votes for it. Any other key sends a
+    /// `value` has addresses, such as `["192.0.2.1", "2001:db8::1"]`, or one name, which makes an alias, or at a reverse name
+    /// a PTR record. Or it has a record type with its data, such as `["MX", "10", "mail.example.org"]`. A member proposes the change and votes for it. Any other key sends a
     /// request to the members.
     ///
     /// # Errors
@@ -91,40 +89,6 @@ impl Client {
         self.change_name(name, EditAction::Delete, value, None, options)
     }
 
-    /// The name that the user means. A single label that only the demonstration's root could have is in the user's only club.
-    pub(crate) fn qualify_with_club(&mut self, name: &Name) -> Name {
-        let mut in_club = || {
-            if name.labels().count() != 1
-                || self
-                    .call(calls::plan::page_of(name.clone()))
-                    .is_ok_and(|page| !demo::is_root(&page.id))
-            {
-                return None;
-            }
-            let club = self.resolve_club(None).ok()?;
-            name.relative_to(&Name::root()).ok()?.at(&self.page_name(&club).ok()?).ok()
-        };
-        in_club().unwrap_or_else(|| name.clone())
-    }
-
-    /// The page that answers for a name, and the name within that page.
-    pub(crate) fn find_page_for_name(
-        &mut self,
-        name: &Name,
-        options: &ProposeOptions,
-    ) -> Result<(PageToChange, Owner)> {
-        let name = self.qualify_with_club(name);
-        let page = self.call(calls::plan::page_of(name.clone()))?;
-        if demo::is_root(&page.id) && options.key.is_none() {
-            return Err(ClientError::not_found(
-                crate::text::record_kinds::explain_name_outside_pages(&name),
-            ));
-        }
-
-        let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
-        Ok((page, owner))
-    }
-
     /// Changes a name by the plan. `words` are addresses, or a name, or a type with its data.
     fn change_name(
         &mut self,
@@ -147,35 +111,32 @@ impl Client {
             );
         }
 
-        let records = parse_values(self, &words, &page.name)?;
+        let is_reverse = owner.at(&page.name).is_ok_and(|name| is_reverse_zone(&name));
+        let records = parse_values(self, &words, &page.name, is_reverse)?;
         let mut plan = EditPlan::for_page(self, &page.selector, options)?;
+        if verb != EditAction::Delete && page.name.is_root() && plan.needs_request() {
+            self.refuse_new_top_level_name(&owner)?;
+        }
         if verb == EditAction::Add {
             plan.added_types = records.iter().map(|(rtype, _)| *rtype).collect();
         }
 
         for (rtype, data) in records.iter().filter(|_| verb != EditAction::Delete) {
-            typed::check_record_can_answer(
-                self,
-                &plan,
-                &owner,
-                *rtype,
-                data,
-                RecordInputSource::Person,
-            )?;
+            typed::check_record_can_answer(self, &plan, &owner, *rtype, data)?;
         }
         plan.propose_or_request(self, &owner, &|sets| apply_edit_action(sets, verb, &records, ttl))
     }
 }
 
-fn parse_values(client: &Client, words: &[String], page: &Name) -> Result<Vec<TypeAndData>> {
+/// `is_reverse`: the records are for a reverse name.
+fn parse_values(
+    client: &Client,
+    words: &[String],
+    page: &Name,
+    is_reverse: bool,
+) -> Result<Vec<TypeAndData>> {
     let record = |rtype: RecordType, data: &[String]| -> Result<TypeAndData> {
-        let data = typed::qualify_targets(rtype, data, page, RecordInputSource::Person)
-            .map_err(ClientError::invalid)?;
-        if typed::is_text(rtype, &data) {
-            return Ok((rtype, typed::noted_text(client, rtype, &data)?));
-        }
-        typed::warn_of_lost_backslash(client, rtype, &data);
-        Ok((rtype, entry::parse_rdata(rtype, &data, page)?))
+        Ok((rtype, typed::parse_rdata_with_hints(client, rtype, data, page)?))
     };
 
     if let [first, data @ ..] = words
@@ -217,7 +178,9 @@ fn parse_values(client: &Client, words: &[String], page: &Name) -> Result<Vec<Ty
         let rtype = match value.parse() {
             Ok(IpAddr::V4(_)) => RecordType::A,
             Ok(IpAddr::V6(_)) => RecordType::AAAA,
-            Err(_) if values.len() == 1 && !is_like_address => RecordType::CNAME,
+            Err(_) if values.len() == 1 && !is_like_address => {
+                choose_type_for_name(value, is_reverse)?
+            }
             Err(_) => {
                 return Err(ClientError::invalid(format!(
                     "`{value}` is not an IP address\nGive addresses without a port, or one name, or a type with its data, such as TXT \"some text\""
@@ -227,6 +190,19 @@ fn parse_values(client: &Client, words: &[String], page: &Name) -> Result<Vec<Ty
         records.push(record(rtype, &[(*value).to_owned()])?);
     }
     Ok(records)
+}
+
+/// A name as a value makes an alias. At a reverse name it is the host, unless it is a reverse name too (RFC 2317).
+fn choose_type_for_name(value: &str, is_reverse: bool) -> Result<RecordType> {
+    if !is_reverse || Name::parse(value).is_ok_and(|target| is_reverse_zone(&target)) {
+        return Ok(RecordType::CNAME);
+    }
+    if !value.contains('.') {
+        return Err(ClientError::invalid(format!(
+            "a reverse name needs the host's whole name, such as {value}.ourclub"
+        )));
+    }
+    Ok(RecordType::PTR)
 }
 
 fn apply_edit_action(
@@ -262,10 +238,11 @@ fn apply_edit_action(
     Ok(())
 }
 
-/// An alias takes the place of addresses, and an address takes the place of an alias.
+/// An alias takes the place of the records that say where a name leads, and each of them takes the place of an alias.
 fn displaces_type(new: RecordType, old: RecordType) -> bool {
-    let is_address = |rtype| matches!(rtype, RecordType::A | RecordType::AAAA);
+    let is_destination =
+        |rtype| matches!(rtype, RecordType::A | RecordType::AAAA | RecordType::PTR);
     new == old
-        || new == RecordType::CNAME && is_address(old)
-        || old == RecordType::CNAME && is_address(new)
+        || new == RecordType::CNAME && is_destination(old)
+        || old == RecordType::CNAME && is_destination(new)
 }

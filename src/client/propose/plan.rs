@@ -39,7 +39,7 @@ use crate::{
         relations::find_occluding_type,
         revision::RevisionBasis,
     },
-    util::plural::format_count,
+    util::{plural::format_count, sort::CompactSort as _},
 };
 
 /// Entries in one draft request (choice: the response stays well below the limit of a message, unless entries are unusually large).
@@ -316,18 +316,40 @@ impl EditPlan {
         owner: &Owner,
         rtype: RecordType,
     ) -> Result<Option<PlanError>> {
+        let name = owner.at(&self.page.name).map_err(ClientError::invalid)?;
         let path: Vec<Owner> = std::iter::successors(Some(owner.clone()), Owner::parent).collect();
 
         for (above, sets) in path.iter().zip(self.fetch_records(client, &path)?).rev() {
             if let Some(by) = find_occluding_type(above, &sets, owner, rtype)
                 && self.is_served(client, above, by)?
             {
-                let name = owner.at(&self.page.name).map_err(ClientError::invalid)?;
                 let at = above.at(&self.page.name).map_err(ClientError::invalid)?;
                 return Ok(Some(PlanError::Hidden { name, at, by }));
             }
         }
-        Ok(None)
+
+        let is_public = self.page.name.is_root()
+            && !self.find_hidden_names(client, std::slice::from_ref(owner))?.is_empty();
+        Ok(is_public.then_some(PlanError::PublicName { name }))
+    }
+
+    /// Those of these names for which a linked page or the public DNS answers, sorted.
+    pub(crate) fn find_hidden_names(
+        &self,
+        client: &mut Client,
+        owners: &[Owner],
+    ) -> Result<Vec<Owner>> {
+        let mut hidden = Vec::new();
+        for part in owners.chunks(NAMES_PER_DRAFT_MAX) {
+            let page = self.page.name.clone();
+            hidden.extend(client.call(calls::plan::hidden_names(
+                self.page.id,
+                page,
+                part.to_vec(),
+            ))?);
+        }
+        hidden.order();
+        Ok(hidden)
     }
 
     /// Whether a record of [`EditPlan::fetch_records`] is ratified. A record that is only proposed hides nothing yet.

@@ -5,21 +5,23 @@ use super::{
     entry::{self, EntryRecordSets},
     plan::{EditPlan, NameEdit},
     removal::served_or_open_names_below,
-    typed::{self, RecordInputSource},
+    typed,
 };
 use crate::{
-    api::error::plan::PlanNote,
+    api::error::plan::{PlanError, PlanNote},
     client::{Client, ClientError, ProposeOptions, Result},
+    control::calls,
     governance::owners::owned_name_for_record,
     page::{
         entry::RecordSet,
         name::{Name, Owner},
         rdata::ServiceRecord,
         record::RecordType,
+        relations::find_targets_in_page,
         renaming,
     },
     text::display_domain,
-    util::plural::to_strings,
+    util::{plural::to_strings, sort::CompactSort as _},
 };
 
 /// The old and the new name of a rename, as whole names.
@@ -37,6 +39,7 @@ struct RecordMove {
 }
 
 /// Proposes one batch that renames a name, with its wildcard and its service names such as `_smb._tcp`.
+/// The records that point to them get the new names.
 pub(crate) fn rename(
     client: &mut Client,
     old: &Name,
@@ -75,9 +78,17 @@ pub(super) fn submit_rename<T>(
     rename.check_movable_records(client, from, to, &sets)?;
     let (mut moves, staying) = rename.partition_names_below(client, from)?;
     moves.insert(0, RecordMove { from: from.clone(), to: to.clone(), sets });
-    rename.rewrite_targets(&mut moves);
+    let names = rename.list_moved_names(&moves);
+    moves.iter_mut().for_each(|record_move| rewrite_targets(&mut record_move.sets, &names));
 
-    let edits: Vec<NameEdit<'_>> = moves.iter().flat_map(RecordMove::to_edits).collect();
+    let mut edits: Vec<NameEdit<'_>> = moves.iter().flat_map(RecordMove::to_edits).collect();
+    for source in rename.find_referring_names(client, &moves)? {
+        let edit = NameEdit::new(source, |sets| {
+            rewrite_targets(sets, &names);
+            Ok(())
+        });
+        edits.push(NameEdit { group: Some(0), ..edit });
+    }
     let result = submit(client, &edits)?;
 
     if !staying.is_empty() {
@@ -117,14 +128,7 @@ impl RenamePlan<'_> {
                     set.rtype
                 )));
             }
-            typed::check_record_can_answer(
-                client,
-                self.plan,
-                to,
-                set.rtype,
-                &set.rdata[0],
-                RecordInputSource::Person,
-            )?;
+            typed::check_record_can_answer(client, self.plan, to, set.rtype, &set.rdata[0])?;
         }
         Ok(())
     }
@@ -174,10 +178,53 @@ impl RenamePlan<'_> {
         name.relative_to(page).ok()
     }
 
-    /// Lets moved records that point to the old name point to the new name, as `*.nas` does if it is an alias of `nas`.
-    fn rewrite_targets(&self, moves: &mut [RecordMove]) {
-        for set in moves.iter_mut().flat_map(|record_move| &mut record_move.sets) {
-            renaming::replace_name_in_set(set, &self.old, &self.new);
+    /// The old and the new whole name of each move.
+    fn list_moved_names(&self, moves: &[RecordMove]) -> Vec<(Name, Name)> {
+        let page = &self.plan.page.name;
+        let whole = |step: &RecordMove| Some((step.from.at(page).ok()?, step.to.at(page).ok()?));
+        moves.iter().filter_map(whole).collect()
+    }
+
+    /// The other names with records that point to a moved name: served records, and the author's proposed records.
+    fn find_referring_names(
+        &self,
+        client: &mut Client,
+        moves: &[RecordMove],
+    ) -> Result<Vec<Owner>> {
+        let page = &self.plan.page;
+        let moved: Vec<Owner> = moves.iter().map(|step| step.from.clone()).collect();
+        let is_in_move =
+            |owner: &Owner| moves.iter().any(|step| [&step.from, &step.to].contains(&owner));
+
+        let mut sources = Vec::new();
+        let call = calls::plan::references_to_move(page.id, self.plan.author(), moved.clone());
+        for (reference, is_foreign) in client.call(call)? {
+            if is_foreign && !is_in_move(&reference.source) {
+                let found = Box::new((page.name.clone(), reference));
+                return Err(PlanError::ForeignReference(found).into());
+            }
+            sources.push(reference.source);
+        }
+
+        let open = self.plan.names_with_open_changes(client)?;
+        for (owner, sets) in open.iter().zip(self.plan.fetch_records(client, &open)?) {
+            if find_targets_in_page(&page.name, &sets).iter().any(|target| moved.contains(target)) {
+                sources.push(owner.clone());
+            }
+        }
+
+        sources.retain(|source| !is_in_move(source));
+        sources.order();
+        sources.dedup();
+        Ok(sources)
+    }
+}
+
+/// Lets records that point to an old name point to its new name.
+fn rewrite_targets(sets: &mut [RecordSet], names: &[(Name, Name)]) {
+    for set in sets {
+        for (old, new) in names {
+            renaming::replace_name_in_set(set, old, new);
         }
     }
 }

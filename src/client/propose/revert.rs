@@ -10,20 +10,20 @@ use super::{
 };
 use crate::{
     api::{
-        change::UndoneWork,
         effect::{AppliedChanges, IrreversibleReason, LaterChange},
         error::action::ActionError,
         report::effect::{ChangedEntry, RevertedEntry, changed_types, undo_entry_change},
-        sentence::RichText,
+        sentence::{RichText, SentencePart},
         undo::UndoBlocker,
     },
     client::{Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::KeyNames},
     control::calls,
+    limits::REVIEW_VALUES_MAX,
     page::{
         entry::{RecordSet, RecordSets},
         name::{Name, Owner},
     },
-    text::{change::undone_work, plain_text::sanitize},
+    text::{change::domain_name_part, plain_text::sanitize, sentence::words},
 };
 
 /// The proposal that undoes an earlier change.
@@ -108,16 +108,22 @@ impl RevertPlan {
         })
     }
 
-    /// The later changes that stay, such as "ben's change of www.ourclub".
+    /// The later changes that stay, such as "ben's change of www.ourclub (25a7c118)".
     pub(crate) fn describe_later_changes(&self) -> Option<RichText> {
-        let mut work = Vec::new();
-        for kept in &self.reversal.kept {
-            let newest = kept.later.first();
-            work.extend(newest.map(|later| UndoneWork::new(later.author, kept.owner.clone())));
-        }
+        let describe = |kept: &OverwrittenRecords| {
+            let later = kept.later.first()?;
+            Some(words![
+                SentencePart::Possessive(later.author.to_string()),
+                " change of ",
+                domain_name_part(&self.plan.page.name, &kept.owner),
+                format!(" ({})", later.id.short())
+            ])
+        };
 
-        let texts = undone_work::describe_by_author(&self.plan.page.name, &work);
-        (!texts.is_empty()).then(|| RichText::list(texts, 0, "and"))
+        let mut texts: Vec<RichText> = self.reversal.kept.iter().filter_map(describe).collect();
+        let more = texts.len().saturating_sub(REVIEW_VALUES_MAX);
+        texts.truncate(REVIEW_VALUES_MAX);
+        (!texts.is_empty()).then(|| RichText::list(texts, more, "and"))
     }
 
     /// Notes what stays, with the ids and commands that change it. Fails if nothing can be undone.
@@ -144,8 +150,8 @@ impl RevertPlan {
 
     pub(crate) fn propose(self, client: &mut Client) -> Result<Reverted> {
         let RevertPlan { mut plan, effect, reversal } = self;
-        let id = effect.id.short();
-        plan.options.reason.get_or_insert_with(|| format!("reverts {id} ({})", effect.summary()));
+        // The reason of her open change is no reason for an undo.
+        plan.options.reason.get_or_insert_default();
 
         if effect.batch.is_none() {
             for line in reversal.entries.iter().flat_map(EntryDiff::to_diff_lines) {
@@ -212,7 +218,7 @@ struct RevertDiff {
 /// Records at a name that were changed again since.
 struct OverwrittenRecords {
     owner: Owner,
-    /// The later changes, newest first.
+    /// The later changes that block the undo, newest first.
     later: Vec<LaterChange>,
     /// The records that undoing would lose: the records as they were left, and as they are.
     lost: EntryDiff,

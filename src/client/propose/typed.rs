@@ -1,28 +1,25 @@
 //! Reads the records that people type, in the terminal and in the console.
 //!
-//! The target of a record is read as follows, here in the page `mylab`:
+//! Every command reads them in the same way, with or without a terminal. Only zone files keep RFC 1035. In the page `mylab`:
 //!
-//! | typed | by `set`, `add` and the console | by `propose` and `request` in a script |
-//! |---|---|---|
-//! | `nas` or `nas.mylab` | `nas.mylab.` | `nas.mylab.` |
-//! | `www.example.com` | `www.example.com.` | `www.example.com.mylab.`, as in a zone file, with a note |
-//! | a URL | an error | an error |
-//! | an IP address | an error | a name such as `192.0.2.1.mylab.`, with a note |
+//! | typed target | means |
+//! |---|---|
+//! | `nas` or `nas.mylab` | `nas.mylab.` |
+//! | `www.example.com` | `www.example.com.` |
+//! | a URL, or an IP address | an error |
 //!
 //! A target with other letters than ASCII is stored in its `xn--` form.
 //!
-//! A record that could never be answered is refused: a record below a link, a record that a delegation (NS) or a DNAME hides, and an
-//! alias that points to itself. In a script, only the record below a link is refused, and the others cause a warning. Addresses below a
-//! delegation are accepted, because resolvers need them as glue.
+//! A record that could never be answered is refused: a record below a link, a record that a delegation (NS), a DNAME or the public DNS
+//! hides, and an alias that points to itself. Addresses below a delegation are accepted, because resolvers need them as glue.
 
-pub(super) mod text;
+pub(crate) mod text;
 
 use std::net::IpAddr;
 
 use self::text::TypedText;
 use super::{entry, plan::EditPlan};
 use crate::{
-    api::error::plan::PlanError,
     client::{Client, ClientError, Result, pages::file_format::is_reverse_zone},
     page::{
         entry::Rdata,
@@ -34,25 +31,6 @@ use crate::{
     util::text_file::{LookAlike, look_alike},
 };
 
-/// Who wrote a record.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum RecordInputSource {
-    /// A target with a dot is a whole name.
-    Person,
-    /// Released scripts write targets as in a zone file. They get a warning where a person's record is refused.
-    Script,
-}
-
-impl RecordInputSource {
-    pub(crate) fn for_client(client: &Client) -> RecordInputSource {
-        if client.ui().can_confirm() {
-            RecordInputSource::Person
-        } else {
-            RecordInputSource::Script
-        }
-    }
-}
-
 /// Reads a record for `owner`, and checks that it can answer.
 pub(crate) fn parse_checked_record(
     client: &mut Client,
@@ -62,14 +40,7 @@ pub(crate) fn parse_checked_record(
     words: &[String],
 ) -> Result<Rdata> {
     let data = parse_rdata_with_hints(client, rtype, words, &plan.page.name)?;
-    check_record_can_answer(
-        client,
-        plan,
-        owner,
-        rtype,
-        &data,
-        RecordInputSource::for_client(client),
-    )?;
+    check_record_can_answer(client, plan, owner, rtype, &data)?;
     Ok(data)
 }
 
@@ -80,7 +51,7 @@ pub(crate) fn parse_rdata_with_hints(
     words: &[String],
     page: &Name,
 ) -> Result<Rdata> {
-    let words = qualify_targets(rtype, words, page, RecordInputSource::for_client(client))
+    let words = qualify_targets(rtype, words, page)
         .map_err(|cause| ClientError::invalid(format!("invalid {rtype} data: {cause}")))?;
     if is_text(rtype, &words) {
         return noted_text(client, rtype, &words);
@@ -105,6 +76,9 @@ pub(crate) fn is_text(rtype: RecordType, words: &[String]) -> bool {
 /// Reads a text, and tells the user if readers get another text.
 pub(crate) fn noted_text(client: &Client, rtype: RecordType, words: &[String]) -> Result<Rdata> {
     let invalid = |refusal| ClientError::invalid(format!("invalid {rtype} data: {refusal}"));
+    if let Some(refusal) = words.iter().find_map(|word| text::explain_ambiguous_escape(word)) {
+        return Err(ClientError::invalid(refusal));
+    }
     let text = TypedText::read(words).map_err(invalid)?;
     let data = text.data().map_err(invalid)?;
 
@@ -147,24 +121,14 @@ pub(crate) fn check_record_can_answer(
     owner: &Owner,
     rtype: RecordType,
     data: &Rdata,
-    typist: RecordInputSource,
 ) -> Result<()> {
     let is_own_name = |name: Name| name.wire().eq_ignore_ascii_case(&data.0);
-    let error = match plan.find_record_obstacle(client, owner, rtype)? {
-        Some(below_link @ PlanError::Hidden { by: RecordType::PAGE, .. }) => {
-            return Err(below_link.into());
-        }
-        Some(hidden) => hidden.into(),
-        None if rtype == RecordType::CNAME && owner.at(&plan.page.name).is_ok_and(is_own_name) => {
-            ClientError::invalid("an alias cannot point to itself")
-        }
-        None => return Ok(()),
-    };
-
-    if typist == RecordInputSource::Person {
-        return Err(error);
+    if let Some(obstacle) = plan.find_record_obstacle(client, owner, rtype)? {
+        return Err(obstacle.into());
     }
-    client.warn(error);
+    if rtype == RecordType::CNAME && owner.at(&plan.page.name).is_ok_and(is_own_name) {
+        return Err(ClientError::invalid("an alias cannot point to itself"));
+    }
     Ok(())
 }
 
@@ -173,7 +137,6 @@ pub(crate) fn qualify_targets(
     rtype: RecordType,
     words: &[String],
     page: &Name,
-    typist: RecordInputSource,
 ) -> Result<Vec<String>, String> {
     if let Some(found) = look_alike_in(rtype, words) {
         return Err(found.to_string());
@@ -189,7 +152,7 @@ pub(crate) fn qualify_targets(
         let mut word = word.clone();
         for (offset, Token { raw, quoted, at }) in fields.iter().enumerate().rev() {
             if rdata::is_name_field(rtype, position + offset)
-                && let Some(name) = qualify_target(&String::from_utf8_lossy(raw), page, typist)?
+                && let Some(name) = qualify_target(&String::from_utf8_lossy(raw), page)?
             {
                 let start = at + usize::from(*quoted);
                 word.replace_range(start..start + raw.len(), &name);
@@ -202,11 +165,7 @@ pub(crate) fn qualify_targets(
 }
 
 /// The whole name that a target means, with its final dot. `None` if the text is read as in a zone file.
-fn qualify_target(
-    text: &str,
-    page: &Name,
-    typist: RecordInputSource,
-) -> Result<Option<String>, String> {
+fn qualify_target(text: &str, page: &Name) -> Result<Option<String>, String> {
     // Classless reverse zones have slashes in their names (RFC 2317).
     let is_reverse = text.contains('/')
         && (is_reverse_zone(page) || text.ends_with(".arpa."))
@@ -215,17 +174,7 @@ fn qualify_target(
         return Ok(None);
     }
 
-    match parse_target_name(text, page) {
-        Err(cause) if typist == RecordInputSource::Person || text.contains("://") => Err(cause),
-        // A zone file has only A-labels, so no script means a relative name by it.
-        Ok(name) if !text.is_ascii() => Ok(Some(name.to_string())),
-        Ok(_) if text.ends_with('.') || page.is_root() => Ok(None),
-        Ok(name) if typist == RecordInputSource::Person => Ok(Some(name.to_string())),
-        Ok(name) if Name::parse(text).is_ok_and(|typed| typed.is_at_or_below(page)) => {
-            Ok(Some(name.to_string()))
-        }
-        _ => Ok(None),
-    }
+    Ok(Some(parse_target_name(text, page)?.to_string()))
 }
 
 /// The name that a record points to. A name without a dot is in the page.
@@ -277,16 +226,16 @@ mod tests {
     use super::*;
     use crate::text::change::diff::format_rdata;
 
-    fn read(record: &str, typist: RecordInputSource) -> Option<String> {
+    fn read(record: &str) -> Option<String> {
         let page = Name::parse("mylab").unwrap();
         let (rtype, data) = record.split_once(' ').unwrap();
         let rtype = rtype.parse().unwrap();
-        let words = qualify_targets(rtype, &[data.to_owned()], &page, typist).ok()?;
+        let words = qualify_targets(rtype, &[data.to_owned()], &page).ok()?;
         Some(format_rdata(rtype, &entry::parse_rdata(rtype, &words, &page).ok()?.0))
     }
 
     #[test]
-    fn people_and_scripts_mean_the_same_in_the_page() {
+    fn a_target_without_a_dot_is_in_the_page() {
         for (record, meant) in [
             ("CNAME nas.mylab", Some("nas.mylab.")),
             ("CNAME nas", Some("nas.mylab.")),
@@ -296,39 +245,28 @@ mod tests {
             ("MX 10 mylab", Some("10 mylab.")),
             ("MX 0 .", Some("0 .")),
             ("SRV 1 2 3 nas.mylab", Some("1 2 3 nas.mylab.")),
-            (
-                "HTTPS 1 nas.mylab alpn=\"h2\"",
-                read("HTTPS 1 nas alpn=h2", RecordInputSource::Script).as_deref(),
-            ),
+            ("HTTPS 1 nas.mylab alpn=\"h2\"", read("HTTPS 1 nas alpn=h2").as_deref()),
             ("TXT see nas.mylab", Some("\"see nas.mylab\"")),
             ("CNAME https://www.example.com/", None),
         ] {
-            assert_eq!(read(record, RecordInputSource::Person).as_deref(), meant, "{record}");
-            assert_eq!(read(record, RecordInputSource::Script).as_deref(), meant, "{record}");
+            assert_eq!(read(record).as_deref(), meant, "{record}");
         }
     }
 
     #[test]
     fn a_sentence_may_have_any_characters() {
         for text in ["at the “Red Lion”", "we 👨\u{200d}👩", "7\u{a0}pm"] {
-            assert!(read(&format!("TXT {text}"), RecordInputSource::Person).is_some(), "{text}");
+            assert!(read(&format!("TXT {text}")).is_some(), "{text}");
         }
         for record in ["TXT “hello”", "TXT v=spf1\u{a0}mx", "CAA 0 issue example.org”"] {
-            assert_eq!(read(record, RecordInputSource::Person), None, "{record}");
+            assert_eq!(read(record), None, "{record}");
         }
     }
 
     #[test]
-    fn only_a_script_keeps_relative_targets() {
-        assert_eq!(
-            read("CNAME www.example.com", RecordInputSource::Person).unwrap(),
-            "www.example.com."
-        );
-        assert_eq!(
-            read("CNAME git.server", RecordInputSource::Script).unwrap(),
-            "git.server.mylab."
-        );
-        assert_eq!(read("CNAME 192.0.2.1", RecordInputSource::Person), None);
-        assert_eq!(read("CNAME 10.0.0.1/admin", RecordInputSource::Person), None);
+    fn a_target_with_a_dot_is_a_whole_name() {
+        assert_eq!(read("CNAME www.example.com").unwrap(), "www.example.com.");
+        assert_eq!(read("CNAME 192.0.2.1"), None);
+        assert_eq!(read("CNAME 10.0.0.1/admin"), None);
     }
 }

@@ -41,11 +41,15 @@ pub(super) fn site_view(
         (editor::name_field(page, &form, name))
         (hidden_field("replaces", query.get("to")))
         (editor::reason_field(&form, query.get("reason")))
-        (render_form_footer(page, &form, "publish-site", "Propose the site"))
+        (render_form_footer(page, &form, "publish-site", if page.is_claimed { "Publish the site" } else { "Propose the site" }))
         (equivalent_command(&["site", "publish", "FOLDER", &format!("www{}", page.domain_suffix())]))
     };
-    let lead =
-        "The members can preview the site before they vote. Their machines then keep it online.";
+    let lead = match page.is_claimed {
+        true => "The site is online at once. A claimed name needs no vote.",
+        false => {
+            "The members can preview the site before they vote. Their machines then keep it online."
+        }
+    };
     view(console, page, ("Add a site", lead), "site", fields)
 }
 
@@ -57,7 +61,10 @@ pub(super) fn music_view(console: &Console<'_>, page: &DisplayedPage) -> Console
         (render_form_footer(page, &form, "add-music", "Propose the music"))
         (equivalent_command(&["track", "add", "FOLDER", "--page", page.title()]))
     };
-    let lead = "The members can listen before they vote. Add only music that you may share.";
+    let lead = match page.is_claimed {
+        true => "The music is listed at once. Add only music that you may share.",
+        false => "The members can listen before they vote. Add only music that you may share.",
+    };
     view(console, page, ("Add music", lead), "music", fields)
 }
 

@@ -78,7 +78,8 @@ pub(crate) fn render_record_changes(
             lines.extend_from_slice(report);
             continue;
         };
-        lines.extend(diff::diff_records(&data.entry, data.lists_unchanged, true));
+        lines.extend(diff::diff_records(&data.entry, data.lists_unchanged, false));
+        lines.extend(diff::diff_music(&data.entry));
         if let Some(removed @ SiteChange::Removed) = &data.site {
             lines.extend(diff::describe_site_change(removed));
         }

@@ -6,8 +6,11 @@ use crate::{
         review::VoteSummary,
         sentence::{ChangeReview, RichText, SentencePart},
     },
-    client::{Choice, Client, Id, Petition, signing::KeyNames},
-    text::sentence::{ReaderContext, words},
+    client::{Choice, Client, Id, Petition, ProposalState, signing::KeyNames},
+    text::{
+        review::standing::describe_proposal_state,
+        sentence::{ReaderContext, words},
+    },
 };
 
 /// "You proposed to …", and what became of the proposal or batch.
@@ -41,6 +44,24 @@ pub(crate) fn describe_cast_vote(
     };
     describe_outcome(client, page, id, "Your vote is recorded.", &|review| {
         words![verb, review.noun_phrase(), review.description.aim(), "."]
+    })
+}
+
+/// "Your vote does not pass ben's proposal to …", and why. The vote is cast, and counts if other votes change.
+pub(crate) fn describe_vain_approval(
+    client: &mut Client,
+    page: &str,
+    id: Id,
+    state: ProposalState,
+) -> String {
+    let state = describe_proposal_state(state, None);
+    describe_outcome(client, page, id, &format!("The proposal {state}."), &|review| {
+        words![
+            "Your vote does not pass ",
+            review.noun_phrase(),
+            review.description.aim(),
+            format!(". It {state}.")
+        ]
     })
 }
 

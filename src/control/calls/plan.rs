@@ -50,6 +50,11 @@ declare_calls! {
         = InternalRequest::Plan(PlanRequest::NextSeal(page, author)), InternalAnswer::Plan(PlanAnswer::NextSeal(next)) => next;
     references(page: Id, targets: Vec<Owner>) -> Vec<NameReference>
         = InternalRequest::Plan(PlanRequest::References(page, targets)), InternalAnswer::Plan(PlanAnswer::References(found)) => found;
+    references_to_move(page: Id, author: Option<PublicKey>, targets: Vec<Owner>) -> Vec<(NameReference, bool)>
+        = InternalRequest::Plan(PlanRequest::ReferencesToMove(page, author, targets)),
+        InternalAnswer::Plan(PlanAnswer::ReferencesToMove(found)) => found;
+    hidden_names(page: Id, origin: Name, owners: Vec<Owner>) -> Vec<Owner>
+        = InternalRequest::Plan(PlanRequest::HiddenNames { page, origin, owners }), InternalAnswer::Plan(PlanAnswer::Names(names)) => names;
     write(page: Id, changes: Vec<(Owner, EntryDelta)>) -> Vec<Id>
         = InternalRequest::Plan(PlanRequest::Write(page, changes)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
 }

@@ -9,7 +9,7 @@ use crate::{
         change::OperationSubject,
         effect::{AppliedChanges, IrreversibleReason, LaterChange, PreviousValues},
         error::proposal::ProposalError,
-        report::effect::ChangedEntry,
+        report::effect::{ChangedEntry, changed_types, undo_entry_change},
         request::Failure,
     },
     governance::{
@@ -25,8 +25,8 @@ use crate::{
     page::{Page, entry::RecordSets},
 };
 
-/// Later changes of an entry that are listed (choice: a line for each).
-const LATER_CHANGES_MAX: usize = 3;
+/// Later changes of an entry that are searched for the one that blocks an undo (choice: few names change more often).
+const LATER_CHANGES_MAX: usize = 32;
 /// Statements that are looked up one by one (choice: a batch within the default number of slots).
 const STATEMENT_LOOKUPS_MAX: usize = 300;
 
@@ -113,7 +113,8 @@ pub(crate) fn report_effect(
         let before = before.into_vec();
         let after = changed.after.into_vec();
         let entry = ChangedEntry { owner: changed.owner, before, after, later: Vec::new() };
-        effect.entries.push((entry, list_later_changes(page, &versions, &register, id)));
+        let blocking = list_blocking_changes(page, &versions, &entry, id);
+        effect.entries.push((entry, blocking));
     }
     Ok(effect)
 }
@@ -137,7 +138,9 @@ fn load_versions(node: &Node, page: &Governance, prefix: &str) -> Result<EntryVe
         }
         let newest = page.version(&operation.change.register());
         let parent = |id: &Id| Some(stored(id)?.as_operation()?.change.parent());
-        ids.extend(std::iter::successors(Some(newest), parent).take(LATER_CHANGES_MAX));
+        let later =
+            std::iter::successors(Some(newest), parent).take_while(|id| *id != statement.id());
+        ids.extend(later.take(LATER_CHANGES_MAX));
     }
     EntryVersionLog::read_for_operations(node, page.page(), &ids)
 }
@@ -214,23 +217,39 @@ fn explain_nothing_to_undo(page: &Governance, versions: &EntryVersionLog, id: &I
     }
 }
 
-/// The newest changes of a value since an operation, newest first.
-fn list_later_changes(
+/// The changes that keep an operation from being undone, newest first. Other later changes of its entry are left out.
+fn list_blocking_changes(
     page: &Governance,
     versions: &EntryVersionLog,
-    register: &Register,
+    undone: &ChangedEntry,
     id: &Id,
 ) -> Vec<LaterChange> {
-    let mut later = Vec::new();
-    let mut version = page.version(register);
+    // The types that an undo would have to leave alone if the entry had these records.
+    let blocked_types = |sets: &RecordSets| {
+        let reverted = undo_entry_change(undone, sets.as_slice());
+        match RecordSets::admit(reverted.sets, &undone.owner, page.page().name()) {
+            Ok(_) => reverted.kept,
+            Err(_) => changed_types(undone),
+        }
+    };
+
+    let mut unexplained = blocked_types(&page.ratified(&undone.owner).0);
+    let mut blocking = Vec::new();
+    let mut version = page.version(&Register::Entry(undone.owner.clone()));
     while version != *id
-        && later.len() < LATER_CHANGES_MAX
+        && !unexplained.is_empty()
         && let Some(statement) = versions.statement(&version)
         && let Some(operation) = statement.as_operation()
-        && let Some(subject) = find_subject(versions, &version)
+        && let Some(change) = versions.entry_change(&version)
+        && let Some(before) = &change.before
     {
-        later.push(LaterChange { id: version, author: statement.author(), subject });
+        let blocked_before = blocked_types(before);
+        if unexplained.iter().any(|rtype| !blocked_before.contains(rtype)) {
+            let subject = OperationSubject::of_entry(&change);
+            blocking.push(LaterChange { id: version, author: statement.author(), subject });
+            unexplained.retain(|rtype| blocked_before.contains(rtype));
+        }
         version = operation.change.parent();
     }
-    later
+    blocking
 }

@@ -8,7 +8,7 @@ use crate::{
     },
     governance::{
         Governance,
-        petition::{Petition, edit::Edit, inbox::Fate, request::RequestKey},
+        petition::{Asking, Petition, edit::Edit, inbox::Fate, request::RequestKey},
     },
     id::Id,
     node::{
@@ -16,6 +16,7 @@ use crate::{
         petitions::{inbox, outbox, requested},
     },
     page::{
+        delta::find_record_set,
         entry::{RecordSet, RecordSets},
         name::Name,
     },
@@ -46,23 +47,44 @@ pub(super) fn entry_change_for_display(
     EntryChange { owner: asking.owner.clone(), before: Some(before), after }
 }
 
+/// The records beside which a petition is shown. `has_ended`: it no longer waits for a member.
+fn find_records_before(
+    page: &Governance,
+    petition: &Petition,
+    edit: Option<&Edit>,
+    operation: Option<Id>,
+    has_ended: bool,
+) -> RecordSets {
+    let Asking { owner, sets, .. } = petition.asking();
+    // An accepted petition may be ratified already. The diff shows the version that it changed.
+    if let Some(proposal) = operation.and_then(|operation| page.proposal(&operation)) {
+        return entry_version::find_records_at_version(
+            page,
+            owner,
+            proposal.operation().change.parent(),
+        );
+    }
+    let present = page.ratified(owner).0;
+    if !has_ended {
+        return present;
+    }
+
+    // The name may have changed since. Beside its present records, the petition would ask for things that its author never saw.
+    let after = edit.map_or_else(|| sets.clone(), |edit| edit.apply(sets, present.as_slice()));
+    let mut deleted = present.into_vec();
+    deleted.retain(|set| find_record_set(&after, set.rtype).is_none());
+    RecordSets::admit(deleted, owner, page.page().name()).unwrap_or_default()
+}
+
 /// The records that a petition changes. `operation` is the operation that proposes it.
 pub(super) fn build_record_diff(
     page: &Governance,
     petition: &Petition,
     edit: Option<&Edit>,
     operation: Option<Id>,
+    has_ended: bool,
 ) -> ChangeDiff {
-    let owner = &petition.asking().owner;
-    // An accepted petition may be ratified already. The diff shows the version that it changed.
-    let before = match operation.and_then(|operation| page.proposal(&operation)) {
-        Some(proposal) => entry_version::find_records_at_version(
-            page,
-            owner,
-            proposal.operation().change.parent(),
-        ),
-        None => page.ratified(owner).0,
-    };
+    let before = find_records_before(page, petition, edit, operation, has_ended);
     let entry = entry_change_for_display(page.page().name(), petition, edit, before);
     let grant = operations::link_grant_context(page, &entry);
     ChangeDiff { id: petition.id(), entry, lists_unchanged: false, grant, site: None }
@@ -98,6 +120,8 @@ pub(super) struct StoredPetition {
     pub edit: Option<Edit>,
     /// The operation with which a participant has taken it up.
     pub operation: Option<Id>,
+    /// Whether it no longer waits for a member.
+    pub has_ended: bool,
 }
 
 impl StoredPetition {
@@ -123,6 +147,7 @@ pub(super) fn find_stored_petition(
         return Ok(sent.map(|sent| StoredPetition {
             edit: Edit::split_from_message(sent.petition.asking()).1,
             operation: if let SentFate::TakenUp(id) = sent.fate(now.0) { Some(id) } else { None },
+            has_ended: !matches!(sent.fate(now.0), SentFate::OnItsWay | SentFate::Waiting),
             petition: sent.petition,
         }));
     };
@@ -130,6 +155,7 @@ pub(super) fn find_stored_petition(
     Ok(Some(StoredPetition {
         edit: requested::find_requested_edit(node, page, &row),
         operation: if let Fate::TakenUp(id) = fate { Some(id) } else { None },
+        has_ended: fate != Fate::Waiting,
         petition: row.petition,
     }))
 }

@@ -622,7 +622,10 @@ pub(crate) fn report_with_progress(
         }
         Some(name) => (PetitionPurpose::Join(name.clone()), Vec::new(), None, ""),
         None => {
-            let diff = petition_changes::build_record_diff(page, petition, edit, operation);
+            let has_ended =
+                !matches!(status.state, PetitionState::OnItsWay | PetitionState::Waiting);
+            let diff =
+                petition_changes::build_record_diff(page, petition, edit, operation, has_ended);
             (
                 PetitionPurpose::Records(OperationSubject::of_entry(&diff.entry)),
                 all_diff_lines(&diff),
@@ -631,7 +634,9 @@ pub(crate) fn report_with_progress(
             )
         }
     };
-    let is_taken_up = proposed.is_some() || inbox::has_joined(page, petition);
+    // Its author may join by a later request, and this one stays refused or withdrawn.
+    let is_taken_up = proposed.is_some()
+        || inbox::has_joined(page, petition) && status.state != PetitionState::Refused;
     Reported {
         id: petition.id(),
         page: page.page().name().clone(),

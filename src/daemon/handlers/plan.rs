@@ -20,7 +20,11 @@ use crate::{
         plan::{PageToChange, PlanAnswer, PlanRequest},
         request::Failure,
     },
-    governance::{Governance, State, agenda, operation::Register},
+    governance::{
+        Governance, State, agenda,
+        operation::Register,
+        owners::{nearest_owner_key, owned_name_for_record},
+    },
     hooks::Features,
     id::Id,
     key::PublicKey,
@@ -32,6 +36,8 @@ use crate::{
         change::RecordUpdate,
         delta::{EntryDelta, find_record_set},
         name::{Name, Owner},
+        outside_use::is_reverse_zone,
+        relations::NameReference,
     },
 };
 
@@ -91,6 +97,14 @@ pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, F
             let references = NameReferences::from_page(&require_stored_page(node, &page)?);
             let found = targets.iter().flat_map(|target| references.find_by_target(target));
             PlanAnswer::References(found.cloned().collect())
+        }
+        PlanRequest::ReferencesToMove(page, author, targets) => PlanAnswer::ReferencesToMove(
+            list_references_to_move(&require_stored_page(node, &page)?, author, &targets),
+        ),
+        PlanRequest::HiddenNames { page, origin, mut owners } => {
+            let page = node.page(&page);
+            owners.retain(|owner| is_hidden(node, page.as_ref(), &origin, owner));
+            PlanAnswer::Names(owners)
         }
         PlanRequest::Write(page, changes) => {
             PlanAnswer::Ids(write_with_name_key(node, &page, &changes)?)
@@ -163,6 +177,38 @@ fn describe_target_page(
             && !page.page().is_demonstration()
             && is_hosted_elsewhere(),
     }
+}
+
+fn list_references_to_move(
+    page: &Governance,
+    author: Option<PublicKey>,
+    targets: &[Owner],
+) -> Vec<(NameReference, bool)> {
+    let references = NameReferences::from_page_of_any_size(page);
+    let is_foreign = |reference: &NameReference| {
+        let owner = nearest_owner_key(page, &reference.source);
+        owner.is_some() && owner != author && owner != nearest_owner_key(page, &reference.target)
+    };
+
+    let found = targets.iter().flat_map(|target| references.find_by_target(target));
+    found.map(|reference| (reference.clone(), is_foreign(reference))).collect()
+}
+
+/// Whether a linked page or the public DNS answers for a name. `page` is `None` for a light copy.
+fn is_hidden(node: &Node, page: Option<&Governance>, origin: &Name, owner: &Owner) -> bool {
+    // The record of an owner is read from the page, and not by DNS.
+    if owned_name_for_record(owner).is_some() {
+        return false;
+    }
+
+    let mut above = std::iter::successors(owner.parent(), Owner::parent);
+    let is_below_link =
+        page.is_some_and(|page| above.any(|above| page.ratified(&above).0.page_link().is_some()));
+
+    // Whether the root page answers a reverse name depends on the entry that it is about to get.
+    let is_public =
+        |name: Name| !is_reverse_zone(&name) && node.view().load().hides_root_name(&name);
+    is_below_link || origin.is_root() && owner.at(origin).is_ok_and(is_public)
 }
 
 fn outdated_grants(node: &Node, page: &Governance, author: &PublicKey) -> Vec<Id> {

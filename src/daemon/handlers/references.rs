@@ -20,11 +20,15 @@ pub(super) struct NameReferences(HashMap<Owner, Vec<NameReference>>);
 
 impl NameReferences {
     pub(crate) fn from_page(page: &Governance) -> NameReferences {
-        let mut found = NameReferences::default();
         if page.page().entry_count() > SEARCHED_NAMES_MAX {
-            return found;
+            return NameReferences::default();
         }
+        NameReferences::from_page_of_any_size(page)
+    }
 
+    /// For a rename, which must miss no reference.
+    pub(crate) fn from_page_of_any_size(page: &Governance) -> NameReferences {
+        let mut found = NameReferences::default();
         for (owner, types, entry) in page.outline() {
             // Decoding the records costs most, and most names have only addresses.
             if !types.into_iter().any(has_target) {

@@ -575,11 +575,10 @@ impl<'a> ChangeDescriber<'a> {
     /// A petition is not a proposal yet, so its songs cannot be played and its site has no preview.
     fn describe_petition(&self, id: &Id) -> Result<Option<ChangeDetails>, Failure> {
         let page = self.page;
-        let Some(StoredPetition { petition, edit, operation }) =
-            petition_changes::find_stored_petition(self.api.node, page, id)?
-        else {
+        let Some(first) = petition_changes::find_stored_petition(self.api.node, page, id)? else {
             return Ok(None);
         };
+        let petition = first.petition.clone();
         let change =
             |content| self.build_change(*id, petition.author(), ChangeTense::Wants, content);
         if petition.joining().is_some() {
@@ -595,19 +594,19 @@ impl<'a> ChangeDescriber<'a> {
         for part in petition_changes::find_sibling_petitions(self.api.node, page, &petition)? {
             parts.extend(petition_changes::find_stored_petition(self.api.node, page, &part)?);
         }
-        parts.insert(0, StoredPetition { petition: petition.clone(), edit, operation });
+        parts.insert(0, first);
         let mut entries = Vec::new();
         let mut diffs = Vec::new();
-        for StoredPetition { petition, edit, operation } in &parts {
-            let ratified = page.ratified(&petition.asking().owner).0;
-            let edit = edit.as_ref();
-            entries.push(KnownOperation::Entry(petition_changes::entry_change_for_display(
-                page.page().name(),
+        for StoredPetition { petition, edit, operation, has_ended } in &parts {
+            let diff = petition_changes::build_record_diff(
+                page,
                 petition,
-                edit,
-                ratified,
-            )));
-            diffs.push(petition_changes::build_record_diff(page, petition, edit, *operation));
+                edit.as_ref(),
+                *operation,
+                *has_ended,
+            );
+            entries.push(KnownOperation::Entry(diff.entry.clone()));
+            diffs.push(diff);
         }
         let mut ranked = batch::rank_operations(self, &petition.author(), &entries);
         ranked.music.playable.clear();

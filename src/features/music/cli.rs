@@ -204,7 +204,7 @@ impl TrackCommand {
                     return store_and_print_records(context, &paths);
                 }
 
-                let page = context.resolve_club(page).map_err(|_| {
+                let page = context.resolve_only_page(page).map_err(|_| {
                     ClientError::invalid("the page is missing\nName it with --page, or only store the files with --no-propose")
                 })?;
                 add_music(

@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Formatter};
 
 use super::api::{
     AlbumRow, MusicError, MusicNote, MusicProblem,
-    review::{AlbumAction, AlbumChange, MusicChange, ProposedAlbum},
+    review::{AlbumAction, AlbumChange, AlbumEdit, MusicChange, ProposedAlbum},
 };
 use crate::{
     api::{
@@ -90,19 +90,11 @@ pub(crate) fn format_song_list(album: &ProposedAlbum) -> RichText {
 fn describe_album_change(album: &AlbumChange) -> Clause {
     let with_songs =
         |songs| words![format_album_name(album), ", ", format_number_with_noun(songs, "song")];
-    match album.action {
-        AlbumAction::Add { songs } => Clause::act("add", with_songs(songs)),
-        AlbumAction::Remove { songs } => Clause::act("remove", with_songs(songs)),
-        AlbumAction::Edit { songs, is_cover_new, is_title_new, is_artist_new } => {
-            let edits = [
-                (songs.added > 0).then(|| format_number_with_noun(songs.added, "new song")),
-                (songs.removed > 0).then(|| format_number_with_noun(songs.removed, "removed song")),
-                (songs.changed > 0).then(|| format_number_with_noun(songs.changed, "renamed song")),
-                is_cover_new.then(|| "another cover".to_owned()),
-                is_title_new.then(|| "another title".to_owned()),
-                is_artist_new.then(|| "another artist".to_owned()),
-            ];
-            let edits = RichText::list(edits.into_iter().flatten().map(RichText::from), 0, "and");
+    match &album.action {
+        AlbumAction::Add { songs } => Clause::act("add", with_songs(*songs)),
+        AlbumAction::Remove { songs } => Clause::act("remove", with_songs(*songs)),
+        AlbumAction::Edit(edit) => {
+            let edits = RichText::list(list_album_edits(album, edit), 0, "and");
             if edits.is_empty() {
                 Clause::act("change", words!["the details of ", format_album_name(album)])
             } else {
@@ -110,6 +102,29 @@ fn describe_album_change(album: &AlbumChange) -> Clause {
             }
         }
     }
+}
+
+/// What is new in an album, such as "without the song “Intro”".
+fn list_album_edits(album: &AlbumChange, edit: &AlbumEdit) -> Vec<RichText> {
+    let songs = |lead: &str, first: Vec<RichText>, count: usize| {
+        let noun = singular_or_plural(count, "song", "songs");
+        let more = count - first.len();
+        (count > 0).then(|| words![format!("{lead} {noun} "), RichText::list(first, more, "and")])
+    };
+    let titles = |titles: &[String]| titles.iter().map(|title| quote_user_text(title)).collect();
+    let instead =
+        |old: &str, new: &str| words![quote_user_text(new), " instead of ", quote_user_text(old)];
+    let renamed = edit.renamed.iter().map(|(old, new)| instead(old, new)).collect();
+
+    let edits = [
+        songs("without the", titles(&edit.removed), edit.songs.removed),
+        songs("with the new", titles(&edit.added), edit.songs.added),
+        songs("with the renamed", renamed, edit.songs.changed),
+        edit.old_title.as_ref().map(|old| words!["with the title ", instead(old, &album.title)]),
+        edit.old_artist.as_ref().map(|old| words!["with the artist ", instead(old, &album.artist)]),
+        edit.is_cover_new.then(|| "with another cover".into()),
+    ];
+    edits.into_iter().flatten().collect()
 }
 
 /// "the album “Title” by “Artist”".

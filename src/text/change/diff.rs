@@ -13,9 +13,9 @@ use crate::{
     },
     page::{
         change::ChangeKind,
-        entry::RecordSet,
+        entry::{RecordSet, RecordSets, rdata_for_type},
         name::Owner,
-        rdata::{self, Style},
+        rdata::{self, Album, Style, Track},
         record::RecordType,
     },
     text::{
@@ -120,6 +120,35 @@ pub(crate) fn diff_records(
         )));
     }
     lines
+}
+
+/// The songs and albums that a change removes and adds, by their titles. Their records are mostly hashes.
+pub(crate) fn diff_music(entry: &EntryChange) -> Vec<DiffLine> {
+    let describe = |sets: &RecordSets| -> Vec<String> {
+        let records = |rtype| rdata_for_type(sets.as_slice(), rtype);
+        let albums = records(RecordType::ALBUM).filter_map(Album::from_rdata);
+        let tracks = records(RecordType::TRACK).filter_map(Track::from_rdata);
+
+        let line = |noun: &str, title: &str, artist: &str, details: String| {
+            let by = if artist.is_empty() { String::new() } else { format!(" by “{artist}”") };
+            format!("{} {noun} “{title}”{by}, {details}", entry.owner)
+        };
+        let albums = albums.map(|album| {
+            line("album", &album.title, &album.artist, format_count(album.tracks.len(), "song"))
+        });
+        let tracks =
+            tracks.map(|track| line("file", &track.title, &track.artist, size(track.size)));
+        albums.chain(tracks).collect()
+    };
+
+    let before = describe(entry.known_before());
+    let after = describe(&entry.after);
+    let only_in = |kind: ChangeKind, own: &[String], other: &[String]| -> Vec<DiffLine> {
+        let texts = own.iter().filter(|text| !other.contains(text));
+        texts.map(|text| DiffLine { kind: Some(kind), text: text.clone() }.truncate()).collect()
+    };
+    [only_in(ChangeKind::Removed, &before, &after), only_in(ChangeKind::Added, &after, &before)]
+        .concat()
 }
 
 /// Each record with its type, as a line of a zone file.

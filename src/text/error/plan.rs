@@ -37,6 +37,22 @@ impl fmt::Display for PlanError {
                 display_domain(name),
                 display_domain(at)
             ),
+            PlanError::PublicName { name } => write!(
+                f,
+                "a record at {} would never answer, because the public DNS wins for that name\n\
+                 Choose an ending that is not public, or found a page of that name with `djdns found`",
+                display_domain(name)
+            ),
+            PlanError::ForeignReference(found) => {
+                let (page, NameReference { source, rtype, target }) = &**found;
+                write!(
+                    f,
+                    "nothing was renamed, because the {rtype} record of {} points to {}\n\
+                     That name belongs to another person. Add the new name first, and ask her to point to it",
+                    full_name(page, source),
+                    full_name(page, target)
+                )
+            }
             PlanError::ChangedMeanwhile { name } => write!(
                 f,
                 "{} was changed in the meantime, so nothing was proposed\n\

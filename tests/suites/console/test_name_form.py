@@ -93,7 +93,7 @@ class Form(lab.Test):
         zoe.click("Request the change")
         zoe.sees("You asked")
 
-        wanted = lambda: [row for row in self.home.json("requests", "ourclub")["requests"] if "192.0.2.3" in "".join(row["diff"])]
+        wanted = lambda: [row for row in self.home.json("requests", "ourclub")["petitions"] if "192.0.2.3" in "".join(row["diff"])]
         (request,) = lab.wait_for(wanted, "the request at ann's")
         self.home.run("requests", "ourclub", request["id"], "--approve")
         self.approve()
@@ -205,10 +205,10 @@ class Form(lab.Test):
         self.assertEqual(ann.value("Name"), "blog")
 
     def test_one_name_of_approved_requests_is_corrected(self):
-        self.home.run("key", "new", "yan")
-        self.addCleanup(self.home.run, "key", "delete", "yan", "--yes", check=False)
-        requests = [self.home.run("request", "ourclub", "set", name, "A", "192.0.2.1", "--as", "yan", "-q") for name in ("shop", "bar")]
-        self.home.run("requests", "ourclub", *requests, "--approve", "--as", "ann")
+        keys = {"DJDNS_KEYS": str(self.home.folder / "keys-of-yan")}
+        self.home.run("key", "new", "yan", env=keys)
+        requests = [self.home.run("request", "ourclub", "set", name, "A", "192.0.2.1", "-q", env=keys) for name in ("shop", "bar")]
+        self.home.run("requests", "ourclub", *requests, "--approve")
         self.ann.go("page?id=ourclub")
         self.ann.click("Correct one of its names")
         self.ann.click("shop", selector=".proposal .fold a")

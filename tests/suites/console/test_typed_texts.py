@@ -12,7 +12,7 @@ from people import Person
 
 PIECES = ["We", "meet", "ü", "日本", "v=spf1", "-all", "x" * 130, " ", " ", "  ", '"', '"Red Lion"', "'", ";", "(", ")", ",", "#", "@", "$HOME", "%41", "+",
           "&amp;", "<b>", "\\share", "\\Übung", "\\1x"]
-ESCAPES = {r"\;": ";", r"\"": '"', r"\065": "A", "\\\\": "\\"}
+ESCAPES = {r"\;": ";", r"\"": '"'}
 KNOWN = ['We meet at the "Red Lion" on Thursdays', r"C:\share\new", "C:\\share\\", "-1, too early", " spaces around ",
          "at 7\xa0pm in the “Red Lion”"]
 RANDOM = random.Random(int(os.environ.get("SEED", 1)))
@@ -74,6 +74,13 @@ class TypedTexts(lab.Test):
                 ann.type("Text", typed)
                 ann.click("Propose the name")
                 self.assertEqual(self.served(f"form{number}.ourclub"), typed)
+
+    def test_the_console_reads_a_pasted_text_in_quotes(self):
+        ann = Person(self.home)
+        ann.go("page?id=ourclub&show=add&kind=text&name=spf")
+        ann.type("Text", '"v=spf1 mx -all"')
+        ann.click("Propose the name")
+        self.assertEqual(self.served("spf.ourclub"), "v=spf1 mx -all")
 
     def test_words_after_a_quote_are_joined_with_a_note(self):
         said = self.home.execute("djdns", "set", "pub.ourclub", "TXT", '"Red Lion" at 7').stderr

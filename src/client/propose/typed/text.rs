@@ -1,11 +1,12 @@
 //! Reads the data of a TXT record from the arguments of a command.
 //!
-//! An argument is the text itself, unless it begins with a quote: then it has strings as in a zone file. Released scripts rely
-//! on escapes such as `\;` and `\065`, so these count in both forms. Any other backslash is a backslash.
+//! An argument is the text itself, unless it begins with a quote: then it has strings as in a zone file. Escapes such as `\;`
+//! count in both forms. Outside quotes, `\\` and `\065` are refused, because a path such as `\\nas\2024` has them too. Any other
+//! backslash is a backslash.
 //!
 //! Quoted strings in parentheses are read as in a zone file too. `set` and `add` join several words with spaces, and read escapes in them
 //! only if they have a quote. `propose` and `request` make a string of each word, and say so, because readers join strings without
-//! spaces. The console's form for a text has no escapes.
+//! spaces. The console's field for a text has no escapes, unless all of it is in quotes.
 
 use crate::{
     page::{
@@ -15,8 +16,10 @@ use crate::{
     },
     text::{
         advice::{Advice, advice},
+        change::diff::format_rdata,
         plain_text::sanitize,
         record_kinds::encode_txt_rdata,
+        shell_word::shell_quote,
         truncate_with_length,
     },
 };
@@ -106,6 +109,35 @@ impl TypedText {
     }
 }
 
+/// Says why a text outside quotes can mean two things, with a spelling for each.
+pub(super) fn explain_ambiguous_escape(argument: &str) -> Option<String> {
+    let bytes = argument.as_bytes();
+    let is_ambiguous = |at: usize| {
+        leading_escape(&bytes[at..]).is_some() && matches!(bytes[at + 1], b'\\' | b'0'..=b'9')
+    };
+    if is_quoted(argument) || !(0..bytes.len()).any(is_ambiguous) {
+        return None;
+    }
+
+    let mut escaped = TypedText::default();
+    escaped.push(bytes, false);
+    let spell = |text: &[u8]| {
+        shell_quote(format_rdata(RecordType::TXT, &encode_txt_rdata(text)).trim_start()).to_string()
+    };
+    Some(format!(
+        "the backslashes in this text can mean two things\nTo keep them, write {}\nTo read them as escapes, write {}",
+        spell(bytes),
+        spell(&escaped.strings.concat())
+    ))
+}
+
+/// The data of a text that is all in quotes, as providers print it. `None` for any other text.
+pub(crate) fn read_quoted_text(text: &str) -> Option<Rdata> {
+    let read =
+        TypedText::read(&[text.trim().to_owned()]).ok().filter(|_| is_quoted(text.trim()))?;
+    read.data().ok().filter(|_| !read.has_bare_word)
+}
+
 /// Whether an argument has strings as in a zone file. Programs that make DKIM keys print them in parentheses.
 pub(in crate::client::propose) fn is_quoted(argument: &str) -> bool {
     let has_only_strings = |tokens: Vec<rdata::Token<'_>>| {
@@ -130,7 +162,6 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::text::change::diff::format_rdata;
 
     fn read(argument: &str) -> TypedText {
         TypedText::read(&[argument.to_owned()]).unwrap()
@@ -167,6 +198,17 @@ mod tests {
             let text = read(typed);
             assert_eq!(text.strings, [stored.as_bytes()]);
             assert!(text.warning().unwrap().fact.ends_with(&format!("`{stored}`")), "{typed}");
+        }
+    }
+
+    #[test]
+    fn a_path_is_refused_with_both_spellings() {
+        let refusal = explain_ambiguous_escape(r"\\nas\2024\photos").unwrap();
+        assert!(refusal.contains(r#"keep them, write '"\\\\nas\\2024\\photos"'"#), "{refusal}");
+        assert!(refusal.contains(r#"escapes, write '"\\nas\2024\\photos"'"#), "{refusal}");
+
+        for clear in [r"v=DKIM1\; k=rsa", r"C:\share\1\999\", r#""\\nas\065""#] {
+            assert_eq!(explain_ambiguous_escape(clear), None);
         }
     }
 

@@ -6,8 +6,8 @@ use crate::{
     client::{
         Client, Name, RecordType,
         propose::typed::{
-            RecordInputSource, explain_name_error, is_text, noted_text, parse_target_name,
-            qualify_targets, to_ascii_host_name, warn_of_lost_backslash,
+            explain_name_error, is_text, noted_text, parse_target_name, qualify_targets,
+            text::read_quoted_text, to_ascii_host_name, warn_of_lost_backslash,
         },
     },
     console::server::submission::{FieldErrorExt, FormRefusal, FormSubmission},
@@ -88,9 +88,11 @@ pub(crate) fn parse_record(
         RecordFormKind::Alias => (RecordType::CNAME, target()?.wire().to_vec(), "target"),
         RecordFormKind::Text => {
             filled("text", "enter the text")?;
+            let text = form.fields.get_untrimmed("text");
+            let quoted = read_quoted_text(text).map(|data| data.0.into_vec());
             (
                 RecordType::TXT,
-                record_kinds::encode_txt_rdata(form.fields.get_untrimmed("text")),
+                quoted.unwrap_or_else(|| record_kinds::encode_txt_rdata(text)),
                 "text",
             )
         }
@@ -117,9 +119,7 @@ pub(crate) fn parse_record(
                 ));
             }
             let data = filled("data", "enter the record's data")?;
-            let data = qualify_targets(rtype, &[data], page, RecordInputSource::Person)
-                .at_field("data")?
-                .concat();
+            let data = qualify_targets(rtype, &[data], page).at_field("data")?.concat();
             let words = [data];
             let data = if is_text(rtype, &words) && !words[0].starts_with("\\# ") {
                 noted_text(client, rtype, &words).at_field("data")?.0.to_vec()
@@ -216,6 +216,8 @@ mod tests {
             "kind=server&owner=mc&service=minecraft&protocol=tcp&target=nas&port=9&priority=1&weight=2",
             "_minecraft._tcp.mc SRV 1 2 9 nas.club.",
         );
+        check(r#"kind=text&owner=a&text="v=spf1+mx"+"#, r#"a TXT "v=spf1 mx""#);
+        check(r#"kind=text&owner=a&text="Yes,"+she+said"#, r#"a TXT "\"Yes,\" she said""#);
         check("kind=text&owner=a&text=+b+", r#"a TXT " b ""#);
         check("kind=other&owner=a&type=txt&data=we+meet", r#"a TXT "we meet""#);
         check("kind=other&owner=a&type=txt&data=%5C%23+2+0161", r#"a TXT "a""#);

@@ -14,7 +14,7 @@ use crate::{
             batch::format_first_names,
             plan::EditPlan,
             revision::{self, RevisionOutcome},
-            typed::{self, RecordInputSource},
+            typed,
         },
     },
     console::{
@@ -171,15 +171,8 @@ fn check_records_can_answer(
     typed: &[TypedRecord],
 ) -> Result<(), FormRefusal> {
     for record in typed {
-        typed::check_record_can_answer(
-            client,
-            plan,
-            owner,
-            record.rtype,
-            &record.data,
-            RecordInputSource::Person,
-        )
-        .map_err(|error| record.refusal(error))?;
+        typed::check_record_can_answer(client, plan, owner, record.rtype, &record.data)
+            .map_err(|error| record.refusal(error))?;
     }
     Ok(())
 }

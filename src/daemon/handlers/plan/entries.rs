@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    api::plan::{EntryDraft, RetainedOperation},
+    api::{
+        plan::{EntryDraft, RetainedOperation},
+        undo::strip_undo_mark,
+    },
     daemon::handlers::{entry_version::find_records_at_version, superseded::read_last_votes},
     governance::{
         BlockingOperation, Governance, Proposal, State,
@@ -81,7 +84,8 @@ pub(super) fn draft_entry(
         draft.pending = Some(merged.into_vec());
         draft.included.push(id);
         draft.added_types.extend(added_types(author_vote_reason(proposal, &author)));
-        strip_reason_marks(author_vote_reason(proposal, &author)).clone_into(&mut draft.reason);
+        let reason = strip_reason_marks(author_vote_reason(proposal, &author));
+        strip_undo_mark(reason).clone_into(&mut draft.reason);
     }
     draft
 }

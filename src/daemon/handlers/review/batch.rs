@@ -4,7 +4,9 @@ use std::collections::HashMap;
 
 use super::{ChangeDescriber, KnownOperation, members, roster};
 use crate::{
-    api::change::{EffectKind, EntryChange, EntryEffect, OperationEffect, OperationsSummary},
+    api::change::{
+        CacheTimeChanges, EffectKind, EntryChange, EntryEffect, OperationEffect, OperationsSummary,
+    },
     daemon::handlers::hooks::ReviewHooks,
     governance::{
         Governance,
@@ -26,6 +28,21 @@ use crate::{
     },
     util::sort::CompactSort as _,
 };
+
+/// The types that say where a name leads.
+const DESTINATION_TYPES: [RecordType; 11] = [
+    RecordType::A,
+    RecordType::AAAA,
+    RecordType::CNAME,
+    RecordType::MX,
+    RecordType::SRV,
+    RecordType::PTR,
+    RecordType::HTTPS,
+    RecordType::SVCB,
+    RecordType::SITE,
+    RecordType::SERVICE,
+    RecordType::AGENT,
+];
 
 /// The changed entries by name. Empty unless a record of an owner is among them.
 type ChangedEntries<'a> = HashMap<&'a Owner, &'a EntryChange>;
@@ -60,16 +77,19 @@ fn classify_effect(found: &KnownOperation, changed: &ChangedEntries<'_>) -> Opti
         return Some(if is_routine { EffectKind::Ownership } else { EffectKind::Delegation });
     }
     let types = entry.changed_types();
-    let has = |meant: &[RecordType]| types.iter().any(|rtype| meant.contains(rtype));
+    let with_other_records = entry.types_with_other_records();
+    let has = |meant: &[RecordType]| with_other_records.iter().any(|rtype| meant.contains(rtype));
     let EntryChange { owner, before, after } = entry;
     Some(match before {
         Some(_) if !types.is_empty() && types.iter().copied().all(RecordType::is_music) => {
             return None;
         }
+        Some(_) if !types.is_empty() && with_other_records.is_empty() => EffectKind::CacheTime,
         _ if has(&[RecordType::PAGE, RecordType::NS, RecordType::DNAME]) => EffectKind::Delegation,
         _ if owner.is_wildcard() => EffectKind::Wildcard,
         _ if after.is_empty() => EffectKind::Removal,
         None => EffectKind::Replacement,
+        Some(before) if !before.is_empty() && has(&DESTINATION_TYPES) => EffectKind::Redirection,
         Some(before) if !before.is_empty() => EffectKind::Replacement,
         _ if has(&[RecordType::SITE, RecordType::SERVICE, RecordType::AGENT]) => {
             EffectKind::Publication
@@ -97,6 +117,8 @@ pub(super) fn rank_operations(
         .clone()
         .filter_map(|found| Some((classify_effect(found, &changed)?, found)))
         .collect();
+    let cache_times = take_cache_time_changes(&mut ranked);
+
     // A new key or rule must not hide among many removals or admissions.
     let is_cut = ranked.len() > REVIEW_PARTS_MAX;
     ranked.order_by_key(|(kind, found)| match found {
@@ -123,12 +145,35 @@ pub(super) fn rank_operations(
         count: counted.count(),
         listed: everyone.unwrap_or_else(|| listed.collect()),
         unlisted: unlisted.chunk_by(|a, b| a.0 == b.0).map(|run| (run[0].0, run.len())).collect(),
+        cache_times,
         music: Default::default(),
         unknown: all.iter().filter(|found| matches!(found, KnownOperation::Unknown)).count(),
         foreign: 0,
     };
     Features::summarize_batch(reviewer.page, &Vec::from_iter(entries), &mut operations);
     operations
+}
+
+/// Removes the operations that change only TTLs and sums them up, if there are several.
+fn take_cache_time_changes(
+    ranked: &mut Vec<(EffectKind, &KnownOperation)>,
+) -> Option<CacheTimeChanges> {
+    let mut names = 0;
+    let mut ttls = Vec::new();
+    for (kind, found) in ranked.iter() {
+        if let (EffectKind::CacheTime, KnownOperation::Entry(entry)) = (kind, found) {
+            names += 1;
+            let changed =
+                entry.changed_types().into_iter().filter_map(|rtype| entry.after.get(rtype));
+            ttls.extend(changed.map(|set| set.ttl));
+        }
+    }
+    if names < 2 {
+        return None;
+    }
+
+    ranked.retain(|(kind, _)| *kind != EffectKind::CacheTime);
+    Some(CacheTimeChanges { names, shortest: *ttls.iter().min()?, longest: *ttls.iter().max()? })
 }
 
 fn entry_effect(

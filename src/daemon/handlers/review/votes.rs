@@ -7,6 +7,7 @@ use crate::{
     api::{
         change::WithdrawalKind,
         review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
+        undo::strip_undo_mark,
     },
     governance::{
         Cast, Governance, Proposal, State, ballot::Choice, corrections::REPLACED_REASON,
@@ -140,7 +141,7 @@ fn list_voters_with_choice(
 pub(super) fn reason_without_citation(ballot: &Statement) -> String {
     ballot
         .as_ballot()
-        .map_or("", |ballot| RequestCitation::strip_from_reason(&ballot.reason))
+        .map_or("", |ballot| strip_undo_mark(RequestCitation::strip_from_reason(&ballot.reason)))
         .to_owned()
 }
 

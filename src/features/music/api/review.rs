@@ -32,21 +32,27 @@ pub struct AlbumChange {
     pub action: AlbumAction,
 }
 
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum AlbumAction {
-    Add {
-        songs: usize,
-    },
-    Remove {
-        songs: usize,
-    },
-    /// A changed song is a renamed song.
-    Edit {
-        songs: ChangeCounts,
-        is_cover_new: bool,
-        is_title_new: bool,
-        is_artist_new: bool,
-    },
+    Add { songs: usize },
+    Remove { songs: usize },
+    Edit(Box<AlbumEdit>),
+}
+
+/// The changes of an album that stays.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AlbumEdit {
+    /// The numbers of songs. A changed song is a renamed song.
+    pub songs: ChangeCounts,
+    /// The titles of the first added and removed songs.
+    pub added: Vec<String>,
+    pub removed: Vec<String>,
+    /// The first renamed songs, before and after. They have the artist if that changes.
+    pub renamed: Vec<(String, String)>,
+    pub is_cover_new: bool,
+    /// The earlier title and artist, if they change.
+    pub old_title: Option<String>,
+    pub old_artist: Option<String>,
 }
 
 /// An album in a proposal.

@@ -5,13 +5,15 @@ use std::collections::{HashMap, HashSet};
 use crate::{
     api::{change::EntryChange, totals::ChangeCounts},
     features::music::{
-        api::review::{AlbumAction, AlbumChange, MusicChange, ProposedAlbum, ProposedSong},
+        api::review::{
+            AlbumAction, AlbumChange, AlbumEdit, MusicChange, ProposedAlbum, ProposedSong,
+        },
         library::{AlbumRelease, Shelf, Song},
         limits::{REVIEW_COVER_BYTES_MAX, REVIEW_SONGS_MAX},
     },
     governance::Governance,
     id::Id,
-    limits::REVIEW_PARTS_MAX,
+    limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
     page::{
         entry::rdata_for_type,
         rdata::{Album, Track},
@@ -67,26 +69,39 @@ pub(crate) fn summarize_album_changes(page: &Governance, entries: &[&EntryChange
 }
 
 fn describe_album_edit(old: &AlbumRelease, new: &AlbumRelease) -> AlbumAction {
-    let only_in = |release: &AlbumRelease, other: &AlbumRelease| {
+    let only_in = |release: &AlbumRelease, other: &AlbumRelease| -> Vec<String> {
         let other: HashSet<Id> = other.songs.iter().map(|song| song.track.content).collect();
-        release.songs.iter().filter(|song| !other.contains(&song.track.content)).count()
+        let own = release.songs.iter().filter(|song| !other.contains(&song.track.content));
+        own.map(|song| song.track.title.clone()).collect()
     };
-    let added = only_in(new, old);
-    let removed = only_in(old, new);
-    let old_songs: HashMap<Id, &Song> =
-        old.songs.iter().rev().map(|song| (song.track.content, song)).collect();
-    let is_retagged = |song: &Song| {
-        old_songs.get(&song.track.content).is_some_and(|known| {
-            (&known.track.title, &known.track.artist) != (&song.track.title, &song.track.artist)
-        })
+    let mut added = only_in(new, old);
+    let mut removed = only_in(old, new);
+
+    let old_tracks: HashMap<Id, &Track> =
+        old.songs.iter().rev().map(|song| (song.track.content, &song.track)).collect();
+    let rename = |Song { track, .. }: &Song| {
+        let known = old_tracks.get(&track.content)?;
+        let label = |one: &Track| match known.artist == track.artist {
+            true => one.title.clone(),
+            false => format!("{} – {}", one.artist, one.title),
+        };
+        Some((label(known), label(track))).filter(|(before, after)| before != after)
     };
-    let changed = new.songs.iter().filter(|song| is_retagged(song)).count();
-    AlbumAction::Edit {
-        songs: ChangeCounts { added, changed, removed },
+    let mut renamed: Vec<(String, String)> = new.songs.iter().filter_map(rename).collect();
+
+    let songs = ChangeCounts { added: added.len(), changed: renamed.len(), removed: removed.len() };
+    added.truncate(REVIEW_VALUES_MAX);
+    removed.truncate(REVIEW_VALUES_MAX);
+    renamed.truncate(REVIEW_VALUES_MAX);
+    AlbumAction::Edit(Box::new(AlbumEdit {
+        songs,
+        added,
+        removed,
+        renamed,
         is_cover_new: old.cover != new.cover,
-        is_title_new: old.title != new.title,
-        is_artist_new: old.artist != new.artist,
-    }
+        old_title: (old.title != new.title).then(|| old.title.clone()),
+        old_artist: (old.artist != new.artist).then(|| old.artist.clone()),
+    }))
 }
 
 /// Counts the new records that the albums do not show: other files, and songs of albums that other entries list.

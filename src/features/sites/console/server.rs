@@ -73,7 +73,8 @@ pub(crate) fn parse_publish_form(form: &mut FormSubmission<'_>) -> FormParseResu
         uploads::filter_upload_notes(form, &folder);
         Ok(match published.map_err(|error| uploads::to_upload_refusal(error, &folder))?.proposal {
             Some(proposal) => outcome::describe_new_proposal(client, &page, proposal.id),
-            None => format!("The files for {shown} are stored. Nothing was proposed."),
+            // A claimed name needs no vote, and neither do the files that are served already.
+            None => format!("{shown} now has these files."),
         })
     })
 }
