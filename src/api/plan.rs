@@ -10,9 +10,9 @@ use crate::{
         delta::EntryDelta,
         entry::RecordSet,
         name::{Name, Owner},
-        open_rename::OpenRename,
         record::RecordType,
         relations::NameReference,
+        renaming::open::OpenRename,
     },
 };
 

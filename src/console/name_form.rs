@@ -9,9 +9,9 @@ use super::FormFields;
 use crate::{
     page::{
         codec,
+        delta::revision::RevisionBasis,
         entry::{Rdata, RecordSet},
         record::RecordType,
-        revision::RevisionBasis,
     },
     text::record_kinds::{self, RecordFormKind},
 };

@@ -1,5 +1,7 @@
 //! The difference between two versions of an entry, which can be applied to a third version.
 
+pub(crate) mod revision;
+
 use serde::{Deserialize, Serialize};
 
 use super::{

@@ -2,6 +2,8 @@
 //!
 //! The author of a renaming and each member who compares the two pages use this function, so its results must not change.
 
+pub(crate) mod open;
+
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
@@ -94,7 +96,7 @@ pub(crate) fn rebase_name(name: &Name, from: &Name, to: &Name) -> Option<Name> {
     name.relative_to(from).ok()?.at(to).ok()
 }
 
-pub(super) fn rebase_names_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
+fn rebase_names_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
     // The labels in front keep their case. A name that gets too long is refused with its entry.
     let map = |wire: &[u8]| {
         let owner = Name::from_wire(wire).ok()?.relative_to(from).ok()?;

@@ -93,7 +93,7 @@ fn a_zone_file_names_its_page() {
 #[test]
 fn an_import_leaves_out_a_name_below_a_link() {
     let mut club = with_subpage();
-    club.write("hosts", "192.0.2.9 chess.games\n192.0.2.8 printer\n");
+    club.write("hosts", "192.0.2.9 chess.games.ourclub\n192.0.2.8 printer\n");
     club.says("names ourclub import hosts --as ann", 1, "are left out: chess.games");
 
     club.approve_all("host", "ben");

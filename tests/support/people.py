@@ -32,7 +32,7 @@ import lab
 
 HEIGHTS = {390: 844, 1280: 800}
 CLICKABLE = "a[href], button, summary, [role=button], [role=tab], input[type=checkbox], input[type=radio], input[type=submit]"
-FIELDS = "input:not([type=hidden]), textarea, select"
+FIELDS = "input:not([type=hidden], [type=radio]), textarea, select"
 KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32, "End": 35, "Home": 36, "ArrowLeft": 37, "ArrowUp": 38, "ArrowRight": 39,
              "ArrowDown": 40, "Backspace": 8}
 # More presses of Tab than any view has controls.

@@ -26,6 +26,11 @@ pub(crate) enum PlanError {
     PublicName {
         name: Name,
     },
+    /// The root page has no names with the ending `top`.
+    NewTopLevelName {
+        name: Name,
+        top: Name,
+    },
     /// A record of another person points to a name that is to be renamed.
     ForeignReference(Box<(Name, NameReference)>),
     /// Another member has changed what the author changes, since she has seen the name.
@@ -45,6 +50,8 @@ pub(crate) enum PlanError {
 pub(crate) enum PlanNote {
     /// A record of this page points to a name that loses its addresses.
     DeadTarget(Name, NameReference),
+    /// The names of a file that would never answer, as a list.
+    HiddenNames(String),
     /// The names below a renamed name that have not moved, as a list.
     NotRenamed { below: Name, names: String },
 }
@@ -52,7 +59,9 @@ pub(crate) enum PlanNote {
 impl From<PlanError> for Failure {
     fn from(error: PlanError) -> Failure {
         match error {
-            PlanError::NoPage { .. } | PlanError::PageMissing { .. } => Failure::not_found(error),
+            PlanError::NoPage { .. }
+            | PlanError::PageMissing { .. }
+            | PlanError::NewTopLevelName { .. } => Failure::not_found(error),
             _ => Failure::refused(error),
         }
     }

@@ -90,7 +90,7 @@ pub(super) fn post_notice(topic: &NtfyTopic, notice: &Notice) -> anyhow::Result<
         .header(header::HOST, url.authority().map_or("", |server| server.as_str()))
         .header(header::CONNECTION, "close")
         .header(header::CONTENT_TYPE, "text/plain; charset=utf-8")
-        .header("Title", notice.title())
+        .header("Title", notice.title().as_bytes())
         .body(Full::new(Bytes::from(notice.text.clone())))?;
     if let Some(authorization) = &topic.authorization {
         request.headers_mut().insert(header::AUTHORIZATION, authorization.clone());

@@ -16,7 +16,10 @@ use super::{
     plan::{EditPlan, NameEdit},
 };
 use crate::{
-    api::{error::plan::PlanError, timeline::ProposedEntry},
+    api::{
+        error::plan::{PlanError, PlanNote},
+        timeline::ProposedEntry,
+    },
     client::{
         Client, ClientError, ProposeOptions, Result, Risk,
         pages::{export, zone},
@@ -182,11 +185,8 @@ fn leave_out_hidden_names(
     }
 
     difference.entries.retain(|entry| hidden.binary_search(&entry.owner).is_err());
-    client.report_omission(format!(
-        "these names would never answer, and are left out: {}\n\
-         A page of its own or the public DNS answers for them. `djdns explain NAME` shows which",
-        format_first_names(to_strings(&hidden).iter().map(String::as_str))
-    ));
+    let names = format_first_names(to_strings(&hidden).iter().map(String::as_str));
+    client.report_omission(PlanNote::HiddenNames(names).to_string());
     Ok(())
 }
 

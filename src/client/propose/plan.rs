@@ -32,12 +32,11 @@ use crate::{
     governance::petition::request::{PARTS_MAX, RequestedEntry},
     key::{PublicKey, SecretKey},
     page::{
-        delta::{EntryDelta, find_record_set},
+        delta::{EntryDelta, find_record_set, revision::RevisionBasis},
         name::{Name, Owner},
-        open_rename::OpenRename,
         record::RecordType,
         relations::find_occluding_type,
-        revision::RevisionBasis,
+        renaming::open::OpenRename,
     },
     util::{plural::format_count, sort::CompactSort as _},
 };

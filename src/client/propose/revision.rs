@@ -10,7 +10,7 @@ use crate::{
     client::{Client, ClientError, Petition, ProposalState, Result},
     id::Id,
     key::PublicKey,
-    page::{entry::RecordSets, name::Owner, revision::Revision},
+    page::{delta::revision::Revision, entry::RecordSets, name::Owner},
 };
 
 /// What a revision has become.

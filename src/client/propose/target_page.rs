@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use crate::{
-    api::lookup::ResponseCode,
-    api::plan::PageToChange,
+    api::{error::plan::PlanError, lookup::ResponseCode, plan::PageToChange},
     client::{Client, ClientError, ProposeOptions, Result},
     control::calls,
     demo,
@@ -13,7 +12,7 @@ use crate::{
         record::RecordType,
         zonefile::DeclaredOrigin,
     },
-    text::{display_domain, record_kinds::explain_name_outside_pages, shell_word::quote_page_name},
+    text::{display_domain, record_kinds::explain_name_outside_pages},
 };
 
 impl Client {
@@ -58,12 +57,7 @@ impl Client {
             .find(|above| above.labels().count() == 1);
         let Some(top) = top.filter(|top| self.is_new_top_level_name(top)) else { return Ok(()) };
 
-        Err(ClientError::not_found(format!(
-            "no page has names that end in {}\n\
-             `djdns names` shows your pages. To ask for a new top-level name: `djdns request . set {} TYPE DATA`",
-            display_domain(&top),
-            quote_page_name(&name)
-        )))
+        Err(PlanError::NewTopLevelName { name, top }.into())
     }
 
     fn is_new_top_level_name(&mut self, top: &Name) -> bool {

@@ -121,8 +121,9 @@ mod tests {
 
     fn request(method: &str, path: &str, headers: &[(&str, &str)]) -> Request<()> {
         let request = Request::builder().method(method).uri(path).header("host", "127.0.0.1:9");
-        let request =
-            headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+        let request = headers
+            .iter()
+            .fold(request, |request, (name, value)| request.header(*name, value.as_bytes()));
         request.body(()).unwrap()
     }
 

@@ -304,7 +304,7 @@ impl SiteHandler for ConsoleSite {
 
 fn redirect(to: &str) -> Response<Full<Bytes>> {
     let mut response = plain_text_response(StatusCode::SEE_OTHER, String::new());
-    if let Ok(to) = HeaderValue::from_str(to) {
+    if let Ok(to) = HeaderValue::from_bytes(to.as_bytes()) {
         response.headers_mut().insert(header::LOCATION, to);
     }
     response

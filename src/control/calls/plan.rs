@@ -14,9 +14,9 @@ use crate::{
     page::{
         delta::EntryDelta,
         name::{Name, Owner},
-        open_rename::OpenRename,
         record::RecordType,
         relations::NameReference,
+        renaming::open::OpenRename,
     },
 };
 

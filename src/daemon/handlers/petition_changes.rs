@@ -8,6 +8,7 @@ use crate::{
     },
     governance::{
         Governance,
+        operation::Register,
         petition::{Asking, Petition, edit::Edit, inbox::Fate, request::RequestKey},
     },
     id::Id,
@@ -19,6 +20,7 @@ use crate::{
         delta::find_record_set,
         entry::{RecordSet, RecordSets},
         name::Name,
+        origin_version,
     },
     sync::outbox::SentFate,
 };
@@ -65,7 +67,9 @@ fn find_records_before(
         );
     }
     let present = page.ratified(owner).0;
-    if !has_ended {
+    let is_unchanged =
+        page.version(&Register::Entry(owner.clone())) == origin_version(&page.page().id(), owner);
+    if !has_ended || is_unchanged {
         return present;
     }
 

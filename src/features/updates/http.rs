@@ -280,7 +280,9 @@ impl DyndnsRefusal {
         let mut response = plain_text_response(status, format!("{word}\n").repeat(lines));
         let headers = response.headers_mut();
         let reason = self.to_string();
-        if let Ok(reason) = HeaderValue::from_str(reason.lines().next().unwrap_or_default()) {
+        if let Ok(reason) =
+            HeaderValue::from_bytes(reason.lines().next().unwrap_or_default().as_bytes())
+        {
             headers.insert("djdns-reason", reason);
         }
         if status == StatusCode::UNAUTHORIZED {

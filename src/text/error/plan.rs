@@ -43,6 +43,13 @@ impl fmt::Display for PlanError {
                  Choose an ending that is not public, or found a page of that name with `djdns found`",
                 display_domain(name)
             ),
+            PlanError::NewTopLevelName { name, top } => write!(
+                f,
+                "no page has names that end in {}\n\
+                 `djdns names` shows your pages. To ask for a new top-level name: `djdns request . set {} TYPE DATA`",
+                display_domain(top),
+                quote_page_name(name)
+            ),
             PlanError::ForeignReference(found) => {
                 let (page, NameReference { source, rtype, target }) = &**found;
                 write!(
@@ -82,6 +89,11 @@ impl fmt::Display for PlanNote {
                  Change its {rtype} record with `djdns set`",
                 full_name(page, source),
                 full_name(page, target)
+            ),
+            PlanNote::HiddenNames(names) => write!(
+                f,
+                "these names would never answer, and are left out: {names}\n\
+                 A page of its own or the public DNS answers for them. `djdns explain NAME` shows which"
             ),
             PlanNote::NotRenamed { below, names } => write!(
                 f,

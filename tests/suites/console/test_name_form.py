@@ -17,11 +17,9 @@ class Form(lab.Test):
         cls.ann, cls.zoe = Person(cls.home), Person(cls.zoes_home)
 
     def open_proposals(self):
-        listed = self.home.json("proposals", "ourclub")
-        batched = {part for batch in listed["batches"] for part in batch["operations"]}
-        operations = [row for row in listed["operations"] if row["state"] == "open"]
-        ids = {row["id"] for row in operations}
-        return [batch["id"] for batch in listed["batches"] if ids & set(batch["operations"])] + sorted(ids - batched)
+        """The ids of the votes that are open on Ann's machine."""
+        operations = [row for row in self.home.json("proposals", "ourclub")["operations"] if row["state"] == "open"]
+        return sorted({row["batch"] or row["id"] for row in operations})
 
     def approve(self):
         """Ben approves Ann's only proposal."""

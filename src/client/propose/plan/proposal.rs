@@ -46,7 +46,7 @@ use crate::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::{BATCH_ROWS_MAX, OPEN_OPERATIONS_MAX},
-    page::{open_rename::OpenRename, record::RecordType},
+    page::{record::RecordType, renaming::open::OpenRename},
     util::plural::format_count,
 };
 

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     client::{Client, Result},
     control::calls,
-    page::{name::Owner, open_rename::OpenRename},
+    page::{name::Owner, renaming::open::OpenRename},
 };
 
 /// The author's open rename that has this old or new name.

@@ -33,7 +33,7 @@ use crate::{
     page::{
         entry::RecordSet,
         name::Owner,
-        open_rename::{ChangeGroup, EntryChange, OpenRename},
+        renaming::open::{ChangeGroup, EntryChange, OpenRename},
     },
     time::Timestamp,
     util::sort::CompactSort as _,

@@ -29,10 +29,9 @@ use crate::{
     },
     hooks::Features,
     page::{
-        delta::{EntryDelta, find_record_set},
+        delta::{EntryDelta, find_record_set, revision::Revision},
         entry::RecordSet,
         name::Owner,
-        revision::Revision,
         zonefile::TTL_DEFAULT,
     },
     text::{

@@ -13,7 +13,7 @@ use crate::{
     page::{
         entry::RecordSet,
         name::Owner,
-        open_rename::{ChangeGroup, EntryChange, OpenRename},
+        renaming::open::{ChangeGroup, EntryChange, OpenRename},
     },
 };
 

@@ -160,7 +160,9 @@ pub(super) fn remove_reporting_headers(headers: &mut HeaderMap) {
         .map(|policy| policy.split(';').filter(is_kept).collect::<Vec<_>>().join(";"))
         .collect();
     headers.remove(header::CONTENT_SECURITY_POLICY);
-    for policy in kept.iter().filter_map(|policy| HeaderValue::from_str(policy.trim()).ok()) {
+    for policy in
+        kept.iter().filter_map(|policy| HeaderValue::from_bytes(policy.trim().as_bytes()).ok())
+    {
         headers.append(header::CONTENT_SECURITY_POLICY, policy);
     }
 }

@@ -52,7 +52,7 @@ pub(super) fn expire_domain_cookies<B>(request: &Request<B>, host: &str, respons
                     return;
                 };
                 bytes_left = rest;
-                if let Ok(cookie) = HeaderValue::try_from(cookie) {
+                if let Ok(cookie) = HeaderValue::from_bytes(cookie.as_bytes()) {
                     response.append(header::SET_COOKIE, cookie);
                 }
             }

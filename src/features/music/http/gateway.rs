@@ -239,7 +239,7 @@ pub(super) fn build_response(status: StatusCode, media_type: &'static str, body:
 }
 
 pub(super) fn with_header(mut answer: Answer, name: header::HeaderName, value: &str) -> Answer {
-    if let Ok(value) = HeaderValue::from_str(value) {
+    if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
         answer.headers_mut().insert(name, value);
     }
     answer

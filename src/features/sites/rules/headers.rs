@@ -91,7 +91,8 @@ impl HeadersFileParser {
             return Err(IgnoredRuleReason::LongLine);
         }
         check_header_allowed(name.as_str(), &value.to_ascii_lowercase())?;
-        let value = HeaderValue::from_str(&value).map_err(|_| IgnoredRuleReason::Value)?;
+        let value =
+            HeaderValue::from_bytes(value.as_bytes()).map_err(|_| IgnoredRuleReason::Value)?;
 
         if !is_list {
             let rule = IgnoredRule::new(HEADERS_FILE, number, line, IgnoredRuleReason::Replaced);

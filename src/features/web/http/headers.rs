@@ -77,7 +77,7 @@ pub(crate) fn get_str<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str>
 }
 
 pub(crate) fn set_header(headers: &mut HeaderMap, name: &'static str, value: &str) {
-    match HeaderValue::from_str(value) {
+    match HeaderValue::from_bytes(value.as_bytes()) {
         Ok(value) => headers.insert(name, value),
         Err(_) => headers.remove(name),
     };

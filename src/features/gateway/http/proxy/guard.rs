@@ -47,7 +47,7 @@ pub(super) fn intercept_request<B>(
 fn redirect_response(url: &str) -> Response<Body> {
     let mut response = Response::new(from_bytes(""));
     *response.status_mut() = StatusCode::TEMPORARY_REDIRECT;
-    if let Ok(url) = HeaderValue::from_str(url) {
+    if let Ok(url) = HeaderValue::from_bytes(url.as_bytes()) {
         response.headers_mut().insert(header::LOCATION, url);
     }
     response

@@ -7,13 +7,15 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    delta::find_record_set,
-    entry::{Rdata, RecordSet},
-    record::RecordType,
-    zonefile::TTL_DEFAULT,
+use crate::{
+    page::{
+        delta::find_record_set,
+        entry::{Rdata, RecordSet},
+        record::RecordType,
+        zonefile::TTL_DEFAULT,
+    },
+    util::collect::CollectTree as _,
 };
-use crate::util::collect::CollectTree as _;
 
 /// The state of a name from which a revision starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

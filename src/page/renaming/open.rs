@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    entry::RecordSet,
-    name::{Name, Owner},
-    renaming,
+use crate::{
+    page::{
+        entry::RecordSet,
+        name::{Name, Owner},
+        renaming,
+    },
+    util::collect::CollectTree as _,
 };
-use crate::util::collect::CollectTree as _;
 
 /// A rename that waits for votes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
