@@ -213,7 +213,7 @@ pub struct OperationsSummary {
     pub listed: Vec<OperationEffect>,
     /// The numbers of the other operations, in the order of their kinds.
     pub unlisted: Vec<(EffectKind, usize)>,
-    /// The operations that change only TTLs, if there are several. They are neither listed nor among `unlisted`.
+    /// The new TTLs, if several names have any. The operations that change nothing else are neither listed nor among `unlisted`.
     pub cache_times: Option<CacheTimeChanges>,
     pub music: MusicChange,
     /// The number of operations that this machine has not received.
@@ -222,7 +222,7 @@ pub struct OperationsSummary {
     pub foreign: usize,
 }
 
-/// Changes of several names that change only TTLs.
+/// The new TTLs of several names.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct CacheTimeChanges {
     pub names: usize,

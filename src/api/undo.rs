@@ -44,7 +44,8 @@ pub enum UndoBlocker {
     NeverPassed,
     AlreadyUndone,
     /// Later proposals have changed the same records.
-    ChangedSince,
+    /// It has the change that blocks the undo, if that is known.
+    ChangedSince(Option<Id>),
     /// This machine does not have the records from before the proposal.
     HistoryMissing,
     /// It admitted this member.

@@ -119,6 +119,10 @@ impl VoteCommand {
         if context.json {
             print_json(&voted.tally)?;
         } else {
+            if let Some(state) = voted.tally.find_loss().filter(|_| choice == Choice::Approve) {
+                let state = standing::describe_proposal_state(state, None);
+                output::print(&format!("Your vote is cast, but the proposal {state}.\n"))?;
+            }
             print_tally(context, &self.page, &voted.tally, voted.overviews)?;
         }
 

@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use super::{
-    Batch, Client, ClientError, NoteKind, Petition, Proposal, Result, Risk, SignOptions, parse,
-    participant,
+    Batch, Client, ClientError, NoteKind, Petition, Proposal, ProposalState, Result, Risk,
+    SignOptions, parse, participant,
     signing::{self, KeyNames},
 };
 use crate::{
@@ -38,6 +38,16 @@ pub struct Tally {
     pub proposals: Vec<Proposal>,
     /// The batches that the vote named.
     pub batches: Vec<Batch>,
+}
+
+impl Tally {
+    /// The state of a proposal or batch that more approvals of the same voters cannot pass.
+    pub(crate) fn find_loss(&self) -> Option<ProposalState> {
+        let of_batches =
+            self.batches.iter().flat_map(|batch| &batch.states).map(|(state, _)| *state);
+        let mut states = self.proposals.iter().map(|proposal| proposal.state).chain(of_batches);
+        states.find(|state| matches!(state, ProposalState::Outvoted | ProposalState::Defeated))
+    }
 }
 
 /// The most proposals and batches that one response reports on (choice: far below the size of a message).

@@ -154,8 +154,9 @@ fn describe_operations(
     for effect in others {
         let part = match effect {
             OperationEffect::Entry(effect) => {
-                requests::describe_owner_change(&change.page.name, &effect.entry)
-                    .unwrap_or_else(|| records::describe(&change.page, effect))
+                requests::describe_owner_change(&change.page.name, &effect.entry).unwrap_or_else(
+                    || records::describe(&change.page, effect, cache_times.is_none()),
+                )
             }
             OperationEffect::Link(link) => roster::describe_link_change(&change.page, link),
             OperationEffect::Roster(effect) => roster::describe(change, effect),

@@ -90,7 +90,7 @@ impl UndoCandidate {
             UndoStep::Impossible(hindrance) => match hindrance {
                 UndoBlocker::NeverPassed => "It did not pass, so there is nothing to undo.".into(),
                 UndoBlocker::AlreadyUndone => "It has already been undone.".into(),
-                UndoBlocker::ChangedSince => "It cannot be undone, because a later proposal has changed the same names.".into(),
+                UndoBlocker::ChangedSince(_) => "It cannot be undone, because a later proposal has changed the same names.".into(),
                 UndoBlocker::HistoryMissing => "It cannot be undone here, because this machine lacks the club's earlier history.".into(),
                 UndoBlocker::Admitted(key) => {
                     words!["It has passed. An admission is not undone: propose to remove ", person_part(*key), " instead."]
@@ -137,7 +137,13 @@ impl UndoCandidate {
         let id = self.proposal.id.short();
         Some(match hindrance {
             UndoBlocker::NeverPassed | UndoBlocker::AlreadyUndone => return None,
-            UndoBlocker::ChangedSince | UndoBlocker::HistoryMissing => {
+            UndoBlocker::ChangedSince(Some(later)) => {
+                format!(
+                    "That proposal is {0}, which `djdns proposals {0}` shows. `djdns set` makes a new change",
+                    later.short()
+                )
+            }
+            UndoBlocker::ChangedSince(None) | UndoBlocker::HistoryMissing => {
                 format!(
                     "`djdns page history {club}` shows the changes, and `djdns set` makes a new change"
                 )
@@ -157,7 +163,7 @@ impl UndoBlocker {
         match self {
             UndoBlocker::NeverPassed => "This change did not take effect, so there is nothing to undo.".into(),
             UndoBlocker::AlreadyUndone => "This change has already been undone.".into(),
-            UndoBlocker::ChangedSince => format!(
+            UndoBlocker::ChangedSince(_) => format!(
                 "This change cannot be undone, because the same records were changed again.\n\
                  Undo {} first, or make a new change under Names.",
                 later.unwrap_or("the later change")

@@ -28,7 +28,8 @@ fn a_new_address_comes_before_texts_and_cache_times() {
     let card = said(&mut club, "inbox --as ben");
     let changes: Vec<&str> = card.lines().filter(|line| line.contains("* ")).collect();
     assert!(changes[0].contains("192.0.2.66"), "{card}");
-    assert!(changes.last().unwrap().contains("cache time of 30 names to 5 minutes"), "{card}");
+    assert!(changes.last().unwrap().contains("cache time of 43 names to 5 minutes"), "{card}");
+    assert_eq!(card.matches("cache time").count(), 1, "{card}");
     assert!(card.contains("Not listed here: 3 changed names"), "{card}");
 }
 
@@ -60,6 +61,7 @@ fn a_refused_undo_names_the_change_that_blocks_it() {
     let refusal = said(&mut club, &format!("propose ourclub revert {first} --as ann"));
     assert!(refusal.contains(&format!("revert {}", &blocking[..8])), "{refusal}");
     assert!(unrelated.iter().all(|id| !refusal.contains(&id[..8])), "{refusal}");
+    club.says(&format!("undo {first} --yes --as ann"), 1, &blocking[..8]);
 }
 
 #[test]
@@ -90,4 +92,26 @@ fn an_ended_request_keeps_its_words() {
 
     let status = said(&mut club, &format!("request status {replaced}"));
     assert!(status.contains("192.0.2.66") && !status.contains("192.0.2.7"), "{status}");
+}
+
+#[test]
+fn a_vain_approval_says_so_first() {
+    let mut club = Club::new(4, "", "");
+    let lost = club.run("set www.ourclub 192.0.2.1 --as dan");
+    let won = pass(&mut club, "set www.ourclub 192.0.2.2");
+    club.run(&format!("vote ourclub {won} --as cleo"));
+
+    let result = club.run(&format!("vote ourclub {lost} --as ben"));
+    assert!(result.starts_with("Your vote is cast, but the proposal has lost"), "{result}");
+}
+
+#[test]
+fn a_request_that_is_taken_back_is_not_replaced() {
+    let mut club = Club::new(1, "", "");
+    club.run("key new zoe");
+    let request = club.run("set shop.ourclub 192.0.2.66 --as zoe");
+    club.run("delete shop.ourclub --as zoe");
+
+    let status = said(&mut club, &format!("request status {request}"));
+    assert!(status.contains("withdrawn") && !status.contains("replaced"), "{status}");
 }

@@ -30,6 +30,10 @@ fn a_correction_keeps_the_reason() {
     club.run("set nas.ourclub 192.0.2.3 --reason films --as ann");
     club.run("names rename nas.ourclub box --as ann");
     club.says("inbox --as ben", 0, "“films”");
+
+    club.run("delete www.ourclub --reason gone --as ann");
+    club.run("set www.ourclub 192.0.2.66 --as ann");
+    assert!(!club.run("inbox --as ben").contains("gone"));
 }
 
 #[test]

@@ -85,3 +85,30 @@ fn another_persons_alias_stops_a_rename() {
 
     club.says("names rename nas.ourclub disks --as ann", 1, "belongs to another person");
 }
+
+#[test]
+fn a_rename_that_is_taken_back_spares_her_other_changes() {
+    let mut club = Club::new(2, &format!("{NAS}films CNAME nas\nmail MX 10 nas\n"), "");
+    club.run("add mail.ourclub MX 20 mx.example.org --as ann");
+    club.run("names rename nas.ourclub disks --as ann");
+    club.run("names rename films.ourclub movies --as ann");
+    club.run("delete disks.ourclub --as ann");
+
+    club.approve_all("host", "ben");
+    assert_eq!(
+        club.zone(),
+        format!(
+            "mail MX 10 nas.ourclub.\nmail MX 20 mx.example.org.\nmovies CNAME nas.ourclub.\n{NAS}"
+        )
+    );
+}
+
+#[test]
+fn a_corrected_rename_moves_an_alias_of_its_wildcard() {
+    let mut club = Club::new(2, &format!("{NAS}*.nas A 192.0.2.1\nfilms CNAME films.nas\n"), "");
+    club.run("names rename nas.ourclub disks --as ann");
+    club.run("names rename nas.ourclub box --as ann");
+
+    assert_eq!(club.approve_all("host", "ben"), 1);
+    assert_eq!(club.zone(), "*.box A 192.0.2.1\nbox A 192.0.2.1\nfilms CNAME films.box.ourclub.\n");
+}

@@ -3,7 +3,7 @@
 use super::{
     batch::{ProposedBatch, format_first_names},
     entry::{self, EntryRecordSets},
-    plan::{EditPlan, NameEdit},
+    plan::{EditPlan, NameEdit, OpenChange},
     removal::served_or_open_names_below,
     typed,
 };
@@ -46,7 +46,7 @@ pub(crate) fn rename(
     new: &str,
     options: &ProposeOptions,
 ) -> Result<ProposedBatch> {
-    let (page, from) = client.find_page_for_name(old, options)?;
+    let (page, mut from) = client.find_page_for_name(old, options)?;
     let (to, is_whole) = entry::parse_owner(&page.name, new)?;
     if !is_whole && new.contains('.') {
         return Err(ClientError::invalid(format!(
@@ -55,7 +55,18 @@ pub(crate) fn rename(
         )));
     }
 
-    let plan = EditPlan::for_page(client, &page.selector, options)?;
+    let mut plan = EditPlan::for_page(client, &page.selector, options)?;
+    plan.require_vote(client)?;
+    let state = plan.fetch_name_state(client, &from)?;
+    plan.options.reason.get_or_insert(state.reason);
+
+    // A second rename of the old name corrects the first.
+    if let OpenChange::Rename(open) = state.open_change
+        && open.to != to
+    {
+        from = open.to;
+    }
+
     let sets = plan.fetch_records(client, std::slice::from_ref(&from))?.concat();
     submit_rename(client, &plan, &from, &to, sets, |client, edits| plan.change_names(client, edits))
 }
@@ -78,11 +89,12 @@ pub(super) fn submit_rename<T>(
     rename.check_movable_records(client, from, to, &sets)?;
     let (mut moves, staying) = rename.partition_names_below(client, from)?;
     moves.insert(0, RecordMove { from: from.clone(), to: to.clone(), sets });
-    let names = rename.list_moved_names(&moves);
+    let (sources, targets) = rename.find_references(client, &moves)?;
+    let names = rename.map_to_whole_names(moves.iter().map(|step| &step.from).chain(&targets));
     moves.iter_mut().for_each(|record_move| rewrite_targets(&mut record_move.sets, &names));
 
     let mut edits: Vec<NameEdit<'_>> = moves.iter().flat_map(RecordMove::to_edits).collect();
-    for source in rename.find_referring_names(client, &moves)? {
+    for source in sources {
         let edit = NameEdit::new(source, |sets| {
             rewrite_targets(sets, &names);
             Ok(())
@@ -178,25 +190,28 @@ impl RenamePlan<'_> {
         name.relative_to(page).ok()
     }
 
-    /// The old and the new whole name of each move.
-    fn list_moved_names(&self, moves: &[RecordMove]) -> Vec<(Name, Name)> {
+    /// The old and the new whole name of each of these names.
+    fn map_to_whole_names<'o>(&self, owners: impl Iterator<Item = &'o Owner>) -> Vec<(Name, Name)> {
         let page = &self.plan.page.name;
-        let whole = |step: &RecordMove| Some((step.from.at(page).ok()?, step.to.at(page).ok()?));
-        moves.iter().filter_map(whole).collect()
+        let whole = |owner: &Owner| {
+            Some((owner.at(page).ok()?, self.map_to_new_name(owner)?.at(page).ok()?))
+        };
+        owners.filter_map(whole).collect()
     }
 
-    /// The other names with records that point to a moved name: served records, and the author's proposed records.
-    fn find_referring_names(
+    /// The other names whose served or proposed records point to a moved name. Also their targets, for some of which only a moved wildcard answers.
+    fn find_references(
         &self,
         client: &mut Client,
         moves: &[RecordMove],
-    ) -> Result<Vec<Owner>> {
+    ) -> Result<(Vec<Owner>, Vec<Owner>)> {
         let page = &self.plan.page;
         let moved: Vec<Owner> = moves.iter().map(|step| step.from.clone()).collect();
         let is_in_move =
             |owner: &Owner| moves.iter().any(|step| [&step.from, &step.to].contains(&owner));
 
         let mut sources = Vec::new();
+        let mut targets = Vec::new();
         let call = calls::plan::references_to_move(page.id, self.plan.author(), moved.clone());
         for (reference, is_foreign) in client.call(call)? {
             if is_foreign && !is_in_move(&reference.source) {
@@ -204,19 +219,32 @@ impl RenamePlan<'_> {
                 return Err(PlanError::ForeignReference(found).into());
             }
             sources.push(reference.source);
+            targets.push(reference.target);
         }
 
         let open = self.plan.names_with_open_changes(client)?;
         for (owner, sets) in open.iter().zip(self.plan.fetch_records(client, &open)?) {
-            if find_targets_in_page(&page.name, &sets).iter().any(|target| moved.contains(target)) {
-                sources.push(owner.clone());
+            for target in find_targets_in_page(&page.name, &sets) {
+                let is_covered = || {
+                    let mut above = std::iter::successors(target.parent(), Owner::parent);
+                    let wildcards = moved.iter().filter(|name| name.is_wildcard());
+                    above.any(|above| {
+                        wildcards.clone().any(|name| name.parent().as_ref() == Some(&above))
+                    })
+                };
+                if moved.contains(&target)
+                    || is_covered() && self.is_name_unused(client, &target)?
+                {
+                    sources.push(owner.clone());
+                    targets.push(target);
+                }
             }
         }
 
         sources.retain(|source| !is_in_move(source));
         sources.order();
         sources.dedup();
-        Ok(sources)
+        Ok((sources, targets))
     }
 }
 

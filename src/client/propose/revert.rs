@@ -18,6 +18,7 @@ use crate::{
     },
     client::{Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::KeyNames},
     control::calls,
+    id::Id,
     limits::REVIEW_VALUES_MAX,
     page::{
         entry::{RecordSet, RecordSets},
@@ -100,7 +101,9 @@ impl RevertPlan {
     pub(crate) fn find_blocker(&self) -> Option<UndoBlocker> {
         Some(match self.effect.others.first() {
             _ if !self.reversal.entries.is_empty() => return None,
-            _ if !self.reversal.kept.is_empty() => UndoBlocker::ChangedSince,
+            _ if !self.reversal.kept.is_empty() => {
+                UndoBlocker::ChangedSince(self.reversal.find_blocking_change())
+            }
             _ if !self.effect.entries.is_empty() => UndoBlocker::AlreadyUndone,
             Some((_, IrreversibleReason::NotNames(..))) => UndoBlocker::NotNames,
             Some((_, IrreversibleReason::RecordsNotStored(_))) => UndoBlocker::HistoryMissing,
@@ -191,10 +194,9 @@ fn nothing_to_revert_error(
     reversal: &RevertDiff,
 ) -> ClientError {
     if !reversal.kept.is_empty() {
-        let newest = reversal.kept.iter().find_map(|kept| kept.later.first());
         return ActionError::RevertOverwrites {
             page,
-            newest: newest.map(|change| change.id.short()),
+            newest: reversal.find_blocking_change().map(|id| id.short()),
         }
         .into();
     }
@@ -225,6 +227,10 @@ struct OverwrittenRecords {
 }
 
 impl RevertDiff {
+    fn find_blocking_change(&self) -> Option<Id> {
+        self.kept.iter().find_map(|kept| kept.later.first()).map(|change| change.id)
+    }
+
     fn new(
         changed: &[(ChangedEntry, Vec<LaterChange>)],
         present: BTreeMap<Owner, EntryRecordSets>,
@@ -289,10 +295,7 @@ impl OverwrittenRecords {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        id::Id,
-        page::{record::RecordType, zonefile},
-    };
+    use crate::page::{record::RecordType, zonefile};
 
     fn ct() -> Name {
         Name::parse("ct").unwrap()

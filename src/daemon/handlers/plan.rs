@@ -190,8 +190,19 @@ fn list_references_to_move(
         owner.is_some() && owner != author && owner != nearest_owner_key(page, &reference.target)
     };
 
-    let found = targets.iter().flat_map(|target| references.find_by_target(target));
-    found.map(|reference| (reference.clone(), is_foreign(reference))).collect()
+    let mut found: Vec<&NameReference> =
+        targets.iter().flat_map(|target| references.find_by_target(target)).collect();
+    for above in targets.iter().filter(|target| target.is_wildcard()).filter_map(Owner::parent) {
+        // The wildcard answers for a name if no name with records lies between them.
+        let is_covered = |reference: &&NameReference| {
+            let mut path = std::iter::successors(Some(reference.target.clone()), Owner::parent);
+            reference.target != above
+                && path.find(|name| *name == above || !page.ratified(name).0.is_empty()).as_ref()
+                    == Some(&above)
+        };
+        found.extend(references.iter().filter(is_covered));
+    }
+    found.into_iter().map(|reference| (reference.clone(), is_foreign(reference))).collect()
 }
 
 /// Whether a linked page or the public DNS answers for a name. `page` is `None` for a light copy.

@@ -41,6 +41,10 @@ impl NameReferences {
         found
     }
 
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &NameReference> {
+        self.0.values().flatten()
+    }
+
     pub(crate) fn find_by_target(&self, target: &Owner) -> &[NameReference] {
         self.0.get(target).map_or(&[], Vec::as_slice)
     }

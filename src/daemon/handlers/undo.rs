@@ -229,10 +229,13 @@ fn plan_revert_step(
     progress: Progress,
 ) -> Result<UndoStep, Failure> {
     let mut entries = Vec::new();
+    let mut blocking = None;
     let mut has_others = false;
     let mut next = Some(0);
     while let Some(after) = next {
         let effect = effect::report_effect(node, page, &id.to_string(), after, progress)?;
+        blocking =
+            blocking.or(effect.entries.iter().find_map(|(_, later)| Some(later.first()?.id)));
         entries.extend(effect.entries.into_iter().map(|(entry, _)| entry));
         has_others |= !effect.others.is_empty();
         next = effect.next.filter(|next| *next > after);
@@ -252,7 +255,7 @@ fn plan_revert_step(
     }
     Ok(match (changes, kept) {
         (0, 0) => UndoStep::Impossible(UndoBlocker::AlreadyUndone),
-        (0, _) => UndoStep::Impossible(UndoBlocker::ChangedSince),
+        (0, _) => UndoStep::Impossible(UndoBlocker::ChangedSince(blocking)),
         _ => UndoStep::Revert { kept },
     })
 }

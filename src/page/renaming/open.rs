@@ -40,6 +40,21 @@ pub(crate) struct ChangeGroup<'a> {
 /// The records that the author has proposed for a name so far.
 pub(crate) type EarlierVersions<'a> = &'a dyn Fn(&Owner) -> Vec<Vec<RecordSet>>;
 
+impl OpenRename {
+    /// Whether a name is its old or its new name, or below one of them.
+    pub(crate) fn moves(&self, owner: &Owner) -> bool {
+        let mut path = std::iter::successors(Some(owner.clone()), Owner::parent);
+        path.any(|above| above == self.from || above == self.to)
+    }
+
+    /// Lets records that point to the new name point to the old name again.
+    pub(crate) fn restore_targets(&self, page: &Name, sets: &mut [RecordSet]) {
+        if let (Ok(old), Ok(new)) = (self.from.at(page), self.to.at(page)) {
+            sets.iter_mut().for_each(|set| renaming::rebase_names_in_set(set, &new, &old));
+        }
+    }
+}
+
 impl EntryChange<'_> {
     fn is_removal(&self) -> bool {
         !self.before.is_empty() && self.after.is_empty()

@@ -37,6 +37,8 @@ impl DeclaredOrigin {
                     if head.last().is_some_and(|rtype| is_word(rtype, b"SOA")) =>
                 {
                     let owner = if is_indented { b"@" } else { head[0].raw };
+                    // Only the top of a zone has an SOA record, so its owner is a whole name, also without a final dot.
+                    let origin = origin.or_else(|| (owner != b"@").then(Name::root));
                     return complete_name(owner, origin.as_ref()).map(DeclaredOrigin::Soa);
                 }
                 _ => break,
@@ -96,6 +98,7 @@ mod tests {
                 "$ORIGIN ct.\nwww A 192.0.2.1\n$ORIGIN b.\n",
                 Some(DeclaredOrigin::Directive(name("ct"))),
             ),
+            ("lab.ct 60 IN SOA a. b. 1 2 3 4 5\n", soa("lab.ct")),
             ("@ SOA a. b. 1 2 3 4 5\n", None),
             ("www.ct. A 192.0.2.1\n", None),
             ("192.0.2.1 nas\n", None),

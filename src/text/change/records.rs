@@ -29,8 +29,12 @@ use crate::{
 /// A new record that is cached for longer than this many seconds gets a note (choice: a day is the longest common TTL).
 const LONG_TTL_THRESHOLD: u32 = 86_400;
 
-/// Never empty, unless only music changes.
-pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> ChangeDescription {
+/// Never empty, unless only music changes. Without `lists_ttls`, another clause sums up the changed TTLs.
+pub(super) fn describe(
+    page: &PageContext,
+    effect: &EntryEffect,
+    lists_ttls: bool,
+) -> ChangeDescription {
     let changed = &effect.entry;
     let entry = EntryDescriber::new(page, effect);
     let EntryDescriber { owner, after, .. } = entry;
@@ -48,7 +52,9 @@ pub(super) fn describe(page: &PageContext, effect: &EntryEffect) -> ChangeDescri
     } else {
         families.iter().for_each(|rtype| entry.describe_type_change(*rtype, &mut description));
     }
-    types.iter().for_each(|rtype| entry.describe_ttl(*rtype, &mut description));
+    for rtype in types.iter().filter(|rtype| lists_ttls || entry.before.get(**rtype).is_none()) {
+        entry.describe_ttl(*rtype, &mut description);
+    }
     if let Some(above) = owner.parent().filter(|_| owner.is_wildcard()) {
         let above = domain_name_part(&page.name, &above);
         description.note(words![

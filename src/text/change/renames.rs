@@ -36,7 +36,7 @@ pub(super) fn describe<'e>(
         );
 
         // The warnings about a new name hold for a renamed name too.
-        let notes = records::describe(page, new).notes;
+        let notes = records::describe(page, new, true).notes;
         description.extend(ChangeDescription { summary: None, clauses: vec![clause], notes });
     }
     (description, others)

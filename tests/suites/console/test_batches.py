@@ -41,6 +41,8 @@ class Rename(lab.Test):
         ann.sees("It conflicts with cleo's proposal")
         self.assertEqual(ann.text.count("Propose it again"), 1)
         ann.click("Propose it again")
+        ann.sees("This replaces newer records")
+        ann.click("Yes, go on")
         ann.sees("You proposed")
 
         def offered():

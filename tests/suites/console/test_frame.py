@@ -140,7 +140,7 @@ class Frame(lab.Test):
         ann, before = self.ann, self.count()
         self.assertTrue(ann.title.startswith(f"({before}) "), ann.title)
         ann.go("why?name=drums.ourclub")
-        ann.type("Message", "half a sent")
+        ann.type("Name", "half a sent")
         self.club.ben.run("propose", "ourclub", "set", "drums", "A", "192.0.2.77")
         ann.sees("Proposals that affect this name", "192.0.2.77")
         self.assertEqual(self.count(), before + 1)

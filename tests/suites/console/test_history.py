@@ -6,7 +6,6 @@ import lab
 from club import site
 from people import Person
 
-ID_OR_COMMAND = r"\b[0-9a-f]{8}\b|djdns propose"
 
 
 class History(lab.Test):
@@ -62,14 +61,13 @@ class History(lab.Test):
 
     def test_a_refused_undo_names_the_later_change(self):
         cleo = self.cleo
-        self.club.approve(self.ben.run("propose", "ourclub", "set", "www", "A", "192.0.2.2", "-q"), self.ben)
+        later = self.club.approve(self.ben.run("propose", "ourclub", "set", "www", "A", "192.0.2.2", "-q"), self.ben)
         self.wait_until_final("www.ourclub")
 
         cleo.go("page?id=ourclub&show=history")
         cleo.click("Undo", near="ann made www.ourclub")
         cleo.click("Propose to undo this change")
-        cleo.sees("This change cannot be undone", "Undo ben's change of www.ourclub first")
-        self.assertNotRegex(cleo.text, ID_OR_COMMAND)
+        cleo.sees("This change cannot be undone", f"Undo ben's change of www.ourclub ({later[:8]}) first")
         self.look()
 
     def test_a_voter_reads_whose_files_an_older_folder_undoes(self):
@@ -90,6 +88,8 @@ class History(lab.Test):
         cleo.drop(site(cleo.home, "Our club"), ".drop")
         cleo.type("Name", "blog")
         cleo.click("Propose the site")
+        cleo.sees("The name blog.ourclub exists already")
+        cleo.click("Yes, go on")
         cleo.sees("This folder would undo changes by ben", "Undo their work?")
         self.assertEqual(cleo.faults(), [])
         authors = [row["author"] for row in cleo.home.json("proposals", "ourclub")["operations"] if row["owner"] == "blog"]

@@ -18,8 +18,12 @@ class Form(lab.Test):
 
     def open_proposals(self):
         """The ids of the votes that are open on Ann's machine."""
-        operations = [row for row in self.home.json("proposals", "ourclub")["operations"] if row["state"] == "open"]
-        return sorted({row["batch"] or row["id"] for row in operations})
+        listed = self.home.json("proposals", "ourclub")
+        is_open = lambda row: row["state"] == "open"
+        batches = {batch["id"]: self.home.json("proposals", "ourclub", "--batch", batch["id"])["operations"] for batch in listed["batches"]}
+        batched = {row["id"] for rows in batches.values() for row in rows}
+        alone = [row["id"] for row in listed["operations"] if is_open(row) and row["id"] not in batched]
+        return [batch for batch, rows in batches.items() if any(map(is_open, rows))] + alone
 
     def approve(self):
         """Ben approves Ann's only proposal."""
@@ -232,7 +236,7 @@ class Form(lab.Test):
         ann.sees("Stop following them?")
         ann.click("Yes, go on")
         self.assertIn("192.0.2.50", self.home.run("resolve", "ann.ourclub"))
-        self.assertEqual(self.home.json("name", "list")["names"][0]["followed"], [])
+        self.assertEqual(self.home.json("name", "list")[0]["followed"], [])
 
     def test_a_name_of_fifty_records_by_keyboard_in_each_look(self):
         ann = self.ann

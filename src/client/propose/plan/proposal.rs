@@ -74,8 +74,6 @@ struct ClassifiedSteps {
     replaced: Vec<Id>,
     /// The names of these operations.
     replaced_names: Vec<String>,
-    /// Her own words for one of these operations.
-    replaced_reason: String,
     /// The other operations of their batches, which she keeps.
     rest: Vec<RetainedOperation>,
     /// The rename that the steps take back.
@@ -264,7 +262,7 @@ impl ProposalBuilder<'_> {
 
         if let Some(mut reason) = self.plan.options.approval_reason() {
             if self.plan.options.reason.is_none() {
-                reason.clone_from(&work.replaced_reason);
+                work.earlier_reason().clone_into(&mut reason);
             }
             // Her next zone file replaces a corrected import too.
             if kept > 0 && !is_import(&reason) && work.rest.iter().any(|part| part.is_imported) {
@@ -406,7 +404,7 @@ impl ProposalBuilder<'_> {
 
     fn report_result(&self, client: &Client, work: &ClassifiedSteps, batch: &ProposedBatch) {
         match self.form {
-            SingleOrBatch::Single if work.new.len() > 1 => {
+            SingleOrBatch::Single if work.new.len() > 1 && work.undone_rename.is_none() => {
                 client.show_note(OwnerNote::OwnerRemoved { name: self.edits[0].owner.clone() });
             }
             SingleOrBatch::Single => {}
@@ -467,7 +465,6 @@ impl ClassifiedSteps {
             open_batch: None,
             replaced: Vec::new(),
             replaced_names: Vec::new(),
-            replaced_reason: String::new(),
             rest: Vec::new(),
             undone_rename,
         };
@@ -475,9 +472,6 @@ impl ClassifiedSteps {
             if !plan.options.no_vote && !step.replaces.is_empty() {
                 work.replaced.extend(&step.replaces);
                 work.replaced_names.push(step.change.owner.to_string());
-                if work.replaced_reason.is_empty() {
-                    work.replaced_reason.clone_from(&step.earlier_reason);
-                }
             }
             match step.kept {
                 Some(id) => work.open.push((step, id)),
@@ -575,6 +569,13 @@ impl ClassifiedSteps {
             (Some(only), None) => &only.added_types,
             _ => &[],
         }
+    }
+
+    /// The reason of the open change that all new steps correct or add to.
+    fn earlier_reason(&self) -> &str {
+        let mut reasons = self.new.iter().map(|step| step.earlier_reason.as_str());
+        let first = reasons.next().unwrap_or_default();
+        if reasons.all(|reason| reason == first) { first } else { "" }
     }
 
     fn format_replaced_names(&self) -> String {

@@ -39,8 +39,16 @@ pub(super) fn take_back_whole_rename(
     let mut rest = rename.names.clone();
     rest.retain(|owner| steps.iter().all(|step| step.change.owner != *owner));
     for (owner, draft) in rest.iter().zip(plan.fetch_entry_drafts(client, &rest)?) {
-        let served = draft.ratified.clone();
-        steps.push(EntryPlanStep::new(owner, draft, served));
+        // A name that only points to the renamed name keeps her other changes.
+        let mut sets = draft.ratified.clone();
+        if !rename.moves(owner) {
+            sets = draft.records().to_vec();
+            rename.restore_targets(&plan.page.name, &mut sets);
+        }
+        steps.push(EntryPlanStep {
+            earlier_reason: String::new(),
+            ..EntryPlanStep::new(owner, draft, sets)
+        });
     }
     Ok(Some(rename))
 }

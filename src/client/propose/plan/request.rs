@@ -344,9 +344,10 @@ impl<'a> PendingRequests<'a> {
         }
 
         // The withdrawals come first, because an inbox holds only a few waiting requests of one key.
+        let reason = if signed.is_empty() { "" } else { REPLACED_REASON };
         let mut result = Err(ClientError::UnexpectedResponse);
         for request in &self.earlier {
-            result = Ok(client.withdraw_request_with_key(&request.report, key, REPLACED_REASON)?);
+            result = Ok(client.withdraw_request_with_key(&request.report, key, reason)?);
         }
 
         let withdrawn: Vec<Id> = self.earlier.iter().map(|request| request.report.id).collect();

@@ -75,6 +75,10 @@ impl EntryPlanStep {
         let mut replaces = draft.included.clone();
         replaces.retain(|id| Some(*id) != kept);
 
+        // The reason for a removal is no reason for the name to stay, nor the other way round.
+        let is_same_kind = draft.records().is_empty() == after.is_empty();
+        let earlier_reason = if is_same_kind { draft.reason } else { String::new() };
+
         let change = EntryDiff { owner: owner.clone(), before: draft.ratified, after };
         EntryPlanStep {
             change,
@@ -84,7 +88,7 @@ impl EntryPlanStep {
             kept,
             added_types: Vec::new(),
             has_stale_mark: false,
-            earlier_reason: draft.reason,
+            earlier_reason,
         }
     }
 

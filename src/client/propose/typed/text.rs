@@ -92,7 +92,7 @@ impl TypedText {
         if self.has_doubtful_escape {
             return Some(advice!(
                 "an escape has changed the text to `{stored}`";
-                "To keep a backslash, write it twice"
+                "To keep a backslash, put the text in double quotes, and write the backslash twice"
             ));
         }
         self.has_lost_brackets.then(|| {

@@ -3,7 +3,7 @@
 use super::start::admit_applicant;
 use crate::{
     client::{
-        Choice, Client, FoundingState, Id, ProposalState, Result, Reverted,
+        Choice, Client, FoundingState, Id, Result, Reverted,
         propose::revert::RevertPlan,
         signing::KeyNames,
         timeline::seen,
@@ -55,12 +55,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
                 let voted = batch.or(tally.proposals.first().map(|proposal| proposal.id));
                 let voted = voted.unwrap_or(Id::ZERO);
 
-                let batches = tally.batches.iter().flat_map(|batch| &batch.states);
-                let states = tally.proposals.iter().map(|proposal| proposal.state);
-                let failure = states.chain(batches.map(|(state, _)| *state)).find(|state| {
-                    matches!(state, ProposalState::Outvoted | ProposalState::Defeated)
-                });
-                Ok(match failure.filter(|_| choice == Choice::Approve) {
+                Ok(match tally.find_loss().filter(|_| choice == Choice::Approve) {
                     Some(state) => outcome::describe_vain_approval(client, &page, voted, state),
                     None => outcome::describe_cast_vote(client, &page, voted, choice),
                 })

@@ -20,7 +20,7 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
     page::{
-        entry::{RecordSets, rdata_for_type},
+        entry::{RecordSet, RecordSets, rdata_for_type},
         name::Owner,
         origin_version,
         rdata::ServiceRecord,
@@ -154,19 +154,21 @@ pub(super) fn rank_operations(
     operations
 }
 
-/// Removes the operations that change only TTLs and sums them up, if there are several.
+/// Sums up the new TTLs of existing record sets, if several names have any. It then removes the operations that change nothing else.
 fn take_cache_time_changes(
     ranked: &mut Vec<(EffectKind, &KnownOperation)>,
 ) -> Option<CacheTimeChanges> {
     let mut names = 0;
     let mut ttls = Vec::new();
-    for (kind, found) in ranked.iter() {
-        if let (EffectKind::CacheTime, KnownOperation::Entry(entry)) = (kind, found) {
-            names += 1;
-            let changed =
-                entry.changed_types().into_iter().filter_map(|rtype| entry.after.get(rtype));
-            ttls.extend(changed.map(|set| set.ttl));
-        }
+    for (_, found) in ranked.iter() {
+        let KnownOperation::Entry(entry) = found else { continue };
+        let is_retimed = |set: &&RecordSet| {
+            entry.known_before().get(set.rtype).is_some_and(|old| old.ttl != set.ttl)
+        };
+
+        let known = ttls.len();
+        ttls.extend(entry.after.iter().filter(is_retimed).map(|set| set.ttl));
+        names += usize::from(ttls.len() > known);
     }
     if names < 2 {
         return None;
