@@ -87,7 +87,7 @@ fn another_persons_alias_stops_a_rename() {
 }
 
 #[test]
-fn a_rename_that_is_taken_back_spares_her_other_changes() {
+fn an_undone_rename_spares_her_other_changes() {
     let mut club = Club::new(2, &format!("{NAS}films CNAME nas\nmail MX 10 nas\n"), "");
     club.run("add mail.ourclub MX 20 mx.example.org --as ann");
     club.run("names rename nas.ourclub disks --as ann");

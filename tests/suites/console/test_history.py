@@ -7,7 +7,6 @@ from club import site
 from people import Person
 
 
-
 class History(lab.Test):
     """The tests run in order. ann and ben change names, and cleo uses the console."""
 
