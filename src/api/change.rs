@@ -66,10 +66,14 @@ pub struct ChangeDetails {
 }
 
 impl ChangeDetails {
-    /// Whether it is the wish of a member who has approved it, because its author has taken it back.
-    pub(crate) fn is_sponsored_by_voter(&self) -> bool {
-        let has_approval = self.votes.as_ref().is_some_and(|votes| !votes.agreed.named.is_empty());
-        self.withdrawal.is_some() && has_approval && self.tense != ChangeTense::Wanted
+    /// Whether it is this member's wish: she is its author, or has approved it after its author has taken it back.
+    pub(crate) fn is_wish_of(&self, member: RawKey) -> bool {
+        match self.votes.as_ref().and_then(|votes| votes.agreed.named.first()) {
+            Some(voter) if self.withdrawal.is_some() && self.tense != ChangeTense::Wanted => {
+                PublicKey::parse(&voter.key).is_ok_and(|voter| voter.raw() == member)
+            }
+            _ => self.author == member,
+        }
     }
 }
 

@@ -13,6 +13,8 @@ mod renames;
 mod request;
 mod steps;
 
+use std::collections::BTreeMap;
+
 use self::{proposal::SingleOrBatch, request::PendingRequests, steps::EntryPlanStep};
 pub(crate) use self::{proposal::count_free_slots, request::RequestEdit, steps::NameEdit};
 use super::{
@@ -302,6 +304,19 @@ impl EditPlan {
         };
         let basis = RevisionBasis { shown: draft.shown_records().to_vec(), served: draft.ratified };
         Ok(NameState { basis, open_change, reason: draft.reason })
+    }
+
+    /// The records in the author's undecided requests for a name, also those of their other names. A member has none.
+    pub(crate) fn fetch_requested_records(
+        &self,
+        client: &mut Client,
+        owner: &Owner,
+    ) -> Result<BTreeMap<Owner, EntryRecordSets>> {
+        if !self.needs_request() {
+            return Ok(BTreeMap::new());
+        }
+        Ok(PendingRequests::load(client, self, std::slice::from_ref(owner))?
+            .list_requested_records())
     }
 
     fn revises(&self, owner: &Owner) -> bool {

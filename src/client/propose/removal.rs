@@ -92,6 +92,6 @@ pub(super) fn served_or_open_names_below(
     Ok(names)
 }
 
-fn is_below(name: &Owner, top: &Owner) -> bool {
+pub(super) fn is_below(name: &Owner, top: &Owner) -> bool {
     std::iter::successors(name.parent(), Owner::parent).any(|above| above == *top)
 }

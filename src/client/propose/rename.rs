@@ -1,10 +1,12 @@
 //! Moves the records of a name to a free name of the same page.
 
+use std::collections::BTreeMap;
+
 use super::{
     batch::{ProposedBatch, format_first_names},
     entry::{self, EntryRecordSets},
     plan::{EditPlan, NameEdit, OpenChange},
-    removal::served_or_open_names_below,
+    removal::{is_below, served_or_open_names_below},
     typed,
 };
 use crate::{
@@ -29,6 +31,8 @@ struct RenamePlan<'a> {
     plan: &'a EditPlan,
     old: Name,
     new: Name,
+    /// What an author without a vote has requested together with the old name.
+    requested: BTreeMap<Owner, EntryRecordSets>,
 }
 
 /// The records of one name, on their way to another name.
@@ -84,6 +88,7 @@ pub(super) fn submit_rename<T>(
         plan,
         old: from.at(&plan.page.name).map_err(ClientError::invalid)?,
         new: to.at(&plan.page.name).map_err(ClientError::invalid)?,
+        requested: plan.fetch_requested_records(client, from)?,
     };
 
     rename.check_movable_records(client, from, to, &sets)?;
@@ -159,8 +164,12 @@ impl RenamePlan<'_> {
             return Ok((moves, staying));
         }
 
-        let below = served_or_open_names_below(client, self.plan, top)?;
-        for (from, sets) in below.iter().zip(self.plan.fetch_records(client, &below)?) {
+        let mut below = served_or_open_names_below(client, self.plan, top)?;
+        below.extend(self.requested.keys().filter(|name| is_below(name, top)).cloned());
+        below.order();
+        below.dedup();
+
+        for (from, sets) in below.iter().zip(self.fetch_records(client, &below)?) {
             if sets.is_empty() {
                 continue;
             }
@@ -179,8 +188,16 @@ impl RenamePlan<'_> {
         Ok((moves, staying))
     }
 
+    /// The records of these names, with the author's open proposals or requests.
+    fn fetch_records(&self, client: &mut Client, owners: &[Owner]) -> Result<Vec<EntryRecordSets>> {
+        let records = owners.iter().zip(self.plan.fetch_records(client, owners)?);
+        Ok(records
+            .map(|(owner, sets)| self.requested.get(owner).cloned().unwrap_or(sets))
+            .collect())
+    }
+
     fn is_name_unused(&self, client: &mut Client, owner: &Owner) -> Result<bool> {
-        Ok(self.plan.fetch_records(client, std::slice::from_ref(owner))?.concat().is_empty())
+        Ok(self.fetch_records(client, std::slice::from_ref(owner))?.concat().is_empty())
     }
 
     /// The name that takes the place of a name below the old name. `None` if it would be too long.
@@ -222,8 +239,9 @@ impl RenamePlan<'_> {
             targets.push(reference.target);
         }
 
-        let open = self.plan.names_with_open_changes(client)?;
-        for (owner, sets) in open.iter().zip(self.plan.fetch_records(client, &open)?) {
+        let mut open = self.plan.names_with_open_changes(client)?;
+        open.extend(self.requested.keys().cloned());
+        for (owner, sets) in open.iter().zip(self.fetch_records(client, &open)?) {
             for target in find_targets_in_page(&page.name, &sets) {
                 let is_covered = || {
                     let mut above = std::iter::successors(target.parent(), Owner::parent);

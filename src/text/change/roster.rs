@@ -57,7 +57,7 @@ pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeD
             }
             description
         }
-        RosterChange::Remove(key) if *key == change.author && !change.is_sponsored_by_voter() => {
+        RosterChange::Remove(key) if change.is_wish_of(*key) => {
             ChangeDescription::of(Clause::act("leave", name.into()))
         }
         RosterChange::Remove(key) => {

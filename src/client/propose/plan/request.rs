@@ -8,6 +8,8 @@
 //! If a member has already proposed the earlier request, it can still pass by votes that were cast before the withdrawal arrived. The new
 //! request then corrects the name afterwards.
 
+use std::collections::BTreeMap;
+
 use super::{EditFn, EditPlan, steps};
 use crate::{
     api::{
@@ -36,7 +38,7 @@ use crate::{
         renaming::open::{ChangeGroup, EntryChange, OpenRename},
     },
     time::Timestamp,
-    util::sort::CompactSort as _,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The bytes of an earlier message that a later request keeps. The rest of its words is for its part and its edit.
@@ -192,6 +194,13 @@ impl<'a> PendingRequests<'a> {
             reason: self.choose_message(""),
             ..EntryDraft::unchanged(Id::ZERO, self.served_records(owner).to_vec())
         }
+    }
+
+    /// The records that the author has requested, for each name of these requests.
+    pub(crate) fn list_requested_records(&self) -> BTreeMap<Owner, EntryRecordSets> {
+        let requested =
+            |owner: &Owner| Some((owner.clone(), self.earlier_changes(owner).pop()?.sets));
+        self.names.iter().filter_map(requested).collect_tree()
     }
 
     /// The undecided request that renames a name, from or to `owner`.
