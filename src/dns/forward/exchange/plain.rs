@@ -144,6 +144,8 @@ struct SendHistory {
     is_late: bool,
     has_omitted_edns: bool,
     has_added_tcp: bool,
+    /// Whether the added TCP has brought a denial, which waits for the answer to the first datagram.
+    is_denied_over_tcp: bool,
     /// Sends that offered only 512 bytes, and may still cause a truncated response.
     small: u32,
     is_truncated: bool,
@@ -328,7 +330,8 @@ impl Plain {
                 },
                 kept = await_optional_future(&mut fallback) => return Ok(kept),
                 result = await_optional_future(&mut added_tcp) => match result {
-                    Ok(kept) if self.renews_ids && kept.rcode == Rcode::NXDOMAIN && kept.blocking_error().is_none() => {
+                    Ok(kept) if self.renews_ids && is_plain_denial(&kept) => {
+                        sends.is_denied_over_tcp = true;
                         request.signals.report_news(ExchangeNews::TcpDenial);
                         fallback = Some(Box::pin(delay_tcp_denial(kept)));
                         continue;
@@ -359,6 +362,9 @@ impl Plain {
                 {
                     request.signals.report_news(ExchangeNews::RefusedResend);
                 }
+                // dnsmasq has cached the denial that came over TCP, and gives it to each later copy.
+                DatagramOutcome::Answer(kept, id)
+                    if sends.is_denied_over_tcp && id != first_id && is_plain_denial(&kept) => {}
                 DatagramOutcome::Answer(kept, id) => {
                     if self.renews_ids {
                         request.signals.report_answered_send(match id == first_id {
@@ -555,6 +561,11 @@ impl Plain {
         }
         (message, asked)
     }
+}
+
+/// Whether the name is denied without the mark of a filter.
+fn is_plain_denial(kept: &Kept) -> bool {
+    kept.rcode == Rcode::NXDOMAIN && kept.blocking_error().is_none()
 }
 
 /// Returns a denial after the datagram's answer has had its time. If the first server of a dnsmasq has no TCP, its next server answers.
