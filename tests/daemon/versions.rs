@@ -227,19 +227,26 @@ fn a_command_connects_again_after_a_pause() {
     succeed(&home, &["key", "new", "ann"]);
     let page = succeed(&home, &["page", "create", "club.ct", "--participant", "ann"]);
     let page = page.trim();
+    succeed(&home, &["propose", page, "set", "old", "A", "192.0.2.1"]);
+    let file = home.data_dir().with_file_name("names.zone");
+    fs::write(&file, "nas A 192.0.2.20\n").unwrap();
     let requests = intercept(&home, false);
 
-    let mut import = command(&home, &["names", "import", "-"]);
-    let mut import = import.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    // The command asks before it deletes `old`.
+    let (ours, theirs) = terminal();
+    let mut ours = File::from(ours);
+    let mut import = command(&home, &["names", "import", "--prune"]);
+    import.arg(file).stdin(theirs.try_clone().unwrap()).stderr(theirs).stdout(Stdio::null());
+    let mut import = import.spawn().unwrap();
     wait_for_pause(&requests);
+    assert_eq!(import.try_wait().unwrap(), None);
     daemon.terminate();
     let _daemon = home.start();
 
-    import.stdin.take().unwrap().write_all(b"nas A 192.0.2.20\n").unwrap();
-    let output = import.wait_with_output().unwrap();
-    assert!(output.status.success(), "{}", text(&output.stderr));
-    let history = succeed(&home, &["page", "history", page]);
-    assert_eq!(history.matches("(proposal ").count(), 1, "{history}");
+    ours.write_all(b"y\n").unwrap();
+    assert!(import.wait().unwrap().success());
+    let zone = succeed(&home, &["page", "export", page]);
+    assert!(zone.contains("192.0.2.20") && !zone.contains("192.0.2.1\n"), "{zone}");
 }
 
 fn stage(genesis: Option<&[u8]>) -> Request {

@@ -19,11 +19,10 @@ class Form(lab.Test):
     def open_proposals(self):
         """The ids of the votes that are open on Ann's machine."""
         listed = self.home.json("proposals", "ourclub")
-        is_open = lambda row: row["state"] == "open"
         batches = {batch["id"]: self.home.json("proposals", "ourclub", "--batch", batch["id"])["operations"] for batch in listed["batches"]}
         batched = {row["id"] for rows in batches.values() for row in rows}
-        alone = [row["id"] for row in listed["operations"] if is_open(row) and row["id"] not in batched]
-        return [batch for batch, rows in batches.items() if any(map(is_open, rows))] + alone
+        alone = [row["id"] for row in listed["operations"] if row["state"] == "open" and row["id"] not in batched]
+        return [batch for batch, rows in batches.items() if any(row["state"] == "open" for row in rows)] + alone
 
     def approve(self):
         """Ben approves Ann's only proposal."""
@@ -95,7 +94,9 @@ class Form(lab.Test):
         zoe.click("Request the change")
         zoe.sees("You asked")
 
-        wanted = lambda: [row for row in self.home.json("requests", "ourclub")["petitions"] if "192.0.2.3" in "".join(row["diff"])]
+        def wanted():
+            return [row for row in self.home.json("requests", "ourclub")["petitions"] if "192.0.2.3" in "".join(row["diff"])]
+
         (request,) = lab.wait_for(wanted, "the request at ann's")
         self.home.run("requests", "ourclub", request["id"], "--approve")
         self.approve()
