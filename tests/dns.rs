@@ -43,9 +43,14 @@ mod dns {
 }
 #[cfg(target_os = "linux")]
 mod support;
+#[cfg(not(target_os = "linux"))]
+#[path = "support/tls.rs"]
+mod tls;
 
 use djdns::dns::{Transport, View, respond};
 use dns::{fixtures, replay};
+#[cfg(target_os = "linux")]
+use support::tls;
 
 const ANSWERS: &str = include_str!("dns/answers.replay");
 const CUTS: &str = include_str!("dns/cuts.replay");

@@ -55,7 +55,7 @@ fn ask(home: &Home, certificate: &Path) -> std::io::Result<Vec<u8>> {
     let address: SocketAddr = listeners(home)["dot"][0].as_str().unwrap().parse().unwrap();
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(certificate).unwrap()).unwrap();
-    let builder = ClientConfig::builder_with_provider(crate::support::crypto_provider());
+    let builder = ClientConfig::builder_with_provider(crate::support::tls::crypto_provider());
     let builder = builder.with_safe_default_protocol_versions().unwrap();
     let config = builder.with_root_certificates(roots).with_no_client_auth();
     let name = ServerName::from(address.ip());

@@ -96,7 +96,7 @@ impl Node {
     fn client(&self, alpn: &[&[u8]]) -> ClientConfig {
         let mut roots = RootCertStore::empty();
         roots.add(self.certificate.clone()).unwrap();
-        let builder = ClientConfig::builder_with_provider(crate::support::crypto_provider());
+        let builder = ClientConfig::builder_with_provider(crate::tls::crypto_provider());
         let builder = builder.with_safe_default_protocol_versions().unwrap();
         let mut config = builder.with_root_certificates(roots).with_no_client_auth();
         config.alpn_protocols = alpn.iter().map(|alpn| alpn.to_vec()).collect();

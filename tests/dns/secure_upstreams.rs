@@ -67,7 +67,7 @@ impl Authority {
             _ => params.signed_by(&key, &self.0).unwrap(),
         };
         let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(key.serialize_der()));
-        let mut config = ServerConfig::builder_with_provider(crate::support::crypto_provider())
+        let mut config = ServerConfig::builder_with_provider(crate::tls::crypto_provider())
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_no_client_auth()

@@ -14,10 +14,5 @@ pub mod people;
 pub mod public_dht;
 pub mod random;
 pub mod relay;
+pub mod tls;
 pub mod tools;
-
-/// The cryptography that djdns is built with.
-#[expect(deprecated, reason = "rustls deprecates it only for its lack of post-quantum algorithms")]
-pub fn crypto_provider() -> std::sync::Arc<rustls::crypto::CryptoProvider> {
-    rustls::crypto::ring::default_provider().into()
-}
