@@ -65,7 +65,7 @@ mod content_store;
 mod copied_home;
 pub(crate) mod dht_memory;
 pub(crate) mod directory;
-mod doubts;
+pub(crate) mod doubts;
 mod entry_index;
 pub mod env;
 pub(crate) mod export_snapshot;

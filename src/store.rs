@@ -13,6 +13,7 @@
 //!
 //! Every version opens the data directories of earlier versions in place. `migrate` has the format number, and the steps that update them.
 
+mod anchors;
 pub(crate) mod atomic_file;
 pub mod backup;
 mod backward;
@@ -40,7 +41,6 @@ mod replace;
 pub(crate) mod report;
 pub(crate) mod salvage;
 pub(crate) mod scan;
-mod state_files;
 pub(crate) mod verified;
 
 use std::{
@@ -72,7 +72,6 @@ pub use petition_box::{Letters, PetitionBox};
 use report::io_error_context;
 pub(crate) use report::serialize_path_lossy;
 pub use report::{FaultKind, LogFault, Notice, StoreError};
-pub use state_files::StateFile;
 
 use crate::{id::Id, limits::RECORD_OVERHEAD_BYTES, util::mutex::lock};
 
@@ -644,6 +643,16 @@ impl Store {
             }
         }
         Ok(())
+    }
+
+    /// A directory in the data directory, which is created durably if it is missing.
+    fn ensure_dir(&self, name: &str) -> Result<PathBuf, StoreError> {
+        let dir = self.dir.join(name);
+        if !self.disk.exists(&dir).map_err(io_error_context("look for", &dir))? {
+            self.disk.create_dir(&dir).map_err(io_error_context("create", &dir))?;
+            self.disk.sync_dir(&self.dir).map_err(io_error_context("sync", &self.dir))?;
+        }
+        Ok(dir)
     }
 
     fn page_dir(&self, page: &Id) -> PathBuf {

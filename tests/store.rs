@@ -21,7 +21,6 @@ mod store {
     mod crash;
     pub mod fixtures;
     mod inbox;
-    mod state_files;
 }
 use store::fixtures::{
     DIR, NONCE, content, id_of, log_path, named, open, open_real, page, read, try_read,

@@ -1,6 +1,8 @@
 //! The DHT state that a node keeps between runs: whether it may enter, known nodes, its public address, and tickets (D3, D9, D10).
 //!
-//! The file has one line for each fact. Older versions read the lines that are addresses, and ignore the rest.
+//! The file has one line for each fact.
+
+pub(crate) mod migration;
 
 use std::{fmt, net::SocketAddrV4, sync::Mutex};
 
@@ -17,6 +19,9 @@ use crate::{
 pub(crate) enum PublicDhtPermission {
     #[default]
     None,
+    /// The node was in the public DHT before that needed a permission. It may return through the nodes that it remembers, but not
+    /// through the shipped entries.
+    Inherited,
     /// The user has not seen the explanation yet.
     Given,
     Explained,
@@ -89,6 +94,7 @@ impl DhtMemory {
         let mut memory = DhtMemory::default();
         for line in text.lines() {
             match line.split_once(' ') {
+                Some(("public", "inherited")) => memory.permission = PublicDhtPermission::Inherited,
                 Some(("public", "given")) => memory.permission = PublicDhtPermission::Given,
                 Some(("public", "explained")) => memory.permission = PublicDhtPermission::Explained,
                 Some(("address", address)) => memory.address = address.parse().ok(),
@@ -107,6 +113,7 @@ impl fmt::Display for DhtMemory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.permission {
             PublicDhtPermission::None => {}
+            PublicDhtPermission::Inherited => writeln!(f, "public inherited")?,
             PublicDhtPermission::Given => writeln!(f, "public given")?,
             PublicDhtPermission::Explained => writeln!(f, "public explained")?,
         }
@@ -129,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_of_an_earlier_run_permits_nothing() {
+    fn remembered_nodes_permit_nothing() {
         let earlier = DhtMemory::parse("192.0.2.1:31417\nnonsense here\n");
         assert_eq!((earlier.permission, earlier.nodes.len()), (PublicDhtPermission::None, 1));
         let address = "192.0.2.9:31415".parse().ok();

@@ -8,6 +8,7 @@
 //! The module `stored` has the files.
 
 mod log;
+pub(crate) mod migration;
 mod stored;
 mod votes;
 

@@ -7,6 +7,7 @@ pub(crate) mod early;
 pub mod hosts;
 pub mod inbox;
 mod light_outbox;
+pub(crate) mod migration;
 pub mod outbox;
 pub(crate) mod polls;
 pub(crate) mod requested;

@@ -62,8 +62,16 @@ const CONTENT_DIR: &str = "content";
 const NODE_KEY_FILE: &str = files::NODE_KEY.name;
 
 /// The files that the first start of a node makes, and the files that it fills by itself.
-const FIRST_START_FILES: [&str; 7] =
-    [files::FORMAT.name, "anchors", "asked", "peers", "met", "dht", NODE_KEY_FILE];
+const FIRST_START_FILES: [&str; 8] = [
+    files::FORMAT.name,
+    files::ANCHORS.name,
+    files::ASKED.name,
+    files::PEERS.name,
+    files::MET.name,
+    files::DHT.name,
+    Features::KEEPS_FILE.name,
+    NODE_KEY_FILE,
+];
 
 /// The files at the top of a data directory that these backups have.
 fn backed_up_file_names(saved: BackupPolicy) -> impl Iterator<Item = &'static str> {

@@ -198,7 +198,7 @@ impl LostFile {
 pub(crate) trait FileHooks {
     /// The files of each feature.
     const TABLES: &[&[FileSpec]];
-    /// The file of the released `StateFile::Keeps`.
+    /// A file that the first start of a node writes.
     const KEEPS_FILE: &FileSpec;
     /// A file that mere visits to sites create.
     const SITE_VERSIONS_FILE: &FileSpec;

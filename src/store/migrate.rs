@@ -3,8 +3,13 @@
 //! The node runs the steps under the lock, before it reads any choice or secret, so readers know only the present form of a file.
 //! The number is written last. A directory without a number gets every step: it is new, or older than format 10, or was restored from
 //! such a backup, or has taken a file from `djdns repair`.
+//!
+//! `wiring::store` lists the steps, and `docs/internals/files.md` says what each changes.
 
 use std::path::Path;
+
+use anyhow::anyhow;
+use zeroize::Zeroizing;
 
 use super::{
     Store, StoreError, atomic_file,
@@ -67,7 +72,18 @@ impl Store {
         Ok(write_format(&*self.disk, &self.dir, DATA_FORMAT)?)
     }
 
-    /// Stores the new form of a choice or a secret. If the disk is full or read-only, this process uses it from memory.
+    /// The content of a file that a step may change. It is empty if the file is missing or was set aside.
+    ///
+    /// # Errors
+    /// The file is unusable, but may return with its old form.
+    pub(crate) fn load_for_migration(
+        &self,
+        file: &'static FileSpec,
+    ) -> anyhow::Result<Zeroizing<Vec<u8>>> {
+        self.load_secret(file).map_err(|lost| anyhow!(lost.title()))
+    }
+
+    /// Stores the new form of a file. If the disk is full or read-only, this process uses it from memory.
     pub(crate) fn save_migrated(&self, file: &'static FileSpec, content: &[u8]) {
         if self.save(file, content).is_err() {
             self.save_later(file, content);
@@ -96,6 +112,29 @@ fn read_format(disk: &dyn Disk, dir: &Path) -> Option<u32> {
 
 fn write_format(disk: &dyn Disk, dir: &Path, format: u32) -> Result<(), StoreError> {
     atomic_file::write(disk, dir, FORMAT.name, &MAGIC, format!("{format}\n").as_bytes())
+}
+
+#[cfg(test)]
+impl MigrationStep {
+    /// Opens the directory `/data` as a node does, and runs this step twice, as after a crash.
+    pub(crate) fn run_twice(&self, disk: &super::fake::FakeDisk) -> Store {
+        let run = || {
+            let disk = std::sync::Arc::new(disk.clone());
+            let (store, _) = Store::open(disk, Path::new("/data"), "a test", &mut |_| {}).unwrap();
+            store.check_files();
+            (self.run)(&store).unwrap();
+            store
+        };
+        drop(run());
+        run()
+    }
+
+    /// The content of a file after this step.
+    pub(crate) fn convert(&self, file: &'static FileSpec, old: &[u8]) -> Vec<u8> {
+        let disk = super::fake::FakeDisk::new();
+        self.run_twice(&disk).save(file, old).unwrap();
+        self.run_twice(&disk).load(file)
+    }
 }
 
 #[cfg(test)]

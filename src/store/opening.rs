@@ -11,9 +11,9 @@ use bytes::Bytes;
 use super::{
     INDEX_DIR, LOCK_FILE, LOG_FILE, NEW_PREFIX, OLD_PREFIX, PAGES_DIR, PageLogState, Progress,
     Store, WriterState,
-    atomic_file::{ignore_busy_error, is_busy},
+    atomic_file::{NEW_SUFFIX, ignore_busy_error, is_busy},
     disk::Disk,
-    files::spare,
+    files::{FileSpec, spare},
     frame::LogPosition,
     image,
     index::{IndexAge, IndexFault, RecordIndex},
@@ -24,7 +24,6 @@ use super::{
     read_only::{self, ReadOnlyDisk, ignore_read_only_error},
     report::{FaultKind, LogFault, Notice, StoreError, io_error_context},
     scan::{LogScanner, SEQUENTIAL_READ_BYTES, ScanStep},
-    state_files,
     verified::VerifiedPrefix,
 };
 use crate::{id::Id, limits::LOG_VERIFY_MARK_INTERVAL_BYTES};
@@ -67,7 +66,7 @@ pub(super) fn open(
     let index_dir = disk.on_host(&dir.join(INDEX_DIR));
     let mut opening =
         StoreOpener { disk: &*disk, pages, notices: Vec::new(), reason: None, empty: None };
-    ignore_read_only_error(ignore_busy_error(state_files::remove_temp_files(&*disk, dir)))?;
+    ignore_read_only_error(ignore_busy_error(remove_temp_files(&*disk, dir)))?;
     if let Err(error) = spare::complete_write(&*disk, dir) {
         // The check of the files reports a file that stays damaged.
         tracing::debug!("cannot complete a write from the time when the disk was full: {error}");
@@ -351,6 +350,17 @@ fn index_page(
         }
     }
     index.add(page, &spots, &scan.position())
+}
+
+/// Removes the temporary files of interrupted writes.
+fn remove_temp_files(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
+    let is_ours =
+        |name: &String| name.strip_suffix(NEW_SUFFIX).and_then(FileSpec::for_path).is_some();
+    for name in disk.list(dir).map_err(io_error_context("list", dir))?.into_iter().filter(is_ours) {
+        let new = dir.join(name);
+        disk.remove(&new).map_err(io_error_context("remove", &new))?;
+    }
+    Ok(())
 }
 
 fn take_lock(disk: &dyn Disk, dir: &Path, holder: &str) -> Result<Option<DataDirLock>, StoreError> {

@@ -4,11 +4,11 @@
 //! caller limits their number and interprets them.
 //!
 //! A file has 8 octets of magic, the SHA-256 of the rest, and a P1 array. In the outbox that array is
-//! `[kept, petition, [[host, when, answer]]]`, and in the inbox `[received, source, petition, verdict]`. Petitions and
-//! refusals are `bin`, in their envelopes.
+//! `[kept, petition, [[host, when, answer]]]`, with `[when, refusal]` as a fourth element after a withdrawal. In the inbox it is
+//! `[received, source, petition, verdict]`. Petitions and refusals are `bin`, in their envelopes.
 
 use std::{
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::{Arc, MutexGuard},
 };
 
@@ -124,6 +124,34 @@ impl Store {
         let path = dir.join(name.to_string());
         self.disk.remove(&path).map_err(io_error_context("remove", &path))?;
         self.disk.sync_dir(&dir).map_err(io_error_context("sync", &dir))
+    }
+
+    /// Replaces each letter for which `convert` has a new form, for a step of the migration. This includes the pages whose logs are
+    /// damaged or not read yet, so no other thread may use the store.
+    ///
+    /// # Errors
+    /// The first disk error. The other letters are converted nevertheless.
+    pub(crate) fn convert_letters(
+        &self,
+        tray: PetitionBox,
+        convert: fn(&[u8]) -> Option<Vec<u8>>,
+    ) -> Result<(), StoreError> {
+        let convert_file = |dir: &Path, name: &str| {
+            let letter = atomic_file::read(&*self.disk, &dir.join(name), &tray.magic())?;
+            let Some(converted) = letter.as_deref().and_then(convert) else { return Ok(()) };
+            atomic_file::write(&*self.disk, dir, name, &tray.magic(), &converted)
+        };
+        let convert_box = |dir: &Path| {
+            if !self.disk.exists(dir).map_err(io_error_context("look for", dir))? {
+                return Ok(());
+            }
+            let names = self.disk.list(dir).map_err(io_error_context("list", dir))?;
+            let letters = names.iter().filter(|name| super::parse_page_id(name).is_some());
+            letters.map(|name| convert_file(dir, name)).fold(Ok(()), Result::and)
+        };
+        let pages = self.pages()?;
+        let boxes = pages.iter().map(|page| self.petition_box_dir(tray, page));
+        boxes.map(|dir| convert_box(&dir)).fold(Ok(()), Result::and)
     }
 
     fn petition_box_dir(&self, tray: PetitionBox, page: &Id) -> PathBuf {

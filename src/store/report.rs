@@ -59,11 +59,6 @@ pub enum StoreError {
          Stop djdns, and remove node.key and this file to get a new key, then have the page's participants name the new node",
         .0.display())]
     JournalDamaged(PathBuf),
-    #[error("{} is damaged and is reset: {held} are lost", path.display())]
-    NoteDamaged { path: PathBuf, held: &'static str },
-    #[error("{} is damaged. It holds the keys of your agents",
-        .0.display())]
-    AgentsDamaged(PathBuf),
     #[error("a state file cannot be saved: it would have {0} bytes. The limit is {NOTE_BYTES_MAX}")]
     NoteTooLarge(usize),
     #[error(transparent)]

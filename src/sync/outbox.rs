@@ -112,6 +112,8 @@ pub enum SentRefusal {
     Host(#[from] crate::key::KeyRefusal),
     #[error("the stored petition has responses from {0} hosts. The limit is {PETITION_HOSTS_MAX}")]
     ManyHosts(usize),
+    #[error("the stored withdrawal is not the author's withdrawal of this petition")]
+    Withdrawal,
 }
 
 impl SentFate {
@@ -321,7 +323,7 @@ impl Outbox {
             && !matches!(answer, PetitionAnswer::Waiting(_))
         {
             withdrawal.informed.insert(errand.host);
-            // A released host takes no withdrawal, so its earlier response stays true.
+            // The host has not taken the withdrawal, so its earlier response stays true.
             if matches!(answer, PetitionAnswer::NotTaken(_) | PetitionAnswer::Unknown(_)) {
                 return false;
             }
@@ -502,21 +504,18 @@ impl Sent {
             at: word.at,
             answer: word.answer.clone(),
         });
-        // Released versions read a withdrawal as one more response. It may displace a response, which the host repeats.
-        let withdrawal = self.withdrawal.iter().map(|withdrawal| RawHostResponse {
-            host: self.petition.author().raw(),
+        let withdrawal = self.withdrawal.as_ref().map(|withdrawal| RawWithdrawal {
             at: withdrawal.at,
-            answer: PetitionAnswer::Refused(Rdata(withdrawal.signed.bytes().into())),
+            signed: Rdata(withdrawal.signed.bytes().into()),
         });
-        let mut words: Vec<RawHostResponse> =
-            withdrawal.chain(words).take(PETITION_HOSTS_MAX).collect();
+        let mut words: Vec<RawHostResponse> = words.collect();
         words.sort_by_key(|word| word.host);
 
-        let kept = self.kept;
         codec::encode(&RawSentPetition {
-            kept,
+            kept: self.kept,
             petition: Rdata(self.petition.bytes().into()),
             words,
+            withdrawal,
         })
     }
 
@@ -525,26 +524,25 @@ impl Sent {
     /// # Errors
     /// [`SentRefusal`].
     pub fn decode(bytes: &[u8]) -> Result<Sent, SentRefusal> {
-        let RawSentPetition { kept, petition, words } = codec::decode(bytes, SENT_BYTES_MAX)?;
+        let RawSentPetition { kept, petition, words, withdrawal } =
+            codec::decode(bytes, SENT_BYTES_MAX)?;
         if words.len() > PETITION_HOSTS_MAX {
             return Err(SentRefusal::ManyHosts(words.len()));
         }
         let word = |raw: RawHostResponse| {
             Ok((PublicKey::admit(raw.host)?, Word { at: raw.at, answer: raw.answer }))
         };
-        let mut words: BTreeMap<PublicKey, Word> =
+        let words: BTreeMap<PublicKey, Word> =
             words.into_iter().map(word).collect::<Result<_, SentRefusal>>()?;
         let petition = Petition::reopen(&petition.0)?;
 
-        let withdrawal = words.get(&petition.author()).and_then(|word| {
-            let PetitionAnswer::Refused(bytes) = &word.answer else { return None };
-            let signed =
-                Refusal::reopen(&bytes.0).ok().filter(|refusal| refusal.withdraws(&petition))?;
-            Some(Withdrawal { signed, at: word.at, informed: BTreeSet::new() })
-        });
-        if withdrawal.is_some() {
-            words.remove(&petition.author());
-        }
+        let reopen = |raw: RawWithdrawal| {
+            let signed = Refusal::reopen(&raw.signed.0).ok();
+            let signed = signed.filter(|refusal| refusal.withdraws(&petition));
+            let signed = signed.ok_or(SentRefusal::Withdrawal)?;
+            Ok::<_, SentRefusal>(Withdrawal { signed, at: raw.at, informed: BTreeSet::new() })
+        };
+        let withdrawal = withdrawal.map(reopen).transpose()?;
 
         Ok(Sent {
             petition,
@@ -563,10 +561,10 @@ fn has_expired(received: u64, now: u64) -> bool {
     now >= received.saturating_add(PETITION_LIFE.as_secs())
 }
 
-/// The maximum size of a row: a petition in its envelope, and the answers of all hosts.
+/// The maximum size of a row: a petition in its envelope, the answers of all hosts, and a withdrawal.
 const SENT_BYTES_MAX: usize = PETITION_BYTES_MAX
     + ENVELOPE_BYTES
-    + PETITION_HOSTS_MAX * (PETITION_ANSWER_BYTES_MAX + 64)
+    + (PETITION_HOSTS_MAX + 1) * (PETITION_ANSWER_BYTES_MAX + 64)
     + 128;
 
 /// A stored row.
@@ -576,6 +574,14 @@ struct RawSentPetition {
     petition: Rdata,
     /// Sorted by host.
     words: Vec<RawHostResponse>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    withdrawal: Option<RawWithdrawal>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct RawWithdrawal {
+    at: u64,
+    signed: Rdata,
 }
 
 #[derive(Serialize, Deserialize)]

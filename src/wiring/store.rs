@@ -5,6 +5,7 @@ use std::path::Path;
 use crate::{
     features::{agents, gateway, music, services, sites, updates},
     hooks::Features,
+    node::{dht_memory, doubts, petitions},
     store::{
         Store, StoreError,
         files::{FileHooks, FileSpec},
@@ -27,7 +28,14 @@ impl FileHooks for Features {
 }
 
 impl MigrationHooks for Features {
-    const MIGRATION_STEPS: &[MigrationStep] = &[agents::store::migration::CLOSE_STORED_AGENTS];
+    const MIGRATION_STEPS: &[MigrationStep] = &[
+        doubts::migration::RECORD_EARLIER_PEERS,
+        dht_memory::migration::INHERIT_PUBLIC_DHT,
+        petitions::migration::SEPARATE_WITHDRAWALS,
+        music::node::copies::migration::RECORD_HOST_DEFAULT,
+        agents::store::migration::CLOSE_STORED_AGENTS,
+        services::store::migration::ENCODE_PLAIN_SHARES,
+    ];
 }
 
 impl StoreHooks for Features {

@@ -131,17 +131,6 @@ impl Store {
         Ok(MailLog { log, compact_bytes })
     }
 
-    /// Moves a damaged log of messages aside, and returns its new path.
-    ///
-    /// # Errors
-    /// A disk error.
-    pub fn set_mail_aside(&self) -> Result<PathBuf, StoreError> {
-        let path = self.mail_path();
-        let aside = self.dir.join("mail.damaged");
-        self.disk.rename(&path, &aside).map_err(io_error_context("rename", &path))?;
-        Ok(aside)
-    }
-
     fn mail_path(&self) -> PathBuf {
         self.dir.join(MAIL.name)
     }
@@ -155,14 +144,6 @@ impl MailLog {
 }
 
 impl Store {
-    /// The stored agents, or nothing.
-    ///
-    /// # Errors
-    /// [`StoreError::AgentsDamaged`], or a disk error.
-    pub fn agents(&self) -> Result<Vec<u8>, StoreError> {
-        self.read_file(AGENTS, StoreError::AgentsDamaged)
-    }
-
     /// Replaces the stored agents durably.
     ///
     /// # Errors
@@ -220,11 +201,11 @@ mod tests {
     fn damaged_agents_are_not_replaced_silently() {
         let disk = FakeDisk::new();
         let store = open(&disk);
-        assert_eq!(store.agents().unwrap(), b"");
+        assert_eq!(*store.load_secret(AGENTS).unwrap(), b"");
         store.set_agents(b"keys").unwrap();
-        assert_eq!(store.agents().unwrap(), b"keys");
+        assert_eq!(*store.load_secret(AGENTS).unwrap(), b"keys");
         let file = store.disk.open(Path::new("/data/agents"), Access::Write).unwrap();
         file.write_at(41, b"x").unwrap();
-        assert!(matches!(store.agents(), Err(StoreError::AgentsDamaged(_))));
+        assert!(store.load_secret(AGENTS).is_err());
     }
 }

@@ -536,10 +536,13 @@ mod tests {
     const PAGE: Id = Id::from_bytes([1; 32]);
 
     fn table() -> AdmissionTable {
-        let text = format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public wiki.club.\n");
-        let shares = parse_shares(text.as_bytes());
-        assert_eq!(parse_shares(&encode_shares(&shares)), shares);
-        AdmissionTable { stored: ShareTable::parse(text.as_bytes()), ..AdmissionTable::default() }
+        let share = |name: &str, port: u16, is_public: bool| {
+            let name = Name::parse(name).unwrap();
+            (name.clone(), Share { page: PAGE, is_public, ..Share::of_port(name, port) })
+        };
+        let shares = [share("films.club", 8096, false), share("wiki.club", 80, true)].into();
+        let stored = ShareTable { shares, ..ShareTable::default() };
+        AdmissionTable { stored, ..AdmissionTable::default() }
     }
 
     fn admit(is_local: bool, name: &str, page: Id, is_guest: bool) -> Result<u16, StreamRefusal> {

@@ -1,7 +1,7 @@
 //! A service that a machine shares under one name, and the file that stores it (W4).
 //!
 //! [`Share`] is the only declaration of a share. Requests, the file, remedies and the client all carry it. A new option is a
-//! field with `#[serde(default, skip_serializing_if = …)]`, so that a share without it keeps the bytes of version 0.3.
+//! field with `#[serde(default)]`, because stored shares lack it.
 //!
 //! A change of the URL, of its pin or of the options for its headers ends the open connections.
 
@@ -27,7 +27,7 @@ pub struct Share {
     pub name: Name,
     /// The page that has the name, and whose participants are admitted. The node fills it in.
     pub page: Id,
-    /// The TCP port on the loopback address. It is 0 for a URL, so that no program of version 0.3 takes that for a local port.
+    /// The TCP port on the loopback address. It is 0 for a URL.
     pub port: u16,
     /// Whether every node is admitted, and not only the nodes of the page's participants.
     pub is_public: bool,
@@ -84,7 +84,7 @@ impl fmt::Display for AdmittedGateway {
 pub struct Proxy {
     /// The application's server.
     pub url: ServiceUrl,
-    /// The `UrlHost` that the application gets, in place of the name in the visitor's address.
+    /// The header `Host` that the application gets, in place of the name in the visitor's address.
     pub host: Option<String>,
     /// Whether `Forwarded` and `X-Forwarded-*` are left out.
     pub omits_forwarding: bool,
@@ -172,41 +172,25 @@ impl Share {
         let has_no_new_gateway = self.gateways.iter().all(|gateway| old.gateways.contains(gateway));
         self != old && widened == *old && (old.is_public || !self.is_public) && has_no_new_gateway
     }
-
-    /// Whether version 0.3 knows all options of this share. It would ignore the other options in a request.
-    pub(crate) fn has_only_legacy_options(&self) -> bool {
-        let bare = Share::of_port(self.name.clone(), self.port);
-        *self == Share { page: self.page, is_public: self.is_public, ..bare }
-    }
 }
 
-/// The first word of a line that has a whole [`Share`]. It is no page id, so version 0.3 skips the line.
+/// The first word of a line that has a whole [`Share`].
 const ENCODED_LINE_PREFIX: &str = "share ";
 
-/// One line for each share. A plain share has its page id, port, `public` or `participants`, and name.
+/// The line of a share in the file.
+pub(super) fn encode_share(share: &Share) -> String {
+    let bytes = rmp_serde::to_vec_named(share).expect("a share has only plain data");
+    format!("{ENCODED_LINE_PREFIX}{}\n", BASE64.encode(&bytes))
+}
+
 pub(crate) fn encode_shares(shares: &BTreeMap<Name, Share>) -> Vec<u8> {
-    let line = |share: &Share| {
-        if share.has_only_legacy_options() {
-            let admitted = if share.is_public { "public" } else { "participants" };
-            return format!("{} {} {admitted} {}\n", share.page, share.port, share.name);
-        }
-        let bytes = rmp_serde::to_vec_named(share).expect("a share has only plain data");
-        format!("{ENCODED_LINE_PREFIX}{}\n", BASE64.encode(&bytes))
-    };
-    shares.values().map(line).collect::<String>().into_bytes()
+    shares.values().map(encode_share).collect::<String>().into_bytes()
 }
 
 pub(crate) fn parse_shares(text: &[u8]) -> BTreeMap<Name, Share> {
     let line = |line: &str| -> Option<Share> {
-        if let Some(encoded) = line.strip_prefix(ENCODED_LINE_PREFIX) {
-            return from_named_slice(&BASE64.decode(encoded.as_bytes()).ok()?).ok();
-        }
-        let mut words = line.splitn(4, ' ');
-        let page = Id::from_hex(words.next()?)?;
-        let port = words.next()?.parse().ok()?;
-        let is_public = words.next()? == "public";
-        let name = Name::parse(words.next()?).ok()?;
-        Some(Share { page, is_public, ..Share::of_port(name, port) })
+        let encoded = line.strip_prefix(ENCODED_LINE_PREFIX)?;
+        from_named_slice(&BASE64.decode(encoded.as_bytes()).ok()?).ok()
     };
     let text = String::from_utf8_lossy(text);
     text.lines().filter_map(line).map(|share| (share.name.clone(), share)).collect_tree()
@@ -215,7 +199,7 @@ pub(crate) fn parse_shares(text: &[u8]) -> BTreeMap<Name, Share> {
 /// For the name of a share and the node of a gateway, the member whose machine it was when it was admitted.
 pub(crate) type GatewayOwners = BTreeMap<(Name, PublicKey), PublicKey>;
 
-/// The first word of a line that has a gateway's node, its member, and the name of the share. Older versions skip the line.
+/// The first word of a line that has a gateway's node, its member, and the name of the share.
 const OWNER_LINE_PREFIX: &str = "gateway-owner ";
 
 pub(crate) fn encode_gateway_owners(owners: &GatewayOwners) -> Vec<u8> {
@@ -242,35 +226,15 @@ mod tests {
     const PAGE: Id = Id::from_bytes([1; 32]);
 
     #[test]
-    fn version_0_3_reads_only_plain_shares() {
-        let released =
-            format!("{PAGE} 8096 participants films.club.\n{PAGE} 80 public notes.club.\n");
-        let mut shares = parse_shares(released.as_bytes());
-        assert_eq!(encode_shares(&shares), released.as_bytes());
+    fn shares_round_trip() {
         let proxy =
             Proxy::to("https://10.0.0.5:8443".parse().unwrap()).with_header_options(true, true);
         let proxy = Proxy { pin: Some("ab".repeat(32)), ..proxy };
-        let share =
-            Share { page: PAGE, ..Share::of_url(Name::parse("zebra.club").unwrap(), proxy) };
-        shares.insert(share.name.clone(), share);
-        let written = String::from_utf8(encode_shares(&shares)).unwrap();
-        assert_eq!(parse_shares(written.as_bytes()), shares);
-        let added = written.strip_prefix(&released).unwrap();
-        assert_eq!(Id::from_hex(added.split(' ').next().unwrap()), None);
-    }
-
-    #[test]
-    fn a_plain_share_keeps_its_released_bytes() {
-        #[derive(Serialize)]
-        struct Released {
-            name: Name,
-            page: Id,
-            port: u16,
-            is_public: bool,
-        }
-        let name = Name::parse("films.club").unwrap();
-        let released = Released { name: name.clone(), page: Id::ZERO, port: 80, is_public: false };
-        let bytes = rmp_serde::to_vec_named(&released).unwrap();
-        assert_eq!(rmp_serde::to_vec_named(&Share::of_port(name, 80)).unwrap(), bytes);
+        let port = Share::of_port(Name::parse("films.club").unwrap(), 8096);
+        let url = Share::of_url(Name::parse("zebra.club").unwrap(), proxy);
+        let shares = BTreeMap::from(
+            [port, url].map(|share| (share.name.clone(), Share { page: PAGE, ..share })),
+        );
+        assert_eq!(parse_shares(&encode_shares(&shares)), shares);
     }
 }

@@ -1,5 +1,7 @@
 //! The file of shared services in a data directory (W4).
 
+pub(crate) mod migration;
+
 use crate::store::files::files;
 
 files! {

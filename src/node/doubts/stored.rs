@@ -10,7 +10,6 @@ use crate::{
     os::{file_system, platform::Platform},
     page::codec,
     store::{Store, StoreError, backup::ALL_PAGES_BEHIND_CONTENT, files},
-    sync::Book,
     time::Timestamp,
     util::collect::CollectTree as _,
 };
@@ -33,7 +32,7 @@ impl Node {
 
         let has_had_peer = self.store.has_file(files::MET);
         self.lock_state().doubts = DataLossDoubts { has_had_peer, ..doubts };
-        if !has_had_peer && self.may_have_had_peer() {
+        if self.store.is_file_lost(files::MET) || self.store.is_file_lost(files::PEERS) {
             self.record_has_had_peer();
         }
         Ok(())
@@ -80,16 +79,6 @@ impl Node {
             doubts.doubt_all_votes_on_windows(Platform::CURRENT, pages, now);
         }
         (doubts, is_copied)
-    }
-
-    /// Versions before 0.4 have only the list of peers.
-    fn may_have_had_peer(&self) -> bool {
-        if self.store.is_file_lost(files::MET) || self.store.is_file_lost(files::PEERS) {
-            return true;
-        }
-
-        let book = self.store.load(files::PEERS);
-        !book.is_empty() && !Book::read(&book, self.key(), 0).is_ok_and(|book| book.is_empty())
     }
 }
 

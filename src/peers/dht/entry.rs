@@ -76,7 +76,7 @@ impl PeersService {
             memory.permission = before.max(permission);
             before
         })?;
-        if before == PublicDhtPermission::None {
+        if before < PublicDhtPermission::Given {
             let mut state = lock(&shared.dht.state);
             (state.entering_since, state.trouble) = (Some(clock::monotonic_now()), None);
         }
@@ -93,7 +93,7 @@ impl PeersContext {
         let is_configured = settings.address != USUAL
             || !settings.nodes.is_empty()
             || !lock(&self.contacts).is_empty();
-        is_configured || memory.permission != PublicDhtPermission::None || !memory.nodes.is_empty()
+        is_configured || memory.permission >= PublicDhtPermission::Given || !memory.nodes.is_empty()
     }
 
     /// Whether the shipped entries apply: no entry is configured, and other machines can be peers.
@@ -126,12 +126,9 @@ impl PeersContext {
             self.request_dht_nodes_from_peers().await.into_iter().filter(|node| !is_own(node)),
         );
         let memory = self.node.dht_memory();
-        // A peer must not lead this node into the public DHT, unless an older version had joined it.
-        let was_public = memory.nodes.iter().any(|node| node.port() != DHT_PORT);
+        // A peer must not lead this node into the public DHT.
         let is_configured = settings.address != USUAL || !settings.nodes.is_empty();
-        dht.set_private(
-            memory.permission == PublicDhtPermission::None && !is_configured && !was_public,
-        );
+        dht.set_private(memory.permission == PublicDhtPermission::None && !is_configured);
         nodes.extend(memory.nodes);
         // An invitation does not lead a node with configured entries into another DHT.
         nodes.splice(..0, state.hinted.into_iter().filter(|_| settings.nodes.is_empty()));
@@ -187,7 +184,7 @@ impl PeersContext {
     }
 
     pub(super) fn may_use_bootstrap_hosts(&self, settings: &DhtSettings) -> bool {
-        self.node.dht_memory().permission != PublicDhtPermission::None
+        self.node.dht_memory().permission >= PublicDhtPermission::Given
             && self.uses_default_bootstrap_hosts(settings)
     }
 

@@ -17,7 +17,6 @@ use crate::{
     },
 };
 
-const SINCE_0_6_MARKER: &str = "since 0.6";
 const MAGIC: Magic = *b"djdnsin1";
 const LOSS_NAMES: [(&str, FileLossKind); 3] = [
     ("damaged", FileLossKind::Damaged),
@@ -30,19 +29,19 @@ pub(in crate::store) struct Inventory {
     /// The files that exist, with their fingerprints.
     pub has: BTreeMap<&'static str, Option<Id>>,
     pub lost: BTreeMap<&'static str, LostFile>,
-    /// Whether version 0.6 or later has created the data directory.
-    pub is_since_0_6: bool,
+    /// The lines that name no file. They are written back, because a step of the migration may need them.
+    pub other_lines: Vec<String>,
 }
 
 impl Inventory {
-    /// `None` if the file is missing, damaged or unreadable. Lines about files of a later version are skipped.
+    /// `None` if the file is missing, damaged or unreadable.
     pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Option<Inventory> {
         let text = atomic_file::read(disk, &dir.join(INVENTORY.name), &MAGIC).ok()??;
         let mut inventory = Inventory::default();
         for line in String::from_utf8_lossy(&text).lines() {
-            inventory.is_since_0_6 |= line == SINCE_0_6_MARKER;
             let words: Vec<&str> = line.split(' ').collect();
             let Some(file) = words.get(1).and_then(|name| FileSpec::for_path(name)) else {
+                inventory.other_lines.push(line.to_owned());
                 continue;
             };
             match words[..] {
@@ -67,8 +66,8 @@ impl Inventory {
                 LOSS_NAMES.iter().find(|(_, loss)| *loss == lost.loss).map(|(word, _)| *word);
             format!("lost {name} {} {}\n", word.unwrap_or("damaged"), hash(&lost.fingerprint))
         });
-        let origin = self.is_since_0_6.then(|| format!("{SINCE_0_6_MARKER}\n"));
-        let text: String = has.chain(lost).chain(origin).collect();
+        let others = self.other_lines.iter().map(|line| format!("{line}\n"));
+        let text: String = has.chain(lost).chain(others).collect();
         atomic_file::write(disk, dir, INVENTORY.name, &MAGIC, text.as_bytes())
     }
 

@@ -207,8 +207,6 @@ impl Store {
     /// Checks all small files, and handles each loss by its class. Returns a notice for each file that was mended or
     /// dropped. [`Store::lost_files`] has the other losses.
     pub(crate) fn check_files(&self) -> Vec<FileNotice> {
-        let is_empty = self.lock_ledger().written.is_none()
-            && self.pages().is_ok_and(|pages| pages.is_empty());
         let mut ledger = self.lock_ledger();
         let mut messages = Vec::new();
         if ledger.written.is_none() {
@@ -218,7 +216,6 @@ impl Store {
                     .push(FileNotice::Dropped(INVENTORY.name.to_owned(), FileLossKind::Damaged));
             }
             ledger.inventory = read.unwrap_or_default();
-            ledger.inventory.is_since_0_6 |= is_empty;
             ledger.written = Some(ledger.inventory.clone());
             for file in FileSpec::all_checked() {
                 if let Err(error) = self.install_repaired_file(&mut ledger, file) {
@@ -397,14 +394,15 @@ impl Store {
         blocked.contains_key(name) || inventory.lost.contains_key(name) || dropped.contains(name)
     }
 
-    /// Whether version 0.6 or later has created the data directory.
-    pub(crate) fn is_created_since_0_6(&self) -> bool {
-        self.lock_ledger().inventory.is_since_0_6
+    /// Whether the inventory has this line, which names no file.
+    pub(crate) fn has_inventory_line(&self, line: &str) -> bool {
+        self.lock_ledger().inventory.other_lines.iter().any(|other| other == line)
     }
 
-    /// Whether a file exists, by the last check.
+    /// Whether a file exists by the last check, or waits for disk space.
     pub(crate) fn has_file(&self, file: &FileSpec) -> bool {
-        self.lock_ledger().inventory.has.contains_key(file.name)
+        let ledger = self.lock_ledger();
+        ledger.inventory.has.contains_key(file.name) || ledger.unsaved.contains(file.name)
     }
 
     /// Whether this process has put a file from `djdns repair` in place.

@@ -5,8 +5,9 @@ use std::{path::Path, sync::Arc};
 use super::*;
 use crate::{
     features::{agents::store::AGENTS, services::store::SERVICES},
+    limits::NOTE_BYTES_MAX,
     store::{
-        Store,
+        Store, StoreError,
         fake::{FakeDisk, Survival},
     },
 };
@@ -120,4 +121,17 @@ fn only_a_restriction_may_grow_on_a_full_disk() {
     store.save_restriction(SERVICES, b"films and wiki").unwrap();
     drop(store);
     assert_eq!(open(&disk).load(SERVICES), b"films and wiki");
+}
+
+#[test]
+fn a_file_has_a_limit_and_read_only_readers() {
+    let disk = FakeDisk::new();
+    let store = open(&disk);
+    let most = NOTE_BYTES_MAX - atomic_file::HEAD_BYTES;
+    store.save(PEERS, &vec![7; most]).unwrap();
+    assert!(matches!(store.save(PEERS, &vec![7; most + 1]), Err(StoreError::NoteTooLarge(_))));
+
+    let reader = Store::open_read_only(Arc::new(disk), Path::new("/data")).unwrap();
+    assert_eq!(reader.load(PEERS).len(), most);
+    assert!(matches!(reader.save(PEERS, b""), Err(StoreError::ReadOnly)));
 }

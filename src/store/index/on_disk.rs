@@ -30,10 +30,8 @@ pub(crate) struct SledIndex {
     /// `record id | page id` -> location. The page id is in the key, because two pages can have the same
     /// statement.
     spots: sled::Tree,
-    /// `page id` -> the position up to which its log is indexed.
+    /// `page id` -> the position up to which its log is indexed, and [`SHORTENED_MARK`] if it has no rows in `spots`.
     places: sled::Tree,
-    /// The same for shortened logs, which have no rows in `spots`. Released versions do not know it, and index them again.
-    short_places: sled::Tree,
     /// Calls of [`SledIndex::add`] so far.
     additions: AtomicU64,
 }
@@ -41,6 +39,10 @@ pub(crate) struct SledIndex {
 /// The value of [`FORMAT_KEY`]. An index with another format is deleted.
 const FORMAT_VERSION: &[u8] = b"djdns index 1";
 const FORMAT_KEY: &[u8] = b"format";
+/// Follows the position of a shortened log.
+const SHORTENED_MARK: &[u8] = b"s";
+/// The size of an encoded position.
+const POSITION_BYTES: usize = 48;
 /// sled's page cache in bytes, of which it takes several times as much memory. Keys are hashes, so additions fill any cache
 /// and rarely hit it. The system caches the file anyway.
 const CACHE_BYTES: u64 = 2 * 1024 * 1024;
@@ -118,14 +120,13 @@ impl SledIndex {
                     IndexAge::New
                 }
             };
-            let short_places = db.open_tree("short places")?;
             let additions = AtomicU64::new(0);
             // The flusher's thread must not inherit the slack.
             drop(slack);
             if age == IndexAge::New {
                 flusher.schedule_flush();
             }
-            Ok((SledIndex { flusher, db, spots, places, short_places, additions }, age))
+            Ok((SledIndex { flusher, db, spots, places, additions }, age))
         })
     }
 
@@ -145,10 +146,10 @@ impl SledIndex {
     /// The position up to which each page is indexed.
     pub(crate) fn indexed_positions(&self) -> Result<BTreeMap<Id, LogPosition>, IndexFault> {
         catch_sled_panic(|| {
-            let rows = self.short_places.iter().chain(&self.places).map(|row| {
+            let rows = self.places.iter().map(|row| {
                 let (page, place) = row?;
                 decode_page_key(&page)
-                    .zip(decode_position(&place))
+                    .zip(place.get(..POSITION_BYTES).and_then(decode_position))
                     .ok_or_else(|| unsupported_error("an index entry has an invalid log position"))
             });
             rows.collect()
@@ -159,11 +160,9 @@ impl SledIndex {
     pub(crate) fn shortened_log_pages(&self) -> Result<BTreeSet<Id>, IndexFault> {
         catch_sled_panic(|| {
             let mut pages = BTreeSet::new();
-            for page in self.short_places.iter().keys() {
-                let page = page?;
-                if self.places.contains_key(&page)? {
-                    self.short_places.remove(page)?;
-                } else {
+            for row in &self.places {
+                let (page, place) = row?;
+                if place.get(POSITION_BYTES..) == Some(SHORTENED_MARK) {
                     pages.extend(decode_page_key(&page));
                 }
             }
@@ -179,9 +178,10 @@ impl SledIndex {
     ) -> Result<(), IndexFault> {
         self.write_and_schedule_flush(&|| match end {
             Some(end) => {
-                self.short_places.insert(page.as_bytes(), &encode_position(end)[..]).map(drop)
+                let place = [&encode_position(end)[..], SHORTENED_MARK].concat();
+                self.places.insert(page.as_bytes(), place).map(drop)
             }
-            None => self.short_places.remove(page.as_bytes()).map(drop),
+            None => self.places.remove(page.as_bytes()).map(drop),
         })
     }
 
@@ -309,8 +309,8 @@ fn decode_location(bytes: &[u8]) -> Option<RecordLocation> {
     Some(RecordLocation { offset: u64::from_be_bytes(*offset), position })
 }
 
-fn encode_position(place: &LogPosition) -> [u8; 48] {
-    let mut bytes = [0; 48];
+fn encode_position(place: &LogPosition) -> [u8; POSITION_BYTES] {
+    let mut bytes = [0; POSITION_BYTES];
     bytes[..8].copy_from_slice(&place.offset.to_be_bytes());
     bytes[8..16].copy_from_slice(&place.sequence.to_be_bytes());
     bytes[16..].copy_from_slice(&place.digest);
@@ -326,4 +326,29 @@ fn decode_position(bytes: &[u8]) -> Option<LogPosition> {
         sequence: u64::from_be_bytes(*sequence),
         digest,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shortened_log_is_known_as_such_after_a_restart() {
+        let dir = tempfile::tempdir().unwrap();
+        let [whole, short, earlier] = [1, 2, 3].map(|byte| Id::from_bytes([byte; 32]));
+        let end = LogPosition { offset: 100, sequence: 2, digest: [7; 32] };
+        let (index, _) = SledIndex::open(dir.path()).unwrap();
+        index.add(&whole, &[], &end).unwrap();
+        index.set_shortened_log_position(&short, Some(&end)).unwrap();
+        // Up to 0.9 such a log had its position in another tree. It has none now, so it is indexed from its start.
+        let old_tree = index.db.open_tree("short places").unwrap();
+        old_tree.insert(earlier.as_bytes(), &encode_position(&end)[..]).unwrap();
+        index.db.flush().unwrap();
+        drop((old_tree, index));
+
+        let (index, age) = SledIndex::open(dir.path()).unwrap();
+        assert_eq!(age, IndexAge::Old);
+        assert_eq!(index.indexed_positions().unwrap(), [(whole, end), (short, end)].into());
+        assert_eq!(index.shortened_log_pages().unwrap(), [short].into());
+    }
 }

@@ -35,7 +35,7 @@ struct OldPolicy {
 }
 
 fn close_stored_agents(store: &Store) -> anyhow::Result<()> {
-    let stored = store.load_secret(AGENTS).map_err(|lost| anyhow!(lost.title()))?;
+    let stored = store.load_for_migration(AGENTS)?;
     if stored.is_empty() || Agents::default().restore_own(&stored).is_ok() {
         return Ok(());
     }
@@ -76,13 +76,12 @@ fn convert_policy(old: Option<OldPolicy>, has_page: bool) -> Policy {
 
 #[cfg(test)]
 mod tests {
-    use std::{path::Path, time::Duration};
+    use std::time::Duration;
 
     use super::*;
     use crate::{
         features::agents::{own::Program, rows::encode_row},
         id::Id,
-        store::fake::FakeDisk,
     };
 
     fn agent(seed: u8, has_page: bool) -> OwnAgent {
@@ -95,14 +94,7 @@ mod tests {
 
     /// The agents after the step has run twice on this file.
     fn migrate(old: &[u8]) -> Agents {
-        let disk = Arc::new(FakeDisk::new());
-        let (store, _) = Store::open(disk, Path::new("/data"), "a test", &mut |_| {}).unwrap();
-        store.save(AGENTS, old).unwrap();
-        close_stored_agents(&store).unwrap();
-        let stored = store.load(AGENTS);
-        close_stored_agents(&store).unwrap();
-        assert_eq!(store.load(AGENTS), stored);
-
+        let stored = CLOSE_STORED_AGENTS.convert(AGENTS, old);
         let mut agents = Agents::default();
         agents.restore_own(&stored).unwrap();
         agents

@@ -1,5 +1,7 @@
 //! Computes from the pages which music this node keeps for other nodes (C2).
 
+pub(crate) mod migration;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
@@ -37,9 +39,9 @@ use crate::{
 const HOST_KEEP_DEFAULT: Keep = Keep { copies: MUSIC_COPIES_DEFAULT, bytes_max: 2048 * MIB as u64 };
 /// How long a copy stays that no page lists, so that a revert finds it (choice: a holiday).
 const UNLISTED_RETENTION: Duration = Duration::from_secs(30 * 86_400);
-/// The line of the file that stands for [`ReplicationSettings::keeps_hosted`]. Earlier versions skip it.
+/// The line of the file that stands for [`ReplicationSettings::keeps_hosted`].
 const HOSTED_LINE: &str = "hosted";
-/// How a line of [`ReplicationSettings::declined`] begins. Earlier versions skip it.
+/// How a line of [`ReplicationSettings::declined`] begins.
 const DECLINED_PREFIX: &str = "declined ";
 
 #[derive(Default)]
@@ -153,15 +155,11 @@ impl Node {
         self.page(page).is_some_and(|page| !page.page().is_demonstration() && self.is_hosted(&page))
     }
 
-    /// The user's choice, or else a host's default. A machine from before 0.6 has no default.
+    /// The user's choice, or else a host's default.
     fn effective_keep_policy(&self, choices: &ReplicationSettings, page: &Id) -> Option<Keep> {
-        let has_default = choices.keeps_hosted
-            || self.store.is_created_since_0_6() && !self.store.is_file_lost(KEEPS);
-        choices
-            .pages
-            .get(page)
-            .copied()
-            .or_else(|| (has_default && self.hosts_page(page)).then_some(HOST_KEEP_DEFAULT))
+        choices.pages.get(page).copied().or_else(|| {
+            (choices.keeps_hosted && self.hosts_page(page)).then_some(HOST_KEEP_DEFAULT)
+        })
     }
 
     /// What peers may leave to this node of a page's music.
@@ -273,27 +271,8 @@ impl Node {
     pub(crate) fn plan_copies(&self) -> Vec<PageMusicReplicas> {
         let mut plan = self.all_pages_with_music();
         plan.retain(|music| music.keep.copies > 0 || self.hosts_page(&music.page));
-
-        if !plan.is_empty() {
-            self.save_host_default();
-        }
         self.release_unneeded_copies(&plan);
         plan
-    }
-
-    /// Writes a host's default to the choices, so that a backup has it.
-    fn save_host_default(&self) {
-        let _guard = lock(&self.replication_state().choosing);
-        let choices = self.replication_settings();
-        if !choices.keeps_hosted
-            && self.store.is_created_since_0_6()
-            && !self.store.is_file_lost(KEEPS)
-        {
-            // The next plan tries again.
-            let _ = self
-                .store
-                .save(KEEPS, &ReplicationSettings { keeps_hosted: true, ..choices }.encode());
-        }
     }
 
     fn release_unneeded_copies(&self, plan: &[PageMusicReplicas]) {
