@@ -9,7 +9,6 @@ pub(crate) mod peers;
 mod petitions;
 pub(crate) mod proposals;
 pub(crate) mod review;
-mod secondaries;
 pub(crate) mod serve;
 pub(crate) mod session;
 pub(crate) mod status;

@@ -60,9 +60,6 @@ pub mod validate;
 pub(crate) mod variables;
 pub mod watch;
 
-#[doc(hidden)]
-pub use {errors as words, validate as reach};
-
 use self::hooks::ConfigHooks;
 use crate::{
     api::problem::ConfigFault,

@@ -92,13 +92,6 @@ pub use upstream::{Overrides, Upstream, Upstreams};
 pub use view::{ImageFault, PageMeta, PageView, Trouble, View};
 pub use wire::Transport;
 
-#[doc(hidden)]
-#[expect(deprecated, reason = "names from version 0.1")]
-pub use self::{
-    fast_path as fast, packed_name as node, port_owner as holder, query_name as path,
-    query_observer as witness, query_observer::Witness, service::Outside,
-};
-
 use crate::limits::UDP_ANSWER_BYTES_MAX;
 
 /// Seconds that the addresses of `localhost.` may be cached (choice: they never change).

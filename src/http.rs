@@ -51,9 +51,6 @@ use metrics::Family;
 use proxy::ReverseProxyMarker;
 pub(crate) use proxy::{ProxyNames, request_host};
 
-#[doc(hidden)]
-pub use crate::compat::paths::http::*;
-
 /// The content of the HTTP server, built on request.
 pub trait StatusProvider: Send + Sync {
     /// Whether the program that has connected from `peer` to `local` may send commands to the daemon.
@@ -184,15 +181,7 @@ impl Http {
         self
     }
 
-    /// Serves clients that `admits` accepts, on separate threads.
-    ///
-    /// # Errors
-    /// If no runtime can be created.
-    pub fn serve(self, shown: Arc<dyn StatusProvider>, admits: Admits) -> io::Result<Serving> {
-        Serving::start_on_own_runtime(|runtime| self.serve_status(runtime, shown, admits))
-    }
-
-    /// [`Http::serve`] on this runtime.
+    /// Serves the status to clients that `admits` accepts.
     pub(crate) fn serve_status(
         self,
         runtime: &Spawner,
@@ -585,13 +574,20 @@ mod tests {
         assert_eq!(request(&["localhost", "evil.example"]), 400);
     }
 
+    fn serve(http: Http) -> Serving {
+        let start = |runtime: &Spawner| {
+            http.serve_status(runtime, Arc::new(Sample(true)), Arc::new(|_| true))
+        };
+        Serving::start_on_own_runtime(start).unwrap()
+    }
+
     #[test]
     fn proxies_and_long_cookies_are_accepted() {
         use std::io::{Read, Write};
         let names = ProxyNames::default();
         let http =
             Http::bind("127.0.0.1:0".parse().unwrap()).unwrap().with_proxy_names(names.clone());
-        let serving = http.serve(Arc::new(Sample(true)), Arc::new(|_| true)).unwrap();
+        let serving = serve(http);
         let status = |host: &str, cookie_bytes: usize| {
             let mut stream = std::net::TcpStream::connect(serving.address()).unwrap();
             let cookie = "x".repeat(cookie_bytes);
@@ -613,7 +609,7 @@ mod tests {
     fn silent_clients_make_way_for_requests() {
         use std::io::{Read, Write};
         let http = Http::bind("127.0.0.1:0".parse().unwrap()).unwrap();
-        let serving = http.serve(Arc::new(Sample(true)), Arc::new(|_| true)).unwrap();
+        let serving = serve(http);
         let connect = || {
             let stream = std::net::TcpStream::connect(serving.address()).unwrap();
             stream.set_read_timeout(Some(HTTP_HEAD_TIME / 2)).unwrap();

@@ -30,8 +30,6 @@ mod streams;
 mod upstreams;
 mod vote_flow;
 
-#[doc(hidden)]
-pub use crate::compat::paths::limits::*;
 pub use backup::*;
 pub use content::*;
 pub(crate) use delegations::*;
@@ -346,15 +344,6 @@ pub(crate) const LOCAL_UPSTREAM_PAUSE: Duration = Duration::from_secs(3);
 pub const FORWARD_FAILURES_OUTAGE: u32 = 6;
 /// Pause after a failure of an upstream, times its consecutive failures (choice).
 pub const FORWARD_REST: Duration = Duration::from_secs(2);
-#[doc(hidden)]
-#[deprecated(note = "delegated servers are timed like upstreams: see `FORWARD_ATTEMPT`")]
-pub const DELEGATED_ATTEMPT: Duration = FORWARD_ATTEMPT;
-#[doc(hidden)]
-#[deprecated(note = "delegated servers share the cache of upstreams: see `FORWARD_CACHE_BYTES`")]
-pub const DELEGATED_CACHE_BYTES: usize = 8 * MIB;
-#[doc(hidden)]
-#[deprecated(note = "more servers of a delegation are asked")]
-pub const DELEGATED_SERVERS_MAX: usize = 4;
 /// Questions that go out by one port, one after the other (choice: the cost of a socket is shared by enough of them).
 pub const FORWARD_PORT_QUESTIONS_MAX: u32 = 16;
 /// How long a port is used (choice: finding it from outside takes longer).
@@ -376,9 +365,6 @@ pub const SECURE_GIVEN_UP_MAX: usize = 1000;
 /// The longest time to open a connection to such an upstream (choice: less than
 /// [`FORWARD_DEADLINE`], so that waiting queries can still be answered).
 pub const SECURE_CONNECT: Duration = Duration::from_secs(9);
-#[doc(hidden)]
-#[deprecated(note = "the next query tries to connect again")]
-pub const SECURE_REST: Duration = Duration::from_secs(1);
 /// How long such a connection stays open unused (choice: public resolvers close after 10 s to 60
 /// s).
 pub const SECURE_IDLE: Duration = Duration::from_secs(30);

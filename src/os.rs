@@ -1,8 +1,7 @@
 //! Everything that depends on the operating system: Linux, macOS or Windows.
 //!
 //! Each function is named for what its caller needs, and uses portable types. Where systems differ, a module has a submodule
-//! for each variant. Two released signatures have Unix types on Linux: [`control_socket::Listener`], and the descriptor that
-//! [`udp_batch::Batch`] takes.
+//! for each variant.
 //!
 //! `tests/tidy` keeps `std::os`, rustix, libc, nix and the kernel's file systems out of all other modules. This module
 //! imports only layer 0, and only layer 4 and above may read its [`clock`].

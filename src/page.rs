@@ -253,18 +253,7 @@ impl Page {
         Page::from_genesis_and_entries(Genesis::decode(&raw.genesis)?, &raw.entries)
     }
 
-    /// [`Page::reopen`] of a genesis and entries, which are freed on the way: a large page is never
-    /// in memory twice.
-    ///
-    /// # Errors
-    /// As for [`Page::reopen`].
-    pub fn reopen_taking(genesis: &[u8], entries: Vec<Box<[u8]>>) -> Result<Page, PageRefusal> {
-        let mut founding = Founding::default();
-        entries.into_iter().for_each(|entry| founding.push(&entry));
-        Page::reopen_founding(genesis, founding)
-    }
-
-    /// As [`Page::reopen_taking`], from entries that were read one by one.
+    /// [`Page::reopen`] from entries that were read one by one, so that a large page is never in memory twice.
     ///
     /// # Errors
     /// As for [`Page::reopen`].
@@ -497,11 +486,6 @@ impl Page {
             let Entry { owner, sets, .. } = Entry::decode_validated(entry);
             (owner, sets)
         })
-    }
-
-    /// The entries of a state as they were encoded (P9), deleted ones included.
-    pub fn entries_in(state: &Trie) -> impl Iterator<Item = Box<[u8]>> + '_ {
-        state.iter().filter_map(|(_, value)| Page::entry_of(value)).map(Box::from)
     }
 
     /// How many sealed entries there are.

@@ -52,8 +52,6 @@ use std::{
     },
 };
 
-use bytes::Bytes;
-
 use disk::{Access, Disk};
 use extents::{ExtentCache, RecordExtent};
 use frame::{FileHead, FrameRecords, LogPosition};
@@ -63,8 +61,6 @@ use log::{RecordLocation, WriteAheadLog};
 use pinned_dir::PinnedDir;
 use scan::{LogScanner, POINT_READ_BYTES, SEQUENTIAL_READ_BYTES, ScanStep};
 
-#[doc(hidden)]
-pub use crate::compat::paths::store::*;
 pub use frame::FileHeadFault;
 pub use image::Mark;
 pub use journal::Vote;
@@ -196,25 +192,14 @@ impl Store {
         opening::open(disk, dir, holder, None, &mut || {}, progress)
     }
 
-    /// Opens a data directory like [`Store::open`], but uses images to skip the logs of their pages.
+    /// Opens a data directory like [`Store::open`]. Calls `locked` when it has the lock, before it reads any page.
     ///
     /// `takes` gets each image that matches its log, and returns whether it can be used. The log is then not
     /// read yet, and the page cannot be read or changed until [`Store::check`] has read it.
     ///
     /// # Errors
     /// The same as for [`Store::open`].
-    pub fn open_by_images(
-        disk: Arc<dyn Disk>,
-        dir: &Path,
-        holder: &str,
-        takes: &mut dyn FnMut(&Id, Bytes) -> bool,
-        progress: &mut dyn FnMut(Progress),
-    ) -> Result<(Store, Vec<Notice>), StoreError> {
-        opening::open(disk, dir, holder, Some(takes), &mut || {}, progress)
-    }
-
-    /// [`Store::open`], or [`Store::open_by_images`] with `takes`. Calls `locked` when it has the lock, before it reads any page.
-    pub(crate) fn open_with(
+    pub fn open_with(
         disk: Arc<dyn Disk>,
         dir: &Path,
         holder: &str,
@@ -225,7 +210,7 @@ impl Store {
         opening::open(disk, dir, holder, takes, locked, progress)
     }
 
-    /// Reads and checks a log that [`Store::open_by_images`] has skipped. Does nothing for other pages.
+    /// Reads and checks a log that [`Store::open_with`] has skipped. Does nothing for other pages.
     ///
     /// # Errors
     /// [`StoreError::NoSuchPage`], [`StoreError::Damaged`] with the first fault, or a disk error.

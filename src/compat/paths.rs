@@ -176,17 +176,6 @@ pub(crate) mod daemon {
     pub type Ground = crate::daemon::Startup;
 }
 
-pub(crate) mod http {
-    pub use crate::{
-        features::music::http::{gateway, subsonic},
-        http::StatusProvider as Shown,
-    };
-}
-
-pub(crate) mod limits {
-    pub use crate::features::agents::limits::*;
-}
-
 pub(crate) mod node {
     pub use crate::features::{agents::node as agents, music::node as content};
 }
@@ -198,13 +187,4 @@ pub(crate) mod petitions {
 pub(crate) mod status {
     #[expect(deprecated, reason = "released paths")]
     pub use crate::compat::status::{in_words, page, page_with, pages, status, summary};
-}
-
-pub(crate) mod store {
-    pub use crate::features::agents::store as mail;
-
-    #[deprecated(note = "renamed to `PetitionBox`")]
-    pub type Tray = crate::store::PetitionBox;
-    #[deprecated(note = "renamed to `StateFile`")]
-    pub type Note = crate::store::StateFile;
 }

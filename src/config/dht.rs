@@ -122,10 +122,6 @@ impl fmt::Display for DhtNode {
     }
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `DhtListen`")]
-pub type DhtDoor = DhtListen;
-
 #[cfg(test)]
 mod tests {
     use super::*;

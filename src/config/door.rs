@@ -71,10 +71,6 @@ impl fmt::Display for HttpListen {
     }
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `HttpListen`")]
-pub type HttpDoor = HttpListen;
-
 #[cfg(test)]
 mod tests {
     use super::*;

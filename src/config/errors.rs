@@ -328,11 +328,6 @@ fn find_backquoted_after<'m>(message: &'m str, words: &str) -> Option<&'m str> {
     message.strip_prefix(words)?.strip_prefix('`')?.split('`').next()
 }
 
-/// The line of a setting above the sections, counted from 1.
-pub fn line_of(text: &str, setting: &str) -> Option<usize> {
-    text.lines().position(|line| parse_line_key(line) == Some(setting)).map(|n| n + 1)
-}
-
 /// The name of the section if the line is its header.
 fn parse_section_header(line: &str) -> Option<&str> {
     let rest = line.trim_start().strip_prefix('[')?;

@@ -240,10 +240,6 @@ impl de::Visitor<'_> for LanSettingVisitor {
     }
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `PeerListen`")]
-pub type PeerDoor = PeerListen;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -40,10 +40,6 @@ pub struct SystemUpstreams {
     pub conf: ResolvConf,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `SystemUpstreams`")]
-pub type Found = SystemUpstreams;
-
 /// The failure to find any upstream resolver.
 #[derive(Clone, Debug, Default, PartialEq, Eq, thiserror::Error)]
 #[error("{}", describe_no_upstream(.left_out))]

@@ -591,7 +591,7 @@ mod tests {
                 format!("it responds with {code}")
             });
             pool.failed(n, why, 40_000 + time);
-            rcode.into_iter().for_each(|rcode| pool.refused(n, rcode));
+            rcode.into_iter().for_each(|rcode| pool.set_refusal(n, rcode));
         }
     }
 
@@ -626,7 +626,7 @@ mod tests {
         check(&asked(), both(outage - 1, refused), true, &["a query was not answered"]);
         let back = |pool: &mut Pool| {
             both(outage, None)(pool);
-            pool.answered(1, Duration::from_millis(1));
+            pool.record_answer(1, Duration::from_millis(1), Duration::from_millis(1));
         };
         check(&asked(), back, true, &["192.0.2.1 has not responded"]);
         let empty =

@@ -18,12 +18,8 @@ use crate::page::{
 };
 
 /// A name that exists in a page: with record sets, or an empty non-terminal (RFC 8020).
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub struct PackedName<'v>(pub(super) &'v [u8]);
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `PackedName`")]
-pub type Node<'v> = PackedName<'v>;
 
 /// A record set in prebuilt form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -267,11 +263,6 @@ fn read_be16(bytes: &[u8], at: usize) -> u16 {
 }
 
 impl PackedName<'_> {
-    /// Whether both have the same octets, including the number of children.
-    pub fn same(self, other: PackedName<'_>) -> bool {
-        self.0 == other.0
-    }
-
     /// Whether both have the same owner and records. The number of children may differ.
     pub(super) fn has_same_records(self, other: PackedName<'_>) -> bool {
         self.0[..2] == other.0[..2] && self.0[HEADER_BYTES..] == other.0[HEADER_BYTES..]

@@ -84,11 +84,6 @@ pub struct Question<'q> {
 }
 
 impl Question<'_> {
-    /// The name as the client spelled it (RFC 4343 section 4.1).
-    pub fn spelling(&self) -> &[u8] {
-        &self.raw[..self.path.wire().len()]
-    }
-
     /// Whether the question asks for records of class IN. Class ANY includes them (RFC 1035 section 3.2.5).
     pub(crate) fn includes_class_in(&self) -> bool {
         matches!(DNSClass::from(self.class), DNSClass::IN | DNSClass::ANY)

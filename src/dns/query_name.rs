@@ -13,10 +13,6 @@ pub struct QueryName {
     labels: u8,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `QueryName`")]
-pub type Path = QueryName;
-
 /// 127 labels of one octet and the root's zero: 255 octets.
 const LABELS_MAX: usize = NAME_BYTES_MAX / 2;
 

@@ -29,10 +29,6 @@ pub struct QueryObserver {
     is_logging: Arc<AtomicBool>,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `QueryObserver`")]
-pub type Witness = QueryObserver;
-
 impl QueryObserver {
     /// Starts with all counters at zero and the query log off.
     pub fn new(clock: fn() -> u64) -> QueryObserver {

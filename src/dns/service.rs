@@ -59,8 +59,6 @@ use waiting::PendingQuery;
 pub(super) use waiting::{CompletedResponse, PendingResponseFuture, QueryStartOutcome};
 pub(crate) use waiting::{JobResult, PendingWork, SignedMessageJob};
 
-#[doc(hidden)]
-pub use super::resolver::Resolver as Outside;
 pub use super::resolver::{Resolver, Seeking, Wanted};
 
 /// How a message is answered.
@@ -379,29 +377,6 @@ impl Service {
         }
     }
 
-    /// SERVFAIL, for a query that is refused because too many are waiting.
-    pub fn overloaded(&self, message: &[u8], client: Client) -> Vec<u8> {
-        self.0.observer.iter().for_each(QueryObserver::record_overload);
-        self.servfail_for_message(message, client, EDE_OTHER, OVERLOADED_TEXT)
-    }
-
-    /// SERVFAIL, for a query that is still open when the server shuts down.
-    pub fn stopping(&self, message: &[u8], client: Client) -> Vec<u8> {
-        self.servfail_for_message(message, client, EDE_NOT_READY, STOPPING_TEXT)
-    }
-
-    fn servfail_for_message(
-        &self,
-        message: &[u8],
-        client: Client,
-        code: u16,
-        text: &'static str,
-    ) -> Vec<u8> {
-        let exchange = self.new_request_context(message, client);
-        let query = Query::read(message);
-        query.map_or_else(Vec::new, |query| self.servfail_for_query(&query, &exchange, code, text))
-    }
-
     fn servfail_for_query(
         &self,
         query: &Query<'_>,
@@ -502,21 +477,6 @@ impl Service {
             Some(awaited) if may_come => Err(awaited),
             _ => Ok(answer),
         }
-    }
-
-    /// The answer to the query in `message`, however long it takes.
-    pub async fn answer<'v>(
-        &self,
-        view: &'v View,
-        query: &Query<'_>,
-        message: &[u8],
-        client: Client,
-    ) -> Answer<'v> {
-        let exchange = self.new_request_context(message, client);
-        let begun = self.answer_from_view(view, query, &exchange);
-        let answer = self.resolve_outside_pages(view, begun, query, &exchange).await;
-        let answer = answer.refuse_link().unwrap_or(answer);
-        Answer { authentic: answer.has_ad_flag(query, exchange.wants_ad), ..answer }
     }
 
     /// Resolves the rest of an answer that leads out of the pages.
@@ -732,7 +692,10 @@ impl Answer<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{dns::Overrides, page::name::Name};
+    use crate::{
+        dns::{Overrides, shutdown::ShutdownSignal},
+        page::name::Name,
+    };
 
     #[tokio::test(start_paused = true)]
     async fn only_outside_names_wait_for_the_hosts_file() {
@@ -755,5 +718,27 @@ mod tests {
         };
         let (response, ()) = tokio::join!(service.outside(&blocked, client), load);
         assert!(response.ends_with(&[127, 0, 0, 9]), "{response:?}");
+    }
+
+    #[test]
+    fn a_query_without_a_permit_is_told_why_it_fails() {
+        let views = Arc::new(ArcSwap::from_pointee(View::new().with_hosts_file_pending()));
+        let client = Client { address: [127, 0, 0, 1].into(), transport: Transport::Stream };
+        let header = [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1];
+        let opt = [0, 0, 41, 4, 208, 0, 0, 0, 0, 0, 0];
+        let query = [&header[..], b"\x03ads\x07example\0\0\x01\0\x01", &opt].concat();
+        let dispatch =
+            Service::new(views, None).dispatch_message(&query, client, TransportKind::Stream);
+        let MessageDispatch::WouldBlock(pending) = dispatch else { panic!("it does not wait") };
+
+        let shutdown = ShutdownSignal::from_receiver(tokio::sync::watch::channel(()).1);
+        let QueryStartOutcome::Now(response) = pending.start(None, &shutdown) else {
+            panic!("it waits")
+        };
+        let (response, _) = response.into_response();
+        assert_eq!(response[3] & 0x0f, 2, "SERVFAIL");
+        assert!(
+            response.ends_with(&[&EDE_OTHER.to_be_bytes(), OVERLOADED_TEXT.as_bytes()].concat())
+        );
     }
 }

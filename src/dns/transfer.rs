@@ -50,18 +50,10 @@ pub mod tsig;
 
 pub use ixfr::{Sealed, ZoneHistory};
 pub use metrics::TransferMetrics;
-#[expect(deprecated, reason = "the name in version 0.2")]
-pub use notify::Heard;
 pub use notify::{Notifier, NotifyOutcome};
 pub use secondaries::{Moment, Secondaries};
 pub use stream::Transfer;
 pub use tsig::{Algorithm, Key};
-
-#[doc(hidden)]
-#[expect(deprecated, reason = "names from version 0.1")]
-pub use self::{
-    ixfr::Zone, metrics as seen, metrics::Seen, secondaries as told, secondaries::Told,
-};
 
 use ixfr::IxfrDiff;
 use metrics::{RunningTransfer, TransferEvent};

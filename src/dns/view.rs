@@ -170,10 +170,6 @@ pub enum Authority<'v> {
     Nowhere,
 }
 
-/// The previous name of [`Authority`].
-#[deprecated(note = "renamed to `Authority`")]
-pub type Place<'v> = Authority<'v>;
-
 /// The page that is authoritative for a name.
 pub struct AuthoritativePage<'v> {
     pub page: &'v PageView,
@@ -185,10 +181,6 @@ pub struct AuthoritativePage<'v> {
     /// Result of the lookup of the last label before the page's name, if the walk made it.
     pub first: Option<Option<PackedName<'v>>>,
 }
-
-/// The previous name of [`AuthoritativePage`].
-#[deprecated(note = "renamed to `AuthoritativePage`")]
-pub type Found<'v> = AuthoritativePage<'v>;
 
 impl View {
     /// A view without pages. Only `localhost.` is known.
@@ -322,22 +314,8 @@ impl View {
         view
     }
 
-    /// Replaces the records at `owner`; empty sets delete the name. TTLs are capped at `ttl_cap` seconds,
-    /// which keeps soft answers short (G9). Does nothing for a page that is not held.
-    #[must_use]
-    pub fn with_entry(
-        &self,
-        page: &Id,
-        owner: &Owner,
-        sets: &RecordSets,
-        ttl_cap: Option<u32>,
-    ) -> View {
-        self.with_page_modified(page, |page| {
-            page.put_entry(owner.wire(), sets, ttl_cap.unwrap_or(u32::MAX));
-        })
-    }
-
-    /// Does the same as [`View::with_entry`] for many entries of one page.
+    /// Replaces the records of owners; empty sets delete the name. An entry's TTLs may be capped, which keeps soft answers
+    /// short (G9). Does nothing for a page that is not held.
     #[must_use]
     pub fn with_entries<'e>(
         &self,

@@ -354,7 +354,7 @@ impl UdpWorker {
         });
         *may_have_task = batch_context.finish_and_count();
 
-        let lost = batch.send_on(&outbox.socket);
+        let lost = batch.send(&outbox.socket);
         if lost > 0 {
             tracing::debug!(lost, "could not send some responses");
         }
@@ -428,7 +428,7 @@ fn poll_readable_socket(
 /// `WouldBlock`, when there is none.
 fn receive_batch(socket: &UdpSocket, batch: &mut Batch, batch_size: usize) -> io::Result<usize> {
     for _ in 0..BATCHES_BEFORE_YIELD_MAX {
-        match batch.receive_on(socket, batch_size) {
+        match batch.receive(socket, batch_size) {
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
                 // An ICMP error of an earlier answer. The next call returns the datagrams.
                 tracing::debug!(%error, "could not receive a datagram");

@@ -81,9 +81,6 @@ pub const ASKED_BYTES_MAX: u64 = 1024 * MIB as u64;
 pub const ASKED_PAGE_BYTES_MAX: u64 = 256 * MIB as u64;
 /// How long a light copy keeps a bucket up to date without a query (choice: a month, for names used with each bill).
 pub const ASKED_IDLE: Duration = Duration::from_secs(30 * 86_400);
-/// Has no effect.
-#[deprecated(note = "no page is removed for its age")]
-pub const ASKED_IDLE_REST: Duration = Duration::from_secs(3600);
 /// Interval at which the node checks whether some must be removed, besides each time that one
 /// arrives (choice).
 pub const EVICTION_LOOKED_EVERY: Duration = Duration::from_secs(60);
@@ -158,13 +155,12 @@ pub const NEWS_LOOKED_AT: usize = 4096;
 /// others get them after this pause, unless they have them by then (choice: a change reaches 10,000 nodes within it).
 pub const NEWS_AT_ONCE: usize = OUTBOUND_WANTED;
 pub const NEWS_PAUSE: Duration = Duration::from_millis(500);
-/// Seats that a certificate lists; with more, it leaves out those that presences show (S1, choice: 34 kB). Released
-/// programs read only certificates with all seats, and get those of larger pages from the newest seal.
+/// Seats that a certificate lists; with more, it leaves out those that presences show (S1, choice: 34 kB).
 pub const SEATS_LISTED_MAX: usize = 1000;
 /// Batches that are listed in a request for seals (N4: a bit each in an octet).
 pub const SEALS_BATCHES_MAX: usize = 8;
 /// Operations of a batch from which on they are sent with its signature alone (S1; choice: fewer save a datagram at
-/// most, and version 0.1 nodes cannot accept such operations).
+/// most).
 pub const COVERED_OPERATIONS_MIN: usize = 32;
 /// Bytes of a decompressed piece of a state: the size that its sender chose by [`PIECE_BYTES_MAX`],
 /// the parts which that does not count, and an entry.

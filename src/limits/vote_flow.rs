@@ -12,7 +12,7 @@ pub(crate) const CARRIERS_SHOWN_MAX: usize = 20;
 pub(crate) const DELEGATE_SILENT_AFTER: Duration = Duration::from_hours(7 * 24);
 /// Time after which an absence is not taken for a holiday (choice).
 pub(crate) const ABSENCE_LONG_AFTER: Duration = Duration::from_hours(30 * 24);
-/// Absent members whom a warning lists (choice: a list that a reader can check). Released clients prune this many at once.
+/// Absent members whom a warning lists (choice: a list that a reader can check).
 pub(crate) const ABSENT_REMOVED_MAX: usize = 50;
 /// People whom a client admits or removes in one batch (G4, choice: as many as can ask to join, and 33 hours of seals).
 pub(crate) const ROSTER_BATCH_MAX: usize = 2000;

@@ -43,7 +43,7 @@ mod tests {
         let last = UdpSocket::bind((socket.local_addr().unwrap().ip(), 0)).unwrap();
         last.send_to(b"x", last.local_addr().unwrap()).unwrap();
         last.recv(&mut [0]).unwrap();
-        batch.receive_on(socket, DNS_UDP_BATCH).unwrap()
+        batch.receive(socket, DNS_UDP_BATCH).unwrap()
     }
 
     #[test]
@@ -65,7 +65,7 @@ mod tests {
                 buffer[..len].copy_from_slice(&query.to_ascii_uppercase());
                 batch.answer(n, if n == 1 { 0 } else { len });
             }
-            assert_eq!(batch.send_on(&server), 0);
+            assert_eq!(batch.send(&server), 0);
             let mut received = [0; 100];
             for expect in ["FIRST", "THIRD"] {
                 let len = client.recv(&mut received).unwrap();
@@ -73,9 +73,9 @@ mod tests {
             }
             other.set_nonblocking(true).unwrap();
             assert_eq!(other.recv(&mut received).unwrap_err().kind(), io::ErrorKind::WouldBlock);
-            let nothing = batch.receive_on(&server, 1).unwrap_err();
+            let nothing = batch.receive(&server, 1).unwrap_err();
             assert_eq!(nothing.kind(), io::ErrorKind::WouldBlock);
-            assert_eq!(batch.send_on(&server), 0);
+            assert_eq!(batch.send(&server), 0);
         }
     }
 
@@ -95,7 +95,7 @@ mod tests {
             batch.slot(n).1.fill(n as u8);
             batch.answer(n, len);
         }
-        assert_eq!(batch.send_on(&server), 0);
+        assert_eq!(batch.send(&server), 0);
 
         let mut received = [0; 4096];
         for (n, len) in lengths.into_iter().enumerate().filter(|(_, len)| *len > 0) {
@@ -125,10 +125,10 @@ mod tests {
         let mut batch = Batch::new();
         assert_eq!(receive(&mut batch, &server), DNS_UDP_BATCH);
         (0..DNS_UDP_BATCH).for_each(|n| batch.answer(n, 1));
-        batch.send_on(&server);
+        batch.send(&server);
         assert_eq!(receive(&mut batch, &server), 1);
         batch.answer(0, 1);
-        batch.send_on(&server);
+        batch.send(&server);
         let mut received = [0; 10];
         (0..DNS_UDP_BATCH).for_each(|_| assert_eq!(client.recv(&mut received).unwrap(), 1));
     }

@@ -89,7 +89,7 @@ pub fn check(rtype: RecordType, rdata: &[u8]) -> Result<(), RdataRefusal> {
     if rdata.len() > RDATA_BYTES_MAX {
         return Err(RdataRefusal::TooLong(rdata.len()));
     }
-    // Released nodes accept any octets for these types, and all nodes must agree on what is valid.
+    // Signed logs may have any octets for these types, and all nodes must agree on what is valid.
     let is_newer = [RecordType::ALBUM, RecordType::SITE, RecordType::SERVICE, RecordType::TAGS]
         .contains(&rtype);
     let Some(fields) = schema::fields_for_type(rtype).filter(|_| !is_newer) else {

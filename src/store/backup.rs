@@ -213,17 +213,10 @@ pub enum RestoreError {
 impl Restoring {
     /// Locks an empty data directory, which is made if there is none. Removes what an interrupted restore left.
     ///
-    /// # Errors
-    /// [`RestoreError::Taken`], [`StoreError::Locked`], or a disk error.
-    pub fn begin(dir: &Path) -> Result<Restoring, RestoreError> {
-        Restoring::begin_over(dir, |_| false)
-    }
-
-    /// [`Restoring::begin`], also in a directory that has only pages, if all of them may be replaced. The key of its node
-    /// stays, unless another one is restored.
+    /// The directory may also have only pages, if all of them may be replaced. The key of its node stays, unless another one is restored.
     ///
     /// # Errors
-    /// The errors of [`Restoring::begin`].
+    /// [`RestoreError::Taken`], [`StoreError::Locked`], or a disk error.
     pub fn begin_over(
         dir: &Path,
         may_replace: impl FnOnce(&Store) -> bool,
@@ -481,7 +474,7 @@ mod tests {
     }
 
     fn restored(dir: &Path, names: &[&str]) -> Restoring {
-        let restoring = Restoring::begin(dir).unwrap();
+        let restoring = Restoring::begin_over(dir, |_| false).unwrap();
         for name in names {
             let mut file = restoring.create(&SavedFile::named(name).unwrap()).unwrap();
             file.write(name.as_bytes()).unwrap();
@@ -504,7 +497,7 @@ mod tests {
             assert_eq!(fs::read(data.join(&file.path)).unwrap(), file.name.as_bytes());
         }
         assert_eq!(fs::read_dir(&data).unwrap().count(), 10, "with lock, index and four marks");
-        assert!(matches!(Restoring::begin(&data), Err(RestoreError::Taken { .. })));
+        assert!(matches!(Restoring::begin_over(&data, |_| false), Err(RestoreError::Taken { .. })));
     }
 
     #[test]

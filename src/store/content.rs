@@ -77,10 +77,6 @@ pub struct StoredContent {
     pub used: u64,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `StoredContent`")]
-pub type Held = StoredContent;
-
 /// The content of one data directory.
 pub struct ContentStore {
     dir: PathBuf,

@@ -175,7 +175,7 @@ fn stale_answers_have_a_reason_on_both_paths() {
         let (owner, sets) =
             fixtures::entries(&[fixtures::record("ct 300 PAGE ct.")], &fixtures::name("."))
                 .remove(0);
-        view.with_entry(&root, &owner, &sets, ttl_cap)
+        view.with_entries(&root, [(&owner, &sets, ttl_cap)])
     };
     let mut short = 0;
     for view in [linked(None), linked(Some(20)), linked(Some(5)).with_fresh(&ct, false)] {

@@ -106,7 +106,7 @@ proptest! {
                 .nodes()
                 .map(|node| (node.owner().to_vec(), node.children()))
                 .collect();
-            view = view.with_entry(&meta.id, &owner, &sets, None);
+            view = view.with_entries(&meta.id, [(&owner, &sets, None)]);
             let old = before.page(&meta.id).unwrap();
             let children = |owner: &Vec<u8>| old.node(owner).map(djdns::dns::packed_name::PackedName::children);
             prop_assert!(kept.iter().all(|(owner, count)| children(owner) == Some(*count)));
@@ -116,7 +116,7 @@ proptest! {
         let (a, b) = (view.page(&meta.id).unwrap(), rebuilt.page(&meta.id).unwrap());
         prop_assert_eq!(a.nodes().count(), b.nodes().count());
         for node in a.nodes() {
-            prop_assert!(b.node(node.owner()).is_some_and(|other| other.same(node)));
+            prop_assert!(b.node(node.owner()).is_some_and(|other| other == node));
         }
     }
 }

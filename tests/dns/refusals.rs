@@ -141,8 +141,6 @@ async fn every_refusal_says_why() {
     }
     let keepalive = query(true, &[0, 11, 0, 2, 0, 9]);
     assert_eq!(outcome(&ask(&alone, &keepalive, by_tcp).await), "FORMERR 0");
-    let busy = failing.overloaded(&name("www.example.org.", 1), by_tcp);
-    assert_eq!(outcome(&busy), "SERVFAIL 0");
     let strangers = alone.with_access(Arc::new(ArcSwap::from_pointee(Access::default())));
     let stranger = client("192.0.2.1", Transport::Udp);
     assert_eq!(outcome(&ask(&strangers, &name("www.ct.", 1), stranger).await), "REFUSED 18");

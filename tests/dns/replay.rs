@@ -90,7 +90,7 @@ pub fn read(text: &str) -> Replay {
                 let (owner, sets) = found.iter().find(|(at, _)| at.to_string() == *owner).unwrap();
                 page = None;
                 let cap = Some(seconds.parse().unwrap());
-                replay.view = replay.view.with_entry(&meta.id, owner, sets, cap);
+                replay.view = replay.view.with_entries(&meta.id, [(owner, sets, cap)]);
             }
             (["ask", name, qtype, options @ ..], _) => {
                 close(&mut replay.view, page.take());

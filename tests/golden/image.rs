@@ -33,7 +33,7 @@ pub fn make() -> Vec<u8> {
         rows.iter().fold(View::new().with_page(meta, []), |view, (owner, rtype, data, cap)| {
             let owner = Owner::parse(owner, &name).unwrap();
             let sets = RecordSets::gather([(*rtype, 3600, data.clone())], &owner, &name).unwrap();
-            view.with_entry(&id, &owner, &sets, *cap)
+            view.with_entries(&id, [(&owner, &sets, *cap)])
         });
     write(view.page(&id).unwrap())
 }

@@ -221,7 +221,8 @@ fn by_images(disk: &FakeDisk) -> (Option<Vec<u8>>, Store) {
         true
     };
     let disk = Arc::new(disk.clone());
-    let opened = Store::open_by_images(disk, Path::new(DIR), "a test", &mut takes, &mut |_| {});
+    let opened =
+        Store::open_with(disk, Path::new(DIR), "a test", Some(&mut takes), &mut || {}, &mut |_| {});
     let (store, _) = opened.expect("the store opens");
     (image, store)
 }

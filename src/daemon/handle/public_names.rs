@@ -198,7 +198,7 @@ mod tests {
         let check = |upstream: &str, has_answered: bool| {
             let mut pool = Pool::new(upstreams(&[upstream]));
             if has_answered {
-                pool.answered(0, Duration::from_millis(1));
+                pool.record_answer(0, Duration::from_millis(1), Duration::from_millis(1));
             }
             pool.failed(0, String::new(), 0);
             pool.failed(0, String::new(), 0);

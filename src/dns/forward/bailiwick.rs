@@ -56,10 +56,10 @@ impl Bailiwick {
     }
 
     fn remove_out_of_zone_records(&self, mut kept: Kept) -> Result<Kept, Fault> {
-        let counts =
-            |record: &Record| record.rtype != RecordType::OPT && self.contains(&record.owner);
+        let counts = |record: &Record| self.contains(&record.owner);
         let had_records = !kept.answer.is_empty();
         kept.authentic = false;
+        kept.error_options = Box::default();
         kept.answer = kept.answer.into_iter().filter(counts).collect();
         kept.authority = kept.authority.into_iter().filter(counts).collect();
         if had_records && kept.answer.is_empty() {

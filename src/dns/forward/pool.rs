@@ -18,7 +18,7 @@ use domains::FailedDomains;
 pub(super) use domains::UpstreamFailureKind;
 
 /// An upstream and its statistics.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct Server {
     /// Displayed as in the configuration.
     pub upstream: Upstream,
@@ -43,11 +43,6 @@ pub struct Server {
     unmeasured: u32,
     /// Whether it is asked first in order to measure it again.
     is_tried: bool,
-}
-
-/// The state of an upstream for which the released [`Server`] has no fields.
-#[derive(Clone, Debug, Default)]
-struct ServerState {
     health: ServerHealth,
     /// Since its last answer.
     last_failure: Option<UpstreamFailureKind>,
@@ -65,8 +60,6 @@ struct ServerState {
 #[derive(Clone, Debug, Default)]
 pub struct Pool {
     servers: Vec<Server>,
-    /// One for each server.
-    states: Vec<ServerState>,
     order: UpstreamOrder,
 }
 
@@ -85,17 +78,21 @@ impl Pool {
             failed_at: Tick::START,
             unmeasured: 0,
             is_tried: false,
+            health: ServerHealth::default(),
+            last_failure: None,
+            failed: FailedDomains::default(),
+            refused: FailedDomains::default(),
+            timed_out: FailedDomains::default(),
+            is_only_for_rules: false,
         };
-        let servers: Vec<Server> = upstreams.into_iter().map(server).collect();
-        let states = vec![ServerState::default(); servers.len()];
-        Pool { servers, states, order: UpstreamOrder::Fastest }
+        Pool { servers: upstreams.into_iter().map(server).collect(), order: UpstreamOrder::Fastest }
     }
 
     /// Takes the order and the roles of the upstreams from their settings.
     pub(super) fn configure(&mut self, upstreams: &Upstreams) {
         self.order = upstreams.order;
-        for (server, state) in self.servers.iter().zip(&mut self.states) {
-            state.is_only_for_rules = !upstreams.usual().contains(&server.upstream);
+        for server in &mut self.servers {
+            server.is_only_for_rules = !upstreams.usual().contains(&server.upstream);
         }
     }
 
@@ -141,11 +138,11 @@ impl Pool {
     }
 
     pub(super) fn health(&self, n: usize) -> &ServerHealth {
-        &self.states[n].health
+        &self.servers[n].health
     }
 
     pub(super) fn health_mut(&mut self, n: usize) -> &mut ServerHealth {
-        &mut self.states[n].health
+        &mut self.servers[n].health
     }
 
     /// How long a query to this upstream may be unanswered before that counts as a failure. A slow link is no failure.
@@ -161,13 +158,9 @@ impl Pool {
         pauses.fold(FORWARD_HEDGE_MAX, Duration::min)
     }
 
-    /// Records an answer and its duration. Returns true if the upstream was reported as silent before.
-    pub fn answered(&mut self, n: usize, took: Duration) -> bool {
-        self.record_answer(n, took, took)
-    }
-
-    /// Does the same as [`Pool::answered`]. `delay` is the part of the time that was not spent on lost sends.
-    pub(super) fn record_answer(&mut self, n: usize, took: Duration, delay: Duration) -> bool {
+    /// Records an answer and its duration. `delay` is the part of the time that was not spent on lost sends.
+    /// Returns true if the upstream was reported as silent before.
+    pub(crate) fn record_answer(&mut self, n: usize, took: Duration, delay: Duration) -> bool {
         for other in &mut self.servers {
             other.unmeasured = other.unmeasured.saturating_add(1);
         }
@@ -181,7 +174,7 @@ impl Pool {
         server.mark_measured();
 
         let was_reported = server.failures >= FORWARD_FAILURES_TOLD && server.refusal.is_none();
-        self.states[n].health.record_latency(delay);
+        server.health.record_latency(delay);
         self.clear_failures(n);
         was_reported
     }
@@ -210,11 +203,10 @@ impl Pool {
         server.failures == FORWARD_FAILURES_TOLD
     }
 
-    /// Records that the last failure was an error response.
-    pub fn refused(&mut self, n: usize, rcode: Rcode) {
-        if let Some(server) = self.servers.get_mut(n) {
-            server.refusal = Some(rcode);
-        }
+    /// Makes the last failure an error response.
+    #[cfg(test)]
+    pub(crate) fn set_refusal(&mut self, n: usize, rcode: Rcode) {
+        self.servers[n].refusal = Some(rcode);
     }
 
     /// Records a loop. Returns the upstream if this is new.
@@ -260,6 +252,10 @@ mod tests {
         Pool::new((1..=count).map(|n| Upstream::plain([127, 0, 0, n].into())))
     }
 
+    pub(super) fn answer(pool: &mut Pool, n: usize, took: Duration) -> bool {
+        pool.record_answer(n, took, took)
+    }
+
     fn order(pool: &mut Pool, now: u64) -> Vec<usize> {
         let all: Vec<Upstream> =
             pool.servers().iter().map(|server| server.upstream.clone()).collect();
@@ -271,7 +267,7 @@ mod tests {
         let mut pool = pool(3);
         assert_eq!(order(&mut pool, 0), [0, 1, 2]);
         for (n, took) in [(0, 30), (1, 10), (2, 20)] {
-            pool.answered(n, Duration::from_millis(took));
+            answer(&mut pool, n, Duration::from_millis(took));
         }
         let rest = FORWARD_REST.as_millis() as u64;
         assert_eq!(order(&mut pool, 0), [1, 2, 0]);
@@ -280,7 +276,7 @@ mod tests {
         assert_eq!(order(&mut pool, 1000 + rest), [1, 2, 0]);
         pool.failed(1, String::new(), 1000);
         assert_eq!(order(&mut pool, 1000 + rest), [2, 0, 1]);
-        pool.answered(1, Duration::from_millis(10));
+        answer(&mut pool, 1, Duration::from_millis(10));
         assert_eq!(order(&mut pool, 1000), [1, 2, 0]);
         pool.outrun(1, Duration::from_millis(400));
         assert_eq!(order(&mut pool, 1000), [2, 0, 1]);
@@ -289,13 +285,13 @@ mod tests {
     #[test]
     fn slow_upstream_is_measured_again() {
         let mut pool = pool(2);
-        pool.answered(0, Duration::from_millis(10));
+        answer(&mut pool, 0, Duration::from_millis(10));
         pool.outrun(1, Duration::from_millis(400));
         let firsts = |pool: &mut Pool| {
             let ask = |_| {
                 let first = order(pool, 0)[0];
                 let slow = first == 1;
-                pool.answered(0, Duration::from_millis(10));
+                answer(pool, 0, Duration::from_millis(10));
                 if slow {
                     pool.outrun(1, Duration::from_millis(50));
                 }
@@ -306,17 +302,17 @@ mod tests {
         assert!((9..=10).contains(&firsts(&mut pool)));
         assert_eq!(pool.servers()[1].round_trip, Some(Duration::from_millis(400)));
         while order(&mut pool, 0)[0] == 0 {
-            pool.answered(0, Duration::from_millis(10));
+            answer(&mut pool, 0, Duration::from_millis(10));
         }
-        pool.answered(1, Duration::from_millis(5));
+        answer(&mut pool, 1, Duration::from_millis(5));
         assert_eq!(order(&mut pool, 0), [1, 0]);
         // A paused upstream is not measured.
         for _ in 0..FORWARD_UNMEASURED_MAX {
-            pool.answered(1, Duration::from_millis(5));
+            answer(&mut pool, 1, Duration::from_millis(5));
         }
         pool.failed(0, String::new(), 0);
         for _ in 0..FORWARD_UNMEASURED_MAX {
-            pool.answered(1, Duration::from_millis(5));
+            answer(&mut pool, 1, Duration::from_millis(5));
         }
         assert_eq!(order(&mut pool, 0), [1, 0]);
     }
@@ -342,11 +338,11 @@ mod tests {
         let mut pool = pool(1);
         pool.failed(0, "it is silent".to_owned(), 1000);
         pool.failed(0, "it answered REFUSED".to_owned(), 3000);
-        pool.refused(0, Rcode::REFUSED);
+        pool.set_refusal(0, Rcode::REFUSED);
         let server = pool.servers()[0].clone();
         assert_eq!((server.failures, server.failing_since), (2, 1000));
         assert_eq!(server.refusal, Some(Rcode::REFUSED));
-        pool.answered(0, Duration::from_millis(1));
+        answer(&mut pool, 0, Duration::from_millis(1));
         assert_eq!(pool.servers()[0].refusal, None);
         pool.failed(0, "it is silent".to_owned(), 5000);
         assert_eq!((pool.servers()[0].failing_since, pool.servers()[0].refusal), (5000, None));
@@ -358,31 +354,31 @@ mod tests {
         let silent = || "it is silent".to_owned();
         let took = Duration::from_millis(1);
         assert!(!pool.failed(0, silent(), 0));
-        assert!(!pool.answered(0, took), "it was not reported");
+        assert!(!answer(&mut pool, 0, took), "it was not reported");
         let reported = [0, 1, 2].map(|now| pool.failed(0, silent(), now));
         assert_eq!(reported, [false, true, false]);
-        assert_eq!([pool.answered(0, took), pool.answered(0, took)], [true, false]);
+        assert_eq!([answer(&mut pool, 0, took), answer(&mut pool, 0, took)], [true, false]);
         // A late answer counts too.
         pool.failed(0, silent(), 0);
-        pool.answered(0, FORWARD_ATTEMPT * 2);
+        answer(&mut pool, 0, FORWARD_ATTEMPT * 2);
         assert_eq!(pool.servers()[0].trouble(), None);
         // An error response is not silence.
         pool.failed(0, silent(), 0);
         pool.failed(0, silent(), 0);
-        pool.refused(0, Rcode::REFUSED);
-        assert!(!pool.answered(0, took));
+        pool.set_refusal(0, Rcode::REFUSED);
+        assert!(!answer(&mut pool, 0, took));
     }
 
     #[test]
     fn second_is_asked_after_twice_the_fastest_time() {
         let mut pool = pool(2);
         assert_eq!(pool.hedge_after(&[0]), FORWARD_HEDGE_MAX);
-        pool.answered(0, Duration::from_millis(80));
+        answer(&mut pool, 0, Duration::from_millis(80));
         assert_eq!(pool.hedge_after(&[0]), Duration::from_millis(160));
-        pool.answered(1, Duration::from_millis(300));
+        answer(&mut pool, 1, Duration::from_millis(300));
         assert_eq!(pool.hedge_after(&[1, 0]), Duration::from_millis(160));
         for _ in 0..100 {
-            pool.answered(0, Duration::from_millis(1));
+            answer(&mut pool, 0, Duration::from_millis(1));
         }
         assert_eq!(pool.hedge_after(&[0]), FORWARD_HEDGE_MIN);
     }

@@ -63,9 +63,11 @@ pub struct Kept {
     /// The AD bit: the upstream validated the answer.
     pub authentic: bool,
     pub answer: Box<[Record]>,
-    /// The SOA and the denial proofs of a negative answer. An OPT record with extended errors comes last.
+    /// The SOA and the denial proofs of a negative answer.
     /// A delegated server's referral has its NS records here, and then their glue.
     pub authority: Box<[Record]>,
+    /// The options of the OPT record, if they have an extended error.
+    pub error_options: Box<[u8]>,
     /// Whether the answer has no record of the queried type.
     pub negative: bool,
     /// The upstream that answered, once known.
@@ -177,16 +179,15 @@ pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<R
     let zones = authority_zones(&authority, &names);
     let has_queried_type = |record: &Record| record.rtype == qtype || qtype == RecordType::ANY;
     let authority = authority.into_iter().filter(|record| is_relevant_proof(record, &zones));
-    let opt = additional
-        .into_iter()
-        .next()
-        .filter(|opt| errors::parse_extended_errors(opt).next().is_some());
+    let options = additional.into_iter().next().map(|opt| opt.rdata);
+    let options = options.filter(|options| errors::parse_extended_errors(options).next().is_some());
     let kept = Kept {
         rcode,
         authentic: header[3] & 0x20 != 0,
         negative: !answer.iter().any(has_queried_type),
         answer,
-        authority: authority.chain(opt).collect(),
+        authority: authority.collect(),
+        error_options: options.unwrap_or_default(),
         from: None,
     };
     Ok(Response::Whole(kept))
@@ -516,7 +517,9 @@ impl Kept {
             size_of::<Record>() + allocated(record.owner.len()) + allocated(record.rdata.len())
         };
         let records = self.answer.iter().chain(&self.authority).map(record_bytes).sum::<usize>();
-        allocated(size_of::<Kept>() + 16) + records
+        let options =
+            if self.error_options.is_empty() { 0 } else { allocated(self.error_options.len()) };
+        allocated(size_of::<Kept>() + 16) + records + options
     }
 
     /// Builds the answer for `name`, with TTLs reduced by `age` seconds.
@@ -544,7 +547,7 @@ impl Kept {
             rcode: self.rcode,
             authentic: self.authentic,
             answer: parts(&self.answer),
-            authority: parts(self.authority_records()),
+            authority: parts(&self.authority),
             errors: self.errors_for_clients(),
             told: self.from.clone().map(|by| Told { by, age }),
             ..Answer::default()

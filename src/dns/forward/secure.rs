@@ -64,11 +64,7 @@ impl Connector {
 
 impl Line {
     /// Creates the client of an encrypted upstream, without connecting. Returns `None` for a plain one.
-    pub fn new(upstream: &Upstream, roots: &Roots, ambient: Ambient) -> Option<Line> {
-        Line::with_upstreams(upstream, &Upstreams::default(), roots, ambient)
-    }
-
-    /// Does the same as [`Line::new`]. `upstreams` has the sources for the address of a host name.
+    /// `upstreams` has the sources for the address of a host name.
     pub(super) fn with_upstreams(
         upstream: &Upstream,
         upstreams: &Upstreams,

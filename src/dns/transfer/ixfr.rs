@@ -26,10 +26,6 @@ pub struct ZoneHistory {
     pub(super) has_subpages: bool,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `ZoneHistory`")]
-pub type Zone = ZoneHistory;
-
 /// The state of a page at one seal.
 #[derive(Clone)]
 pub struct Sealed {

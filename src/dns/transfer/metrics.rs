@@ -19,13 +19,8 @@ use crate::{
     util::{mutex::lock, plural::size},
 };
 
-/// Receives the outcome of transfer requests, on the thread that answers DNS.
-///
-/// An accepted request comes with the page's serial, a refused one with the index of the reason and a
-/// sentence. Refusals over UDP are not reported, because their source address may be forged.
-pub type Listener = Box<dyn Fn(IpAddr, &Name, Result<u32, (usize, String)>) + Send + Sync>;
-
-/// [`Listener`] with plain data.
+/// Receives the outcome of transfer requests, on the thread that answers DNS. Refusals over UDP are not reported, because their
+/// source address may be forged.
 type TransferObserver = Box<dyn Fn(IpAddr, &Name, TransferEvent<'_>) + Send + Sync>;
 
 /// A request of a client for a page.
@@ -47,10 +42,6 @@ pub struct TransferMetrics {
     recent: Mutex<RecentRefusals>,
     observer: OnceLock<TransferObserver>,
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `TransferMetrics`")]
-pub type Seen = TransferMetrics;
 
 /// How an accepted request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -205,7 +196,3 @@ impl Drop for RunningTransfer {
 fn add_to_counter(number: &AtomicU64, more: u64) {
     number.fetch_add(more, Ordering::Relaxed);
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `RunningTransfer`")]
-pub type Course = RunningTransfer;

@@ -55,10 +55,6 @@ pub enum NotifyOutcome {
     Answered(Name, Rcode),
 }
 
-/// The previous name of [`NotifyOutcome`].
-#[deprecated(note = "renamed to `NotifyOutcome`")]
-pub type Heard = NotifyOutcome;
-
 /// An answer without a valid signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unsigned {

@@ -66,10 +66,6 @@ impl Refusal {
 #[derive(Debug, Default)]
 pub struct RecentRefusals(Vec<(IpAddr, usize, u64)>);
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `RecentRefusals`")]
-pub type Said = RecentRefusals;
-
 impl RecentRefusals {
     /// Whether a refusal should be logged. It should not if the same address had the same reason within
     /// [`REFUSAL_SAID_EVERY`], for any page, or if [`REFUSALS_SAID_MAX`] others were logged in that time.

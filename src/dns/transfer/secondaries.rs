@@ -61,10 +61,6 @@ pub struct Secondaries {
     secondaries: BTreeMap<SocketAddr, SecondaryTracker>,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `Secondaries`")]
-pub type Told = Secondaries;
-
 /// The state of one secondary.
 #[derive(Default)]
 struct SecondaryTracker {
@@ -114,23 +110,6 @@ pub enum Standing {
     Fails { page: Name, more: usize, rcode: Rcode },
     /// It does not answer. `unsigned` is the last answer without a valid signature.
     Silent { unsigned: Option<(Rcode, Option<u16>)> },
-}
-
-/// A log line about a secondary.
-#[derive(Debug, PartialEq, Eq)]
-pub struct Line {
-    pub is_trouble: bool,
-    pub sentence: String,
-}
-
-/// The state of a secondary as `djdns status` shows it.
-#[derive(Debug, PartialEq, Eq)]
-pub struct MirrorState {
-    pub mirror: SocketAddr,
-    /// Number of pages that it accepts.
-    pub pages: usize,
-    /// Problems, each with its start and a remedy.
-    pub troubles: Vec<String>,
 }
 
 impl PageNotifyResponse {

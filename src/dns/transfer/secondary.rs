@@ -45,7 +45,7 @@ pub enum SecondaryFault {
     Refused { page: Name, from: IpAddr, refusal: Refusal },
     /// It does not take the newest serial of `page` and of `more` other pages. Without `serial` it has no copy.
     OtherSerial { page: Name, more: usize, serial: Option<u32>, newest: u32 },
-    /// A problem that a program or daemon of version 0.3 has described.
+    /// A problem that is known only as a sentence. djdns itself reports none.
     Foreign { sentence: String },
 }
 

@@ -16,7 +16,7 @@ use hickory_proto::{
 use zeroize::Zeroizing;
 
 use crate::{
-    dns::{convert, layout, wire},
+    dns::{convert, wire},
     limits::{TSIG_FUDGE, TSIG_SECRET_BYTES_MAX, TSIG_SECRET_BYTES_MIN},
     page::name::Name,
 };
@@ -221,13 +221,6 @@ fn split_off_tsig_at(
     Ok(Signed { message, record })
 }
 
-/// Offset after a name, which may end in a compression pointer.
-#[doc(hidden)]
-#[deprecated(note = "hickory parses signed messages")]
-pub fn skip_name(message: &[u8], at: usize) -> Option<usize> {
-    Some(at + layout::skip_name(message.get(at..)?)?)
-}
-
 /// Formats the name of a key or an algorithm without the final dot.
 fn format_key_name(name: &Name) -> String {
     let name = name.to_string();
@@ -386,12 +379,7 @@ impl Signed {
     }
 
     /// Adds the TSIG error for the request's signature to the answer. The answer is signed if both sides have
-    /// the key (RFC 8945 section 5.3.2).
-    pub fn refuse(&self, fault: Fault, key: &Key, now: u64, message: &mut Vec<u8>) {
-        self.append_tsig_error(fault, Some(key), now, message);
-    }
-
-    /// Does the same as [`Signed::refuse`]. `key` is `None` if this server does not have the key.
+    /// the key (RFC 8945 section 5.3.2). `key` is `None` if this server does not have the key.
     pub(in crate::dns) fn append_tsig_error(
         &self,
         fault: Fault,

@@ -162,7 +162,7 @@ mod tests {
         let sets = record.map_or(RecordSets::NONE, |(rtype, data)| {
             RecordSets::gather([(rtype, 300, data)], &owner, &name(page)).unwrap()
         });
-        view.with_entry(&id(page), &owner, &sets, is_soft.then_some(60))
+        view.with_entries(&id(page), [(&owner, &sets, is_soft.then_some(60))])
     }
 
     fn address() -> Option<(RecordType, Vec<u8>)> {

@@ -148,7 +148,7 @@ mod tests {
             let mut put = |page: &str, owner: &str, rtype, data| {
                 let owner = Owner::parse(owner, &name(page)).unwrap();
                 let sets = RecordSets::gather([(rtype, 3600, data)], &owner, &name(page)).unwrap();
-                view = view.with_entry(&id(page), &owner, &sets, Some(300 - n));
+                view = view.with_entries(&id(page), [(&owner, &sets, Some(300 - n))]);
             };
             put(text, "www", RecordType::A, vec![192, 0, 2, 1]);
             if let Some((label, above)) = text.split_once('.') {

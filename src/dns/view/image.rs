@@ -106,15 +106,7 @@ impl PageView {
         self.nodes.len()
     }
 
-    /// Whether the page is exactly what these entries build, each with its TTL cap. Owners must be unique.
-    pub fn holds(
-        &self,
-        entries: impl IntoIterator<Item = (Owner, RecordSets, Option<u32>)>,
-    ) -> bool {
-        self.holds_encoded([].into_iter(), entries)
-    }
-
-    /// Does the same as [`PageView::holds`], with more entries that are encoded and have no TTL cap.
+    /// Whether the page is exactly what these entries build. The encoded entries have no TTL cap. Owners must be unique.
     pub fn holds_encoded<'e>(
         &self,
         encoded: impl Iterator<Item = EntryRef<'e>>,
@@ -234,7 +226,7 @@ mod tests {
         let mut view = View::new().with_page(meta(), []);
         let mut entries = Entries::new();
         for (owner, sets, cap) in changes {
-            view = view.with_entry(&meta().id, owner, sets, *cap);
+            view = view.with_entries(&meta().id, [(owner, sets, *cap)]);
             entries.insert(owner.wire().to_vec(), (owner.clone(), sets.clone(), *cap));
         }
         (view.page(&meta().id).unwrap().clone(), entries)
@@ -253,18 +245,18 @@ mod tests {
             let read = PageView::of_image(&octets(&page)).unwrap();
             prop_assert_eq!(read.meta(), page.meta());
             prop_assert_eq!(octets(&read), octets(&page));
-            prop_assert!(page.nodes().all(|node| read.node(node.owner()).unwrap().same(node)));
+            prop_assert!(page.nodes().all(|node| read.node(node.owner()).unwrap() == node));
             prop_assert_eq!(read.nodes().count(), page.nodes().count());
-            prop_assert!(read.holds(entries.values().cloned()));
+            prop_assert!(read.holds_encoded([].into_iter(), entries.values().cloned()));
             let change = |page: PageView| {
                 let view = View::new().with_built(page);
                 later.iter().fold(view, |view, (owner, sets)| {
-                    view.with_entry(&meta().id, owner, sets, None)
+                    view.with_entries(&meta().id, [(owner, sets, None)])
                 })
             };
             let (here, there) = (change(page), change(read));
             let [here, there] = [&here, &there].map(|view| view.page(&meta().id).unwrap());
-            prop_assert!(here.nodes().all(|node| there.node(node.owner()).unwrap().same(node)));
+            prop_assert!(here.nodes().all(|node| there.node(node.owner()).unwrap() == node));
             prop_assert_eq!(here.names(), there.names());
         }
 
@@ -280,7 +272,7 @@ mod tests {
                 let mut other = entries.clone();
                 let held = other.get_mut(owner).unwrap();
                 (held.1, held.2) = (sets, cap);
-                prop_assert_eq!(page.holds(other.into_values()), is_same);
+                prop_assert_eq!(page.holds_encoded([].into_iter(), other.into_values()), is_same);
                 Ok(())
             };
             check(sets.clone(), *cap, true)?;

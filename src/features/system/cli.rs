@@ -10,7 +10,7 @@ use clap::{Args, Subcommand, ValueEnum, builder::BoolishValueParser};
 use serde_json::json;
 
 use super::client::{
-    LinuxServiceOptions, NameserverOptions, SystemChange, SystemOptions, SystemPlan,
+    NameserverOptions, SystemChange, SystemOptions, SystemPlan,
     https::{HttpsOptions, ports},
     service::{self, ServiceKind},
     systemd,
@@ -345,17 +345,21 @@ impl SystemCommand {
                 force,
                 dry_run,
             }) => {
-                let nameserver = NameserverOptions { split, domains: domain, addresses: address };
                 let search = (no_search || !search.is_empty()).then_some(search);
-                let choices = LinuxServiceOptions { fallback, all, search };
+                let nameserver = NameserverOptions {
+                    split,
+                    domains: domain,
+                    addresses: address,
+                    fallback,
+                    all,
+                    search,
+                };
                 if dry_run {
-                    return show_plan(Some(context.plan_enable_with_service(
-                        &nameserver,
-                        choices,
-                        &options(force),
-                    )?));
+                    return show_plan(Some(
+                        context.plan_system_enable(&nameserver, &options(force))?,
+                    ));
                 }
-                report(context.system_enable_with_service(&nameserver, choices, &options(force)))?;
+                report(context.system_enable(&nameserver, &options(force)))?;
                 return if is_json { Ok(()) } else { offer_https(context, &options(false)) };
             }
             SystemSubcommand::Https(https) => {

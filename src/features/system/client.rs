@@ -80,21 +80,16 @@ pub struct NameserverOptions {
     /// The addresses of djdns. With this option Linux gets no service, and keeps using these addresses while djdns is stopped.
     /// Default without a service: 127.0.0.1, and ::1 if djdns responds there.
     pub addresses: Vec<SocketAddr>,
-}
-
-/// The options of `enable` for which the released [`NameserverOptions`] has no fields.
-#[derive(Clone, Default)]
-pub(crate) struct LinuxServiceOptions {
-    /// Whether the previous nameservers may replace a stopped service.
-    pub fallback: Option<bool>,
+    /// Whether the previous nameservers may replace a stopped service on Linux.
+    pub(crate) fallback: Option<bool>,
     /// Send all names to djdns, also where the pages' domains could be routed.
-    pub all: bool,
+    pub(crate) all: bool,
     /// The domains that programs append to a short name. `None` keeps the previous choice.
-    pub search: Option<Vec<Name>>,
+    pub(crate) search: Option<Vec<Name>>,
 }
 
-impl LinuxServiceOptions {
-    fn check(&self, has_service: bool, options: &SystemOptions) -> Result<()> {
+impl NameserverOptions {
+    fn check_linux_options(&self, has_service: bool, options: &SystemOptions) -> Result<()> {
         if self.search.is_some() && !has_service {
             return Err(ClientError::invalid(SystemError::SearchWithoutService));
         }
@@ -245,34 +240,24 @@ impl Client {
         nameserver: &NameserverOptions,
         options: &SystemOptions,
     ) -> Result<SystemChange> {
-        self.system_enable_with_service(nameserver, LinuxServiceOptions::default(), options)
-    }
-
-    /// [`Client::system_enable`] with the choices that only the service on Linux has.
-    pub(crate) fn system_enable_with_service(
-        &self,
-        nameserver: &NameserverOptions,
-        choices: LinuxServiceOptions,
-        options: &SystemOptions,
-    ) -> Result<SystemChange> {
         let has_service = nameserver.wants_service(self, options)?;
-        if choices.fallback.is_some() && !has_service {
+        if nameserver.fallback.is_some() && !has_service {
             return Err(ClientError::invalid(SystemError::FallbackWithoutService));
         }
-        choices.check(has_service, options)?;
+        nameserver.check_linux_options(has_service, options)?;
         if let Some(machine) = options.writable_machine()? {
             return service::enable(self, &machine, nameserver, options);
         }
         let root = options.writable_root()?;
         if has_service {
-            let change = systemd::enable(self, &root, nameserver, choices, options)?;
+            let change = systemd::enable(self, &root, nameserver, options)?;
             firefox::enable_and_report(self, &root, &systemd::page_domains(&root)?, true);
             return Ok(change);
         }
 
         let daemon = if root.is_real_machine() { probe::query_daemon_status(self) } else { None };
         let served = daemon.as_ref().map_or(Vec::new(), |(_, domains)| domains.clone());
-        let desired = nameserver.to_desired_setup(&root, choices.all, served.clone())?;
+        let desired = nameserver.to_desired_setup(&root, served.clone())?;
         let domains = [served, desired.domains.clone()].concat();
         if let Some((status, served)) = &daemon {
             // The other server would pass for djdns at the default address.
@@ -315,30 +300,18 @@ impl Client {
         nameserver: &NameserverOptions,
         options: &SystemOptions,
     ) -> Result<SystemPlan> {
-        self.plan_enable_with_service(nameserver, LinuxServiceOptions::default(), options)
-    }
-
-    pub(crate) fn plan_enable_with_service(
-        &self,
-        nameserver: &NameserverOptions,
-        choices: LinuxServiceOptions,
-        options: &SystemOptions,
-    ) -> Result<SystemPlan> {
         let has_service = nameserver.wants_service(self, options)?;
-        choices.check(has_service, options)?;
+        nameserver.check_linux_options(has_service, options)?;
         if let Some(machine) = options.windows_or_macos_machine()? {
             return service::plan_enable(self, &machine, nameserver, options);
         }
         let root = options.root();
         if has_service {
-            return systemd::plan_enable(self, &root, nameserver, choices, options);
+            return systemd::plan_enable(self, &root, nameserver, options);
         }
         let daemon = if root.is_real_machine() { probe::query_daemon_status(self) } else { None };
-        let desired = nameserver.to_desired_setup(
-            &root,
-            choices.all,
-            daemon.map_or_default(|(_, domains)| domains),
-        )?;
+        let desired =
+            nameserver.to_desired_setup(&root, daemon.map_or_default(|(_, domains)| domains))?;
         let (record, mut plan) = apply::plan_enable(&root, &desired)?;
         plan.files.extend(firefox::plan_enable(&root, &desired.domains));
         let obstacle = check_can_enable(&root, &desired).err().map(|error| error.to_string());
@@ -621,15 +594,11 @@ impl NameserverOptions {
     }
 
     /// Fills in the defaults. `served` has the domains of the running daemon.
-    fn to_desired_setup(
-        &self,
-        root: &FilesystemRoot,
-        all: bool,
-        served: Vec<String>,
-    ) -> Result<DesiredSetup> {
+    fn to_desired_setup(&self, root: &FilesystemRoot, served: Vec<String>) -> Result<DesiredSetup> {
         let is_default = !self.split && self.domains.is_empty() && self.addresses.is_empty();
         let previous = record::ChangeRecord::load(root)?.map(|record| record.desired);
-        let split = self.split || !all && previous.as_ref().is_some_and(|previous| previous.split);
+        let split =
+            self.split || !self.all && previous.as_ref().is_some_and(|previous| previous.split);
         if is_default && let Some(previous) = previous {
             return Ok(DesiredSetup { split, ..previous });
         }

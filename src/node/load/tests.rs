@@ -126,7 +126,7 @@ fn check_same(one: &Node, other: &Node, page: &Id) {
     let [one, other] = [&one, &other].map(|view| view.page(page).unwrap());
     assert_eq!(one.meta(), other.meta());
     assert_eq!(one.names(), other.names());
-    assert!(one.nodes().all(|node| other.node(node.owner()).is_some_and(|found| found.same(node))));
+    assert!(one.nodes().all(|node| other.node(node.owner()).is_some_and(|found| found == node)));
 }
 
 fn file(page: &Id, name: &str) -> PathBuf {

@@ -36,7 +36,7 @@ pub(crate) const OTHER_USER: &str = "the daemon accepts commands only from its o
              The file system of the data directory does not support socket files.\n\
              Run the command as the daemon's user, or with sudo";
 
-/// A bound socket. Released signatures of `control::server` have this type.
+/// A bound socket.
 pub(crate) type Listener = UnixListener;
 
 /// A connection between a command and the daemon.

@@ -44,7 +44,7 @@ fn a_locked_file_can_still_be_read() {
     let [first, second] = [(); 2].map(|()| File::open(&path).unwrap());
     try_lock(&first).unwrap();
     assert!(matches!(try_lock(&second), Err(TryLockError::WouldBlock)));
-    // Released versions lock the file in this way.
+    // An older daemon that still runs has locked the file in this way.
     assert!(matches!(second.try_lock(), Err(TryLockError::WouldBlock)));
     assert_eq!(fs::read(&path).unwrap(), b"the holder");
 }

@@ -21,7 +21,7 @@ use std::{
     io, iter,
     mem::zeroed,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6, UdpSocket},
-    os::fd::{AsRawFd, BorrowedFd, RawFd},
+    os::fd::AsRawFd,
     ptr, slice,
 };
 
@@ -130,23 +130,14 @@ impl Batch {
         }
     }
 
-    /// Receives the datagrams that are waiting, and does not block. Returns their number. The previous
+    /// Receives at most `most` datagrams that are waiting, and does not block. Returns their number. The previous
     /// datagrams are dropped.
     ///
     /// # Errors
     /// The errors of recvmmsg(2), including [`io::ErrorKind::WouldBlock`] when there is no datagram.
-    pub fn receive(&mut self, socket: BorrowedFd<'_>) -> io::Result<usize> {
-        self.fill(socket.as_raw_fd(), DNS_UDP_BATCH)
-    }
-
-    /// [`Batch::receive`] for at most `most` datagrams, with a portable argument.
     #[inline]
-    pub(crate) fn receive_on(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
-        self.fill(socket.as_raw_fd(), most)
-    }
-
-    #[inline]
-    fn fill(&mut self, socket: RawFd, most: usize) -> io::Result<usize> {
+    pub fn receive(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
+        let socket = socket.as_raw_fd();
         self.received = 0;
         for n in 0..most {
             let part = &mut self.parts[n];
@@ -183,12 +174,6 @@ impl Batch {
         Ok(count)
     }
 
-    /// [`Batch::send`] with a portable argument.
-    #[inline]
-    pub(crate) fn send_on(&mut self, socket: &UdpSocket) -> usize {
-        self.flush(socket.as_raw_fd())
-    }
-
     /// A received datagram, the buffer for its answer, and its source address.
     pub fn slot(&mut self, n: usize) -> (&[u8], &mut Room, Option<SocketAddr>) {
         let slot = &self.slots[..self.received][n];
@@ -223,12 +208,9 @@ impl Batch {
 
     /// Sends each answer to the source of its query. Returns how many packets could not be sent; when the socket's
     /// send buffer is full, that includes all remaining ones.
-    pub fn send(&mut self, socket: BorrowedFd<'_>) -> usize {
-        self.flush(socket.as_raw_fd())
-    }
-
     #[inline]
-    fn flush(&mut self, socket: RawFd) -> usize {
+    pub fn send(&mut self, socket: &UdpSocket) -> usize {
+        let socket = socket.as_raw_fd();
         let mut total = 0;
         let mut first = 0;
         while first < self.received {

@@ -1,9 +1,5 @@
 //! Receives and sends a batch with one system call for each datagram.
 
-#[cfg(unix)]
-use std::os::fd::BorrowedFd as Borrowed;
-#[cfg(windows)]
-use std::os::windows::io::BorrowedSocket as Borrowed;
 use std::{
     io,
     net::{SocketAddr, UdpSocket},
@@ -52,20 +48,12 @@ impl Batch {
         Batch { buffers, slots: Vec::with_capacity(DNS_UDP_BATCH) }
     }
 
-    /// Replaces the datagrams with the waiting ones, and does not block. Returns their number.
+    /// Replaces the datagrams with at most `most` waiting ones, and does not block. Returns their number.
     ///
     /// # Errors
     /// The system's error if no datagram was received, which is [`io::ErrorKind::WouldBlock`] when none is waiting.
-    pub fn receive(&mut self, socket: Borrowed<'_>) -> io::Result<usize> {
-        self.fill(&SockRef::from(&socket), DNS_UDP_BATCH)
-    }
-
-    /// [`Batch::receive`] for at most `most` datagrams, with a portable argument.
-    pub(crate) fn receive_on(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
-        self.fill(&SockRef::from(socket), most)
-    }
-
-    fn fill(&mut self, socket: &Socket, most: usize) -> io::Result<usize> {
+    pub fn receive(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
+        let socket: &Socket = &SockRef::from(socket);
         self.slots.clear();
         let mut errors = 0;
         while let Some((query, _)) = self.buffers[..most].get_mut(self.slots.len()) {
@@ -113,16 +101,8 @@ impl Batch {
     }
 
     /// Sends each answer to the source of its query. Returns how many could not be sent.
-    pub fn send(&mut self, socket: Borrowed<'_>) -> usize {
-        self.flush(&SockRef::from(&socket))
-    }
-
-    /// [`Batch::send`] with a portable argument.
-    pub(crate) fn send_on(&mut self, socket: &UdpSocket) -> usize {
-        self.flush(&SockRef::from(socket))
-    }
-
-    fn flush(&self, socket: &Socket) -> usize {
+    pub fn send(&mut self, socket: &UdpSocket) -> usize {
+        let socket: &Socket = &SockRef::from(socket);
         let answered = self.slots.iter().zip(&self.buffers).filter(|(slot, _)| slot.answer_len > 0);
         let sent =
             answered.map(|(slot, (_, buffer))| slot.path.reply(socket, &buffer[..slot.answer_len]));

@@ -1,6 +1,6 @@
 //! The data of a TAGS record (C4): what TRACK and ALBUM records cannot hold, such as numbers, artists and genres.
 //!
-//! Released nodes accept any octets for this type, so malformed data is valid and means nothing.
+//! Nodes accept any octets for this type, so malformed data is valid and means nothing.
 
 use super::web::{read_strings, write_strings};
 

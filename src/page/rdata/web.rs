@@ -1,6 +1,6 @@
 //! The data of SITE and SERVICE records, by which a name leads to a site (W1) or to a service (W4).
 //!
-//! Both are character-strings (RFC 1035 section 3.3). Released nodes accept any octets for these types, so malformed
+//! Both are character-strings (RFC 1035 section 3.3). Nodes accept any octets for these types, so malformed
 //! data is valid and means nothing. Additional strings are ignored.
 
 use serde::{Deserialize, Serialize};

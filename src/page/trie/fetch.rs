@@ -232,11 +232,6 @@ impl Fetch {
         self.sources.iter().all(Trie::is_empty)
     }
 
-    /// The number of missing subtrees, requested or not.
-    pub fn lacking(&self) -> usize {
-        self.waiting.len() + self.asked.len()
-    }
-
     /// Bytes of verified keys, values and hashes, for this root and earlier ones.
     pub fn done_bytes(&self) -> u64 {
         self.fetched_bytes

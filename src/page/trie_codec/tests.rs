@@ -59,7 +59,7 @@ proptest! {
             prop_assert_eq!(&write(&other), &bytes);
             let taken = fetch.take(&Path::ROOT, other);
             prop_assert!(taken.is_err() || trie.is_empty(), "{:?}", taken);
-            prop_assert_eq!(fetch.lacking(), usize::from(!trie.is_empty()));
+            prop_assert_eq!(fetch.is_complete(), trie.is_empty());
         }
     }
 

@@ -15,15 +15,11 @@ use crate::{
 };
 
 /// A stored content was found damaged, and now waits for its repair.
+#[derive(Debug)]
 pub(crate) struct DamagedContent;
 
 impl ContentStore {
-    /// Some pieces of the whole content with this root, as far as it has them.
-    pub fn pieces(&self, root: &Id, first: u32, count: u32) -> Option<Vec<u8>> {
-        self.read_verified_pieces(root, first, count).ok().flatten()
-    }
-
-    /// [`ContentStore::pieces`], which tells damage from absence. A damaged content is demoted.
+    /// Some pieces of the whole content with this root, as far as it has them. A damaged content is demoted.
     pub(crate) fn read_verified_pieces(
         &self,
         root: &Id,

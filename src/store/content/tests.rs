@@ -35,10 +35,13 @@ fn a_content_is_stored_once() {
     let held = store.get(&first.content).unwrap();
     assert_eq!((&*held.tree, held.pin), (&first.tree, Pin::Person));
     for (n, piece) in bytes.chunks(CONTENT_PIECE_BYTES).enumerate() {
-        assert_eq!(store.pieces(&root, n as u32, 1).as_deref(), Some(piece));
+        assert_eq!(store.read_verified_pieces(&root, n as u32, 1).unwrap().as_deref(), Some(piece));
     }
-    assert_eq!(store.pieces(&root, 4, 2), None);
-    assert_eq!(store.pieces(&root, 2, 4).as_deref(), Some(&bytes[2 << 20..]));
+    assert_eq!(store.read_verified_pieces(&root, 4, 2).unwrap(), None);
+    assert_eq!(
+        store.read_verified_pieces(&root, 2, 4).unwrap().as_deref(),
+        Some(&bytes[2 << 20..])
+    );
     assert!(store.verify(&first.content, &mut |_| {}).unwrap());
     store.forget(&first.content).unwrap();
     assert_eq!((files(dir.path()), store.room().0), (0, 0));
@@ -80,7 +83,7 @@ fn a_damaged_copy_is_not_served_and_keeps_its_pin() {
     let bytes = sample(1, 100_000);
     let Digested { content, tree } = add(&store, &bytes, 1).unwrap();
     store.pin(&content, Pin::Copy).unwrap();
-    assert_eq!(store.pieces(&tree.root(), 0, 1), Some(bytes.clone()));
+    assert_eq!(store.read_verified_pieces(&tree.root(), 0, 1).unwrap(), Some(bytes.clone()));
 
     fs::write(store.path(&content), sample(2, 100_000)).unwrap();
     assert!(store.read_verified_pieces(&tree.root(), 0, 1).is_err());
@@ -146,7 +149,7 @@ fn a_fetch_continues_after_an_interruption() {
     let source = ContentStore::open(from.path(), 10 << 20, NOW).unwrap();
     let Digested { content, tree } = add(&source, &bytes, 1).unwrap();
     let store = ContentStore::open(to.path(), 10 << 20, NOW).unwrap();
-    let piece = |n: u32| source.pieces(&tree.root(), n, 1).unwrap();
+    let piece = |n: u32| source.read_verified_pieces(&tree.root(), n, 1).unwrap().unwrap();
     let partial = store.fetch(&content, tree.clone()).unwrap();
     assert!(partial.put(3, &piece(3)).unwrap() && partial.put(0, &piece(0)).unwrap());
     partial.save().unwrap();

@@ -193,7 +193,7 @@ impl Validator {
                 timeout(time_left, asking).await.unwrap_or(Err(NoAnswerReason::Upstreams))?
             };
             let block = kept.blocking_error();
-            let opt = kept.take_opt();
+            let error_options = std::mem::take(&mut kept.error_options);
             self.record_response(route, server, &kept);
 
             let mut result = Box::pin(self.validate_response(route, name, qtype, &kept)).await;
@@ -226,7 +226,7 @@ impl Validator {
             }
 
             match result {
-                Ok(valid) => return Ok(valid.with_opt(opt)),
+                Ok(valid) => return Ok(Kept { error_options, ..valid }),
                 // A machine needs these names to set its clock. A wrong clock also keeps an encrypted upstream from sending keys.
                 // An unchecked referral would count for all names of its zone.
                 Err(bogus)
@@ -504,6 +504,7 @@ impl<'r> ValidatedResponse<'r> {
             authentic: self.is_secure,
             answer: self.answer.into(),
             authority: self.authority.into(),
+            error_options: Box::default(),
             negative,
             from: self.response.from.clone(),
         }
@@ -515,7 +516,6 @@ fn strip_dnssec_records(kept: Kept, qtype: RecordType) -> Kept {
     let is_plain = |record: &Record| record.rtype != RecordType::RRSIG || qtype == record.rtype;
     let answer = kept.answer.into_vec().into_iter().filter(is_plain).collect();
     let authority = kept.authority.into_vec().into_iter();
-    let is_kept = |record: &Record| [RecordType::SOA, RecordType::OPT].contains(&record.rtype);
-    let authority = authority.filter(is_kept).collect();
+    let authority = authority.filter(|record| record.rtype == RecordType::SOA).collect();
     Kept { answer, authority, ..kept }
 }

@@ -100,7 +100,7 @@ impl LetterCase {
         match self {
             LetterCase::Lower => false,
             LetterCase::RandomThenLower => is_denial || kept.rcode == Rcode::REFUSED,
-            LetterCase::Random => is_denial && kept.authority_records().is_empty(),
+            LetterCase::Random => is_denial && kept.authority.is_empty(),
         }
     }
 }

@@ -163,6 +163,7 @@ impl ForwardingState {
         if has_failed {
             // The silent resolver may know the name. A denial without an SOA is not cached.
             denial.authority = Box::default();
+            denial.error_options = Box::default();
         }
         Ok(denial)
     }

@@ -66,20 +66,20 @@ impl Pool {
         };
 
         // Error responses have shown that the upstream is there, so they are no evidence of silence.
-        let state = &mut self.states[n];
-        if self.servers[n].refusal.is_some() && refusal.is_none() {
-            state.failed = FailedDomains::default();
+        let server = &mut self.servers[n];
+        if server.refusal.is_some() && refusal.is_none() {
+            server.failed = FailedDomains::default();
         }
         match (failure, domain) {
-            (UpstreamFailureKind::Unreachable, _) => state.failed.has_all = true,
+            (UpstreamFailureKind::Unreachable, _) => server.failed.has_all = true,
             (UpstreamFailureKind::BareRefusal(_), _) | (_, None) => {}
-            (_, Some(domain)) => state.failed.add(&domain),
+            (_, Some(domain)) => server.failed.add(&domain),
         }
         if let UpstreamFailureKind::Response(_) = failure {
-            state.timed_out = FailedDomains::default();
+            server.timed_out = FailedDomains::default();
         }
-        state.last_failure = Some(failure);
-        let is_outage = state.failed.indicates_outage();
+        server.last_failure = Some(failure);
+        let is_outage = server.failed.indicates_outage();
 
         let is_news = self.failed(n, why, now.0);
         let server = &mut self.servers[n];
@@ -93,16 +93,16 @@ impl Pool {
     /// Records a lookup that has run its whole time, in which the upstream has sent nothing.
     pub(in crate::dns::forward) fn record_timeout(&mut self, n: usize, question: &Question) {
         if let Some(domain) = self.domain_to_blame(n, question, UpstreamFailureKind::Silence) {
-            self.states[n].timed_out.add(&domain);
+            self.servers[n].timed_out.add(&domain);
         }
     }
 
     /// Records a response that is neither an answer nor a failure of the upstream. It ends the upstream's silence.
     pub(in crate::dns::forward) fn record_response(&mut self, n: usize, now: Tick) {
-        self.states[n].health.on_response(now);
-        self.states[n].timed_out = FailedDomains::default();
+        self.servers[n].health.on_response(now);
+        self.servers[n].timed_out = FailedDomains::default();
         if let Some(UpstreamFailureKind::Silence | UpstreamFailureKind::Unreachable) =
-            self.states[n].last_failure
+            self.servers[n].last_failure
         {
             self.clear_failures(n);
         }
@@ -116,20 +116,19 @@ impl Pool {
     ) -> bool {
         if let Some(domain) = self.domain_to_blame(n, question, UpstreamFailureKind::Response(None))
         {
-            self.states[n].refused.add(&domain);
+            self.servers[n].refused.add(&domain);
         }
-        self.servers[n].round_trip.is_none() || self.states[n].refused.indicates_outage()
+        self.servers[n].round_trip.is_none() || self.servers[n].refused.indicates_outage()
     }
 
     pub(super) fn clear_failures(&mut self, n: usize) {
-        self.servers[n].failures = 0;
-        self.servers[n].refusal = None;
-
-        let state = &mut self.states[n];
-        state.last_failure = None;
-        state.failed = FailedDomains::default();
-        state.refused = FailedDomains::default();
-        state.timed_out = FailedDomains::default();
+        let server = &mut self.servers[n];
+        server.failures = 0;
+        server.refusal = None;
+        server.last_failure = None;
+        server.failed = FailedDomains::default();
+        server.refused = FailedDomains::default();
+        server.timed_out = FailedDomains::default();
     }
 
     /// The domain that a failure counts for. `None` if the upstream may merely drop queries of this type.
@@ -139,16 +138,16 @@ impl Pool {
         question: &Question,
         failure: UpstreamFailureKind,
     ) -> Option<Box<[u8]>> {
-        let state = &self.states[n];
+        let server = &self.servers[n];
         if failure == UpstreamFailureKind::Silence
-            && state.health.may_drop_query_type(question.qtype())
+            && server.health.may_drop_query_type(question.qtype())
         {
             return None;
         }
 
         // The upstream of a rule may serve only one domain.
         let name = QueryName::read(&question.raw)?;
-        let label = if state.is_only_for_rules { 0 } else { name.labels().saturating_sub(2) };
+        let label = if server.is_only_for_rules { 0 } else { name.labels().saturating_sub(2) };
         Some(name.suffix(label).into())
     }
 
@@ -169,15 +168,15 @@ impl Pool {
         now: Tick,
     ) -> bool {
         let mut has_outage = false;
-        for (server, state) in self.servers.iter().zip(&self.states) {
+        for server in &self.servers {
             if server.looped || !candidates.contains(&server.upstream) {
                 continue;
             }
 
             // A server without a route fails at once, so no client waits for it.
-            let is_gone = state.timed_out.indicates_outage()
-                && state.health.time_since_response(now) >= LASTING_OUTAGE_AFTER;
-            if !is_gone && state.last_failure != Some(UpstreamFailureKind::Unreachable) {
+            let is_gone = server.timed_out.indicates_outage()
+                && server.health.time_since_response(now) >= LASTING_OUTAGE_AFTER;
+            if !is_gone && server.last_failure != Some(UpstreamFailureKind::Unreachable) {
                 return false;
             }
             has_outage |= is_gone;
@@ -190,7 +189,7 @@ impl Pool {
 mod tests {
     use std::time::Duration;
 
-    use super::*;
+    use super::{super::tests::answer, *};
     use crate::{dns::Upstreams, page::name::Name};
 
     fn upstream() -> [Upstream; 1] {
@@ -216,7 +215,7 @@ mod tests {
         assert!(visit(&mut pool, "third.example", UpstreamFailureKind::Silence));
         assert!(!pool.are_all_unresponsive(&[]));
 
-        pool.answered(0, Duration::from_millis(1));
+        answer(&mut pool, 0, Duration::from_millis(1));
         assert!(!visit(&mut pool, ".", UpstreamFailureKind::Silence));
     }
 

@@ -72,7 +72,7 @@ impl Pool {
 mod tests {
     use std::time::Duration;
 
-    use super::*;
+    use super::{super::tests::answer, *};
     use crate::dns::Upstreams;
 
     fn pool() -> (Pool, Vec<Upstream>) {
@@ -88,10 +88,10 @@ mod tests {
     #[test]
     fn the_first_upstream_stays_first_when_slower() {
         let (mut pool, all) = pool();
-        pool.answered(0, Duration::from_millis(300));
+        answer(&mut pool, 0, Duration::from_millis(300));
         pool.failed(0, String::new(), 0);
         for _ in 0..200 {
-            pool.answered(1, Duration::from_millis(1));
+            answer(&mut pool, 1, Duration::from_millis(1));
             assert_eq!(pool.order(&all, 0), [0, 1, 2]);
         }
     }

@@ -1,13 +1,11 @@
 //! The extended errors in an upstream's response (RFC 8914).
 //!
-//! The released [`Kept`] has no field for them, so they stay in their OPT record, at the end of its authority section.
-//!
 //! An upstream's SERVFAIL that names a DNSSEC error is passed to the client. No other upstream is asked, and no expired answer is
 //! served. Unbound names such errors only with the setting `ede: yes`.
 
-use std::{iter, mem};
+use std::iter;
 
-use super::{Kept, Record};
+use super::Kept;
 use crate::{
     dns::{
         Rcode,
@@ -17,16 +15,14 @@ use crate::{
         wire::EDE_OPTION,
     },
     limits::{EDE_TEXT_BYTES_MAX, UPSTREAM_ERRORS_MAX},
-    page::record::RecordType,
 };
 
 /// Codes that describe the upstream's service to djdns. Clients would take them for the state of djdns.
 const UNFORWARDED_EDE_CODES: [u16; 4] =
     [EDE_NOT_READY, EDE_PROHIBITED, EDE_NOT_AUTHORITATIVE, EDE_NOT_SUPPORTED];
 
-/// The codes and texts of the extended errors in an OPT record.
-pub(super) fn parse_extended_errors(opt: &Record) -> impl Iterator<Item = (u16, &[u8])> {
-    let mut options = &opt.rdata[..];
+/// The codes and texts of the extended errors among the options of an OPT record.
+pub(super) fn parse_extended_errors(mut options: &[u8]) -> impl Iterator<Item = (u16, &[u8])> {
     iter::from_fn(move || {
         loop {
             let (&[a, b, c, d], rest) = options.split_first_chunk()?;
@@ -58,52 +54,30 @@ fn describe_blocking_policy(code: u16) -> Option<&'static str> {
 }
 
 impl Kept {
-    /// The authority section without the OPT record.
-    pub(in crate::dns::forward) fn authority_records(&self) -> &[Record] {
-        &self.authority[..self.authority.len() - usize::from(self.opt_record().is_some())]
-    }
-
-    fn opt_record(&self) -> Option<&Record> {
-        self.authority.last().filter(|record| record.rtype == RecordType::OPT)
-    }
-
-    /// Removes the OPT record, which is no part of a zone.
-    pub(in crate::dns::forward) fn take_opt(&mut self) -> Option<Record> {
-        self.opt_record()?;
-        let mut records = mem::take(&mut self.authority).into_vec();
-        let opt = records.pop();
-        self.authority = records.into();
-        opt
-    }
-
-    /// Puts the result of [`Kept::take_opt`] back.
-    pub(in crate::dns::forward) fn with_opt(mut self, opt: Option<Record>) -> Kept {
-        if let Some(opt) = opt {
-            self.authority = self.authority.into_iter().chain([opt]).collect();
-        }
-        self
-    }
-
     /// The extended error of a validating upstream that has rejected the answer (RFC 8914 sections 4.7 to 4.13, and code 25).
     pub(in crate::dns::forward) fn validation_error(&self) -> Option<ExtendedError> {
-        let opt = self.opt_record().filter(|_| self.rcode == Rcode::SERVFAIL)?;
-        let (code, text) =
-            parse_extended_errors(opt).find(|(code, _)| matches!(code, 6..=12 | 25))?;
+        if self.rcode != Rcode::SERVFAIL {
+            return None;
+        }
+        let (code, text) = parse_extended_errors(&self.error_options)
+            .find(|(code, _)| matches!(code, 6..=12 | 25))?;
         Some(ExtendedError { code, text: to_printable_ascii(text).into() })
     }
 
     /// The extended error of an upstream that blocks the name.
     pub(in crate::dns::forward) fn blocking_error(&self) -> Option<ExtendedError> {
-        let (code, text) = parse_extended_errors(self.opt_record()?)
+        let (code, text) = parse_extended_errors(&self.error_options)
             .find(|(code, _)| describe_blocking_policy(*code).is_some())?;
         Some(self.attribute_error_to_upstream(code, text))
     }
 
     /// The extended errors that clients get.
     pub(super) fn errors_for_clients(&self) -> Vec<ExtendedError> {
-        let Some(opt) = self.opt_record() else { return Vec::new() };
-        let errors =
-            parse_extended_errors(opt).filter(|(code, _)| !UNFORWARDED_EDE_CODES.contains(code));
+        if self.error_options.is_empty() {
+            return Vec::new();
+        }
+        let errors = parse_extended_errors(&self.error_options)
+            .filter(|(code, _)| !UNFORWARDED_EDE_CODES.contains(code));
         errors
             .take(UPSTREAM_ERRORS_MAX)
             .map(|(code, text)| self.attribute_error_to_upstream(code, text))
@@ -167,7 +141,7 @@ mod tests {
         assert_eq!(errors[0].text.len(), EDE_TEXT_BYTES_MAX);
 
         for broken in [&[0, 15, 0, 9, 0, 17][..], &[0, 15, 0, 1, 17], &[0, 12, 0, 2, 0, 17]] {
-            assert!(response(0, broken).authority.is_empty());
+            assert!(response(0, broken).error_options.is_empty());
         }
     }
 

@@ -383,7 +383,8 @@ async fn a_credential_reads_its_own_delegation() {
     let record = (RecordType::NS, 3600, name("ns.example.net").wire().to_vec());
     let sets = RecordSets::gather([record], &owner, &page).unwrap();
     let views = server.service.views();
-    views.store(Arc::new(views.load().with_entry(&Id::hash(&[b"home"]), &owner, &sets, None)));
+    views
+        .store(Arc::new(views.load().with_entries(&Id::hash(&[b"home"]), [(&owner, &sets, None)])));
 
     for (asked, qtype) in [("lab.home.ct", 2), ("www.lab.home.ct", 1)] {
         let response = server.send(&sign(query(asked, qtype), NOW), UDP).await;

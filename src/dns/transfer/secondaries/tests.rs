@@ -4,8 +4,12 @@ use std::sync::atomic::{AtomicU16, Ordering};
 
 use super::*;
 use crate::{
-    dns::transfer::tsig::{self, Algorithm, Fault},
+    dns::transfer::{
+        secondary::Refusal,
+        tsig::{self, Algorithm, Fault},
+    },
     limits::NOTIFY_SILENCE,
+    util::plural::to_strings,
 };
 
 const ADDRESS: &str = "127.0.0.1:5301";
@@ -57,19 +61,26 @@ impl Story {
             let mut answer = asked.message.clone();
             (answer[2], answer[3]) = (answer[2] | 0x80, rcode(&name));
             asked.signer(key()).sign(&mut answer, at(now).seconds);
-            self.secondaries.heard(self.secondary, &answer, at(now), &key());
+            self.secondaries.on_notify_response(self.secondary, &answer, at(now), &key());
             names.push(name);
         }
         names
     }
 
     fn reported(&mut self, now: u64) -> Vec<String> {
-        let lines = self.secondaries.lines(at(now), &key());
-        lines.into_iter().map(|line| format!("{} {}", line.is_trouble, line.sentence)).collect()
+        let reports = self.secondaries.take_state_changes(at(now), &key());
+        let is_problem = |report: &SecondaryReport| matches!(report, SecondaryReport::Problem(_));
+        reports.iter().map(|report| format!("{} {report}", is_problem(report))).collect()
     }
 
     fn troubles(&self, now: u64) -> Vec<String> {
-        self.secondaries.states(at(now), &key()).remove(0).troubles
+        to_strings(self.secondaries.all_states(at(now), &key()).remove(0).1.problems)
+    }
+
+    /// Refuses a request for the page `ct`.
+    fn refuse(&mut self, from: IpAddr, now: u64) {
+        let fault = SecondaryFault::Refused { page: page("ct"), from, refusal: Refusal::Busy };
+        self.secondaries.record_refusal(from, &page("ct"), (1, fault), Tick(now));
     }
 }
 
@@ -172,7 +183,8 @@ fn unsigned(message: &[u8], rcode: u8, fault: Option<Fault>) -> Vec<u8> {
     let asked = tsig::take(message).unwrap().unwrap();
     let mut answer = asked.message.clone();
     (answer[2], answer[3]) = (answer[2] | 0x80, rcode);
-    fault.inspect(|fault| asked.refuse(*fault, &key(), at(0).seconds, &mut answer));
+    fault
+        .inspect(|fault| asked.append_tsig_error(*fault, Some(&key()), at(0).seconds, &mut answer));
     answer
 }
 
@@ -183,7 +195,7 @@ fn unsigned_answers_do_not_end_notifications() {
         for now in [0, 1000, 3000, 7000] {
             let (_, message) = story.sent(now).remove(0);
             let answer = unsigned(&message, rcode, fault);
-            story.secondaries.heard(story.secondary, &answer, at(now), &key());
+            story.secondaries.on_notify_response(story.secondary, &answer, at(now), &key());
         }
         assert_eq!(story.sent(SILENCE).len(), 1, "it is notified again");
         let line = story.reported(SILENCE).remove(0);
@@ -215,7 +227,7 @@ fn repeated_unsigned_decline_counts() {
                 };
                 // A duplicate of the answer changes nothing.
                 for _ in 0..2 {
-                    story.secondaries.heard(story.secondary, &answer, at(now), &key());
+                    story.secondaries.on_notify_response(story.secondary, &answer, at(now), &key());
                 }
             }
         }
@@ -233,12 +245,13 @@ fn repeated_unsigned_decline_counts() {
 fn refusal_is_shown_for_an_hour_or_until_transfer() {
     let mut story = Story::new(&[]);
     let shown = MIRROR_REFUSED_TOLD.as_millis() as u64;
-    let home = [127, 0, 0, 1].into();
-    story.secondaries.refused([127, 0, 0, 2].into(), &page("ct"), (1, "why"), 0);
+    let home: IpAddr = [127, 0, 0, 1].into();
+    story.refuse([127, 0, 0, 2].into(), 0);
     assert_eq!(story.troubles(0), [""; 0]);
-    story.secondaries.refused(home, &page("ct"), (1, "why"), 0);
-    story.secondaries.refused(home, &page("ct"), (1, "why"), 60_000);
-    assert_eq!(story.troubles(120_000), ["why (since 08:00 UTC, 2 minutes ago)"]);
+    story.refuse(home, 0);
+    story.refuse(home, 60_000);
+    let line = format!("refused to transfer ct. to {home}: {}", Refusal::Busy);
+    assert_eq!(story.troubles(120_000), [line + " (since 08:00 UTC, 2 minutes ago)"]);
     assert_eq!(story.troubles(60_000 + shown), [""; 0]);
     story.secondaries.asked(home, &page("ff.ct"), 1, 120_000);
     assert_eq!(story.troubles(120_000).len(), 1);
@@ -255,8 +268,13 @@ fn wrong_clock_is_reported_and_retried() {
             let asked = tsig::take(&message).unwrap().unwrap();
             let mut answer = asked.message.clone();
             (answer[2], answer[3]) = (answer[2] | 0x80, 9);
-            asked.refuse(Fault::BadTime, &key(), at(now).seconds + 1000, &mut answer);
-            story.secondaries.heard(story.secondary, &answer, at(now), &key());
+            asked.append_tsig_error(
+                Fault::BadTime,
+                Some(&key()),
+                at(now).seconds + 1000,
+                &mut answer,
+            );
+            story.secondaries.on_notify_response(story.secondary, &answer, at(now), &key());
         }
     }
     let line = story.reported(SILENCE).remove(0);

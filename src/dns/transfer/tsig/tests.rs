@@ -166,7 +166,7 @@ fn refusal_carries_the_tsig_error() {
     let request = signed(&request);
     let check = |fault: Fault, error: u16, mac: usize, other: &[u8]| {
         let mut answer = vec![0; 12];
-        request.refuse(fault, &key, THEN + 1000, &mut answer);
+        request.append_tsig_error(fault, Some(&key), THEN + 1000, &mut answer);
         let record = signed(&answer).record;
         assert_eq!((record.error, record.mac.len(), &record.other[..]), (error, mac, other));
         assert!(answer.len() <= 12 + request.octets());
@@ -182,7 +182,7 @@ fn refusal_carries_the_tsig_error() {
     check(Fault::BadTime, 18, 32, &(THEN + 1000).to_be_bytes()[2..]);
     check(Fault::BadTruncation, 22, 32, &[]);
     let mut answer = vec![0; 12];
-    request.refuse(Fault::Form, &key, THEN, &mut answer);
+    request.append_tsig_error(Fault::Form, Some(&key), THEN, &mut answer);
     assert_eq!(answer.len(), 12);
 }
 

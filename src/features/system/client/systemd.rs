@@ -36,7 +36,7 @@ pub(super) use status::{add_service_status, find_worst_problem};
 pub(super) use vpn::repair_stale_resolv_conf;
 
 use super::{
-    LinuxServiceOptions, NameserverOptions, SystemChange, SystemOptions, SystemPlan, apply,
+    NameserverOptions, SystemChange, SystemOptions, SystemPlan, apply,
     detect::{OriginalFiles, ResolvConfManager, detect_resolver_setup, parse_nameservers},
     engines,
     files::FilesystemRoot,
@@ -87,7 +87,6 @@ fn current_and_desired_records(
     client: &Client,
     root: &FilesystemRoot,
     nameserver: &NameserverOptions,
-    choices: LinuxServiceOptions,
     options: &SystemOptions,
 ) -> Result<(Option<ServiceRecord>, ServiceRecord)> {
     let previous = ServiceRecord::load(root)?;
@@ -97,7 +96,7 @@ fn current_and_desired_records(
     let held = ChangeRecord::load(root)?;
     let found = detect_resolver_setup(root, &OriginalFiles::new(root, held.as_ref()))?;
     let is_automatic = !nameserver.split
-        && !choices.all
+        && !nameserver.all
         && previous.as_ref().map_or(held.is_none(), |previous| previous.is_automatic);
     // A VPN's file hides the manager for a while.
     let is_hidden = parse_nameservers(&found.text)
@@ -127,7 +126,7 @@ fn current_and_desired_records(
         }
     }
 
-    let search = match choices.search {
+    let search = match nameserver.search.clone() {
         Some(names) => search_domains(names, &domains)?,
         None => previous.as_ref().map_or(Vec::new(), |previous| previous.search.clone()),
     };
@@ -139,7 +138,7 @@ fn current_and_desired_records(
         data_dir,
         daemon,
         address: previous.as_ref().and_then(|previous| previous.address),
-        split: if is_automatic { by_link } else { split && !choices.all },
+        split: if is_automatic { by_link } else { split && !nameserver.all },
         is_automatic,
         by_link,
         keeps_tls: found.encrypted
@@ -148,7 +147,7 @@ fn current_and_desired_records(
         lasting_server: vpn::find_permanent_tunnel_server(root, previous.as_ref(), options.force),
         domains,
         search,
-        fallback: choices.fallback.or(previous.as_ref().and_then(|previous| previous.fallback)),
+        fallback: nameserver.fallback.or(previous.as_ref().and_then(|previous| previous.fallback)),
         paused_until: None,
         reported_networks: previous
             .as_ref()
@@ -241,11 +240,9 @@ pub(super) fn enable(
     client: &Client,
     root: &FilesystemRoot,
     nameserver: &NameserverOptions,
-    choices: LinuxServiceOptions,
     options: &SystemOptions,
 ) -> Result<SystemChange> {
-    let (previous, mut record) =
-        current_and_desired_records(client, root, nameserver, choices, options)?;
+    let (previous, mut record) = current_and_desired_records(client, root, nameserver, options)?;
     let mut previous = previous.filter(|previous| previous.is_complete);
     check_preconditions(root, previous.as_ref(), &record, options.force)?;
 
@@ -511,11 +508,9 @@ pub(super) fn plan_enable(
     client: &Client,
     root: &FilesystemRoot,
     nameserver: &NameserverOptions,
-    choices: LinuxServiceOptions,
     options: &SystemOptions,
 ) -> Result<SystemPlan> {
-    let (previous, record) =
-        current_and_desired_records(client, root, nameserver, choices, options)?;
+    let (previous, record) = current_and_desired_records(client, root, nameserver, options)?;
     let desired = expected_setup(root, &record);
     let (manager, mut plan) = if household::is_behind_other_server(root, desired.addresses[0]) {
         let mut plan = SetupPlan::default();

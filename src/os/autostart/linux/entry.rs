@@ -1,20 +1,18 @@
 //! The text of a systemd unit or a desktop entry.
 //!
-//! Paths in the user's home are written relative to it, so that an entry survives a move of the home. Version 0.4 wrote absolute
-//! paths, and its entries are recognised too, even if they name an earlier home.
+//! Paths in the user's home are written relative to it, so that an entry survives a move of the home.
+
+mod legacy;
 
 use std::path::Path;
 
 use crate::os::autostart::AutostartProgram;
 
-/// The daemon keeps running if the kernel kills a task of an agent. Older versions wrote the unit without this line.
+/// The daemon keeps running if the kernel kills a task of an agent.
 const OOM_POLICY: &str = "OOMPolicy=continue\n";
 
 /// The start of a desktop entry's command. Only a shell can find the home there.
 const SHELL_PREFIX: &str = r#""/bin/sh" "-c" "exec "#;
-
-/// The default directories for data and keys in a home. Each entry with default settings names one of them.
-const DEFAULT_DIRS: [&str; 2] = ["/.local/share/djdns", "/.config/djdns/keys"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EntryFormat {
@@ -56,9 +54,7 @@ impl EntryFormatter {
         command: &[String],
     ) -> bool {
         let text = self.relocate_to_current_home(text);
-        let old = self.format_entry_with_line(program, &quoted(self.format, command));
-
-        text == self.entry(program, command) || text == old || text == old.replace(OOM_POLICY, "")
+        text == self.entry(program, command) || self.is_legacy_entry(&text, program, command)
     }
 
     /// Whether the command of an entry has this word.
@@ -111,29 +107,6 @@ impl EntryFormatter {
                     &format!("{home}'{}'", rest.replace('\'', r"'\''")),
                 )
             }
-        }
-    }
-
-    /// A word as version 0.4 wrote it.
-    fn quote_word_legacy(&self, word: &str) -> String {
-        quoted(self.format, &[word.to_owned()])
-    }
-
-    /// Corrects the paths of an old entry that names a default directory in a home that is gone.
-    fn relocate_to_current_home(&self, text: &str) -> String {
-        let missing = |word: &&str| {
-            word.starts_with('/') && matches!(Path::new(word).try_exists(), Ok(false))
-        };
-        let mut words = text.split('"').filter(missing);
-        let earlier =
-            words.find_map(|word| DEFAULT_DIRS.iter().find_map(|dir| word.strip_suffix(dir)));
-
-        match (earlier, &self.home) {
-            (Some(earlier), Some(home)) if !earlier.is_empty() => text.replace(
-                &format!("\"{earlier}/"),
-                &format!("\"{}/", escape_text(self.format, home)),
-            ),
-            _ => text.to_owned(),
         }
     }
 }
