@@ -182,8 +182,12 @@ impl fmt::Debug for Id {
     }
 }
 
+/// Bytes in MessagePack, and hexadecimal in JSON.
 impl Serialize for Id {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            return serializer.collect_str(self);
+        }
         serializer.serialize_bytes(&self.0)
     }
 }

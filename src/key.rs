@@ -404,8 +404,12 @@ impl<'de> Deserialize<'de> for RawKey {
     }
 }
 
+/// Bytes in MessagePack, and `did:key:…` in JSON.
 impl Serialize for PublicKey {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            return serializer.collect_str(self);
+        }
         self.raw().serialize(serializer)
     }
 }
@@ -458,6 +462,19 @@ mod tests {
         for wrong in ["", cut, &format!("{cut}0"), &format!("{text}1"), &other_kind] {
             assert_eq!(PublicKey::parse_prevalidated(wrong), None, "{wrong}");
         }
+    }
+
+    #[test]
+    fn keys_ids_and_names_are_text_in_json_and_bytes_in_messagepack() {
+        let name = crate::page::name::Name::parse("ct").unwrap();
+        let values = (alice().public(), Id::ZERO, name);
+
+        let text = serde_json::json!([values.0.to_string(), "0".repeat(64), "ct."]);
+        assert_eq!(serde_json::to_value(&values).unwrap(), text);
+
+        let bytes =
+            [&b"\x93\xc4\x20"[..], values.0.as_bytes(), b"\xc4\x20", &[0; 32], b"\xc4\x04\x02ct\0"];
+        assert_eq!(rmp_serde::to_vec(&values).unwrap(), bytes.concat());
     }
 
     fn alice() -> SecretKey {
