@@ -147,7 +147,6 @@ commands! {
         Serve(serve::ServeCommand),
         Resolve(resolve::ResolveCommand),
         Explain(explain::ExplainCommand),
-        #[command(alias = "field")]
         Attestations(attestations::AttestationsCommand),
         Status(status::StatusCommand),
         Stats(stats::StatsCommand),
@@ -307,8 +306,7 @@ fn parse_arguments(arguments: Vec<OsString>) -> Result<(Cli, String), clap::Erro
     let arguments = args::attach_texts(&command, args::escape_record_data(arguments.into_iter()));
     let mut matches = command
         .try_get_matches_from_mut(&arguments)
-        .map_err(|error| guesses::add_tips(error, Cli::command(), &arguments))
-        .map_err(|error| request::tips::add_tip(error, &arguments))?;
+        .map_err(|error| guesses::add_tips(error, Cli::command(), &arguments))?;
 
     if default_club::is_page_omitted(&matches) {
         let global = GlobalOptions { quiet: true, ..GlobalOptions::from_arg_matches(&matches)? };

@@ -23,10 +23,17 @@ pub(crate) use crate::{
 use crate::{
     config::paths,
     governance::known_seal::{KnownSeal, ParseKnownSealError},
+    page::{
+        name::{Name, NameRefusal},
+        rdata,
+    },
 };
 
 /// The letters of the short options that every command has.
 const GLOBAL_SHORT_OPTIONS: &[u8] = b"hqv";
+
+/// The options that can stand before the command, and whose value is no command.
+const GLOBAL_OPTIONS_WITH_VALUE: [&str; 2] = ["--data-dir", "--config"];
 
 /// The identity that signs.
 #[derive(Args, Clone, Default)]
@@ -44,6 +51,27 @@ pub(crate) fn expand_paths(command: Command) -> Command {
         false => arg,
     };
     command.mut_args(expanding).mut_subcommands(expand_paths)
+}
+
+/// A name that is whole, or relative to a page that another argument names.
+#[derive(Clone)]
+pub(super) struct TypedName {
+    pub text: String,
+    /// The text, read as a whole name.
+    pub whole: Name,
+}
+
+pub(super) fn parse_typed_name(text: &str) -> Result<TypedName, NameRefusal> {
+    Ok(TypedName { text: text.to_owned(), whole: parse_name(text)? })
+}
+
+/// Reads seconds, or `1h30m`.
+///
+/// # Errors
+/// A sentence.
+pub(super) fn parse_ttl(text: &str) -> Result<u32, String> {
+    rdata::seconds(text.as_bytes())
+        .ok_or_else(|| format!("`{text}` is not a time: expected seconds, or units as in 1h30m"))
 }
 
 /// Splits `NAME=VALUE`.
@@ -73,18 +101,20 @@ pub(crate) fn parse_key_with_power(text: &str) -> Result<(String, u32), String> 
 pub(crate) fn escape_record_data(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments: Vec<OsString> = arguments.collect();
     let is = |words: &[&str], argument: &OsString| words.iter().any(|word| argument == word);
-    let is_everyday = arguments.get(1).is_some_and(|word| is(&["set", "add", "delete"], word));
-    let command =
-        arguments.iter().position(|word| is_everyday || is(&["propose", "request"], word));
-    let Some(command) = command else { return arguments };
-    let Some(change) = arguments[command..]
-        .iter()
-        .position(|word| is(&["set", "add"], word) || is_everyday && word == "delete")
-    else {
-        return arguments;
+    let is_command = |at: &usize| {
+        !arguments[*at].as_encoded_bytes().starts_with(b"-")
+            && !is(&GLOBAL_OPTIONS_WITH_VALUE, &arguments[at - 1])
     };
+    let verb = (1..arguments.len()).find(is_command).and_then(|command| {
+        if arguments[command] == "request" {
+            return (command..arguments.len()).find(|at| is(&["set", "add"], &arguments[*at]));
+        }
+        is(&["set", "add", "delete"], &arguments[command]).then_some(command)
+    });
+    let Some(verb) = verb else { return arguments };
+
     // The name and the type stand before the data.
-    for at in command + change + 3..arguments.len() {
+    for at in verb + 3..arguments.len() {
         let bytes = arguments[at].as_encoded_bytes();
         if bytes == b"--" {
             break;

@@ -7,7 +7,7 @@ use std::{any::TypeId, env, ffi::OsStr, path::PathBuf};
 use clap::{Arg, Command};
 use clap_complete::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
 
-use super::output::sanitize;
+use super::{args::TypedName, output::sanitize};
 use crate::{
     client::{Client, Name, NamesOptions, Options, pages::lookup},
     config::paths,
@@ -41,8 +41,9 @@ fn add_candidates(command: Command, parent: &str) -> Command {
     let complete = |arg: Arg| {
         let is_member =
             is_about_people && MEMBER_ARGUMENTS.contains(&(command_name, arg.get_id().as_str()));
+        let value_type = arg.get_value_parser().type_id();
         let is_name = arg.is_positional()
-            && arg.get_value_parser().type_id() == TypeId::of::<Name>()
+            && (value_type == TypeId::of::<Name>() || value_type == TypeId::of::<TypedName>())
             && !NAMING_COMMANDS.contains(&command_name);
 
         match arg.get_value_names().and_then(<[_]>::first).map(clap::builder::Str::as_str) {

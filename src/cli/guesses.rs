@@ -32,13 +32,16 @@ const RELOAD_TIP: CommandTip =
     ("to make the daemon read its configuration again", "djdns config reload");
 const MACHINES_TIP: CommandTip = ("to list your machines", "djdns machines");
 const RECORDS_TIP: CommandTip = ("to list your names", "djdns names");
+const LEAVE_PAGE_TIP: CommandTip = ("to leave one of several pages", "djdns people PAGE leave");
+const IMPORT_TIP: CommandTip =
+    ("to import a hosts file or a zone file", "djdns names PAGE import FILE");
 const UPGRADE_TIP: CommandTip =
     ("to upgrade, install the new program over the old program, and run", "djdns serve --restart");
 
 /// The guessed words, with their tips. The most likely meaning comes first.
 const TIPS_BY_GUESSED_WORD: &[(&[&str], &[CommandTip])] = &[
     // People.
-    (&["leave"], &[LEAVE_TIP, ("to leave one of several pages", "djdns people PAGE leave")]),
+    (&["leave"], &[LEAVE_TIP, LEAVE_PAGE_TIP]),
     (
         &["members", "member", "users", "participants"],
         &[PEOPLE_TIP, ("to list the participants of any page", "djdns page participants PAGE")],
@@ -81,6 +84,7 @@ const TIPS_BY_GUESSED_WORD: &[(&[&str], &[CommandTip])] = &[
     (&["import"], &[("to import a hosts file or a zone file", "djdns names import FILE")]),
     (&["export"], &[("to print a zone file", "djdns page export PAGE")]),
     (&["history"], &[("to show the history of a page", "djdns page history PAGE")]),
+    (&["field"], &[("to see whether a page is up to date", "djdns attestations PAGE")]),
     (&["trust"], &[("to trust a page for a name", "djdns page join NAME PAGE-ID")]),
     (
         &["link"],
@@ -173,6 +177,28 @@ const TIPS_BY_GUESSED_WORD: &[(&[&str], &[CommandTip])] = &[
     (&["version"], &[("to print the version", "djdns --version")]),
 ];
 
+/// The guessed subcommands of some commands, with their tips. A row without words is for any other word.
+const SUBCOMMAND_GUESSES: &[(&str, &[&str], &[CommandTip])] = &[
+    ("propose", &["set"], &[("to set a record", "djdns set NAME TYPE DATA --page PAGE")]),
+    ("propose", &["add"], &[("to add a record", "djdns add NAME TYPE DATA --page PAGE")]),
+    ("propose", &["delete"], &[("to delete a name", "djdns delete NAME --page PAGE")]),
+    ("propose", &["apply", "import"], &[IMPORT_TIP]),
+    ("page", &["import"], &[IMPORT_TIP, ("to import a bundle", "djdns page carry FILE")]),
+    ("page", &["leave"], &[LEAVE_TIP, LEAVE_PAGE_TIP]),
+    ("names", &["list", "ls"], &[RECORDS_TIP]),
+    (
+        "request",
+        &["approve", "accept"],
+        &[("to approve a request", "djdns requests PAGE ID --approve")],
+    ),
+    (
+        "request",
+        &["refuse", "reject"],
+        &[("to refuse a request", "djdns requests PAGE ID --refuse --reason TEXT")],
+    ),
+    ("request", &[], &[("to request a record", "djdns request PAGE set NAME TYPE DATA")]),
+];
+
 /// The guessed options of some commands, with their tips. clap would advise to pass such an option as a value.
 const OPTION_GUESSES: &[(&[&str], &str, &[CommandTip])] = &[
     (&["proposals"], "--mine", &[("to see your latest proposal", "djdns undo --dry-run"), STATUS]),
@@ -193,16 +219,56 @@ pub(super) fn add_tips(
     arguments: &[OsString],
 ) -> clap::Error {
     let tips = match error.kind() {
-        ErrorKind::InvalidSubcommand => command_tips(command, arguments),
+        ErrorKind::InvalidSubcommand => command_tips(command.clone(), arguments),
         ErrorKind::UnknownArgument => option_tips(&error, arguments),
-        _ => None,
+        _ => return error,
     };
-    let Some(tips) = tips else { return error };
+    // After a command, a similar spelling may still be what the user means.
+    if tips.is_some() {
+        error.remove(ContextKind::SuggestedSubcommand);
+    }
+    let Some(tips) = tips.or_else(|| subcommand_tips(command, arguments)) else { return error };
 
-    let line = |(purpose, command): &CommandTip| StyledStr::from(format!("{purpose}: `{command}`"));
-    error.remove(ContextKind::SuggestedSubcommand);
-    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips.iter().map(line).collect()));
+    let lines = tips.iter().map(|tip| StyledStr::from(format_tip(tip)));
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(lines.collect()));
     error
+}
+
+/// The first tip for a word after a command, if it is a known guess.
+pub(super) fn find_subcommand_tip(command: &str, word: &str) -> Option<String> {
+    find_subcommand_guess(command, |words| words.contains(&word))?.first().map(format_tip)
+}
+
+fn format_tip((purpose, command): &CommandTip) -> String {
+    format!("{purpose}: `{command}`")
+}
+
+fn find_subcommand_guess(
+    command: &str,
+    is_match: impl Fn(&[&str]) -> bool,
+) -> Option<&'static [CommandTip]> {
+    let mut guesses = SUBCOMMAND_GUESSES.iter();
+    guesses.find(|(name, words, _)| *name == command && is_match(words)).map(|(.., tips)| *tips)
+}
+
+fn subcommand_tips(program: Command, arguments: &[OsString]) -> Option<&'static [CommandTip]> {
+    let mut lenient = program.mut_subcommands(|command| {
+        let has_guesses = find_subcommand_guess(command.get_name(), |_| true).is_some();
+        if has_guesses { command.allow_external_subcommands(true) } else { command }
+    });
+    let matches = lenient.try_get_matches_from_mut(arguments).ok()?;
+    let (command, matches) = matches.subcommand()?;
+    let word = matches.subcommand_name()?;
+    if lenient.find_subcommand(command)?.find_subcommand(word).is_some() {
+        return None;
+    }
+
+    // In `request approve ID`, the word stands in the place of the page.
+    let page = matches.try_get_one::<String>("page").ok().flatten();
+    let find = |word: &str| find_subcommand_guess(command, |words| words.contains(&word));
+    find(word)
+        .or_else(|| find(page?))
+        .or_else(|| find_subcommand_guess(command, |words| words.is_empty()))
 }
 
 fn command_tips(command: Command, arguments: &[OsString]) -> Option<&'static [CommandTip]> {
@@ -247,11 +313,13 @@ mod tests {
     #[test]
     fn every_named_command_parses() {
         let tips = TIPS_BY_GUESSED_WORD.iter().flat_map(|(_, tips)| tips.iter());
+        let tips = tips.chain(SUBCOMMAND_GUESSES.iter().flat_map(|(.., tips)| tips.iter()));
         let tips = tips.chain(OPTION_GUESSES.iter().flat_map(|(.., tips)| tips.iter()));
 
         for (_, command) in tips {
             let line = command.replace("PROPOSAL", "1f2e3d4c").replace("ADDRESS", "192.0.2.1");
             let line = line.replace("PAGE-ID", &"5f".repeat(32)).replace("LABEL", "friends");
+            let line = line.replace(" ID ", " 4c5d6e ").replace("TYPE", "TXT");
             let error = error_of(&line).filter(|error| {
                 !matches!(error.kind(), ErrorKind::DisplayVersion | ErrorKind::DisplayHelp)
             });
@@ -287,6 +355,24 @@ mod tests {
             assert_eq!(error.exit_code(), 2, "{line}");
             assert!(text.contains("tip: to leave your club: `djdns people leave`"), "{text}");
             assert!(!text.contains("serve"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_guessed_subcommand_gets_its_tip() {
+        for (line, tip) in [
+            ("djdns propose ct set www A 192.0.2.1 --as ann", "djdns set NAME"),
+            ("djdns --json propose ct --as ann add www A 192.0.2.1", "djdns add NAME"),
+            ("djdns propose delete www", "djdns delete NAME"),
+            ("djdns propose ct apply zone --dry-run", "djdns names PAGE import FILE"),
+            ("djdns page import ct file", "djdns page carry FILE"),
+            ("djdns page leave ct", "djdns people PAGE leave"),
+            ("djdns names ct ls", "`djdns names`"),
+            ("djdns request refuse 4c5d6e --reason no", "--refuse"),
+            ("djdns request ct www A 192.0.2.1", "djdns request PAGE set"),
+        ] {
+            let text = error_of(line).unwrap().render().to_string();
+            assert!(text.contains(tip), "{line}: {text}");
         }
     }
 

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use super::{
     args,
     context::CommandContext,
-    output,
-    propose::{self, ProposerArgs, batch},
+    guesses, output,
+    propose::{ProposerArgs, batch},
     sentences,
     table::{TextTable, text_cell},
     zone,
@@ -44,9 +44,6 @@ pub(crate) struct NamesCommand {
 
 #[derive(Subcommand)]
 enum NamesSubcommand {
-    /// List the names. This is the default.
-    #[command(hide = true, alias = "ls", after_help = "EXAMPLE\n  djdns names list")]
-    List,
     /// Move the records of a name to another name, with one vote.
     ///
     /// Its wildcard and its service names, such as _smb._tcp, move too. The page's aliases, mail servers and other records that
@@ -102,8 +99,13 @@ impl NamesCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let list_changes = !context.json;
         match self.action {
-            None | Some(NamesSubcommand::List) => {
-                list(context, self.page, &self.find.unwrap_or_default())
+            None => {
+                let guess = self.page.clone();
+                list(context, self.page, &self.find.unwrap_or_default()).inspect_err(|_| {
+                    // The parser takes such a word for the page.
+                    let tip = guess.and_then(|word| guesses::find_subcommand_tip("names", &word));
+                    tip.into_iter().for_each(|tip| context.show_hint(tip));
+                })
             }
             Some(NamesSubcommand::Rename { old, new, casting }) => {
                 let options = ProposeOptions { list_changes, ..casting.options() };
@@ -125,7 +127,7 @@ impl NamesCommand {
                     dry_run,
                     yes,
                 };
-                propose::apply_zone_file(
+                import_file(
                     context,
                     &page,
                     &FileImport {
@@ -140,6 +142,20 @@ impl NamesCommand {
             }
         }
     }
+}
+
+/// Proposes the differences to a file, or prints them in a dry run.
+fn import_file(
+    context: &mut CommandContext,
+    page: &str,
+    import: &FileImport<'_>,
+    options: &ApplyOptions,
+) -> Result<()> {
+    let proposed = import.apply(context, page, options)?;
+    if options.dry_run && !context.json {
+        batch::show_differences(context, &proposed)?;
+    }
+    batch::show(context, &proposed, options.dry_run)
 }
 
 /// Tells a user without a vote which request makes the same change.

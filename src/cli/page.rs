@@ -16,10 +16,8 @@ pub(crate) mod export;
 mod follow;
 mod forget;
 mod history;
-mod import;
 mod inspect;
 pub(crate) mod invite;
-pub(crate) mod leave;
 pub(crate) mod light;
 mod renew;
 pub(super) mod successors;
@@ -38,7 +36,6 @@ pub(crate) struct PageArgs {
     command: PageCommand,
 }
 
-// The hidden commands are twins of `names import`, `page carry`, `invite` and `people leave`.
 #[derive(Subcommand)]
 enum PageCommand {
     Create(create::CreatePageCommand),
@@ -47,10 +44,9 @@ enum PageCommand {
     Participants(inspect::ParticipantsCommand),
     History(history::HistoryCommand),
     Verify(inspect::VerifyPageCommand),
-    #[command(hide = true)]
-    Import(import::ImportPageCommand),
     Export(export::ExportPageCommand),
     Join(inspect::TrustPageCommand),
+    // Help lists only its twin `djdns invite`.
     #[command(hide = true)]
     Invite(invite::PageInviteCommand),
     Choose(choose::ChooseHistoryCommand),
@@ -60,8 +56,6 @@ enum PageCommand {
     Carry(carry::ImportBundleCommand),
     CarryOver(carry_over::CarryOverCommand),
     Accept(accept::AcceptCommand),
-    #[command(hide = true)]
-    Leave(leave::LeavePageCommand),
     Renew(renew::RenewPageCommand),
     AskParent(ask_parent::AskParentCommand),
     Successors(successors::SuccessorsCommand),
@@ -77,7 +71,6 @@ impl PageArgs {
             PageCommand::Participants(command) => command.run(context),
             PageCommand::History(command) => command.run(context),
             PageCommand::Verify(command) => command.run(context),
-            PageCommand::Import(command) => command.run(context),
             PageCommand::Export(command) => command.run(context),
             PageCommand::Join(command) => command.run(context),
             PageCommand::Invite(command) => command.run(context),
@@ -88,7 +81,6 @@ impl PageArgs {
             PageCommand::Carry(command) => command.run(context),
             PageCommand::CarryOver(command) => command.run(context),
             PageCommand::Accept(command) => command.run(context),
-            PageCommand::Leave(command) => command.run(context),
             PageCommand::Renew(command) => command.run(context),
             PageCommand::AskParent(command) => command.run(context),
             PageCommand::Successors(command) => command.run(context),

@@ -1,6 +1,7 @@
 //! `djdns invite` and `djdns people`: lists the members of a club, and changes them by name.
 
 pub(super) mod grants;
+mod leave;
 pub(super) mod lending;
 
 use std::path::PathBuf;
@@ -13,7 +14,7 @@ use super::{
     context::CommandContext,
     members,
     output::{self, TextColor},
-    page::{invite, leave::LeavePageCommand},
+    page::invite,
     proposals::cards::TerminalCardRenderer,
     status,
     table::{TextTable, text_cell},
@@ -24,7 +25,7 @@ use crate::{
         report::{BatchReport, OperationReport},
         request::PageSelector,
     },
-    client::{ProposalState, ProposeOptions, Result, participant, signing::KeyNames},
+    client::{ProposalState, ProposeOptions, Result, SignOptions, participant, signing::KeyNames},
     clock,
     text::{display_domain, plain_text::format_list_item, shell_word::quote_page_name},
     util::plural::format_count,
@@ -206,7 +207,12 @@ impl PeopleCommand {
                 grants::revoke_grants(context, &club, &name, &only, &signing.options())
             }
             PeopleSubcommand::Leave { yes, signing: SigningArgs { reason, author } } => {
-                LeavePageCommand { page: club, reason, yes, author }.run(context)
+                leave::propose_leaving(
+                    context,
+                    &club,
+                    &SignOptions { key: author.key, reason },
+                    yes,
+                )
             }
         }
     }

@@ -82,7 +82,7 @@ pub(crate) struct UnhostCommand {
 ///
 /// A seat is more trust than a vote. A machine with over 30 % of the power can stall the page, with 40 % it can
 /// fork it, and with 70 % it can seal anything. The loan opens none of your services and agents to that
-/// machine, except on machines with djdns 0.4, which do not know that a seat is lent.
+/// machine.
 ///
 /// --until ends the loan of the vote with the first seal after that time. On a page without seals it lasts until you
 /// run --back. The seat returns when you use djdns again after that time.

@@ -19,7 +19,6 @@ use super::{
     },
     seats,
     subpage::SubpageArgs,
-    zone,
 };
 use crate::{
     api::{
@@ -28,14 +27,11 @@ use crate::{
         request::PageSelector,
     },
     client::{
-        ApplyOptions, Change, ClientError, KeyRef, NewRecord, Proposal, ProposalState,
-        ProposeOptions, Result, Reverted,
-        propose::{apply::FileImport, hosts::SuffixPolicy},
+        Change, ClientError, KeyRef, Proposal, ProposalState, ProposeOptions, Result, Reverted,
         seats::LeavingMember,
     },
     governance::operation::write_acceptance,
     key::Signature,
-    page::{rdata, record::RecordType},
     text::{
         self,
         change::diff,
@@ -44,7 +40,6 @@ use crate::{
 };
 
 pub(crate) mod batch;
-pub(super) mod removal;
 
 /// Propose a link, a revert, or a change of members or parameters.
 ///
@@ -52,9 +47,6 @@ pub(super) mod removal;
 ///
 /// Prints the proposal with its id. Scripts get only the whole id on standard output. Your own vote for it is cast at
 /// the same time, unless you give --no-vote. The other members find it with `djdns inbox`.
-///
-/// A change of a name includes your open changes of that name, and takes their place. A name that this machine has
-/// claimed changes at once.
 ///
 /// A change of names needs a little over 30 % of the votes. A change of
 /// members, parameters or a subpage's owner needs 70 %. A page can set other thresholds. Each vote is weighted
@@ -106,34 +98,6 @@ impl ProposerArgs {
 enum ProposeSubcommand {
     #[command(flatten)]
     One(SingleOperationSubcommand),
-    /// Propose all differences between a zone file and the page, as one batch.
-    ///
-    /// The batch replaces your open changes. Links to subpages stay, even if they are missing from the zone file. So do
-    /// sites, services, music, agents, beacons and names that were granted to their owners, unless the file is an export.
-    /// A hosts file or a Pi-hole's list of names only adds records.
-    ///
-    /// Every changed name takes one of your slots until the change is final. A member has 256
-    /// slots unless the page says otherwise, and one always stays free. --dry-run shows the
-    /// differences, how many of them fit, and how to get more slots.
-    ///
-    /// Deleting names needs a yes on a terminal, or --yes.
-    #[command(
-        hide = true,
-        after_help = "EXAMPLE\n  djdns propose ff.ct apply ff.ct.zone --dry-run --as alice"
-    )]
-    Apply {
-        /// The zone file (RFC 1035) or hosts file; `-` is standard input
-        file: PathBuf,
-        /// Show the differences and propose nothing
-        #[arg(long)]
-        dry_run: bool,
-        /// Consent to deleting names, and to undoing the work of other members
-        #[arg(long)]
-        yes: bool,
-        /// Also delete the sites, services, music, agents, beacons and granted names that the zone file lacks
-        #[arg(long)]
-        prune: bool,
-    },
     /// Undo a change that took effect, by proposing its opposite.
     ///
     /// Names get their previous records back. Records that were changed again later stay, and are listed. A
@@ -155,40 +119,6 @@ enum ProposeSubcommand {
 /// Subcommands that propose one operation.
 #[derive(Subcommand)]
 enum SingleOperationSubcommand {
-    /// Replace the records of one type at a name.
-    ///
-    /// Records of other types stay. Write the data as in a zone file. On a terminal, a target with a dot is a whole name.
-    #[command(
-        hide = true,
-        after_help = "EXAMPLE\n  djdns propose ff.ct set brickwindows MX 10 mail.ct. --as alice"
-    )]
-    Set(RecordArgs),
-    /// Add one record to a name.
-    ///
-    /// Records of the same type share one TTL.
-    #[command(
-        hide = true,
-        after_help = "EXAMPLE\n  djdns propose ff.ct add brickwindows A 203.0.113.6 --as alice"
-    )]
-    Add(RecordArgs),
-    /// Delete all records at a name, or only the records of one type.
-    ///
-    /// Names below it stay, unless you give --below. On a terminal the command offers to delete them too. To remove the
-    /// link to a subpage use `unlink`, which needs more votes.
-    #[command(
-        hide = true,
-        after_help = "EXAMPLE\n  djdns propose ff.ct delete shop.brickwindows CNAME --as alice"
-    )]
-    Delete {
-        /// The name, such as www or www.ff.ct; `@` is the page itself
-        owner: String,
-        /// Only records of this type
-        #[arg(value_name = "TYPE")]
-        rtype: Option<RecordType>,
-        /// Also delete all names below it, in one batch
-        #[arg(long, conflicts_with = "rtype")]
-        below: bool,
-    },
     /// Link a subpage, which then answers for LABEL and all names below it.
     #[command(
         after_help = "EXAMPLE\n  djdns propose ct link friends 5f0c1d --as alice\n  djdns propose ct link friends DJDNS:FRIENDS.CT/AAAA…"
@@ -225,21 +155,6 @@ enum SingleOperationSubcommand {
         /// One label, directly below the page
         label: String,
     },
-}
-
-#[derive(Args)]
-pub(crate) struct RecordArgs {
-    /// The name, such as www or www.ff.ct; `@` is the page itself
-    pub owner: String,
-    /// The record type, such as A, MX or TYPE65280
-    #[arg(value_name = "TYPE")]
-    pub rtype: RecordType,
-    /// The record's data. Give a text as one argument
-    #[arg(required = true, value_parser = args::parse_record_data_word)]
-    pub rdata: Vec<String>,
-    /// Time to live: seconds, or 1h30m [default: the TTL of the current records, or one hour]
-    #[arg(long, value_name = "S", value_parser = parse_ttl)]
-    pub ttl: Option<u32>,
 }
 
 #[derive(Subcommand)]
@@ -311,34 +226,12 @@ impl ProposeCommand {
         let ProposeCommand { page, what, from_request, casting } = self;
         let options = ProposeOptions { list_changes: !context.json, ..casting.options() };
         match (what, from_request) {
-            (Some(ProposeSubcommand::Apply { file, dry_run, yes, prune }), None) => {
-                let options = ApplyOptions { propose: options, dry_run, yes };
-                apply_zone_file(
-                    context,
-                    &page,
-                    &FileImport {
-                        file: &file,
-                        text: &zone::read(&file)?,
-                        prune,
-                        ending: SuffixPolicy::from_options(None, options.yes),
-                    },
-                    &options,
-                )
-            }
             (Some(ProposeSubcommand::Revert { operation }), None) => {
                 match context.revert(&page, &operation, &options)? {
                     Reverted::Proposal(proposal) => print_proposal(context, &page, &proposal),
                     Reverted::Batch(proposed) => batch::show(context, &proposed, false),
                 }
             }
-            (
-                Some(ProposeSubcommand::One(SingleOperationSubcommand::Delete {
-                    owner,
-                    rtype: None,
-                    below,
-                })),
-                None,
-            ) => removal::run(context, &page, owner, below, &options),
             (
                 Some(ProposeSubcommand::One(SingleOperationSubcommand::Participant { change })),
                 None,
@@ -363,8 +256,8 @@ impl ProposeCommand {
             )),
             (None, None) => Err(ClientError::invalid(
                 "the change to propose is missing\n\
-                 Use set, add, delete, link, apply, revert, participant, params, relink, unlink, or \
-                 --from-request ID\nSee `djdns propose --help`",
+                 Use link, relink, unlink, revert, participant, params, or --from-request ID\n\
+                 To change names, see `djdns set --help`",
             )),
         }
     }
@@ -373,11 +266,6 @@ impl ProposeCommand {
 impl SingleOperationSubcommand {
     fn into_change(self) -> Result<Change> {
         Ok(match self {
-            SingleOperationSubcommand::Set(record) => Change::Set(record.into_record()?),
-            SingleOperationSubcommand::Add(record) => Change::Add(record.into_record()?),
-            SingleOperationSubcommand::Delete { owner, rtype, .. } => {
-                Change::Delete { name: owner, rtype }
-            }
             SingleOperationSubcommand::Link(subpage) => subpage.into_link_change(),
             SingleOperationSubcommand::Relink(subpage) => subpage.into_relink_change(),
             SingleOperationSubcommand::Unlink { label } => Change::Unlink { label },
@@ -455,48 +343,6 @@ impl ParticipantSubcommand {
             },
         })
     }
-}
-
-impl RecordArgs {
-    /// The record. On a command line, data that looks like an option is probably a misplaced option, and is refused.
-    pub(crate) fn into_record(self) -> Result<NewRecord> {
-        if let Some(option) = self.rdata.iter().find(|word| is_long_option(word)) {
-            return Err(ClientError::invalid(format!(
-                "`{option}` looks like an option, but here it would be record data\n\
-                 Put options before `--`. To use it as text, write '\"{option}\"'"
-            )));
-        }
-        Ok(NewRecord { name: self.owner, rtype: self.rtype, data: self.rdata, ttl: self.ttl })
-    }
-}
-
-/// Whether a word is written as a long option.
-fn is_long_option(word: &str) -> bool {
-    let name = word.strip_prefix("--").unwrap_or_default();
-    name.starts_with(|first: char| first.is_ascii_lowercase())
-}
-
-/// Reads seconds, or `1h30m`.
-///
-/// # Errors
-/// A sentence.
-pub(super) fn parse_ttl(text: &str) -> Result<u32, String> {
-    rdata::seconds(text.as_bytes())
-        .ok_or_else(|| format!("`{text}` is not a time: expected seconds, or units as in 1h30m"))
-}
-
-/// Proposes the differences to a zone file, or prints them in a dry run.
-pub(crate) fn apply_zone_file(
-    context: &mut CommandContext,
-    page: &str,
-    import: &FileImport<'_>,
-    options: &ApplyOptions,
-) -> Result<()> {
-    let proposed = import.apply(context, page, options)?;
-    if options.dry_run && !context.json {
-        batch::show_differences(context, &proposed)?;
-    }
-    batch::show(context, &proposed, options.dry_run)
 }
 
 /// Prints only the id to standard output, for scripts, and the proposal to standard error.

@@ -10,7 +10,6 @@ use super::{
     args::{self, SignerArgs},
     context::CommandContext,
     output::{self, TextColor},
-    propose::RecordArgs,
     requests,
     subpage::SubpageArgs,
     zone,
@@ -27,8 +26,6 @@ use crate::{
     text::{display_domain, display_page_name},
     util::collect::CollectTree as _,
 };
-
-pub(super) mod tips;
 
 /// Request a name in another group's page.
 ///
@@ -218,20 +215,40 @@ enum RequestSubcommand {
         #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
         id: String,
     },
-    /// Refuse a request, as a member of its page.
-    #[command(
-        hide = true,
-        override_usage = "djdns request refuse [OPTIONS] --reason <TEXT> <ID>",
-        after_help = "EXAMPLE\n  djdns request refuse 4c5d6e --reason 'that is our name' --as alice"
-    )]
-    Refuse {
-        /// The request: its id, or its first six or more digits
-        #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
-        id: String,
-        /// The reason, which the request's author reads
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+}
+
+#[derive(Args)]
+struct RecordArgs {
+    /// The name, such as www or www.ff.ct; `@` is the page itself
+    owner: String,
+    /// The record type, such as A, MX or TYPE65280
+    #[arg(value_name = "TYPE")]
+    rtype: RecordType,
+    /// The record's data. Give a text as one argument
+    #[arg(required = true, value_parser = args::parse_record_data_word)]
+    rdata: Vec<String>,
+    /// Time to live: seconds, or 1h30m [default: the TTL of the current records, or one hour]
+    #[arg(long, value_name = "S", value_parser = args::parse_ttl)]
+    ttl: Option<u32>,
+}
+
+impl RecordArgs {
+    /// The record. On a command line, data that looks like an option is probably a misplaced option, and is refused.
+    fn into_record(self) -> Result<NewRecord> {
+        if let Some(option) = self.rdata.iter().find(|word| is_long_option(word)) {
+            return Err(ClientError::invalid(format!(
+                "`{option}` looks like an option, but here it would be record data\n\
+                 Put options before `--`. To use it as text, write '\"{option}\"'"
+            )));
+        }
+        Ok(NewRecord { name: self.owner, rtype: self.rtype, data: self.rdata, ttl: self.ttl })
+    }
+}
+
+/// Whether a word is written as a long option.
+fn is_long_option(word: &str) -> bool {
+    let name = word.strip_prefix("--").unwrap_or_default();
+    name.starts_with(|first: char| first.is_ascii_lowercase())
 }
 
 #[derive(Args)]
@@ -294,10 +311,6 @@ impl RequestCommand {
             }
             (None, RequestSubcommand::Withdraw { id }) => {
                 let petition = context.withdraw_request(&id, author.key.as_deref())?;
-                show(context, &petition)
-            }
-            (None, RequestSubcommand::Refuse { id, reason }) => {
-                let petition = context.refuse_petition(&id, &reason, author.key.as_deref())?;
                 show(context, &petition)
             }
             (Some(page), RequestSubcommand::Set { record, message }) => {

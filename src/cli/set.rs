@@ -1,31 +1,40 @@
-//! `djdns set`, `add` and `delete`: change a whole name.
+//! `djdns set`, `add` and `delete`: change the records of a name.
 
 use clap::Args;
 
 use super::{
-    args,
+    args::{self, TypedName},
     context::CommandContext,
     propose::{self, ProposerArgs},
     request,
 };
 use crate::{
+    api::{plan::PageToChange, request::PageSelector},
     client::{
-        Client, ProposeOptions, Result, SetOptions, Submitted, participant, propose::plan::EditPlan,
+        ProposeOptions, Result, SetOptions, Submitted, participant,
+        propose::{everyday::EditAction, plan::EditPlan},
     },
-    page::name::Name,
-    text::display_domain,
+    page::name::Owner,
+    text::{
+        display_domain,
+        shell_word::{quote_full_name, shell_quote},
+    },
 };
+
+mod removal;
 
 /// Make a name point to an address, or to another name.
 ///
 /// The value replaces the name's values of the same kind. In a club this is a proposal with your vote, and in another
 /// group's page it is a request. At a reverse name, such as 10.2.0.192.in-addr.arpa, a name makes a PTR record.
 ///
+/// The change includes your open changes of that name, and takes their place. A name that this machine has claimed changes at once.
+///
 /// One argument after TXT is stored as you type it. If it begins with a quote, it is read as in a zone file. An escape such as \; counts
 /// in both forms, but a backslash before a letter stays. Outside quotes, two backslashes or one before three digits are refused.
 #[derive(Args)]
 #[command(
-    after_help = "EXAMPLE\n  djdns set nas.ff.ct 192.168.1.20 --as alice\n  djdns set photos.ff.ct nas.ff.ct --as alice\n  djdns set ff.ct MX 10 mail.example.org --as alice"
+    after_help = "EXAMPLE\n  djdns set nas.ff.ct 192.168.1.20 --as alice\n  djdns set photos.ff.ct nas.ff.ct --as alice\n  djdns set ff.ct MX 10 mail.example.org --as alice\n  djdns set www 192.0.2.80 --page ff.ct --as alice"
 )]
 pub(crate) struct SetCommand {
     #[command(flatten)]
@@ -43,15 +52,24 @@ pub(crate) struct AddCommand {
 }
 
 #[derive(Args)]
+struct NameArgs {
+    /// The whole name, such as nas.ourclub. With --page it may be relative, and `@` is the page itself
+    #[arg(value_parser = args::parse_typed_name)]
+    name: TypedName,
+    /// Change this page, even if it is not linked: its name, or the first digits of its id [default: the page that answers for the name]
+    #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector)]
+    page: Option<PageSelector>,
+}
+
+#[derive(Args)]
 struct NameValueArgs {
-    /// The whole name, such as nas.ourclub
-    #[arg(value_parser = args::parse_name)]
-    name: Name,
+    #[command(flatten)]
+    target: NameArgs,
     /// Addresses, or a name, or a record type with its data. To change only the TTL, repeat the present value
     #[arg(required = true, value_parser = args::parse_record_data_word)]
     value: Vec<String>,
     /// Time to live: seconds, or 1h30m [default: the TTL of the current records, or one hour]
-    #[arg(long, value_name = "S", value_parser = propose::parse_ttl)]
+    #[arg(long, value_name = "S", value_parser = args::parse_ttl)]
     ttl: Option<u32>,
     #[command(flatten)]
     casting: ProposerArgs,
@@ -63,9 +81,8 @@ struct NameValueArgs {
     after_help = "EXAMPLE\n  djdns delete shop.brickwindows.ff.ct --as alice\n  djdns delete brickwindows.ff.ct 192.0.2.42 --as alice"
 )]
 pub(crate) struct DeleteCommand {
-    /// The whole name, such as nas.ourclub
-    #[arg(value_parser = args::parse_name)]
-    name: Name,
+    #[command(flatten)]
+    target: NameArgs,
     /// Only these addresses, or the records of a type, or one record with its type
     #[arg(value_parser = args::parse_record_data_word)]
     value: Vec<String>,
@@ -78,27 +95,28 @@ pub(crate) struct DeleteCommand {
 
 impl SetCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        self.change.submit(context, Client::set)
+        self.change.submit(context, EditAction::Set)
     }
 }
 
 impl AddCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        self.change.submit(context, Client::add)
+        self.change.submit(context, EditAction::Add)
     }
 }
 
 impl DeleteCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let DeleteCommand { name, value, below, casting } = self;
+        let DeleteCommand { target, value, below, casting } = self;
         let options = ProposeOptions { list_changes: !context.json, ..casting.options() };
-        let (page, owner) = context.find_page_for_name(&name, &options)?;
+        let (page, owner) = target.find(context, &options)?;
         if below || value.is_empty() && has_vote(context, &page.selector, &options)? {
-            let whole = owner.at(&page.name).unwrap_or(name).to_string();
-            return propose::removal::run(context, &page.selector, whole, below, &options);
+            let arguments = target.format_arguments(&page, &owner);
+            return removal::run(context, &page, &owner, &arguments, below, &options);
         }
 
-        let submitted = context.delete(&name, &as_str_slices(&value), &casting.options());
+        let options = SetOptions { propose: casting.options(), ttl: None };
+        let submitted = context.edit_records(&page, &owner, EditAction::Delete, &value, &options);
 
         // A second name is read as the target of an alias.
         let ending = format!(".{}", display_domain(&page.name));
@@ -115,26 +133,41 @@ impl DeleteCommand {
 
 /// Whether the user signs as a member. A machine with a member's key may also have a key that can only request.
 fn has_vote(context: &mut CommandContext, page: &str, options: &ProposeOptions) -> Result<bool> {
-    if participant::own_participant_keys(context, page)?.is_empty() {
-        return Ok(false);
+    if options.key.is_some() {
+        return Ok(EditPlan::dry_run(context, page, options)?.page.takes_part);
     }
-    Ok(options.key.is_none() || EditPlan::dry_run(context, page, options)?.page.takes_part)
+    Ok(!participant::own_participant_keys(context, page)?.is_empty())
 }
 
-/// [`Client::set`] or [`Client::add`].
-type ClientEditFn = fn(&mut Client, &Name, &[&str], &SetOptions) -> Result<Submitted>;
+impl NameArgs {
+    /// The page to change, and the name within that page.
+    fn find(
+        &self,
+        context: &mut CommandContext,
+        options: &ProposeOptions,
+    ) -> Result<(PageToChange, Owner)> {
+        match &self.page {
+            Some(page) => context.find_name_in_page(page, &self.name.text),
+            None => context.find_page_for_name(&self.name.whole, options),
+        }
+    }
+
+    /// The arguments by which another command reaches the same name.
+    fn format_arguments(&self, page: &PageToChange, owner: &Owner) -> String {
+        match &self.page {
+            Some(page) => format!("{} --page {}", shell_quote(owner), shell_quote(page)),
+            None => quote_full_name(owner, &page.name),
+        }
+    }
+}
 
 impl NameValueArgs {
-    fn submit(self, context: &mut CommandContext, edit: ClientEditFn) -> Result<()> {
+    fn submit(self, context: &mut CommandContext, action: EditAction) -> Result<()> {
         let options = SetOptions { propose: self.casting.options(), ttl: self.ttl };
-        let (page, _) = context.find_page_for_name(&self.name, &options.propose)?;
-        let submitted = edit(context, &self.name, &as_str_slices(&self.value), &options)?;
+        let (page, owner) = self.target.find(context, &options.propose)?;
+        let submitted = context.edit_records(&page, &owner, action, &self.value, &options)?;
         print_submitted(context, &page.selector, submitted)
     }
-}
-
-fn as_str_slices(value: &[String]) -> Vec<&str> {
-    value.iter().map(String::as_str).collect()
 }
 
 fn print_submitted(context: &mut CommandContext, page: &str, submitted: Submitted) -> Result<()> {

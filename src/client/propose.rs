@@ -36,13 +36,11 @@ use crate::{
     api::{
         error::action::ActionError,
         excerpt::{ExcerptQuery, ExcerptSubject},
-        links::NewLink,
     },
     governance::operation::{NewParticipant, Power, Replacement, RosterChange},
     id::Id,
     key::SecretKey,
     page::{
-        entry::RecordSet,
         name::{Name, Owner},
         record::PageLink,
     },
@@ -199,12 +197,7 @@ pub(super) fn submit_change(
             let NewRecord { name, rtype, data, ttl } = record;
             let owner = entry::parse_owner_with_hint(client, page, name)?;
             let data = typed::parse_checked_record(client, plan, &owner, *rtype, data)?;
-
-            let set = RecordSet { rtype: *rtype, ttl: 0, rdata: vec![data.clone()] };
-            if let Some(link) = NewLink::in_records(page, &owner, &[set]) {
-                client.check_links(&plan.page.selector, vec![link])?;
-            }
-            entry::warn_of_invalid_beacons(client, *rtype, &data);
+            typed::check_link_and_beacons(client, plan, &owner, *rtype, &data)?;
 
             let edit = if matches!(change, Change::Set(_)) {
                 entry::set_record

@@ -275,14 +275,13 @@ fn render_name_offer(
         return html! {};
     };
     let owner = &owner.to_string();
-    let (verb, label) =
-        if seats.is_empty() { ("request", "Request it") } else { ("propose", "Propose it") };
+    let label = if seats.is_empty() { "Request it" } else { "Propose it" };
     let form =
         build_url("page", &[("id", &page.page.to_string()), ("show", "add"), ("name", owner)]);
     let body = html! {
         p .dim { "The members of " (render_untrusted_text(&display_domain(&page.name))) " decide." }
         @if console.keys.is_some() { div .buttons { a .button href=(form) { (label) } } }
-        (equivalent_command(&[verb, &display_domain(&page.name), "set", owner, "A", "ADDRESS"]))
+        (equivalent_command(&["set", owner, "ADDRESS", "--page", &display_domain(&page.name)]))
     };
     card("Do you want this name?", html! {}, body)
 }

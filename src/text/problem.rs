@@ -658,14 +658,13 @@ impl Display for Remedy {
                 )
             }
             SetAddress { page, owner, address, is_request } => {
-                let verb = if *is_request { "request" } else { "propose" };
+                let page = quote_page_name(page);
+                let owner = shell_quote(owner);
                 let rtype = if address.is_ipv4() { "A" } else { "AAAA" };
-                write!(
-                    f,
-                    "djdns {verb} {} set {} {rtype} {address}",
-                    quote_page_name(page),
-                    shell_quote(owner)
-                )
+                match is_request {
+                    true => write!(f, "djdns request {page} set {owner} {rtype} {address}"),
+                    false => write!(f, "djdns set {owner} {rtype} {address} --page {page}"),
+                }
             }
             Share(share) => f.write_str(&share.to_command_line()),
             Unshare { service } => write!(f, "djdns unshare {}", quote_page_name(service)),

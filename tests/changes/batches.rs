@@ -4,7 +4,7 @@ use super::club::{Club, items, text};
 
 const NAS: &str = "nas A 192.0.2.20\n";
 const RENAME: &str = "names rename nas.ourclub storage --as ann";
-const RIVAL: &str = "propose ourclub set storage A 192.0.2.77 --as cleo";
+const RIVAL: &str = "set --page ourclub storage A 192.0.2.77 --as cleo";
 
 /// The id of the operation of a batch that changes this name.
 fn part(club: &mut Club, batch: &str, name: &str) -> String {
@@ -17,7 +17,7 @@ fn part(club: &mut Club, batch: &str, name: &str) -> String {
 fn import(club: &mut Club, author: &str, network: u8, names: usize) -> String {
     let zone: String = (0..names).map(|n| format!("host{n} A 10.0.{network}.{n}\n")).collect();
     club.write("zone", &format!("{NAS}{zone}"));
-    club.run(&format!("propose ourclub apply zone --as {author}"))
+    club.run(&format!("names ourclub import zone --as {author}"))
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn lists_show_a_rename_as_one_proposal() {
 fn a_large_batch_hides_no_other_proposal() {
     let mut club = Club::new(3, NAS, "");
     let batch = import(&mut club, "ann", 1, 30);
-    let single = club.run("propose ourclub set www A 192.0.2.1 --as ben");
+    let single = club.run("set --page ourclub www A 192.0.2.1 --as ben");
 
     let status = club.run("status");
     assert!(status.contains(&batch[..8]) && status.contains(&single[..8]), "{status}");
@@ -165,7 +165,7 @@ fn a_retry_after_a_withdrawn_correction_is_whole() {
     let rename = club.run(RENAME);
     let rival = club.run(RIVAL);
     club.run(&format!("vote ourclub {rival} --as ben"));
-    let correction = club.run("propose ourclub set storage A 192.0.2.22 --as ann");
+    let correction = club.run("set --page ourclub storage A 192.0.2.22 --as ann");
     club.run(&format!("vote ourclub {correction} --withdraw --as ann"));
 
     club.run(&format!("retry {rename} --yes --as ann"));
@@ -346,7 +346,7 @@ fn a_retry_merges_a_first_record_only_after_add() {
     };
     let (add, set) = ("add www.ourclub 192.0.2.1", "set www.ourclub 192.0.2.2");
     check(&[add], &[1, 9]);
-    check(&["propose ourclub add www A 192.0.2.1"], &[1, 9]);
+    check(&["add --page ourclub www A 192.0.2.1"], &[1, 9]);
     check(&[add, "add www.ourclub 192.0.2.3"], &[1, 3, 9]);
     check(&[set], &[2]);
     check(&[add, set], &[2]);
@@ -384,7 +384,7 @@ fn an_addition_stays_one_if_its_author_votes() {
 #[test]
 fn voters_do_not_see_the_mark_of_an_addition() {
     let mut club = Club::new(3, "", "");
-    club.run("propose ourclub add www A 192.0.2.1 --reason spare --as ann");
+    club.run("add --page ourclub www A 192.0.2.1 --reason spare --as ann");
 
     for line in ["inbox --as ben", "proposals ourclub --json"] {
         let shown = club.run(line);
@@ -395,7 +395,7 @@ fn voters_do_not_see_the_mark_of_an_addition() {
 #[test]
 fn a_retry_needs_consent_to_replace_the_winner() {
     let mut club = Club::new(3, NAS, "");
-    let alias = club.run("propose ourclub set storage CNAME nas.ourclub --as ann");
+    let alias = club.run("set --page ourclub storage CNAME nas.ourclub --as ann");
     let deletion = club.run("delete nas.ourclub --as ann");
     for line in ["set storage.ourclub www.example.com", "set nas.ourclub 192.0.2.21"] {
         let winner = club.run(&format!("{line} --as cleo"));

@@ -7,9 +7,9 @@ const WWW: &str = "www A 192.0.2.1\n";
 #[test]
 fn a_correction_replaces_a_contradicting_change() {
     let mut club = Club::new(3, WWW, "");
-    club.run("propose ourclub set nas A 192.0.2.2 --as ann");
+    club.run("set --page ourclub nas A 192.0.2.2 --as ann");
     club.says(
-        "propose ourclub set nas CNAME www.ourclub --as ann",
+        "set --page ourclub nas CNAME www.ourclub --as ann",
         0,
         "takes the place of your proposal",
     );
@@ -39,9 +39,9 @@ fn a_correction_keeps_the_reason() {
 #[test]
 fn a_change_back_only_withdraws() {
     let mut club = Club::new(2, "www 300 A 192.0.2.1\n", "");
-    let deletion = club.run("propose ourclub delete www --as ann");
-    assert_eq!(club.run("propose ourclub delete www --as ann"), deletion);
-    assert_eq!(club.run("propose ourclub set www A 192.0.2.1 --as ann"), "");
+    let deletion = club.run("delete --page ourclub www --as ann");
+    assert_eq!(club.run("delete --page ourclub www --as ann"), deletion);
+    assert_eq!(club.run("set --page ourclub www A 192.0.2.1 --as ann"), "");
 
     club.write("site/index.html", "hello");
     club.run("site publish site blog.ourclub --as ann");
@@ -74,18 +74,18 @@ fn a_second_deletion_keeps_the_open_change() {
 #[test]
 fn a_proposal_without_a_vote_withdraws_nothing() {
     let mut club = Club::new(2, WWW, "");
-    club.run("propose ourclub set www A 192.0.2.2 --as ann");
-    club.run("propose ourclub set www A 192.0.2.3 --no-vote --as ann");
+    club.run("set --page ourclub www A 192.0.2.2 --as ann");
+    club.run("set --page ourclub www A 192.0.2.3 --no-vote --as ann");
     assert_eq!(club.inbox("host", "ben").0.len(), 2);
 }
 
 #[test]
 fn earlier_voters_are_shown_and_asked_again() {
     let mut club = Club::new(5, WWW, "--param min_voters=3");
-    let typo = club.run("propose ourclub set www A 192.0.2.2 --as ann");
+    let typo = club.run("set --page ourclub www A 192.0.2.2 --as ann");
     club.run(&format!("vote ourclub {typo} --as ben"));
     club.run(&format!("vote ourclub {typo} --reject --as cleo"));
-    let correction = club.run("propose ourclub set www A 192.0.2.3 --as ann");
+    let correction = club.run("set --page ourclub www A 192.0.2.3 --as ann");
 
     club.says(&format!("vote ourclub {typo} --as eve"), 1, "a later change has replaced it");
     for voter in ["ben", "cleo", "dan"] {
@@ -98,9 +98,9 @@ fn earlier_voters_are_shown_and_asked_again() {
 #[test]
 fn a_correction_that_came_too_late_is_retried() {
     let mut club = Club::new(3, WWW, "");
-    club.run("propose ourclub set www A 192.0.2.2 --as ann");
+    club.run("set --page ourclub www A 192.0.2.2 --as ann");
     club.add_machine("laptop");
-    let correction = club.run_on("laptop", "propose ourclub set www A 192.0.2.3 --as ann");
+    let correction = club.run_on("laptop", "set --page ourclub www A 192.0.2.3 --as ann");
     club.approve_all("host", "ben");
     club.seal();
     club.carry("host", "laptop");
@@ -116,8 +116,8 @@ fn a_correction_that_came_too_late_is_retried() {
 #[test]
 fn a_correction_without_a_slot_says_what_is_left() {
     let mut club = Club::new(2, WWW, "--param open_operations_max=2 --param seal_interval=3600");
-    let correction = "propose ourclub set www A 192.0.2.3 --as ann";
-    club.run("propose ourclub set www A 192.0.2.2 --as ann");
+    let correction = "set --page ourclub www A 192.0.2.3 --as ann";
+    club.run("set --page ourclub www A 192.0.2.2 --as ann");
     club.says(correction, 1, "+ www 3600 A 192.0.2.3");
     assert_eq!(club.approve_all("host", "ben"), 0);
 
@@ -130,14 +130,14 @@ fn a_correction_without_a_slot_says_what_is_left() {
 fn an_owner_changes_her_claimed_name() {
     let mut club = Club::new(1, WWW, "");
     club.run("name claim server.ourclub");
-    club.says("propose ourclub set git.server A 192.0.2.2", 1, "`djdns propose server.ourclub …`");
-    club.says("propose server.ourclub set git A 192.0.2.2 --no-vote", 1, "no votes to wait for");
+    club.says("set --page ourclub git.server A 192.0.2.2", 1, "`--page server.ourclub`");
+    club.says("set --page server.ourclub git A 192.0.2.2 --no-vote", 1, "no votes to wait for");
 
-    club.run("propose server.ourclub set git A 192.0.2.2");
+    club.run("set --page server.ourclub git A 192.0.2.2");
     club.says("resolve git.server.ourclub", 0, "192.0.2.2");
     club.run("share 8096 --at films.server.ourclub");
     club.write("zone", "git CNAME www.ourclub.\n");
-    club.run("propose server.ourclub apply zone");
+    club.run("names server.ourclub import zone");
     club.says("resolve git.server.ourclub", 0, "192.0.2.1");
     club.says("page export server.ourclub", 0, "films");
 }
@@ -148,7 +148,7 @@ fn a_proposal_on_a_quiet_page_has_thirty_days() {
     club.run("delegate ourclub --to ben=100 --until 370d --as cleo");
     club.seal();
     club.wait(365 * DAY, &["host"]);
-    club.run("propose ourclub set www A 192.0.2.2 --as ann");
+    club.run("set --page ourclub www A 192.0.2.2 --as ann");
 
     for days in [6, 23] {
         club.wait(days * DAY, &["host"]);
@@ -163,7 +163,7 @@ fn a_proposal_made_offline_outlives_many_seals() {
     let mut club = Club::new(2, WWW, "");
     club.add_machine("laptop");
     club.wait(365 * DAY, &["host", "laptop"]);
-    club.run_on("laptop", "propose ourclub set www A 192.0.2.2 --as ann");
+    club.run_on("laptop", "set --page ourclub www A 192.0.2.2 --as ann");
     club.carry("laptop", "host");
 
     for _ in 0..30 {
@@ -195,14 +195,14 @@ fn a_new_owners_request_is_dated_after_the_handover() {
 #[test]
 fn an_added_record_does_not_hide_a_lost_record() {
     let mut club = Club::new(3, WWW, "");
-    let lost = club.run("propose ourclub set nas A 192.0.2.2 --as ann");
-    let rival = club.run("propose ourclub set nas TXT hello --as ben");
+    let lost = club.run("set --page ourclub nas A 192.0.2.2 --as ann");
+    let rival = club.run("set --page ourclub nas TXT hello --as ben");
     club.run(&format!("vote ourclub {rival} --as cleo"));
 
-    club.run("propose ourclub add nas A 192.0.2.3 --as ann");
+    club.run("add --page ourclub nas A 192.0.2.3 --as ann");
     assert_eq!(club.inbox("host", "ann").1, [lost]);
 
-    club.run("propose ourclub set nas A 192.0.2.4 --as ann");
+    club.run("set --page ourclub nas A 192.0.2.4 --as ann");
     assert_eq!(club.inbox("host", "ann"), (vec![], vec![]));
 }
 
@@ -211,12 +211,12 @@ fn a_coauthor_keeps_and_extends_an_equal_change() {
     let mut club = Club::new(5, WWW, "--param min_voters=3");
     club.write("zone", &format!("{WWW}nas A 192.0.2.2\ngit A 192.0.2.3\n"));
     for author in ["ann", "ben", "ben"] {
-        club.run(&format!("propose ourclub apply zone --as {author}"));
+        club.run(&format!("names ourclub import zone --as {author}"));
     }
 
     club.write("zone", WWW);
-    club.run("propose ourclub apply zone --as ann");
-    club.run("propose ourclub set nas AAAA 2001:db8::2 --as ben");
+    club.run("names ourclub import zone --as ann");
+    club.run("set --page ourclub nas AAAA 2001:db8::2 --as ben");
     assert_eq!(club.approve_all("host", "cleo"), 2);
     assert_eq!(club.approve_all("host", "dan"), 2);
     assert_eq!(
@@ -228,10 +228,10 @@ fn a_coauthor_keeps_and_extends_an_equal_change() {
 #[test]
 fn a_coauthor_is_told_of_a_loss_and_retries() {
     let mut club = Club::new(5, WWW, "--param min_voters=3");
-    let lost = club.run("propose ourclub set nas A 192.0.2.2 --as ann");
-    assert_eq!(club.run("propose ourclub set nas A 192.0.2.2 --as ben"), lost);
+    let lost = club.run("set --page ourclub nas A 192.0.2.2 --as ann");
+    assert_eq!(club.run("set --page ourclub nas A 192.0.2.2 --as ben"), lost);
 
-    let rival = club.run("propose ourclub set nas TXT hello --as cleo");
+    let rival = club.run("set --page ourclub nas TXT hello --as cleo");
     for voter in ["dan", "eve"] {
         club.run(&format!("vote ourclub {rival} --as {voter}"));
     }

@@ -42,7 +42,7 @@ fn explain_keeps_voters_and_reasons_of_a_final_change() {
     let mut club = Club::new(3, WWW, "");
     club.says("explain www.ourclub", 0, "unchanged since ourclub was founded");
 
-    let id = club.run("propose ourclub set www A 192.0.2.2 --reason moved --as ann");
+    let id = club.run("set --page ourclub www A 192.0.2.2 --reason moved --as ann");
     club.run(&format!("vote ourclub {id} --reject --reason slow --as cleo"));
     club.run(&format!("vote ourclub {id} --as ben"));
     club.seal();
@@ -50,8 +50,8 @@ fn explain_keeps_voters_and_reasons_of_a_final_change() {
     // The row stays when the page has forgotten the seal.
     for _ in 0..2 {
         club.wait(31 * DAY, &["host"]);
-        pass(&mut club, "propose ourclub add other TXT a --as ann", "ben");
-        pass(&mut club, "propose ourclub delete other --as ann", "ben");
+        pass(&mut club, "add --page ourclub other TXT a --as ann", "ben");
+        pass(&mut club, "delete --page ourclub other --as ann", "ben");
     }
     assert_has(
         &said(&mut club, "explain www.ourclub"),
@@ -68,7 +68,7 @@ fn explain_keeps_voters_and_reasons_of_a_final_change() {
 #[test]
 fn a_replaced_key_is_named_after_its_member() {
     let mut club = Club::new(4, WWW, "");
-    pass(&mut club, "propose ourclub set www A 192.0.2.2 --as dan", "ben");
+    pass(&mut club, "set --page ourclub www A 192.0.2.2 --as dan", "ben");
 
     for (old, new) in [("dan", "danny"), ("danny", "daniel")] {
         club.run(&format!("key new {new}"));
@@ -97,7 +97,7 @@ fn a_replaced_key_is_named_after_its_member() {
 #[test]
 fn explain_says_who_removed_a_name() {
     let mut club = Club::new(2, &format!("{WWW}*.lab A 192.0.2.7\nnas.lab A 192.0.2.8\n"), "");
-    let id = club.run("propose ourclub delete www --reason unused --as ben");
+    let id = club.run("delete --page ourclub www --reason unused --as ben");
     club.run(&format!("vote ourclub {id} --as ann"));
     club.says("explain www.ourclub", 3, "ben removed www.ourclub");
 
@@ -107,9 +107,9 @@ fn explain_says_who_removed_a_name() {
     assert_lacks(&said(&mut club, "explain never.ourclub"), "removed");
 
     // A wildcard now answers for the first name, and has answered for the second name.
-    pass(&mut club, "propose ourclub delete nas.lab --as ben", "ann");
+    pass(&mut club, "delete --page ourclub nas.lab --as ben", "ann");
     club.says("explain nas.lab.ourclub", 0, "ben removed nas.lab.ourclub");
-    pass(&mut club, "propose ourclub delete *.lab --as ann", "ben");
+    pass(&mut club, "delete --page ourclub *.lab --as ann", "ben");
     assert_has(&said(&mut club, "explain any.lab.ourclub"), &["ann removed", "*.lab.ourclub"]);
 }
 
@@ -119,7 +119,7 @@ fn explain_finds_a_name_in_a_batch() {
         let mut club = Club::new(2, WWW, "");
         let hosts: String = (0..count).map(|n| format!("h{n} A 10.0.0.{n}\n")).collect();
         club.write("zone", &(hosts + WWW));
-        pass(&mut club, "propose ourclub apply zone --reason import --as ann", "ben");
+        pass(&mut club, "names ourclub import zone --reason import --as ann", "ben");
 
         let text = said(&mut club, &format!("explain h{}.ourclub", count - 1));
         let change = format!("h{0}.ourclub point to 10.0.0.{0}", count - 1);
@@ -130,11 +130,11 @@ fn explain_finds_a_name_in_a_batch() {
 #[test]
 fn the_inbox_lists_each_unseen_change_once() {
     let mut club = Club::new(3, WWW, "");
-    pass(&mut club, "propose ourclub set own A 192.0.2.5 --as cleo", "ben");
-    let id = pass(&mut club, "propose ourclub set www A 192.0.2.2 --reason moved --as ann", "ben");
+    pass(&mut club, "set --page ourclub own A 192.0.2.5 --as cleo", "ben");
+    let id = pass(&mut club, "set --page ourclub www A 192.0.2.2 --reason moved --as ann", "ben");
     club.wait(40 * DAY, &["host"]);
     for n in 0..6 {
-        pass(&mut club, &format!("propose ourclub set h{n} A 10.0.0.1 --as ben"), "ann");
+        pass(&mut club, &format!("set --page ourclub h{n} A 10.0.0.1 --as ben"), "ann");
     }
 
     // A script neither gets the changes, nor uses them up.
@@ -147,7 +147,7 @@ fn the_inbox_lists_each_unseen_change_once() {
     assert_lacks(&club.at_terminal("inbox --as cleo"), "Changed in");
     assert_has(&club.at_terminal("inbox --as ben"), &["ann made www.ourclub"]);
 
-    pass(&mut club, "propose ourclub delete www --as ann", "ben");
+    pass(&mut club, "delete --page ourclub www --as ann", "ben");
     let text = club.at_terminal("inbox --as cleo");
     assert_has(&text, &["ann removed www.ourclub"]);
     assert_lacks(&text, "h5.ourclub");
@@ -156,7 +156,7 @@ fn the_inbox_lists_each_unseen_change_once() {
 #[test]
 fn a_newcomer_gets_no_earlier_change_and_no_command() {
     let mut club = Club::new(2, WWW, "");
-    pass(&mut club, "propose ourclub set early A 192.0.2.2 --as ann", "ben");
+    pass(&mut club, "set --page ourclub early A 192.0.2.2 --as ann", "ben");
     club.run("key new dan");
     let code = club.run("page accept ourclub --as dan");
     let add = format!("propose ourclub participant add dan --acceptance {code} --as ann");
@@ -180,14 +180,14 @@ fn a_newcomer_gets_no_earlier_change_and_no_command() {
 fn an_older_export_names_the_changes_that_it_undoes() {
     let mut club = Club::new(3, &format!("{WWW}old A 192.0.2.9\n"), "");
     let export = club.run("page export ourclub") + "\nnew 300 IN A 192.0.2.4\n";
-    pass(&mut club, "propose ourclub set www A 192.0.2.2 --as ben", "cleo");
-    pass(&mut club, "propose ourclub set wiki A 192.0.2.3 --as ben", "cleo");
-    pass(&mut club, "propose ourclub delete old --as cleo", "ben");
-    pass(&mut club, "propose ourclub set mine A 192.0.2.5 --as ann", "ben");
+    pass(&mut club, "set --page ourclub www A 192.0.2.2 --as ben", "cleo");
+    pass(&mut club, "set --page ourclub wiki A 192.0.2.3 --as ben", "cleo");
+    pass(&mut club, "delete --page ourclub old --as cleo", "ben");
+    pass(&mut club, "set --page ourclub mine A 192.0.2.5 --as ann", "ben");
 
     club.write("zone", &export);
     for option in ["--dry-run", "", "--yes"] {
-        let text = said(&mut club, &format!("propose ourclub apply zone {option} --as ann"));
+        let text = said(&mut club, &format!("names ourclub import zone {option} --as ann"));
         let bens = "undoes ben's changes of wiki.ourclub and www.ourclub";
         assert_has(&text, &["this file would undo", bens, "cleo's change of old.ourclub"]);
         assert_lacks(&text, "ann's");
@@ -200,17 +200,17 @@ fn an_older_export_names_the_changes_that_it_undoes() {
 #[test]
 fn a_new_change_undoes_no_work() {
     let mut club = Club::new(2, WWW, "");
-    pass(&mut club, "propose ourclub set www A 192.0.2.2 --as ben", "ann");
-    pass(&mut club, "propose ourclub set nas A 192.0.2.3 --as ben", "ann");
+    pass(&mut club, "set --page ourclub www A 192.0.2.2 --as ben", "ann");
+    pass(&mut club, "set --page ourclub nas A 192.0.2.3 --as ben", "ann");
 
     club.write("zone", "www A 192.0.2.4\nstorage A 192.0.2.3\n");
-    assert_lacks(&said(&mut club, "propose ourclub apply zone --yes --as ann"), "undo");
+    assert_lacks(&said(&mut club, "names ourclub import zone --yes --as ann"), "undo");
     assert_lacks(&said(&mut club, "inbox --as ben"), "undo");
     club.approve_all("host", "ben");
     club.seal();
 
-    assert_lacks(&said(&mut club, "propose ourclub delete storage --as ben"), "undo");
-    club.says("propose ourclub set www A 192.0.2.2 --as ben", 0, "undoes ann's change of www");
+    assert_lacks(&said(&mut club, "delete --page ourclub storage --as ben"), "undo");
+    club.says("set --page ourclub www A 192.0.2.2 --as ben", 0, "undoes ann's change of www");
 }
 
 #[test]
@@ -230,7 +230,7 @@ fn a_job_names_a_members_change_but_not_its_own() {
         club.seal();
     }
 
-    pass(&mut club, "propose ourclub set www A 192.0.2.7 --as ann", "ben");
+    pass(&mut club, "set --page ourclub www A 192.0.2.7 --as ann", "ben");
     club.says(request, 0, "It undoes ann's change of www.ourclub");
     club.says("inbox --as ben", 0, "This undoes ann's change of www.ourclub.");
 
@@ -274,7 +274,7 @@ fn revert_takes_the_version_of_a_site() {
         pass(&mut club, &line, "ben");
         versions.push(served(&mut club));
     }
-    pass(&mut club, "propose ourclub set blog TXT kept --as ben", "ann");
+    pass(&mut club, "set --page ourclub blog TXT kept --as ben", "ann");
 
     // An earlier version comes back, and the served version is undone.
     pass(&mut club, &format!("propose ourclub revert {} --as ben", versions[0]), "ann");

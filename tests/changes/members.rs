@@ -7,7 +7,7 @@ const WWW: &str = "www A 192.0.2.1\n";
 #[test]
 fn a_rejection_lasts_while_its_proposal_is_open() {
     let mut club = Club::new(5, WWW, "");
-    let change = "propose ourclub set www A 192.0.2.2";
+    let change = "set --page ourclub www A 192.0.2.2";
     let rejected = club.run(&format!("{change} --as dan"));
     for voter in ["ann", "ben", "cleo"] {
         club.run(&format!("vote ourclub {rejected} --reject --as {voter}"));
@@ -104,11 +104,11 @@ fn equal_renewals_that_were_founded_apart_become_one() {
 fn an_equal_change_revives_no_withdrawn_batch() {
     let mut club = Club::new(5, WWW, "");
     club.write("zone", "www A 192.0.2.9\nnas A 192.0.2.2\n");
-    let batch = club.run("propose ourclub apply zone --as ann");
+    let batch = club.run("names ourclub import zone --as ann");
     club.run(&format!("vote ourclub {batch} --reject --as ben"));
     club.run(&format!("vote ourclub {batch} --withdraw --as ann"));
 
-    club.run("propose ourclub set nas A 192.0.2.2 --as cleo");
+    club.run("set --page ourclub nas A 192.0.2.2 --as cleo");
     for voter in ["dan", "eve"] {
         club.approve_all("host", voter);
     }

@@ -130,7 +130,7 @@ fn a_batch_is_one_card_in_undo_and_in_the_history() {
     let mut club = Club::new(3, NAS, "");
     let names: String = (0..9).map(|n| format!("host{n} A 10.0.0.{n}\n")).collect();
     club.write("zone", &format!("{NAS}{names}"));
-    let batch = club.run("propose ourclub apply zone --as ann");
+    let batch = club.run("names ourclub import zone --as ann");
 
     let check = |club: &mut Club, verb: &str| {
         club.says(

@@ -20,7 +20,7 @@ fn the_rest_of_an_import_gets_the_vote() {
             "zone",
             &format!("{NAS}tv A 192.0.2.1\nradio A 192.0.2.2\nprinter A 192.0.2.3\n"),
         );
-        let import = club.run("propose ourclub apply zone --as ann");
+        let import = club.run("names ourclub import zone --as ann");
         pass(&mut club, "set printer.ourclub 192.0.2.9");
         if is_sealed {
             club.seal();
@@ -44,7 +44,7 @@ fn the_rest_of_an_import_gets_the_vote() {
 /// Ann's import adds three names, and removes `nas`.
 fn import_three(club: &mut Club) -> String {
     club.write("zone", "printer A 192.0.2.3\nradio A 192.0.2.2\ntv A 192.0.2.1\n");
-    club.run("propose ourclub apply zone --yes --as ann")
+    club.run("names ourclub import zone --yes --as ann")
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn a_corrected_rename_without_its_name_is_replaced() {
 fn a_rest_with_a_removal_gets_no_vote() {
     let mut club = Club::new(3, NAS, "");
     club.write("zone", "tv A 192.0.2.1\nprinter A 192.0.2.3\n");
-    let import = club.run("propose ourclub apply zone --yes --as ann");
+    let import = club.run("names ourclub import zone --yes --as ann");
     pass(&mut club, "set printer.ourclub 192.0.2.9");
 
     club.says(&format!("vote ourclub {import} --as ben"), 1, "got no vote");
@@ -157,7 +157,7 @@ fn the_new_name_alone_gets_no_vote() {
 fn a_rename_in_an_import_stays_whole() {
     let mut club = Club::new(3, NAS, "");
     club.write("zone", "storage A 192.0.2.20\nradio A 192.0.2.2\n");
-    let import = club.run("propose ourclub apply zone --yes --as ann");
+    let import = club.run("names ourclub import zone --yes --as ann");
     pass(&mut club, "set nas.ourclub 192.0.2.21");
 
     club.says(&format!("vote ourclub {import} --as ben"), 1, "got no vote");

@@ -44,7 +44,7 @@ fn an_alias_that_moves_too_causes_no_warning() {
     let mut club = Club::new(2, &format!("{NAS}films CNAME nas\n"), "");
     club.write("zone", "disks A 192.0.2.1\nfilms CNAME disks\n");
 
-    for line in ["propose ourclub apply zone --yes --as ann", "inbox --as ben"] {
+    for line in ["names ourclub import zone --yes --as ann", "inbox --as ben"] {
         let output = club.attempt_on("host", line);
         let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(said.contains("disks") && !said.contains("still points"), "{said}");

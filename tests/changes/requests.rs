@@ -199,7 +199,7 @@ fn a_request_that_has_lost_is_not_called_final() {
     let mut proposals = Vec::new();
     for (request, address) in [(&lost, "192.0.2.66"), (&won, "192.0.2.7")] {
         let author = text(&club.json_on("host", &format!("request status {request}"))["author"]);
-        let change = format!("propose ourclub set www A {address} --no-vote --as ann");
+        let change = format!("set --page ourclub www A {address} --no-vote --as ann");
         let proposal = club.run_on("laptop", &change);
 
         let citation = format!("request {request} by {author}");

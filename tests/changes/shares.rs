@@ -138,10 +138,10 @@ fn a_correction_keeps_a_share() {
         let mut club = Club::new(3, WWW, options);
         club.run(SHARE);
         club.wait(61, &[]);
-        pass(&mut club, "propose ourclub add films TXT hello --as ann");
+        pass(&mut club, "add --page ourclub films TXT hello --as ann");
         assert_eq!(shared(&mut club, "host"), "films", "{options}");
 
-        pass(&mut club, "propose ourclub delete films TXT --as ben");
+        pass(&mut club, "delete --page ourclub films TXT --as ben");
         assert_eq!(shared(&mut club, "host"), "films", "{options}");
     }
 }
@@ -150,7 +150,7 @@ fn a_correction_keeps_a_share() {
 fn a_failed_proposal_pauses_a_share_until_its_retry() {
     let mut club = Club::new(3, WWW, "");
     let id = club.run(SHARE);
-    let rival = club.run("propose ourclub set films TXT hello --as ben");
+    let rival = club.run("set --page ourclub films TXT hello --as ben");
     club.run(&format!("vote ourclub {rival} --as cleo"));
     club.seal();
     assert_eq!(shared(&mut club, "host"), "");

@@ -32,7 +32,7 @@ fn a_short_name_is_in_the_club() {
 fn a_root_takes_no_name_for_which_the_public_dns_wins() {
     let mut club = with_root();
     club.says("set www.example.com 192.0.2.8 --as ben", 1, "the public DNS wins");
-    club.says("propose . set www.example.com A 192.0.2.8 --as ben", 1, "the public DNS wins");
+    club.says("set --page . www.example.com A 192.0.2.8 --as ben", 1, "the public DNS wins");
     club.run("set www.example.mesh 192.0.2.8 --as ben");
 }
 
@@ -51,7 +51,7 @@ fn a_name_at_a_reverse_name_is_its_host() {
 fn a_script_reads_a_target_as_set_does() {
     let mut club = Club::new(1, "www A 192.0.2.1\n", "");
     club.run("key new zoe");
-    club.run("propose ourclub set docs CNAME www.example.com --as ann");
+    club.run("set --page ourclub docs CNAME www.example.com --as ann");
     assert!(club.zone().starts_with("docs CNAME www.example.com.\n"));
 
     club.run("request ourclub set shop CNAME www.example.com --as zoe");

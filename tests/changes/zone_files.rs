@@ -6,7 +6,7 @@ const WWW: &str = "www A 192.0.2.1\n";
 
 fn apply(club: &mut Club, zone: &str) -> String {
     club.write("zone", zone);
-    club.run("propose ourclub apply zone --yes --as ann")
+    club.run("names ourclub import zone --yes --as ann")
 }
 
 fn request(club: &mut Club, zone: &str) -> String {
@@ -47,8 +47,8 @@ fn an_edited_export_keeps_other_open_changes() {
     // The second file replaces the first file, and her change of the name that it changes too.
     apply(&mut club, &format!("{export}\ntypo.ourclub. A 10.0.0.9\n"));
     club.write("zone", &export.replace("10.0.0.1", "10.0.0.4"));
-    club.says("propose ourclub apply zone --dry-run --as ann", 0, "of yours: git, typo");
-    club.says("propose ourclub apply zone --as ann", 0, "2 of your open changes (git, typo)");
+    club.says("names ourclub import zone --dry-run --as ann", 0, "of yours: git, typo");
+    club.says("names ourclub import zone --as ann", 0, "2 of your open changes (git, typo)");
 
     assert_eq!(club.approve_all("host", "ben"), 4);
     let zone = club.zone();
@@ -89,7 +89,7 @@ fn no_part_of_a_large_file_breaks_an_alias() {
 
     for _ in 0..3 {
         club.write("zone", &zone("router"));
-        club.attempt_on("host", "propose ourclub apply zone --yes --as ann");
+        club.attempt_on("host", "names ourclub import zone --yes --as ann");
         club.approve_all("host", "ben");
         club.seal();
         for n in 0..4 {
@@ -111,11 +111,11 @@ fn a_file_spares_what_it_cannot_speak_for() {
 
     assert_eq!(apply(&mut club, WWW), "");
     club.write("alias", "blog CNAME www\n");
-    club.says("propose ourclub apply alias", 1, "the page has a SITE record there");
+    club.says("names ourclub import alias", 1, "the page has a SITE record there");
 
     club.write("export", &export);
-    club.says("propose ourclub apply export --dry-run", 0, "3 entries differ");
-    club.run("page import ourclub zone --prune --yes");
+    club.says("names ourclub import export --dry-run", 0, "3 entries differ");
+    club.run("names ourclub import zone --prune --yes");
     assert_eq!(club.zone(), WWW);
 }
 
@@ -179,7 +179,7 @@ fn a_founded_zone_can_be_replaced_at_once() {
     club.write("zone", &hosts("a", 130));
     club.run("found mylab --alone --zone zone");
     club.write("zone", &hosts("b", 130));
-    assert_eq!(club.json_on("host", "propose mylab apply zone --dry-run")["left"], 0);
+    assert_eq!(club.json_on("host", "names mylab import zone --dry-run")["left"], 0);
 }
 
 #[test]
@@ -193,11 +193,11 @@ fn lists_of_hosts_only_add_records() {
     ] {
         club.write("hosts", list);
         let is_partial = list.contains("www");
-        club.says("page import ourclub hosts", i32::from(is_partial), "taken effect");
+        club.says("names ourclub import hosts", i32::from(is_partial), "taken effect");
     }
     let added = "docs CNAME example.com.\nfilms CNAME nas.ourclub.\nnas A 10.0.0.1\nnas AAAA fd00::1\ntv A 10.0.0.2\n";
     assert_eq!(club.zone(), format!("{added}{WWW}"));
 
     club.write("hosts", "10.0.0.1 a\n10.0.0.300 b\n");
-    club.says("page import ourclub hosts", 1, "hosts, line 2: expected an IP address");
+    club.says("names ourclub import hosts", 1, "hosts, line 2: expected an IP address");
 }

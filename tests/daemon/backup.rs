@@ -32,7 +32,7 @@ fn a_backup_beside_a_busy_daemon_is_whole() {
     let daemon = home.start();
     let propose = |n: usize| {
         let name = format!("busy{n}");
-        let set = ["propose", "ff.ct", "set", &name, "A", "192.0.2.1", "--as", "demo:alice"];
+        let set = ["set", "--page", "ff.ct", &name, "A", "192.0.2.1", "--as", "demo:alice"];
         run(&home, &set).status.code()
     };
     assert_eq!(propose(0), Some(0));
@@ -101,7 +101,7 @@ fn a_killed_restore_runs_again() {
 #[test]
 fn a_restore_replaces_only_an_unused_demonstration() {
     let old = with_data();
-    let set = ["propose", "ff.ct", "set", "kept", "A", "192.0.2.1", "--as", "demo:alice"];
+    let set = ["set", "--page", "ff.ct", "kept", "A", "192.0.2.1", "--as", "demo:alice"];
     assert_eq!(run(&old, &set).status.code(), Some(0));
     let (bytes, new) = (backup(&old), with_data());
     let cut = restore(&new, &bytes[..bytes.len() / 2]);

@@ -172,7 +172,7 @@ fn an_imported_page_comes_with_the_steps_to_use_it() {
     let id = text(&founded.stdout).trim().to_owned();
     let file = from.data_dir().with_file_name("club.bundle").display().to_string();
     run(&from, &["page", "export", "club.ff.ct", "--format", "bundle", "-o", &file]);
-    let imported = run(&to, &["page", "import", "club.ff.ct", &file]);
+    let imported = run(&to, &["page", "carry", &file]);
     let said = text(&imported.stderr);
     assert_eq!(text(&imported.stdout), format!("{id}\n"), "{said}");
     for way in [format!("page join club.ff.ct {id}"), format!("propose ff.ct link club {id}")] {
@@ -285,7 +285,7 @@ fn reading_commands_make_no_data_directory() {
         &["page", "forget", "club", "--yes"],
         &["resolve", "brickwindows.ff.ct"],
         &["explain", "brickwindows.ff.ct"],
-        &["field", "ff.ct"],
+        &["attestations", "ff.ct"],
         &["beacon"],
         &["proposals", "ff.ct"],
         &["inbox", "--as", "demo:alice"],

@@ -35,8 +35,7 @@ fn huge_files_are_refused_by_their_length() {
     };
     for file in ["huge.toml", "- < huge.toml"] {
         check(&format!("djdns page carry {file}"), "is 2 GiB");
-        check(&format!("djdns page import ct {file}"), "is 2 GiB");
-        check(&format!("djdns propose ct apply {file}"), "is 2 GiB");
+        check(&format!("djdns names ct import {file}"), "is 2 GiB");
         check(&format!("{CREATE} {file}"), "is 2 GiB");
         check(&format!("djdns audit ct --check {file}"), "is 17 MiB");
     }

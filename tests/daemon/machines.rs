@@ -83,7 +83,7 @@ fn a_read_only_data_directory_is_answered_from() {
     };
     let status = run("status");
     assert!(status.contains("the data directory is read-only"), "{status}");
-    let refused = run("propose ff.ct set new A 192.0.2.1 --as demo:alice");
+    let refused = run("set --page ff.ct new A 192.0.2.1 --as demo:alice");
     assert!(refused.contains("read-only, so nothing was changed"), "{refused}");
     assert!(daemon.resolver().addresses("new.ff.ct.").is_empty());
 }

@@ -100,7 +100,11 @@ impl Node {
 
     /// Alice proposes this change. Returns its id.
     fn proposes(&self, page: &str, change: &[&str]) -> String {
-        let said = self.types(&[&["propose", page], change, &["--as", "demo:alice"]].concat());
+        let command = match change {
+            ["set" | "add" | "delete", ..] => [change, &["--page", page]].concat(),
+            _ => [&["propose", page], change].concat(),
+        };
+        let said = self.types(&[&command[..], &["--as", "demo:alice"]].concat());
         said.lines().next().expect("an id").to_owned()
     }
 
@@ -292,7 +296,7 @@ fn a_petition_reaches_the_hosts_and_is_answered() {
     ["demo:alice", "demo:bob"].iter().for_each(|who| _ = one.types(&["host", "club", "--as", who]));
     let two = Node::start(&[&one.reached_at]);
     two.types(&["page", "join", "club", &page, "--replace"]);
-    two.says(&["field", "club"], "fresh");
+    two.says(&["attestations", "club"], "fresh");
     two.types(&["key", "new", "zoe"]);
     let asks = |name: &str| {
         let words = ["request", "club", "set", name, "A", "192.0.2.7", "--words", "please"];
@@ -304,7 +308,16 @@ fn a_petition_reaches_the_hosts_and_is_answered() {
     one.says(&["requests", "club"], &refused[..8]);
     two.says(&["request", "status", &taken], "waiting");
     one.types(&["propose", "club", "--from-request", &taken, "--as", "demo:alice"]);
-    one.types(&["request", "refuse", &refused, "--reason", "that is ours", "--as", "demo:bob"]);
+    one.types(&[
+        "requests",
+        "club",
+        &refused,
+        "--refuse",
+        "--reason",
+        "that is ours",
+        "--as",
+        "demo:bob",
+    ]);
     two.says(&["request", "status", &taken], "proposed as operation");
     two.says(&["request", "status", &refused], "that is ours");
     // Forgetting a page removes its petitions.
@@ -350,11 +363,13 @@ fn connect_takes_the_name_of_a_beacon() {
     let two = Node::start(&[]);
     let bundle = one.home.write("club.bundle", "").display().to_string();
     one.types(&["page", "export", "club", "--format", "bundle", "-o", &bundle]);
-    two.types(&["page", "import", "club", &bundle]);
+    two.types(&["page", "carry", &bundle]);
     two.types(&["page", "join", "club", &page, "--replace"]);
     let met = two.types(&["connect", "home.club"]);
     assert!(met.contains("connected") && met.contains(&one.reached_at), "{met}");
-    let said = two.try_types(&["page", "import", "shop", &bundle]).expect_err("another page");
+    let other = "5f".repeat(32);
+    let said =
+        two.try_types(&["page", "carry", &bundle, "--id", &other]).expect_err("another page");
     assert!(super::commands::is_one_message(&said), "{said}");
 }
 

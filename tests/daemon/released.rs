@@ -1,8 +1,7 @@
 //! Data directories and keys of the released version open, and their pages go on.
 //!
 //! `released/data.tar.gz` was made with commit a95df9b (data format 1): five pages with every kind of
-//! statement, one of them large enough for an image. It is never changed. `released/commands.txt` lists the
-//! commands and options of the same commit; a test of `src/cli` reads it.
+//! statement, one of them large enough for an image. It is never changed.
 
 use std::fs::File;
 
@@ -79,7 +78,7 @@ fn data_of_the_release_opens_and_takes_changes() {
     let petitions = released.run("requests club.ff.ct --json");
     assert!(petitions.contains("friend"), "{petitions}");
 
-    let operation = released.run("propose club.ff.ct set after A 192.0.2.90 --as ann");
+    let operation = released.run("set --page club.ff.ct after A 192.0.2.90 --as ann");
     released.run(&format!("vote club.ff.ct {} --approve --as ben", operation.trim()));
     check(&resolver, "after.club.ff.ct.", &[[192, 0, 2, 90]]);
     assert!(daemon.terminate().success());

@@ -77,7 +77,7 @@ fn status(home: &Home) -> Value {
     serde_json::from_str(&succeed(home, &["status", "--json"])).expect("it is JSON")
 }
 
-const PROPOSE: [&str; 8] = ["propose", "ff.ct", "set", "www", "A", "192.0.2.1", "--as", "alice"];
+const PROPOSE: [&str; 8] = ["set", "--page", "ff.ct", "www", "A", "192.0.2.1", "--as", "alice"];
 
 #[test]
 fn an_older_daemon_gets_no_change() {
@@ -192,7 +192,7 @@ fn a_vote_takes_at_most_five_requests() {
     succeed(&home, &["host", page]);
 
     let propose =
-        |name| succeed(&home, &["propose", page, "set", name, "A", "192.0.2.1", "--no-vote"]);
+        |name| succeed(&home, &["set", "--page", page, name, "A", "192.0.2.1", "--no-vote"]);
     let ids = ["a", "b", "c"].map(propose);
     let [first, second, third] = ids.each_ref().map(|id| id.trim());
     let requests = intercept(&home, false);
@@ -227,7 +227,7 @@ fn a_command_connects_again_after_a_pause() {
     succeed(&home, &["key", "new", "ann"]);
     let page = succeed(&home, &["page", "create", "club.ct", "--participant", "ann"]);
     let page = page.trim();
-    succeed(&home, &["propose", page, "set", "old", "A", "192.0.2.1"]);
+    succeed(&home, &["set", "--page", page, "old", "A", "192.0.2.1"]);
     let file = home.data_dir().with_file_name("names.zone");
     fs::write(&file, "nas A 192.0.2.20\n").unwrap();
     let requests = intercept(&home, false);

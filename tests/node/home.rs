@@ -282,7 +282,7 @@ impl Home {
         self.file("pages").join(page.to_string()).join("log")
     }
 
-    /// Admits a bundle file as `djdns page import` does.
+    /// Admits a bundle file as `djdns page carry` does.
     pub fn import(&mut self, file: &[u8]) -> Result<PageSummary, Failure> {
         let (mut raw, mut said) = (RawPage::default(), Vec::new());
         for (kind, bytes) in bundle::read(file).unwrap() {

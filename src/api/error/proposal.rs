@@ -24,7 +24,7 @@ pub(crate) enum ProposalError {
     /// No petition has this prefix.
     NoPetition { prefix: String },
     /// A petition replaces all records of a name that may have changed since.
-    PetitionOutdated { owner: String, petition: Id },
+    PetitionOutdated { page: Id, owner: String, petition: Id },
     /// A page that is to be fetched for a request was founded for another name.
     OtherName { page: Id, name: Name, its_name: Name },
     /// A page has to be fetched for a request, and no daemon with peers runs.

@@ -22,8 +22,8 @@ use crate::{
 /// A change of members needs 70 % of the power by default. If the remaining keys have less, the members can
 /// never be changed again. This command founds a new page with the same names and parameters, and the remaining
 /// members. This machine then resolves the names from the new page, and hosts it. You endorse it on the old page, so each
-/// remaining member finds it in `djdns inbox`, and switches with one step. A machine with version 0.4 runs `djdns join`
-/// with the printed line instead. If you are a member of the parent page, the new link is proposed there.
+/// remaining member finds it in `djdns inbox`, and switches with one step.
+/// If you are a member of the parent page, the new link is proposed there.
 /// Otherwise the parent that links the page gets a request.
 ///
 /// If another member has founded the same renewal, you join that page. `djdns page switch PAGE --back` takes a renewal back.
@@ -122,20 +122,14 @@ impl RenewPageCommand {
 
         let succession =
             context.fetch_succession(&previous.to_string(), SuccessorDetailLevel::Summary)?;
-        let by_invitation = format!(
-            "runs `djdns join` with this line, and a participant then `djdns host {}`",
-            quote_page_name(name)
-        );
-        let older = if context.has_peer_before_0_5() {
-            format!("\nA user of djdns 0.4 {by_invitation}")
-        } else {
-            String::new()
-        };
-        context.show_note(match succession.chosen_successor().is_some_and(|successor| successor.endorsers.count > 0) {
-            true => format!(
-                "each remaining member now finds the new page in `djdns inbox`, and approves it there{older}"
+        let is_endorsed =
+            succession.chosen_successor().is_some_and(|successor| successor.endorsers.count > 0);
+        context.show_note(match is_endorsed {
+            true => "each remaining member now finds the new page in `djdns inbox`, and approves it there".to_owned(),
+            false => format!(
+                "every user of {name} runs `djdns join` with this line, and a participant then `djdns host {}`",
+                quote_page_name(name)
             ),
-            false => format!("every user of {name} {by_invitation}"),
         });
         if self.only_active && !options.without.is_empty() {
             context.show_note(format!(

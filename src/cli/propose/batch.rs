@@ -1,4 +1,4 @@
-//! Shows the result of proposing many changes together: `apply`, `revert`, `page import` and `track add`.
+//! Shows the result of proposing many changes together: `names import`, `propose revert` and `track add`.
 
 use serde::Serialize;
 

@@ -8,10 +8,11 @@ use super::{
     typed,
 };
 use crate::{
+    api::plan::PageToChange,
     client::{Client, ClientError, ProposeOptions, Result},
     page::{
         entry::{Rdata, RecordSet},
-        name::Name,
+        name::{Name, Owner},
         outside_use::is_reverse_zone,
         record::RecordType,
     },
@@ -21,7 +22,7 @@ use crate::{
 type TypeAndData = (RecordType, Rdata);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum EditAction {
+pub(crate) enum EditAction {
     Set,
     Add,
     Delete,
@@ -62,7 +63,7 @@ impl Client {
     /// If the name is in none of this machine's pages, if the value is invalid or could never be served, or if the page refuses
     /// the change.
     pub fn set(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
-        self.change_name(name, EditAction::Set, value, options.ttl, &options.propose)
+        self.change_name(name, EditAction::Set, value, options)
     }
 
     /// Adds a value to a name and keeps the name's other values, as `djdns add` does. See [`Client::set`] for `value`.
@@ -70,7 +71,7 @@ impl Client {
     /// # Errors
     /// As [`Client::set`].
     pub fn add(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
-        self.change_name(name, EditAction::Add, value, options.ttl, &options.propose)
+        self.change_name(name, EditAction::Add, value, options)
     }
 
     /// Deletes a value of a name, as `djdns delete` does. The names below the name stay.
@@ -86,45 +87,68 @@ impl Client {
         value: &[&str],
         options: &ProposeOptions,
     ) -> Result<Submitted> {
-        self.change_name(name, EditAction::Delete, value, None, options)
+        let options = SetOptions { propose: options.clone(), ttl: None };
+        self.change_name(name, EditAction::Delete, value, &options)
     }
 
-    /// Changes a name by the plan. `words` are addresses, or a name, or a type with its data.
+    /// [`Client::edit_records`] in the page that answers for a name.
     fn change_name(
         &mut self,
         name: &Name,
         verb: EditAction,
         words: &[&str],
-        ttl: Option<u32>,
-        options: &ProposeOptions,
+        options: &SetOptions,
     ) -> Result<Submitted> {
-        let (page, owner) = self.find_page_for_name(name, options)?;
+        let (page, owner) = self.find_page_for_name(name, &options.propose)?;
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+        self.edit_records(&page, &owner, verb, &words, options)
+    }
 
+    /// A page that the user has named, and a name within it, which may be relative.
+    pub(crate) fn find_name_in_page(
+        &mut self,
+        page: &str,
+        name: &str,
+    ) -> Result<(PageToChange, Owner)> {
+        let page = EditPlan::for_reading(self, page, None)?.page;
+        let owner = entry::parse_owner_with_hint(self, &page.name, name)?;
+        Ok((page, owner))
+    }
+
+    /// Changes a name by the plan. `words` are addresses, or a name, or a type with its data.
+    pub(crate) fn edit_records(
+        &mut self,
+        page: &PageToChange,
+        owner: &Owner,
+        verb: EditAction,
+        words: &[String],
+        SetOptions { propose: options, ttl }: &SetOptions,
+    ) -> Result<Submitted> {
         let only_type =
             words.first().filter(|_| words.len() == 1).and_then(|word| word.parse().ok());
         if verb == EditAction::Delete && (words.is_empty() || only_type.is_some()) {
             return EditPlan::for_page(self, &page.selector, options)?.propose_or_request(
                 self,
-                &owner,
+                owner,
                 &|sets| entry::delete_records(sets, only_type),
             );
         }
 
         let is_reverse = owner.at(&page.name).is_ok_and(|name| is_reverse_zone(&name));
-        let records = parse_values(self, &words, &page.name, is_reverse)?;
+        let records = parse_values(self, words, &page.name, is_reverse)?;
         let mut plan = EditPlan::for_page(self, &page.selector, options)?;
         if verb != EditAction::Delete && page.name.is_root() && plan.needs_request() {
-            self.refuse_new_top_level_name(&owner)?;
+            self.refuse_new_top_level_name(owner)?;
         }
         if verb == EditAction::Add {
             plan.added_types = records.iter().map(|(rtype, _)| *rtype).collect();
         }
 
         for (rtype, data) in records.iter().filter(|_| verb != EditAction::Delete) {
-            typed::check_record_can_answer(self, &plan, &owner, *rtype, data)?;
+            typed::check_record_can_answer(self, &plan, owner, *rtype, data)?;
+            typed::check_link_and_beacons(self, &plan, owner, *rtype, data)?;
         }
-        plan.propose_or_request(self, &owner, &|sets| apply_edit_action(sets, verb, &records, ttl))
+        plan.propose_or_request(self, owner, &|sets| apply_edit_action(sets, verb, &records, *ttl))
     }
 }
 
@@ -143,14 +167,11 @@ fn parse_values(
         && let Ok(rtype) = first.parse::<RecordType>()
         && (!data.is_empty() || *first == first.to_uppercase())
     {
-        if rtype.is_private() {
-            return Err(ClientError::invalid(format!("a {rtype} record has its own command")));
-        }
         // Readers join the strings of a text without spaces.
         let is_sentence = data.len() > 1 && !data.iter().any(|word| typed::text::is_quoted(word));
-        if rtype == RecordType::TXT && is_sentence {
+        if rtype == RecordType::TXT && is_sentence && typed::is_text(rtype, data) {
             let sentence = data.join(" ");
-            // Released versions have read escapes in several words only beside a quote.
+            // Escapes in several words count only beside a quote.
             if sentence.contains('"') {
                 return Ok(vec![record(rtype, &[sentence])?]);
             }

@@ -20,9 +20,10 @@ use std::net::IpAddr;
 use self::text::TypedText;
 use super::{entry, plan::EditPlan};
 use crate::{
+    api::links::NewLink,
     client::{Client, ClientError, Result, pages::file_format::is_reverse_zone},
     page::{
-        entry::Rdata,
+        entry::{Rdata, RecordSet},
         name::{Name, NameRefusal, Owner, to_ascii},
         rdata::{self, Token},
         record::RecordType,
@@ -129,6 +130,22 @@ pub(crate) fn check_record_can_answer(
     if rtype == RecordType::CNAME && owner.at(&plan.page.name).is_ok_and(is_own_name) {
         return Err(ClientError::invalid("an alias cannot point to itself"));
     }
+    Ok(())
+}
+
+/// Checks the link in a PAGE record, and warns of texts in it or in a BEACON record that lead to no node.
+pub(crate) fn check_link_and_beacons(
+    client: &mut Client,
+    plan: &EditPlan,
+    owner: &Owner,
+    rtype: RecordType,
+    data: &Rdata,
+) -> Result<()> {
+    let set = RecordSet { rtype, ttl: 0, rdata: vec![data.clone()] };
+    if let Some(link) = NewLink::in_records(&plan.page.name, owner, &[set]) {
+        client.check_links(&plan.page.selector, vec![link])?;
+    }
+    entry::warn_of_invalid_beacons(client, rtype, data);
     Ok(())
 }
 

@@ -62,7 +62,7 @@ fn render_leave_form(console: &Console<'_>, page: &DisplayedPage) -> Html {
                     (crate::console::seats::render_pruning_offer(&form))
                     (page.render_common_fields(&form))
                     div .buttons { button .danger name="act" value="leave" { (icon(Icon::Leave)) "Leave " (render_domain_name(page.title())) } }
-                    (equivalent_command(&["page", "leave", page.title()]))
+                    (equivalent_command(&["people", page.title(), "leave"]))
                 }
             }
         }

@@ -125,7 +125,8 @@ pub(crate) mod tests {
         check("act=portal-off", "portal --off");
         check("act=end-founding&page=ab&as=ann", "admit ab --done --as=ann");
         let id = "ab".repeat(32);
-        check(&format!("act=leave&page={id}"), "page leave abababab");
+        check(&format!("act=leave&page={id}"), "people abababab leave");
+        check("act=refuse&page=ab&id=cd&reason=no", "requests ab cd --refuse --reason=no");
     }
 
     #[test]

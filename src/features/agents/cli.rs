@@ -436,9 +436,9 @@ fn remove_agent(context: &mut CommandContext, name: &str, yes: bool) -> Result<(
         context
             .show_note(format!("{page} still lists the agent as {name}\nTo propose its removal:"));
         context.suggest_command(&format!(
-            "djdns propose {} delete {} AGENT",
-            shell_quote(page),
-            shell_quote(owner)
+            "djdns delete {} AGENT --page {}",
+            shell_quote(if owner.is_empty() { "@" } else { owner }),
+            shell_quote(page)
         ));
     }
     print_removed(context, 1, "agent")

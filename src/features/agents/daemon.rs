@@ -237,7 +237,7 @@ fn run_job_in_folder(
         }
     }
     let said = launcher.run_program(node, assignment, folder, &is_wanted)?;
-    let output = result_file(folder);
+    let output = folder.join(STDOUT_FILE);
     let errors = read_excerpt(&folder.join(STDERR_FILE), true);
     let note = |words: &str| match errors.trim() {
         "" => words.to_owned(),
@@ -273,18 +273,6 @@ fn run_job_in_folder(
             };
             Ok(Outcome { state: TaskState::Failed, note: note(&words), words, result: None })
         }
-    }
-}
-
-/// The file with the program's standard output. Up to 0.5 that was `output`, which a silent program may still write.
-fn result_file(folder: &Path) -> PathBuf {
-    let stdout = folder.join(STDOUT_FILE);
-    let older = folder.join("output");
-    let is_silent = fs::symlink_metadata(&stdout).is_ok_and(|file| file.len() == 0);
-    if is_silent && fs::symlink_metadata(&older).is_ok_and(|file| file.is_file()) {
-        older
-    } else {
-        stdout
     }
 }
 

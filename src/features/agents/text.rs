@@ -23,9 +23,9 @@ impl Display for AgentError {
             NameTaken { listed_as, page, name } => write!(
                 f,
                 "{listed_as} already belongs to another agent\n\
-                 Choose another name, or propose removing that agent first: `djdns propose {} delete {} AGENT`",
-                shell_quote(crate::text::display_domain(page)),
-                shell_quote(name)
+                 Choose another name, or propose removing that agent first: `djdns delete {} AGENT --page {}`",
+                shell_quote(name),
+                shell_quote(crate::text::display_domain(page))
             ),
             ProgramNeedsOperator { path } => write!(
                 f,

@@ -247,7 +247,7 @@ impl ShareCommand {
         } else {
             context.show_note("The name does not lead here yet. A member proposes that with:");
             context.suggest_command(&format!(
-                "djdns propose {page} set {name} SERVICE {}",
+                "djdns set {name} SERVICE {} --page {page}",
                 service.node
             ));
         }

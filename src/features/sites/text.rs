@@ -100,10 +100,10 @@ impl fmt::Display for SiteActionError {
         let text = match self {
             Excluded { name, page, owner, by } => format!(
                 "{name} is {}, so it cannot have a site\n\
-                 Choose another name, or first run `djdns propose {} delete {} {by}`",
+                 Choose another name, or first run `djdns delete {} {by} --page {}`",
                 if *by == RecordType::CNAME { "an alias" } else { "a shared service" },
-                quote_page_name(page),
-                shell_quote(owner)
+                shell_quote(owner),
+                quote_page_name(page)
             ),
             EmptyFolder { folder, has_left_out } => format!(
                 "{} has no files to publish\n{}To remove a site, run `djdns site unpublish NAME`",

@@ -64,7 +64,8 @@ pub(crate) fn apply_requested_edit(
 /// The refusal to take up a petition without an [`find_requested_edit`].
 pub(crate) fn ambiguous_petition_error(row: &Row) -> Failure {
     let owner = row.petition.asking().owner.to_string();
-    ProposalError::PetitionOutdated { owner, petition: row.petition.id() }.into()
+    let page = row.petition.page();
+    ProposalError::PetitionOutdated { page, owner, petition: row.petition.id() }.into()
 }
 
 /// The version that an operation replaced, with its records.

@@ -237,8 +237,7 @@ impl Display for ActionError {
             ),
             OtherPageInBundle { page, name, id } => format!(
                 "the bundle has the page {name} ({id}), not `{page}`\n\
-                 To import it, run `djdns page import {} FILE`",
-                shell_quote(name)
+                 To import it, run `djdns page carry FILE`"
             ),
             LostKeyNotParticipant { page, key } => format!(
                 "{key} is not a participant of {page}\n`djdns page participants {}` lists all participants",
@@ -300,7 +299,7 @@ impl Display for ActionError {
             ),
             IncompleteRequest { request } => format!(
                 "the request {0} is incomplete: some of its names have not arrived, or do not belong to it\n\
-                 Wait for them, or refuse it with `djdns request refuse {0} --reason TEXT`",
+                 Wait for them, or refuse it with `djdns requests PAGE {0} --refuse --reason TEXT`",
                 request.short()
             ),
             PetitionOfOtherPage { petition, its_page, name, id } => format!(

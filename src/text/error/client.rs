@@ -54,7 +54,7 @@ impl Display for ClientError {
             ),
             AlreadyParticipant { key, page, command_page } => format!(
                 "{key} is a participant of {page}\n\
-                 Participants do not send requests. Propose the change instead: `djdns propose {command_page} …`"
+                 Participants do not send requests. Propose the change instead: `djdns set NAME VALUE --page {command_page}`, or `djdns propose {command_page} …`"
             ),
             AmbiguousSigner { page, keys } => format!(
                 "several of your keys are participants of {page}: {}\nChoose one with --as",

@@ -64,7 +64,7 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
         SubpageUnknown { id, name } => advice!(
             "the page {id} is not on this machine, so its name cannot be checked";
             "The link works only if the name is {name}\n\
-             To get the page, run `djdns page import {} FILE.bundle`", shell_quote(name)
+             To get the page, run `djdns page carry FILE.bundle`"
         ),
         ReleasedNameLinked { name, parent, label } => advice!(
             "{name} stays linked to its empty page until a participant runs `djdns propose {} unlink {}`",
@@ -92,7 +92,7 @@ pub(crate) fn describe(note: &ActionNote, person: &dyn Fn(&PublicKey) -> String)
         NameserverWithoutAddress { page, server } => advice!(
             "the nameserver `{server}` is inside the page but has no address record";
             "Other nameservers will refuse the zone.\n\
-             Add an address: `djdns propose {} set {server} A ADDRESS`", shell_quote(page)
+             Add an address: `djdns set {server} ADDRESS --page {}`", shell_quote(page)
         ),
         RestoreUnchecked => advice!("it is unknown what does not work yet. Run `djdns status`"),
     }

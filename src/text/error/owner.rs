@@ -34,7 +34,7 @@ impl fmt::Display for OwnerError {
                         proposal.short()
                     ),
                     RequestSkipReason::Rejected { proposal, .. } => format!(
-                        "To refuse it: `djdns request refuse {request} --reason TEXT`\n\
+                        "To refuse it: `djdns requests {page} {request} --refuse --reason TEXT`\n\
                          A member can also change her vote: `djdns vote {page} {}`",
                         proposal.short()
                     ),
@@ -42,7 +42,7 @@ impl fmt::Display for OwnerError {
                         "Use `relink` or `unlink`, which need more votes: `djdns propose {page} unlink {}`",
                         shell_quote(name)
                     ),
-                    _ => format!("To refuse it: `djdns request refuse {request} --reason TEXT`"),
+                    _ => format!("To refuse it: `djdns requests {page} {request} --refuse --reason TEXT`"),
                 };
                 format!("the request {request} is not proposed: {}\n{remedy}", describe_obstacle(obstacle))
             }

@@ -87,17 +87,15 @@ impl Display for PageError {
                  To stop trusting it: `djdns page forget {} --untrust`",
                 shell_quote(selector)
             ),
-            MissingWithoutDaemon { name, page } => write!(
+            MissingWithoutDaemon { page, .. } => write!(
                 f,
                 "the page {page} is not here\n\
-                 `djdns serve` fetches it from peers. To import a bundle of it: `djdns page import {} FILE.bundle`",
-                shell_quote(name)
+                 `djdns serve` fetches it from peers. To import a bundle of it: `djdns page carry FILE.bundle`"
             ),
-            MissingWithoutPeers { name, page } => write!(
+            MissingWithoutPeers { page, .. } => write!(
                 f,
                 "the page {page} is not here, and {PEERS_OFF_MESSAGE}\n\
-                 To import it from a bundle: `djdns page import {} FILE.bundle`",
-                shell_quote(name)
+                 To import it from a bundle: `djdns page carry FILE.bundle`"
             ),
             OtherName { page, name, bound } => write!(
                 f,
@@ -146,7 +144,7 @@ impl Display for PageError {
                  The page was fetched starting at a later seal\n\
                  Keep a copy with `djdns page export {0} --format bundle -o FILE`, then remove the page with `djdns \
                  page forget {0}`. Fetch the other history from a peer that has it, or import a bundle of it: `djdns \
-                 page import {0} FILE`",
+                 page carry FILE`",
                 shell_quote(name)
             ),
         }

@@ -25,7 +25,7 @@ impl fmt::Display for PlanError {
             PlanError::Hidden { name, at, by: RecordType::PAGE } => write!(
                 f,
                 "a record at {} would never answer, because {} is a page of its own\n\
-                 Change the name in that page, with `djdns propose {page} …` or `djdns request {page} …`",
+                 Change the name in that page, with `--page {page}` or `djdns request {page} …`",
                 display_domain(name),
                 display_domain(at),
                 page = quote_page_name(at)

@@ -40,19 +40,21 @@ impl Display for ProposalError {
                 f,
                 "the records of `{owner}` before {} are not stored on this machine\n\
                  The page was copied from a peer without its earlier history\n\
-                 Set the records with `djdns propose {} set`",
+                 Set the records with `djdns set {} TYPE DATA --page {}`",
                 operation.short(),
+                shell_quote(owner),
                 shell_quote(page)
             ),
             NoPetition { prefix } => write!(
                 f,
                 "no request here starts with `{prefix}`. `djdns requests PAGE --all` lists a page's requests"
             ),
-            PetitionOutdated { owner, petition } => write!(
+            PetitionOutdated { page, owner, petition } => write!(
                 f,
                 "`{owner}` may have changed since the request was made, so nothing was proposed\n\
                  The request does not say which records it changes, and could remove newer records\n\
-                 Propose the change yourself, or ask for a new request. Then run `djdns request refuse {}`",
+                 Propose the change yourself, or ask for a new request. Then run `djdns requests {} {} --refuse --reason TEXT`",
+                page.short(),
                 petition.short()
             ),
             OtherName { page, name, its_name } => write!(

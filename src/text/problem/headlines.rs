@@ -57,7 +57,7 @@ pub(crate) fn headline(problem: &Problem) -> Headline<'_> {
         PageMissing { .. } => (
             9,
             "a trusted page is missing: names below it do not resolve",
-            ". See the notices, or import it with `djdns page import`",
+            ". See the notices, or import it with `djdns page carry`",
         ),
         PageDamaged { .. } => {
             (10, "a page is damaged: names below it do not resolve", NOTICES_HEADLINE)

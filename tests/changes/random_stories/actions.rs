@@ -83,7 +83,7 @@ impl Story {
         let seen = self.records(member);
         let value = self.new_value(rtype);
         let result =
-            self.propose_new(member, &format!("propose ourclub set {name} {rtype} {value}"));
+            self.propose_new(member, &format!("set --page ourclub {name} {rtype} {value}"));
 
         self.note_proposal(member, &result);
         self.model.wish(member, name, rtype, Wish::Set([value].into()), &seen);
@@ -99,7 +99,7 @@ impl Story {
         let seen = self.records(member);
         let rtype = *self.random.pick(&TYPES);
         let value = self.new_value(rtype);
-        let line = format!("propose ourclub add {} {rtype} {value}", self.name);
+        let line = format!("add --page ourclub {} {rtype} {value}", self.name);
         let result = self.propose_new(member, &line);
 
         self.note_proposal(member, &result);
@@ -109,7 +109,7 @@ impl Story {
     fn delete(&mut self, member: usize) {
         let seen = self.records(member);
         let only = *self.random.pick(&["", "A", "TXT"]);
-        let result = match self.act(member, &format!("propose ourclub delete {} {only}", self.name))
+        let result = match self.act(member, &format!("delete --page ourclub {} {only}", self.name))
         {
             Ok(result) => result,
             Err(said) => return assert!(said.contains("record to delete"), "{said}"),
@@ -145,7 +145,7 @@ impl Story {
 
     fn import(&mut self, member: usize) {
         let (file, seen) = self.edit_file(member);
-        let result = self.act(member, "propose ourclub apply zone --yes").unwrap();
+        let result = self.act(member, "names ourclub import zone --yes").unwrap();
 
         self.note_proposal(member, &result);
         self.model.import(member, &file, &seen);

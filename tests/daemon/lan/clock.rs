@@ -21,7 +21,7 @@ fn host_and_peer(lan: &Lan) -> (Node, Node) {
 /// Sets an address on the host, and waits until it is final on these nodes.
 #[track_caller]
 fn change(host: &Node, owner: &str, nodes: &[&Node]) {
-    host.types(&["propose", "club", "set", owner, "A", "192.0.2.1", "--as", "demo:alice"]);
+    host.types(&["set", "--page", "club", owner, "A", "192.0.2.1", "--as", "demo:alice"]);
     wait_until_final(owner, nodes);
 }
 
@@ -95,7 +95,7 @@ fn two_hosts_seal_although_one_clock_leapt() {
     host.run(&lan.machines[0]);
     for owner in ["one", "two", "three"] {
         let proposed =
-            host.types(&["propose", "club", "set", owner, "A", "192.0.2.1", "--as", "demo:alice"]);
+            host.types(&["set", "--page", "club", owner, "A", "192.0.2.1", "--as", "demo:alice"]);
         host.types(&["vote", "club", &proposed[..8], "--approve", "--as", "demo:bob"]);
         wait_until_final(owner, &[&host, &other]);
     }

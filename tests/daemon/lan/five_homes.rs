@@ -32,7 +32,7 @@ fn found_alone(node: &Node) -> String {
     node.types(&["key", "new", "ann"]);
     let page = node.types(&["page", "create", "ourclub", "--participant", "ann", "-q"]);
     let said = node.says(&["page", "join", "ourclub", page.trim()]);
-    node.types(&["propose", "ourclub", "set", "www", "A", ADDRESS]);
+    node.types(&["set", "--page", "ourclub", "www", "A", ADDRESS]);
     said
 }
 
@@ -105,7 +105,7 @@ fn five_friends_share_a_page_without_any_setting() {
         }
     });
 
-    let proposed = ann.types(&["propose", "ourclub", "set", "www", "A", ADDRESS, "--as", "ann"]);
+    let proposed = ann.types(&["set", "--page", "ourclub", "www", "A", ADDRESS, "--as", "ann"]);
     let proposal = &proposed[..8];
     ben.types_until(&["proposals", "ourclub"], proposal);
     ben.types(&["vote", "ourclub", proposal, "--as", "ben"]);
@@ -209,7 +209,7 @@ fn a_node_enters_the_dht_only_for_its_user() {
 
     trying.resolves("brickwindows.ff.ct", "192.0.2.42");
     trying.resolves("www.example.com", "192.0.2.250");
-    let change = ["propose", "ff.ct", "set", "new", "A", ADDRESS, "--as", "demo:alice"];
+    let change = ["set", "--page", "ff.ct", "new", "A", ADDRESS, "--as", "demo:alice"];
     for words in [&change[..], &["host", "ff.ct", "--as", "demo:alice"], &["status"], &["peers"]] {
         trying.types(words);
     }

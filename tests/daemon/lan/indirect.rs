@@ -26,8 +26,7 @@ fn a_node_heard_through_a_peer_is_not_missing() {
         Node::start_ahead(right, &leaf, 0),
     ];
     let change = |node: &Node, owner: &str| {
-        let id =
-            node.types(&["propose", "club", "set", owner, "A", "192.0.2.1", "--as", PEOPLE[0]]);
+        let id = node.types(&["set", "--page", "club", owner, "A", "192.0.2.1", "--as", PEOPLE[0]]);
         node.types(&["vote", "club", &id[..8], "--approve", "--as", PEOPLE[1]]);
     };
     share_page(&nodes, &PEOPLE);

@@ -84,7 +84,7 @@ fn everything_works_through_a_stranger() {
     ann.types(&["host", "club", "--as", "demo:alice"]);
     eve.types(&["host", "club", "--as", "demo:bob"]);
     let proposed =
-        ann.types(&["propose", "club", "set", "www", "A", "192.0.2.1", "--as", "demo:alice"]);
+        ann.types(&["set", "--page", "club", "www", "A", "192.0.2.1", "--as", "demo:alice"]);
     wait_for("the vote", || {
         eve.try_types(&["vote", "club", &proposed[..8], "--as", "demo:bob"]).is_ok()
     });

@@ -29,7 +29,7 @@ fn change(node: &Node, by: [&str; 2], owner: &str) {
 }
 
 fn change_page(node: &Node, page: &str, by: [&str; 2], owner: &str) {
-    let proposed = node.types(&["propose", page, "set", owner, "A", "192.0.2.1", "--as", by[0]]);
+    let proposed = node.types(&["set", "--page", page, owner, "A", "192.0.2.1", "--as", by[0]]);
     let operation = proposed.lines().next().expect("an id");
     node.types(&["vote", page, &operation[..8], "--approve", "--as", by[1]]);
 }

@@ -274,7 +274,7 @@ impl<'a> Soak<'a> {
             _ => (vec![approval], true),
         };
         let address = address(self.proposed);
-        let words = ["propose", "club", "set", &owner, "A", &address.to_string()];
+        let words = ["set", "--page", "club", &owner, "A", &address.to_string()];
         let proposal = self.nodes[author]
             .try_types(&[&words[..], &["--as", PEOPLE[author], "--json"]].concat());
         let proposal: Value = match proposal {

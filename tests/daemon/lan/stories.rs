@@ -106,7 +106,7 @@ fn change(alice: &Node, bob: &Node, owner: &str, address: &str) {
 /// One person proposes a name on a node, the other approves it on another. Two people propose on the two
 /// sides, because two changes by one author from the same seal leave only the newer.
 fn agree([author, other]: [(&Node, &str); 2], owner: &str, address: &str) {
-    let proposed = ["propose", "club", "set", owner, "A", address, "--as", author.1, "-q"];
+    let proposed = ["set", "--page", "club", owner, "A", address, "--as", author.1, "-q"];
     let operation = author.0.types(&proposed);
     let operation = operation.lines().next().expect("an id").trim().to_owned();
     other.0.types_until(&["proposals", "club"], &operation[..8]);

@@ -61,7 +61,7 @@ fn a_page_that_has_not_arrived_is_not_joined_twice() {
     assert!(said.starts_with("the page club. has not arrived yet"), "{said}");
     let later: [&[&str]; 6] = [
         &["host", "club", "--as", "demo:alice"],
-        &["propose", "club", "set", "www", "A", "192.0.2.1", "--as", "demo:alice"],
+        &["set", "--page", "club", "www", "A", "192.0.2.1", "--as", "demo:alice"],
         &["page", "show", "club"],
         &["page", "show", &page[..8]],
         &["page", "invite", "club"],

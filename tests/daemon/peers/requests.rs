@@ -117,7 +117,16 @@ fn a_light_copy_requests_and_hears_the_decisions() {
     }
     three.end();
     one.approves(&granted);
-    two.types(&["request", "refuse", refused.trim(), "--reason", "no banks", "--as", "demo:bob"]);
+    two.types(&[
+        "requests",
+        "ourclub",
+        refused.trim(),
+        "--refuse",
+        "--reason",
+        "no banks",
+        "--as",
+        "demo:bob",
+    ]);
     two.says(&["request", "status", &granted], "proposed as operation");
     three.run(&[&one.reached_at, &two.reached_at]);
     three.says(&["request", "status"], "no banks");

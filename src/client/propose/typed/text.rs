@@ -5,7 +5,7 @@
 //! backslash is a backslash.
 //!
 //! Quoted strings in parentheses are read as in a zone file too. `set` and `add` join several words with spaces, and read escapes in them
-//! only if they have a quote. `propose` and `request` make a string of each word, and say so, because readers join strings without
+//! only if they have a quote. `request` makes a string of each word, and says so, because readers join strings without
 //! spaces. The console's field for a text has no escapes, unless all of it is in quotes.
 
 use crate::{

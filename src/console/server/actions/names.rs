@@ -16,7 +16,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     match form.get("act") {
         "leave" => {
             let page = form.page_field()?;
-            form.command.add_arguments(&["page", "leave", &short_page]);
+            form.command.add_arguments(&["people", &short_page, "leave"]);
             accept_with_action(move |client, form| {
                 super::seats::check_departure(
                     client,

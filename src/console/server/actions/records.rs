@@ -228,9 +228,8 @@ fn remove_name(
         );
     }
 
-    let page = form.abbreviated_field("page");
-    let name = target.owner.to_string();
-    form.command.add_arguments(&["propose", &page, "delete", &name]).add_flag("below", true);
+    add_edit_command(form, false, &["delete", &target.owner.to_string()]);
+    form.command.add_flag("below", true);
     let batch = client.remove_name_recursively(&target.page, &target.owner, &plan.options)?;
     let mut result = match batch.vote_on[..] {
         [id] => outcome::describe_new_proposal(client, &target.page, id),
@@ -258,7 +257,7 @@ fn submit_revision(
         stop_following(client, target)?;
     }
 
-    let verb = if plan.needs_request() { "request" } else { "propose" };
+    let is_request = plan.needs_request();
     let outcome = revision::revise_name(client, plan, target.old_owner(), &target.owner, revision);
     let mut result = match outcome {
         Ok(RevisionOutcome::Proposal(id)) => {
@@ -277,7 +276,7 @@ fn submit_revision(
     };
 
     if !is_rename {
-        add_equivalent_command(form, verb, &target.owner, &change);
+        add_equivalent_command(form, is_request, &target.owner, &change);
     } else if change.types().is_empty() {
         let old = full_name(&target.origin, target.old_owner());
         form.command.add_arguments(&["names", "rename", &old, &target.full_name()]);
@@ -293,20 +292,19 @@ fn submit_revision(
 /// Writes the command that makes the same change, if one command does.
 fn add_equivalent_command(
     form: &mut FormSubmission<'_>,
-    verb: &str,
+    is_request: bool,
     owner: &Owner,
     change: &EntryDelta,
 ) {
-    let page = form.abbreviated_field("page");
     let owner = owner.to_string();
     if change.after.is_empty() {
-        form.command.add_arguments(&[verb, &page, "delete", &owner]);
+        add_edit_command(form, is_request, &["delete", &owner]);
         return;
     }
 
     let [rtype] = change.types()[..] else { return };
     let Some(after) = find_record_set(&change.after, rtype) else {
-        form.command.add_arguments(&[verb, &page, "delete", &owner, &rtype.to_string()]);
+        add_edit_command(form, is_request, &["delete", &owner, &rtype.to_string()]);
         return;
     };
 
@@ -320,10 +318,19 @@ fn add_equivalent_command(
     };
 
     let data = format_rdata(rtype, &data.0);
-    form.command.add_arguments(&[verb, &page, action, &owner, &rtype.to_string(), &data]);
+    add_edit_command(form, is_request, &[action, &owner, &rtype.to_string(), &data]);
     if after.ttl != before.map_or(TTL_DEFAULT, |before| before.ttl) {
         form.command.add_option("ttl", &after.ttl.to_string());
     }
+}
+
+/// Writes `set`, `add` or `delete` with its arguments, for the form's page.
+fn add_edit_command(form: &mut FormSubmission<'_>, is_request: bool, words: &[&str]) {
+    let page = form.abbreviated_field("page");
+    match is_request {
+        true => form.command.add_arguments(&["request", &page]).add_arguments(words),
+        false => form.command.add_arguments(words).add_option("page", &page),
+    };
 }
 
 /// Asks before a name stops following this machine's addresses, which would overwrite the user's change.

@@ -117,7 +117,8 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
             let id = form.required_field("id")?;
             let page = form.page_field()?;
             form.command
-                .add_arguments(&["request", "refuse", &abbreviate_if_id(&id)])
+                .add_arguments(&["requests", &abbreviate_if_id(&page), &abbreviate_if_id(&id)])
+                .add_flag("refuse", true)
                 .add_option("reason", DECLINE_REASON);
             form.back = invitation_view_url(&page);
             accept_with_action(move |client, form| {

@@ -73,7 +73,9 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             let missing = "enter a reason. The person who sent the request can read it";
             let reason = form.reason().ok_or_else(|| FormRefusal::for_field("reason", missing))?;
             let id = form.required_field("id")?;
-            form.command.add_arguments(&["request", "refuse", &id_word]);
+            form.command
+                .add_arguments(&["requests", &page_word, &id_word])
+                .add_flag("refuse", true);
             accept_with_action(move |client, form| {
                 let petition =
                     client.refuse_petition(&id, &reason, form.signing_key_name().as_deref())?;

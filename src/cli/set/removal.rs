@@ -1,32 +1,31 @@
-//! `djdns propose PAGE delete NAME`, which offers to delete the names below the name too.
+//! Deletes a whole name, and offers to delete the names below it too.
 
-use super::{batch, print_proposal};
 use crate::{
-    cli::context::CommandContext,
+    api::plan::PageToChange,
+    cli::{
+        context::CommandContext,
+        propose::{batch, print_proposal},
+    },
     client::{
-        Change, ProposeOptions, QuestionKind, Result,
-        propose::{batch::format_first_names, entry},
+        Change, ClientError, ProposeOptions, QuestionKind, Result,
+        propose::batch::format_first_names,
     },
     page::name::Owner,
-    text::shell_word::shell_quote,
     util::plural::{format_count, singular_or_plural, to_strings},
 };
 
-pub(in crate::cli) fn run(
+/// `arguments` choose the same name in a command that is suggested.
+pub(super) fn run(
     context: &mut CommandContext,
-    page: &str,
-    name: String,
+    page: &PageToChange,
+    owner: &Owner,
+    arguments: &str,
     with_below: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
-    let owner = context.page_name(page).and_then(|origin| entry::parse_owner(&origin, &name));
-    let owner = match owner {
-        Ok((owner, _)) => owner,
-        Err(error) if with_below => return Err(error),
-        // The proposal reports the error.
-        Err(_) => Owner::apex(),
-    };
-    let below = if with_below { None } else { describe_names_below(context, page, &owner) };
+    let name = owner.at(&page.name).map_err(ClientError::invalid)?.to_string();
+    let page = &page.selector;
+    let below = if with_below { None } else { describe_names_below(context, page, owner) };
     let can_ask = context.may_ask(QuestionKind::Dialogue);
     let is_accepted = match below.as_ref().filter(|_| can_ask) {
         Some(below) => {
@@ -35,17 +34,14 @@ pub(in crate::cli) fn run(
         None => with_below,
     };
     if is_accepted {
-        let proposed = context.remove_name_recursively(page, &owner, options)?;
+        let proposed = context.remove_name_recursively(page, owner, options)?;
         return batch::show(context, &proposed, false);
     }
     let proposal = context.propose(page, &Change::Delete { name, rtype: None }, options)?;
     print_proposal(context, page, &proposal)?;
     if let Some(below) = below.filter(|_| !can_ask && !context.json) {
-        let page = shell_quote(page);
-        let name = owner.to_string();
         context.show_note(format!(
-            "{below}\nTo delete everything below it too: `djdns propose {page} delete {} --below`",
-            shell_quote(&name)
+            "{below}\nTo delete everything below it too: `djdns delete {arguments} --below`"
         ));
     }
     Ok(())
