@@ -80,6 +80,16 @@ param([string]$Source, [string]$To, [switch]$NoPath, [switch]$NoMenu)
         }
     }
 
+    # The exit code 4 means that no daemon runs.
+    function Restart-Daemon($program) {
+        # Otherwise the first line on standard error would end the script.
+        $ErrorActionPreference = 'Continue'
+        $said = & $program serve --restart 2>&1 | ForEach-Object { "$_" }
+        if ($LASTEXITCODE -eq 4) { return }
+        $said | ForEach-Object { Write-Host $_ }
+        if ($LASTEXITCODE -ne 0) { Write-Host 'The daemon was not restarted. To try again, run `djdns serve --restart`.' }
+    }
+
     function Add-ToPath {
         # [Environment]::SetEnvironmentVariable would expand the %VARIABLES% in the user's PATH permanently.
         $key = [Microsoft.Win32.Registry]::CurrentUser.CreateSubKey('Environment')
@@ -146,7 +156,7 @@ param([string]$Source, [string]$To, [switch]$NoPath, [switch]$NoMenu)
     }
     if ($inMenu) { Write-Host 'Added djdns to the Start menu.' }
     if ($updated) {
-        Write-Host 'If the daemon is running, restart it with `djdns serve --restart`. Until then it runs the previous version.'
+        Restart-Daemon $program
         if ([IO.Directory]::Exists("$env:ProgramFiles\djdns-service")) {
             Write-Host 'The service has its own copy of the program. To update it, run `djdns system enable` as administrator.'
         }

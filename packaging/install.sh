@@ -167,6 +167,19 @@ update_service() {
     "$program" system update <"$input" || echo "The service still runs the previous version. To update it, run \`djdns system enable\`."
 }
 
+# Under sudo, the daemon is that of the user who called sudo. The exit code 4 means that no daemon runs.
+restart_daemon() {
+    set -- "$program" serve --restart
+    if [ "$user" = 0 ] && [ "${SUDO_USER:-root}" != root ]; then set -- sudo -H -u "$SUDO_USER" "$@"; fi
+    status=0
+    said=$("$@" 2>&1 </dev/null) || status=$?
+    case $status in
+        0) printf '%s\n' "$said" ;;
+        4) ;;
+        *) printf '%s\n' "$said" "The daemon was not restarted. To try again, run \`djdns serve --restart\`." ;;
+    esac
+}
+
 install_program() {
     case $directory:$platform in :linux-*) menu=yes ;; *) menu=no ;; esac
     if [ -z "$directory" ] && [ "$user" = 0 ]; then
@@ -202,7 +215,7 @@ install_program() {
     if [ -d /Library/djdns-service ] || grep -qsF "\"program\": \"$program\"" /var/lib/djdns-system/service.json; then
         update_service
     elif [ "$updated" = yes ]; then
-        echo "If the daemon is running, restart it with \`djdns serve --restart\`. Until then it runs the previous version."
+        restart_daemon
     fi
     check_path "$program"
     [ "$updated" = yes ] || printf '\n%s\n' "Next, run \`djdns open\` to found or join a page in your browser."

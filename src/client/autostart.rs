@@ -1,6 +1,7 @@
 //! Starts the user's daemon and `djdns watch`, now and at each login.
 
 use std::{
+    fmt::Display,
     fs, io,
     path::{self, Path, PathBuf},
     time::Duration,
@@ -130,33 +131,17 @@ impl Client {
     /// Starts the daemon and `djdns watch`, now and at each login. A daemon of the system needs no entry, and a program that
     /// runs already is not started twice. A watcher that is outdated or failing is replaced.
     pub(crate) fn start_at_login(&mut self, program: &Path) -> Result<()> {
-        let failed = |error: io::Error| {
-            ClientError::refused(format!("cannot set up the start at login\nCause: {error}"))
-        };
         let is_running = self.daemon_runs()?;
         let has_own_daemon = !self.uses_system_service()?;
         if has_own_daemon && !is_running {
             self.start_daemon(program)?;
         } else if has_own_daemon {
             let command = self.login_command(program, "serve", true)?;
-            self.enable_login_entry(AutostartProgram::Daemon, &command, false).map_err(failed)?;
+            self.enable_login_entry(AutostartProgram::Daemon, &command, false)
+                .map_err(login_setup_error)?;
         }
 
-        // Without a directory, the watcher follows the user from the service to a later node of her own.
-        let has_dir = self.location()?.source != LocationSource::Service;
-        let mut command = self.login_command(program, "watch", has_dir)?;
-        command
-            .extend(["--login".to_owned(), self.login_entry_argument(AutostartProgram::Watcher)?]);
-        self.stop_faulty_watcher()?;
-        let entry =
-            self.enable_login_entry(AutostartProgram::Watcher, &command, true).map_err(failed)?;
-        match entry.start {
-            StartOutcome::Begun => {}
-            StartOutcome::Left => autostart::start_detached(&command).map_err(failed)?,
-            StartOutcome::Failed { cause } => return Err(failed(io::Error::other(cause))),
-        }
-        self.wait_for_new_watcher();
-
+        let entry = self.start_login_watcher(&self.watcher_command(program)?)?;
         match entry.condition {
             Some(RequiredLogin::Login { user }) => self.warn(format!(
                 "systemd starts djdns only when {user} logs in, and `su` and `sudo` are no login\n\
@@ -170,6 +155,46 @@ impl Client {
             None => {}
         }
         Ok(())
+    }
+
+    /// Starts `program` in place of the login's watcher, if that watches this client's daemon and has an older version.
+    pub(super) fn replace_outdated_watcher(&mut self, program: &Path) -> Result<()> {
+        let data_dir = to_absolute_path(&self.data_dir()?)?;
+        let watches_daemon = self.location()?.source == LocationSource::Service
+            || !autostart::entries(AutostartProgram::Watcher, &data_dir).is_empty();
+        if !watches_daemon || !self.watches_at_login() || !self.is_watcher_outdated() {
+            return Ok(());
+        }
+
+        // If the entry is refused, the old watcher keeps running.
+        let command = self.watcher_command(program)?;
+        self.enable_login_entry(AutostartProgram::Watcher, &command, false)
+            .map_err(login_setup_error)?;
+        self.start_login_watcher(&command).map(drop)
+    }
+
+    fn watcher_command(&self, program: &Path) -> Result<Vec<String>> {
+        // Without a directory, the watcher follows the user from the service to a later node of her own.
+        let has_dir = self.location()?.source != LocationSource::Service;
+        let mut command = self.login_command(program, "watch", has_dir)?;
+        command
+            .extend(["--login".to_owned(), self.login_entry_argument(AutostartProgram::Watcher)?]);
+        Ok(command)
+    }
+
+    /// Starts the watcher now and at each login, in place of one that is outdated or failing.
+    fn start_login_watcher(&self, command: &[String]) -> Result<AutostartEntry> {
+        self.stop_faulty_watcher()?;
+        let entry = self
+            .enable_login_entry(AutostartProgram::Watcher, command, true)
+            .map_err(login_setup_error)?;
+        match &entry.start {
+            StartOutcome::Begun => {}
+            StartOutcome::Left => autostart::start_detached(command).map_err(login_setup_error)?,
+            StartOutcome::Failed { cause } => return Err(login_setup_error(cause)),
+        }
+        self.wait_for_new_watcher();
+        Ok(entry)
     }
 
     /// Adds an entry. It replaces this client's entry for another copy of djdns, which the user may have moved or deleted.
@@ -271,6 +296,10 @@ impl Client {
         }
         Ok(command)
     }
+}
+
+fn login_setup_error(cause: impl Display) -> ClientError {
+    ClientError::refused(format!("cannot set up the start at login\nCause: {cause}"))
 }
 
 /// The log of the daemon's launch agent on macOS. Elsewhere it is empty.

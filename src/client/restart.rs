@@ -20,7 +20,8 @@ use crate::{
 };
 
 impl Client {
-    /// Restarts the daemon as `program`, which has this library's version. A service's copy of the program is updated.
+    /// Restarts the daemon as `program`, which has this library's version. A service's copy of the program is updated, and an
+    /// older watcher of the login is replaced.
     pub(crate) fn restart_daemon(&mut self, program: &Path) -> Result<()> {
         self.disconnect();
         let Some(connection) = self.connect_to_daemon()? else {
@@ -38,6 +39,9 @@ impl Client {
         // A service manager may return before the daemon listens.
         if !self.wait_for_daemon()? {
             return Err(RestartError::NotResponding.into());
+        }
+        if let Err(error) = self.replace_outdated_watcher(program) {
+            self.warn(format!("{error}\nTo restart the watcher for notices: `djdns autostart`"));
         }
 
         match self.connect_to_current_version() {

@@ -92,6 +92,14 @@ impl Client {
         problems.map(|problem| InternalProblem::Notices(problem).into()).collect()
     }
 
+    pub(crate) fn is_watcher_outdated(&self) -> bool {
+        let holder = self.find_login_watcher().ok().flatten();
+        matches!(
+            diagnose_watcher(holder.as_ref(), VERSION)[..],
+            [NoticeProblem::WatcherOutdated { .. }]
+        )
+    }
+
     /// Ends the watcher of the login if it is outdated or failing, so that a new watcher can take its place.
     pub(crate) fn stop_faulty_watcher(&self) -> Result<()> {
         let Ok(Some(holder)) = self.find_login_watcher() else { return Ok(()) };

@@ -63,7 +63,7 @@ class Failures(lab.Test):
 
     def test_a_refused_notice_is_named(self):
         self.server.token = "tk_new"
-        self.ben.run("propose", "ourclub", "set", "wiki", "A", "192.0.2.1")
+        self.ben.run("set", "--page", "ourclub", "wiki", "A", "192.0.2.1")
         lab.wait_for(lambda: re.search("notices cannot be sent to 127.0.0.1.*403", self.status()), "the problem")
 
         self.ann.run("autostart", "--token", "tk_new")
@@ -91,6 +91,16 @@ class Failures(lab.Test):
         self.assertNotEqual(self.watcher(), old)
         self.assertNotIn("notices", self.status())
 
+    def test_a_restart_replaces_only_an_outdated_watcher(self):
+        old = self.watcher()
+        self.ann.run("serve", "--restart")
+        self.assertEqual(self.watcher(), old)
+
+        self.lock.write_text(re.sub(r'"version":"[^"]*"', '"version":"0.0.1"', self.lock.read_text()))
+        self.ann.run("serve", "--restart")
+        self.assertNotEqual(self.watcher(), old)
+        self.assertNotIn("notices", self.status())
+
     def test_the_watcher_follows_an_update(self):
         program, update = self.ann.folder / "djdns", self.ann.folder / "update"
         os.kill(self.watcher(), signal.SIGKILL)
@@ -101,7 +111,7 @@ class Failures(lab.Test):
 
         shutil.copy(lab.DJDNS, update)
         update.replace(program)
-        self.ben.run("propose", "ourclub", "set", "news", "A", "192.0.2.1")
+        self.ben.run("set", "--page", "ourclub", "news", "A", "192.0.2.1")
         self.arrives("news")
         self.assertEqual(os.stat(f"/proc/{self.watcher()}/exe").st_ino, program.stat().st_ino)
         self.assertIsNone(watcher.poll())
@@ -112,7 +122,7 @@ class Failures(lab.Test):
             self.ann.run("host", club)
             self.ann.spawn("djdns", "watch", "--no-desktop", "--club", club, "--url", f"{TOPIC}-clubs?auth=secret", **QUIET)
         for club in ("chess", "choir"):
-            self.ann.run("propose", club, "set", "www", "A", "192.0.2.1", "--no-vote")
+            self.ann.run("set", "--page", club, "www", "A", "192.0.2.1", "--no-vote")
             self.arrives(f"^djdns: {club}: A vote waits")
 
     def test_a_click_opens_the_console(self):
@@ -121,7 +131,7 @@ class Failures(lab.Test):
         browser.write_text(f'#!/bin/sh\necho "$1" > {opened}\n')
         browser.chmod(0o755)
         self.ben.spawn("djdns", "watch", **QUIET)
-        self.ann.run("propose", "ourclub", "set", "blog", "A", "192.0.2.1")
+        self.ann.run("set", "--page", "ourclub", "blog", "A", "192.0.2.1")
 
         lab.wait_for(lambda: int(self.ben.execute("dunstctl", "count", "displayed").stdout), "the notice")
         self.ben.execute("dunstctl", "action")
