@@ -39,7 +39,7 @@ pub(crate) mod hooks;
 mod inbox;
 pub(crate) mod input;
 mod join;
-mod json;
+pub(crate) mod json;
 mod key;
 mod logs;
 mod machines;

@@ -47,15 +47,11 @@ pub struct ChangeDetails {
     pub diffs: Vec<ChangeDiff>,
     /// In a timeline, the number of further changes in the same seal that are not listed.
     pub more_in_seal: usize,
-    #[serde(default)]
     pub requests: CitedRequests,
     /// The first new links of open operations. Links that cannot work come first.
-    #[serde(default)]
     pub links: Vec<CheckedLink>,
-    #[serde(default)]
     pub remarks: Vec<VoterWarning>,
     /// The served records that an open change leaves without a target.
-    #[serde(default)]
     pub dead_targets: Vec<crate::page::relations::NameReference>,
     /// The work of other people that an open change undoes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -70,7 +66,7 @@ impl ChangeDetails {
     pub(crate) fn is_wish_of(&self, member: RawKey) -> bool {
         match self.votes.as_ref().and_then(|votes| votes.agreed.named.first()) {
             Some(voter) if self.withdrawal.is_some() && self.tense != ChangeTense::Wanted => {
-                PublicKey::parse(&voter.key).is_ok_and(|voter| voter.raw() == member)
+                voter.key.raw() == member
             }
             _ => self.author == member,
         }
@@ -161,7 +157,6 @@ pub struct RequestOrigin {
     /// The voter whose word this is. `None` if this node holds the signed request, and the operations fit it.
     pub claimed_by: Option<RawKey>,
     /// Who the requester is, if the request is a zone file that needs votes.
-    #[serde(default)]
     pub zone_sender: Option<super::zone_sender::ZoneSenderStatus>,
 }
 
@@ -415,7 +410,6 @@ pub struct RosterForecast {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) departure: Option<Box<super::seats::DepartureForecast>>,
     /// For a batch, the seconds from one of its changes to the next. Otherwise 0.
-    #[serde(default)]
     pub(crate) seal_interval: u32,
     /// For a batch of removals that is too long to check name by name.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -52,6 +52,7 @@ pub struct PageInbox {
 /// A proposal that another proposal has replaced, or will replace.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SupersededProposal {
+    pub page: Name,
     pub id: Id,
     pub subject: OperationSubject,
     /// The other proposal, with its author and subject if they are known.

@@ -10,7 +10,7 @@ use super::report::{BatchReport, OperationReport};
 use crate::{
     governance::{ballot::Choice, petition::edit::Edit},
     id::Id,
-    key::RawKey,
+    key::{PublicKey, RawKey},
     time::Timestamp,
 };
 
@@ -59,32 +59,26 @@ pub struct VoteSummary {
     /// Whether it has enough votes, and no conflicting proposal has more.
     pub is_accepted: bool,
     /// The choices of the viewers. A viewer who voted on only a part of a batch has none.
-    pub own: Vec<(String, Choice)>,
+    pub own: Vec<(PublicKey, Choice)>,
     /// Whether other operations of the batch have other votes.
     pub is_uneven: bool,
     /// Beside [`MissingApprovals::About`], the strongest delegates each of whose votes would be enough.
-    #[serde(default)]
-    pub(crate) deciders: Vec<String>,
+    pub(crate) deciders: Vec<PublicKey>,
     /// Whether a viewer carries lent votes, and her vote would be enough.
-    #[serde(default)]
     pub(crate) viewer_decides: bool,
     /// The first long absent members without whom it cannot pass, each with the length of the absence.
-    #[serde(default)]
-    pub(crate) absent: Vec<(String, Duration)>,
-    #[serde(default)]
+    pub(crate) absent: Vec<(PublicKey, Duration)>,
     pub(crate) more_absent: usize,
     /// How the lent votes of the viewers count.
-    #[serde(default)]
     pub(crate) lent: Vec<LentVote>,
     /// On a large page, the share of all power that still has to agree, in basis points. Otherwise 0.
-    #[serde(default)]
     pub(crate) lacking_bp: u16,
 }
 
 /// How a lent vote counts on a proposal, in basis points of that vote.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct LentVote {
-    pub lender: String,
+    pub lender: PublicKey,
     /// Each share with the members whose ballots cast it.
     pub agreed: (u16, VoterGroup),
     pub against: (u16, VoterGroup),
@@ -98,22 +92,22 @@ pub struct VoterGroup {
     pub more: usize,
 }
 
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Voter {
-    pub key: String,
+    pub key: PublicKey,
     /// The reason that came with the vote.
     pub reason: String,
     /// Whether lent power counts with the vote.
     pub has_lent_power: bool,
     /// The delegates of a participant who has not voted and is away.
-    pub lends_to: Vec<String>,
+    pub lends_to: Vec<PublicKey>,
 }
 
 /// The further approvals that a proposal needs (G8).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MissingApprovals {
     /// Any `most` votes are enough, and `least` votes if they are the right participants' votes, such as `enough`.
-    Between { least: usize, most: usize, enough: Vec<String> },
+    Between { least: usize, most: usize, enough: Vec<PublicKey> },
     /// An estimate of `Between`, because votes are lent and too many participants are missing to try each combination.
     About { least: usize, most: usize },
     /// The missing votes are not enough. A participant who is against has to agree.
@@ -148,18 +142,25 @@ pub struct FinalChange<R> {
     pub review: R,
     /// The time of the seal.
     pub time: Timestamp,
-    /// Whether it changed only records, so that `djdns propose PAGE revert` undoes it.
+    /// Whether it changed only records, so that `djdns undo` undoes it.
     pub can_undo: bool,
     /// The keys in this row that have been replaced since.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) replaced_keys: Vec<ReplacedKey>,
 }
 
-/// A key that a member had, and her newest key. Both are written as `did:key:…`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+/// A key that a member had, and her newest key.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct ReplacedKey {
-    pub old: String,
-    pub newest: String,
+    pub old: PublicKey,
+    pub newest: PublicKey,
+}
+
+impl Voter {
+    /// A voter without a reason or lent power.
+    pub(crate) fn new(key: PublicKey) -> Voter {
+        Voter { key, reason: String::new(), has_lent_power: false, lends_to: Vec::new() }
+    }
 }
 
 impl VoterGroup {

@@ -263,7 +263,7 @@ fn render_lent_votes(review: &ChangeReview, known: &KeyNames) -> String {
         review.votes.iter().flat_map(|votes| votes.agreed.named.iter().chain(&votes.against.named));
     let names: Vec<String> = voters
         .filter(|voter| voter.has_lent_power)
-        .map(|voter| known.name_or_abbreviation(&voter.key))
+        .map(|voter| known.display_name(&voter.key))
         .collect();
     if names.is_empty() {
         String::new()

@@ -11,6 +11,7 @@ use serde::Serialize;
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
+    json::inbox::InboxJson,
     output::{self, TerminalStyle, TextColor},
     page::successors::{self, SuccessionJson},
     proposals::{self, cards::TerminalCardRenderer, single},
@@ -20,7 +21,7 @@ use crate::{
     api::{
         item::VotableItem,
         proposal::vote_target_ids,
-        report::{InboxReport, Removed, peers::OfferedPage},
+        report::{Removed, peers::OfferedPage},
     },
     client::{
         self, Batch, ClientError, PageInbox, Petition, Proposal, QuestionKind, Result,
@@ -92,9 +93,9 @@ fn proposal_id(text: &str) -> Result<String, String> {
 
 /// The JSON output.
 #[derive(Serialize)]
-struct InboxWithNoticesJson {
+struct InboxWithNoticesJson<'a> {
     #[serde(flatten)]
-    inbox: InboxReport,
+    inbox: InboxJson<'a>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     notices: Vec<Notice>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -127,7 +128,7 @@ impl InboxCommand {
             return match waiting[..] {
                 [inbox] => output::print_json(&retry::ReportWithSetbacks::new(
                     InboxWithNoticesJson {
-                        inbox: InboxReport::from(inbox),
+                        inbox: InboxJson::from(inbox),
                         notices,
                         renewals: renewals.iter().map(SuccessionJson::new).collect(),
                     },

@@ -2,6 +2,10 @@
 //!
 //! JSON always has whole keys and ids, and names with their final dot.
 
+pub(crate) mod inbox;
+pub(crate) mod petitions;
+pub(crate) mod proposals;
+
 use std::net::SocketAddr;
 
 use serde::Serialize;

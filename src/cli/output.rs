@@ -166,7 +166,7 @@ pub(crate) fn print_json<T: Serialize>(value: &T) -> Result<()> {
     print(&(text + "\n"))
 }
 
-/// The released reports of these values, for JSON.
+/// The JSON view of each value.
 pub(crate) fn to_json_reports<'a, T, R: From<&'a T>>(values: &'a [T]) -> Vec<R> {
     values.iter().map(R::from).collect()
 }

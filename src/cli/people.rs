@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
+    json::proposals::{BatchJson, ProposalJson},
     members,
     output::{self, TextColor},
     page::invite,
@@ -20,11 +21,7 @@ use super::{
     table::{TextTable, text_cell},
 };
 use crate::{
-    api::{
-        change::OperationSubject,
-        report::{BatchReport, OperationReport},
-        request::PageSelector,
-    },
+    api::{change::OperationSubject, request::PageSelector},
     client::{ProposalState, ProposeOptions, Result, SignOptions, participant, signing::KeyNames},
     clock,
     text::{display_domain, plain_text::format_list_item, shell_word::quote_page_name},
@@ -225,10 +222,10 @@ struct PeopleJson<'a> {
     page_id: String,
     members: Vec<PersonJson<'a>>,
     /// The proposals that change members or rules.
-    proposals: Vec<OperationReport>,
+    proposals: Vec<ProposalJson<'a>>,
     /// The batches that admit or remove many people.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    batches: Vec<BatchReport>,
+    batches: Vec<BatchJson>,
     requests: Vec<PersonJson<'a>>,
 }
 

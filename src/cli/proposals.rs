@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::{
     args,
     context::CommandContext,
+    json::proposals::{BatchJson, ProposalJson},
     output::{self, TerminalStyle, TextColor, sanitize},
     sentences,
     table::{TextTable, number_cell, text_cell},
@@ -17,7 +18,7 @@ use crate::{
     api::{
         change::{DiffLine, OperationSubject},
         proposal::{RivalProposal, vote_target_ids},
-        report::{Away, BatchReport, OperationReport, Power},
+        report::{Away, Power},
         request::PageSelector,
         review::VoteSummary,
         sentence::ChangeReview,
@@ -100,11 +101,11 @@ STATES
 
 /// The JSON output of `proposals`.
 #[derive(Serialize)]
-struct ProposalsJson {
+struct ProposalsJson<'a> {
     page: String,
-    batches: Vec<BatchReport>,
+    batches: Vec<BatchJson>,
     /// Operations outside batches; with `--batch`, those of the batch.
-    operations: Vec<OperationReport>,
+    operations: Vec<ProposalJson<'a>>,
     /// The number of operations that are not listed.
     more: usize,
 }

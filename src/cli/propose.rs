@@ -10,6 +10,7 @@ use clap::{Args, Subcommand};
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
+    json::proposals::ProposalJson,
     members,
     output::{self, TerminalStyle},
     page::accept,
@@ -23,7 +24,6 @@ use super::{
 use crate::{
     api::{
         change::{DiffLine, SiteChange},
-        report::OperationReport,
         request::PageSelector,
     },
     client::{
@@ -352,7 +352,7 @@ pub(crate) fn print_proposal(
     operation: &Proposal,
 ) -> Result<()> {
     if context.json {
-        return output::print_json(&OperationReport::from(operation));
+        return output::print_json(&ProposalJson::from(operation));
     }
     // The command has only taken an earlier change back, so there is nothing to vote on.
     if operation.state == ProposalState::Withdrawn && operation.changes_records() {

@@ -9,13 +9,14 @@ use clap::{Args, Subcommand};
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
+    json::petitions::PetitionJson,
     output::{self, TextColor},
     requests,
     subpage::SubpageArgs,
     zone,
 };
 use crate::{
-    api::{petition::PetitionOrigin, report::PetitionReport, request::PageSelector},
+    api::{petition::PetitionOrigin, request::PageSelector},
     client::{
         Change, ClientError, NewRecord, Petition, RequestOptions, Result, demo_names,
         petition::{RequestedChange, parse_page_id, zone::request_zone},
@@ -406,7 +407,7 @@ fn send(
 
 pub(super) fn show_sent(context: &mut CommandContext, report: &Petition) -> Result<()> {
     if context.json {
-        return output::print_json(&PetitionReport::from(report));
+        return output::print_json(&PetitionJson::from(report));
     }
     // The command has only taken earlier requests back.
     if report.is_withdrawn() {
@@ -436,7 +437,7 @@ pub(super) fn show_sent(context: &mut CommandContext, report: &Petition) -> Resu
 fn show_own_requests(context: &mut CommandContext) -> Result<()> {
     let own = context.own_petitions()?;
     if context.json {
-        return output::print_json(&output::to_json_reports::<_, PetitionReport>(&own));
+        return output::print_json(&output::to_json_reports::<_, PetitionJson>(&own));
     }
     if own.is_empty() {
         context.show_note(
@@ -459,7 +460,7 @@ fn show_own_requests(context: &mut CommandContext) -> Result<()> {
 
 fn show(context: &mut CommandContext, report: &Petition) -> Result<()> {
     if context.json {
-        return output::print_json(&PetitionReport::from(report));
+        return output::print_json(&PetitionJson::from(report));
     }
     let known = KeyNames::load(context);
     output::print_wrapped(&requests::render(

@@ -9,6 +9,7 @@ use self::decide::BulkDecision;
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
+    json::petitions::PetitionJson,
     output::{self, TerminalStyle, TextColor, sanitize},
     proposals::render_diff_line,
     sentences,
@@ -17,7 +18,6 @@ use super::{
 use crate::{
     api::{
         petition::{HostResponse, mark::TriageMark},
-        report::PetitionReport,
         request::PageSelector,
         sentence::ChangeReview,
     },
@@ -31,7 +31,7 @@ use crate::{
     clock,
     text::request::{self, RequestProgress},
     time::{self, Timestamp, left as time_left},
-    util::plural::{format_count, to_strings},
+    util::plural::format_count,
 };
 
 mod decide;
@@ -98,26 +98,26 @@ pub(crate) struct RequestsCommand {
 
 /// The JSON output of `requests`.
 #[derive(Serialize)]
-struct RequestsJson {
+struct RequestsJson<'a> {
     page: String,
-    petitions: Vec<MarkedRequestJson>,
+    petitions: Vec<MarkedRequestJson<'a>>,
 }
 
 /// A request in JSON, with what a moderator sorts it by.
 #[derive(Serialize)]
-struct MarkedRequestJson {
+struct MarkedRequestJson<'a> {
     #[serde(flatten)]
-    report: PetitionReport,
+    report: PetitionJson<'a>,
     #[serde(skip_serializing_if = "Option::is_none")]
     mark: Option<&'static str>,
     /// Other requests for its names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    related: Vec<String>,
+    related: Vec<Id>,
 }
 
-impl From<&Petition> for MarkedRequestJson {
-    fn from(petition: &Petition) -> MarkedRequestJson {
-        let related = to_strings(petition.related.iter().map(|other| other.id));
+impl<'a> From<&'a Petition> for MarkedRequestJson<'a> {
+    fn from(petition: &'a Petition) -> MarkedRequestJson<'a> {
+        let related = petition.related.iter().map(|other| other.id).collect();
         MarkedRequestJson {
             report: petition.into(),
             mark: petition.triage_mark().map(TriageMark::as_str),

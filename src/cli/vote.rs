@@ -8,12 +8,13 @@ use serde::Serialize;
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
-    input, output,
+    input,
+    json::proposals::{BatchJson, ProposalJson},
+    output,
     proposals::{self, ProposalDisplayData, ProposalsCommand},
 };
 use crate::{
     api::{
-        report::{BatchReport, OperationReport},
         request::PageSelector,
         sentence::ChangeReview,
         vote::{NameScope, ReviewPayload, TallyOverview},
@@ -146,9 +147,9 @@ fn page_of_proposal(context: &mut CommandContext, word: &str) -> Result<Option<S
 
 /// The JSON output of `vote` on several operations.
 #[derive(Serialize)]
-struct MultiVoteJson {
-    operations: Vec<OperationReport>,
-    batches: Vec<BatchReport>,
+struct MultiVoteJson<'a> {
+    operations: Vec<ProposalJson<'a>>,
+    batches: Vec<BatchJson>,
 }
 
 /// Prints the vote counts. A single operation or batch is one object.

@@ -170,7 +170,7 @@ fn change_row(
         @if change.can_undo && !place.seats.is_empty() { (render_undo_form(console, place, &review.id.to_string())) }
     };
     row(
-        avatar(&voice.person_name(review.sponsor_key())),
+        avatar(&voice.person_name(&review.sponsor_key())),
         voice.render_proposal_sentence(review),
         about,
         html! {},

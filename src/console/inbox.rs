@@ -93,7 +93,7 @@ pub(crate) fn render_waiting_rows(console: &mut Console<'_>, most: usize) -> Htm
                 @if review.votes.is_none() { p { "A request to " (render_domain_name(&page.name)) } }
                 (render_votes_and_details(voice, review))
             };
-            let picture = avatar(&voice.person_name(review.sponsor_key()));
+            let picture = avatar(&voice.person_name(&review.sponsor_key()));
             rows.push(row(picture, title, about, icon(Icon::Forward)));
         }
     }
@@ -238,7 +238,7 @@ fn render_ended_proposal_row(
     reviews: &ReviewsById,
 ) -> Option<Html> {
     let review = reviews.get(item.id())?;
-    let picture = avatar(&voice.person_name(review.sponsor_key()));
+    let picture = avatar(&voice.person_name(&review.sponsor_key()));
     Some(row(
         picture,
         voice.render_proposal_sentence(review),

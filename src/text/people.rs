@@ -60,7 +60,7 @@ impl DisplayNames {
         people
     }
 
-    /// For logs, JSON and released reports, which have no names.
+    /// For logs and JSON, which have no names.
     pub(crate) fn unnamed() -> DisplayNames {
         DisplayNames::default().with_full_keys()
     }
@@ -84,7 +84,7 @@ impl DisplayNames {
     /// A name that a person has chosen comes as `ben (z6MkAbcd…)`, because several people can choose the same name.
     #[must_use]
     pub fn shortened(mut self) -> DisplayNames {
-        // Among thousands, a reader cannot know every namesake. A daemon before 0.8 also cuts its list here.
+        // Among thousands, a reader cannot know every namesake.
         if self.names.len() >= PEOPLE_TOLD_MAX {
             return self;
         }
@@ -121,10 +121,11 @@ impl DisplayNames {
     pub(crate) fn with_replaced_keys(&self, replaced: &[ReplacedKey]) -> Cow<'_, DisplayNames> {
         let mut people = Cow::Borrowed(self);
         for key in replaced {
-            if self.known(&key.old).is_none()
-                && let Some(name) = self.known(&key.newest)
+            let old = key.old.to_string();
+            if self.known(&old).is_none()
+                && let Some(name) = self.known(&key.newest.to_string())
             {
-                people.to_mut().names.insert(key.old.clone(), format!("{name} (old key)"));
+                people.to_mut().names.insert(old, format!("{name} (old key)"));
             }
         }
         people

@@ -82,10 +82,12 @@ impl ChangeReview {
     }
 
     /// The key of the person whose wish it is: its author, or after she has taken it back, a member who has approved it.
-    pub(crate) fn sponsor_key(&self) -> &str {
+    pub(crate) fn sponsor_key(&self) -> String {
         match self.votes.as_ref().and_then(|votes| votes.agreed.named.first()) {
-            Some(voter) if self.is_taken_back && self.tense != ChangeTense::Wanted => &voter.key,
-            _ => &self.author,
+            Some(voter) if self.is_taken_back && self.tense != ChangeTense::Wanted => {
+                voter.key.to_string()
+            }
+            _ => self.author.clone(),
         }
     }
 
@@ -96,15 +98,19 @@ impl ChangeReview {
     }
 
     /// The keys of its author, its voters and the people in its sentences, with repeats.
-    pub(crate) fn mentioned_keys(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn mentioned_keys(&self) -> impl Iterator<Item = String> {
         let groups =
             self.votes.iter().flat_map(|votes| [&votes.agreed, &votes.against, &votes.missing]);
-        let voters = groups.flat_map(|group| &group.named).map(|voter| voter.key.as_str());
-        self.description.mentioned_keys().chain([self.author.as_str()]).chain(voters)
+        let voters = groups.flat_map(|group| &group.named).map(|voter| voter.key.to_string());
+        self.description
+            .mentioned_keys()
+            .chain([self.author.as_str()])
+            .map(str::to_owned)
+            .chain(voters)
     }
 
     pub fn sentence(&self, reader: ReaderContext<'_>) -> RichText {
-        self.description.sentence(self.sponsor_key(), self.tense, reader)
+        self.description.sentence(&self.sponsor_key(), self.tense, reader)
     }
 
     /// The sentence, and then a line for each part and each note.
@@ -137,14 +143,15 @@ impl VoterGroup {
         if self.named.is_empty() {
             return format_number_with_noun(self.more, "member").into();
         }
-        let people = self.named.iter().map(|voter| SentencePart::Person(voter.key.clone()).into());
+        let people =
+            self.named.iter().map(|voter| SentencePart::Person(voter.key.to_string()).into());
         RichText::list(people, self.more, last)
     }
 }
 
 impl Voter {
     fn reason(&self) -> RichText {
-        words![SentencePart::Person(self.key.clone()), ": ", quote_user_text(&self.reason)]
+        words![SentencePart::Person(self.key.to_string()), ": ", quote_user_text(&self.reason)]
     }
 }
 
@@ -193,7 +200,7 @@ impl VoteSummary {
             }
             Some(MissingApprovals::About { .. }) if !self.deciders.is_empty() => {
                 let people =
-                    self.deciders.iter().map(|key| SentencePart::Person(key.clone()).into());
+                    self.deciders.iter().map(|key| SentencePart::Person(key.to_string()).into());
                 let people = RichText::list(people, 0, "or");
                 vec![words!["With lent votes, a vote from ", people, " would be enough."]]
             }
@@ -224,7 +231,7 @@ impl VoteSummary {
             }
             Some(MissingApprovals::Between { least, most, enough }) => {
                 let mut sentences = vec![words![votes(*least, *most), ", depending on who votes."]];
-                let people = enough.iter().map(|key| SentencePart::Person(key.clone()).into());
+                let people = enough.iter().map(|key| SentencePart::Person(key.to_string()).into());
                 if !enough.is_empty() {
                     let of = if *least == 1 { "A vote from " } else { "Votes from " };
                     sentences.push(words![
@@ -239,7 +246,7 @@ impl VoteSummary {
         if !self.absent.is_empty() {
             let people = self.absent.iter().map(|(key, time)| {
                 let unseen = format!(" (not seen for {})", lasted(time.as_secs()));
-                words![SentencePart::Person(key.clone()), unseen]
+                words![SentencePart::Person(key.to_string()), unseen]
             });
             let people = RichText::list(people, self.more_absent, "and");
             sentences.push(words!["It cannot pass without long absent members: ", people, "."]);
@@ -260,17 +267,26 @@ impl VoteSummary {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::sentence::tests::reader;
+    use crate::{
+        key::{PublicKey, SecretKey},
+        text::people::DisplayNames,
+    };
 
-    fn group(keys: &[&str], more: usize) -> VoterGroup {
-        let voter = |key: &&str| Voter { key: (*key).to_owned(), ..Voter::default() };
-        VoterGroup { named: keys.iter().map(voter).collect(), more }
+    fn key(name: &str) -> PublicKey {
+        SecretKey::from_seed(Id::hash(&[name.as_bytes()]).as_bytes()).public()
+    }
+
+    fn group(names: &[&str], more: usize) -> VoterGroup {
+        VoterGroup { named: names.iter().map(|name| Voter::new(key(name))).collect(), more }
     }
 
     #[test]
     fn votes_are_described_as_people() {
+        let names = ["ben", "a", "b", "c"].map(|name| (key(name).to_string(), name.to_owned()));
+        let own = key("me").to_string();
+        let reader = ReaderContext { people: &DisplayNames::new(names), own: Some(&own) };
         let outlook = |missing: VoterGroup, least, most, enough: &[&str]| {
-            let enough = enough.iter().map(|key| (*key).to_owned()).collect();
+            let enough = enough.iter().map(|name| key(name)).collect();
             let needed = Some(MissingApprovals::Between { least, most, enough });
             let votes = VoteSummary {
                 agreed: group(&["me", "ben"], 0),
@@ -278,7 +294,7 @@ mod tests {
                 needed,
                 ..VoteSummary::default()
             };
-            votes.line(reader()).strip_prefix("You and ben agreed. ").unwrap().to_owned()
+            votes.line(reader).strip_prefix("You and ben agreed. ").unwrap().to_owned()
         };
         let three = || group(&["a", "b", "c"], 0);
         assert_eq!(outlook(three(), 1, 1, &[]), "1 more vote is needed, from a, b or c.");

@@ -201,7 +201,7 @@ impl LentVote {
         }
 
         let parts = RichText::list(parts, 0, "and");
-        words![SentencePart::Possessive(self.lender.clone()), " lent vote: ", parts, "."]
+        words![SentencePart::Possessive(self.lender.to_string()), " lent vote: ", parts, "."]
     }
 }
 

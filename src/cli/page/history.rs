@@ -117,8 +117,7 @@ fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet
         }
     }
 
-    let on_cards =
-        cards.cards.iter().flat_map(|(_, review)| review.mentioned_keys()).map(str::to_owned);
+    let on_cards = cards.cards.iter().flat_map(|(_, review)| review.mentioned_keys());
     keys.into_iter().map(PublicKey::to_string).chain(on_cards).collect_tree()
 }
 

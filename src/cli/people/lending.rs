@@ -14,6 +14,7 @@ use crate::{
         table::{TextTable, number_cell, text_cell},
     },
     client::{Result, attendance::MemberListLength, signing::KeyNames, vote_flow::sole_key},
+    id::Id,
     key::PublicKey,
     text::{plain_text::format_list_item, sentence::ReaderContext, shell_word::quote_page_name},
     util::plural::{format_count, format_padded_percent},
@@ -59,8 +60,8 @@ struct LoanJson {
 
 #[derive(Serialize)]
 struct LentVoteJson {
-    proposal: String,
-    lender: String,
+    proposal: Id,
+    lender: PublicKey,
     agreed_bp: u16,
     against_bp: u16,
 }
@@ -124,8 +125,8 @@ pub(super) fn show(context: &mut CommandContext, club: &str, key: Option<&str>) 
             is_silent: carrier.is_silent,
         });
         let vote_rows = lent_votes.iter().map(|(review, vote)| LentVoteJson {
-            proposal: review.id.to_string(),
-            lender: vote.lender.clone(),
+            proposal: review.id,
+            lender: vote.lender,
             agreed_bp: vote.agreed.0,
             against_bp: vote.against.0,
         });

@@ -15,21 +15,23 @@ use crate::{
     },
     cli::{context::CommandContext, output},
     client::{ErrorKind, ProposalList, ProposalState, Result},
+    id::Id,
+    key::PublicKey,
     text::review::standing,
 };
 
 /// The JSON output. The lists are empty if the page no longer remembers the proposal.
 #[derive(Serialize)]
-struct SingleListing {
-    id: String,
-    page_id: String,
+struct SingleListing<'a> {
+    id: Id,
+    page_id: Id,
     /// `None` for a batch whose changes are in several states.
     state: Option<&'static str>,
     /// The keys of the first members without a vote, and the number of the rest.
-    not_voted: Vec<String>,
+    not_voted: Vec<PublicKey>,
     not_voted_more: usize,
     #[serde(flatten)]
-    listing: ProposalsJson,
+    listing: ProposalsJson<'a>,
 }
 
 pub(crate) fn show(context: &mut CommandContext, place: &ProposalPlace) -> Result<()> {
@@ -62,8 +64,8 @@ fn print_json(
     let operations = output::to_json_reports(&proposals);
 
     output::print_json(&SingleListing {
-        id: place.id.to_string(),
-        page_id: place.page.to_string(),
+        id: place.id,
+        page_id: place.page,
         state: card.state.map(ProposalState::as_str),
         not_voted: card.not_voted.named.into_iter().map(|voter| voter.key).collect(),
         not_voted_more: card.not_voted.more,

@@ -75,7 +75,7 @@ impl CardRenderer<'_, '_> {
         html! {
             article .card .proposal id={ "p" (id.short()) } tabindex="-1" {
                 header {
-                    (avatar(&voice.person_name(review.map_or(author.as_str(), ChangeReview::sponsor_key))))
+                    (avatar(&voice.person_name(&review.map_or_else(|| author.clone(), ChangeReview::sponsor_key))))
                     div {
                         h3 {
                             @match review {

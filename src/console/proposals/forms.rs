@@ -12,6 +12,7 @@ use crate::{
         ui::{Icon, icon, labelled_field},
     },
     governance::ballot::Choice,
+    key::PublicKey,
 };
 
 /// A field that is not shown.
@@ -33,9 +34,10 @@ fn render_target_fields(place: VotingContext<'_>, id: &str) -> Html {
 }
 
 /// "You approved this", for each of the user's keys that has voted.
-pub(crate) fn render_own_votes(voice: SentenceRenderer<'_>, own: &[(String, Choice)]) -> Html {
+pub(crate) fn render_own_votes(voice: SentenceRenderer<'_>, own: &[(PublicKey, Choice)]) -> Html {
     html! {
         @for (key, choice) in own {
+            @let key = &key.to_string();
             @let (tone, symbol, verb) = match choice {
                 Choice::Approve => (StatusTone::Good, Icon::Check, " approved this"),
                 _ => (StatusTone::Bad, Icon::Cross, " rejected this"),
@@ -54,11 +56,11 @@ pub(crate) fn render_vote_form(
     console: &Console<'_>,
     place: VotingContext<'_>,
     id: &str,
-    own: &[(String, Choice)],
+    own: &[(PublicKey, Choice)],
     is_taken_back: bool,
 ) -> Html {
     let choice =
-        |seat: &OwnKey| own.iter().find(|(key, _)| *key == seat.key).map(|(_, choice)| *choice);
+        |seat: &OwnKey| own.iter().find(|(key, _)| *key == seat.public).map(|(_, choice)| *choice);
     let mut seats = place.seats.to_vec();
     seats.sort_by_key(|seat| choice(seat).is_some());
     let is_done = seats.iter().all(|seat| choice(seat).is_some());

@@ -9,6 +9,7 @@ use crate::{
         markup::render_untrusted_text,
         ui::{Icon, icon, progress_bar},
     },
+    key::PublicKey,
     text::sentence::{format_number, format_number_with_noun},
 };
 
@@ -37,7 +38,8 @@ pub(crate) fn render_tally(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> 
     }
 }
 
-fn render_voter_name(voice: SentenceRenderer<'_>, key: &str) -> Html {
+fn render_voter_name(voice: SentenceRenderer<'_>, key: &PublicKey) -> Html {
+    let key = &key.to_string();
     html! { @if voice.is_own_key(key) { "you" } @else { (render_untrusted_text(&voice.person_name(key))) } }
 }
 

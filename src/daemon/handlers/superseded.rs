@@ -225,6 +225,7 @@ fn build_report_row(
     let subject = |said: &Statement| Some(operations::describe_subject(page, said.as_operation()?));
     let other = operations::read_statement(node, by);
     Some(SupersededProposal {
+        page: page.page().name().clone(),
         id: statement.id(),
         subject: subject(statement)?,
         by: *by,

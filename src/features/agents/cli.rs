@@ -22,11 +22,12 @@ use super::{
     limits::MESSAGE_TEXT_BYTES_MAX,
 };
 use crate::{
-    api::{report::OperationReport, request::PageSelector},
+    api::request::PageSelector,
     cli::{
         args,
         context::CommandContext,
         input,
+        json::proposals::ProposalJson,
         out::OutputDestination,
         output::{self, TextColor, sanitize},
         propose::{self, ProposerArgs},
@@ -357,10 +358,10 @@ fn print_removed(context: &CommandContext, count: usize, what: &str) -> Result<(
 
 /// A new agent, and the operation that lists it.
 #[derive(Serialize)]
-struct NewAgentJson {
+struct NewAgentJson<'a> {
     #[serde(flatten)]
     agent: AgentReport,
-    operation: Option<OperationReport>,
+    operation: Option<ProposalJson<'a>>,
 }
 
 fn create_agent(

@@ -12,10 +12,11 @@ use super::{
     visit::Visit,
 };
 use crate::{
-    api::{grants::StoredAccess, report::OperationReport},
+    api::grants::StoredAccess,
     cli::{
         args,
         context::CommandContext,
+        json::proposals::ProposalJson,
         output,
         propose::{self, ProposerArgs},
         table::{self, TextTable},
@@ -135,7 +136,7 @@ pub(crate) struct UnshareCommand {
 
 /// The JSON output for one service.
 #[derive(Serialize)]
-struct ServiceJson {
+struct ServiceJson<'a> {
     name: String,
     page: String,
     port: u16,
@@ -157,10 +158,13 @@ struct ServiceJson {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     gateways: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    proposal: Option<OperationReport>,
+    proposal: Option<ProposalJson<'a>>,
 }
 
-fn service_to_json(service: &SharedService, proposal: Option<OperationReport>) -> ServiceJson {
+fn service_to_json<'a>(
+    service: &SharedService,
+    proposal: Option<ProposalJson<'a>>,
+) -> ServiceJson<'a> {
     let fault = service.visit().and_then(Visit::fault);
     ServiceJson {
         name: service.name.to_string(),

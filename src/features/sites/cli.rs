@@ -13,10 +13,10 @@ use super::{
     findings::SiteFindings,
 };
 use crate::{
-    api::report::OperationReport,
     cli::{
         args,
         context::CommandContext,
+        json::proposals::ProposalJson,
         output::{self, sanitize},
         propose::{self, ProposerArgs},
         table::{TextTable, number_cell, text_cell},
@@ -103,7 +103,7 @@ struct PublishedJson<'a> {
     bytes: u64,
     new_bytes: u64,
     left_out: Vec<LeftOutJson<'a>>,
-    operation: Option<OperationReport>,
+    operation: Option<ProposalJson<'a>>,
     findings: &'a SiteFindings,
 }
 

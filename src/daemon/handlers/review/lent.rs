@@ -57,14 +57,14 @@ pub(super) fn report_lent_votes(
         let part = |choice: Choice| {
             let ends = path.ends.iter().filter(|(voter, _)| choice_of(voter) == Some(choice));
             let named = ends.clone().take(REVIEW_PEOPLE_MAX);
-            let named = named.map(|(key, _)| Voter { key: key.to_string(), ..Voter::default() });
+            let named = named.map(|(key, _)| Voter::new(*key));
             let more = ends.clone().count().saturating_sub(REVIEW_PEOPLE_MAX);
             (ends.map(|(_, share)| share).sum::<u16>(), VoterGroup { named: named.collect(), more })
         };
         let agreed = part(Choice::Approve);
         let against = part(Choice::Reject);
         let uncast = leftover_share(agreed.0 + against.0, path.ends.len());
-        Some(LentVote { lender: lender.to_string(), agreed, against, uncast })
+        Some(LentVote { lender: *lender, agreed, against, uncast })
     };
 
     let lenders = viewers.iter().filter(|key| page.is_away(key) && choice_of(key).is_none());

@@ -222,9 +222,8 @@ impl LogTail {
                 cast().filter(|(_, (_, choice, _))| *choice == meant).collect();
             voters.sort_by_key(|(key, (sequence, ..))| (!viewers.contains(key), *sequence));
             let named = voters.iter().take(REVIEW_PEOPLE_MAX).map(|(key, (.., ballot))| Voter {
-                key: key.to_string(),
                 reason: reason_without_citation(ballot),
-                ..Voter::default()
+                ..Voter::new(**key)
             });
             VoterGroup {
                 named: named.collect(),
@@ -237,7 +236,7 @@ impl LogTail {
         }
         let own = cast()
             .filter(|(key, (_, choice, _))| viewers.contains(key) && *choice != Choice::Withdraw);
-        let own = own.map(|(key, (_, choice, _))| (key.to_string(), *choice)).collect();
+        let own = own.map(|(key, (_, choice, _))| (*key, *choice)).collect();
 
         let choice_of = |key: &PublicKey| {
             all.get(key).map(|(_, choice, _)| *choice).filter(|choice| *choice != Choice::Withdraw)

@@ -25,7 +25,7 @@ pub(super) type VoteStateKey = (Track, Vec<(PublicKey, Choice)>);
 #[derive(Clone)]
 pub(super) struct VoteShortfall {
     needed: MissingApprovals,
-    deciders: Vec<String>,
+    deciders: Vec<PublicKey>,
     absent: Vec<(PublicKey, Duration)>,
 }
 
@@ -53,7 +53,7 @@ pub(super) fn report_votes(
     let own = viewers.iter().filter_map(|key| {
         let choice = choice_on(weakest, key)?;
         let is_on_all = open.iter().all(|proposal| choice_on(proposal, key) == Some(choice));
-        is_on_all.then(|| (key.to_string(), choice))
+        is_on_all.then(|| (*key, choice))
     });
     let mut votes = VoteSummary {
         agreed: list_voters_with_choice(page, weakest, Choice::Approve, viewers),
@@ -89,8 +89,7 @@ pub(super) fn report_votes(
         }
         votes.viewer_decides = lent::has_viewer_deciding_vote(page, open, viewers);
         votes.more_absent = away.len().saturating_sub(REVIEW_PEOPLE_MAX);
-        let away = away.iter().take(REVIEW_PEOPLE_MAX);
-        votes.absent = away.map(|(key, time)| (key.to_string(), *time)).collect();
+        votes.absent = away.into_iter().take(REVIEW_PEOPLE_MAX).collect();
 
         // The power can be enough while too few people have agreed.
         if let MissingApprovals::Between { least, .. } | MissingApprovals::About { least, .. } =
@@ -129,7 +128,7 @@ fn list_voters_with_choice(
         first.truncate(REVIEW_PEOPLE_MAX);
     }
     let voter = |(_, key, cast): &(VoterSortKey, &PublicKey, &Cast)| Voter {
-        key: key.to_string(),
+        key: **key,
         reason: reason_without_citation(&cast.ballot),
         has_lent_power: page.absorbed(proposal, key).is_some_and(|power| power.lent > 0),
         lends_to: Vec::new(),
@@ -169,8 +168,8 @@ fn describe_missing_voter(page: &Governance, key: &PublicKey) -> Voter {
     let presence =
         page.presence(key).and_then(Statement::as_presence).filter(|_| page.is_away(key));
     let delegates = presence.iter().flat_map(|presence| &presence.away);
-    let lends_to = delegates.filter_map(|(to, _)| Some(PublicKey::admit(*to).ok()?.to_string()));
-    Voter { key: key.to_string(), lends_to: lends_to.collect(), ..Voter::default() }
+    let lends_to = delegates.filter_map(|(to, _)| PublicKey::admit(*to).ok());
+    Voter { lends_to: lends_to.collect(), ..Voter::new(*key) }
 }
 
 fn compute_shortfall(
@@ -186,7 +185,7 @@ fn compute_shortfall(
         if matches!(needed, MissingApprovals::About { least: 1, .. }) {
             let strongest = page.waiting_delegates(proposal).into_iter().take(REVIEW_PEOPLE_MAX);
             let deciding = strongest.filter(|key| lent::is_deciding_vote(page, proposal, key));
-            deciders.extend(deciding.map(|key| key.to_string()));
+            deciders.extend(deciding);
         }
 
         let absent = match needed {
@@ -232,7 +231,7 @@ fn count_needed_approvals(
         }
         Some((least, most)) => {
             let enough = missing.get(..least).filter(|_| least <= REVIEW_PEOPLE_MAX);
-            let enough = enough.unwrap_or_default().iter().map(ToString::to_string).collect();
+            let enough = enough.unwrap_or_default().to_vec();
             MissingApprovals::Between { least, most, enough }
         }
     }
@@ -256,6 +255,6 @@ fn search_voter_combinations(
     MissingApprovals::Between {
         least: smallest.count_ones() as usize,
         most: too_few.iter().map(|set| set.count_ones() as usize + 1).max().unwrap_or(0),
-        enough: members(smallest).map(ToString::to_string).collect(),
+        enough: members(smallest).copied().collect(),
     }
 }

@@ -283,8 +283,7 @@ impl VoteEnd {
 
 fn members_except(page: &Governance, is_left_out: impl Fn(&PublicKey) -> bool) -> VoterGroup {
     let mut keys = page.page().roster().iter().map(|(key, _)| key).filter(|key| !is_left_out(key));
-    let voter = |key: &PublicKey| Voter { key: key.to_string(), ..Voter::default() };
 
-    let named = keys.by_ref().take(NOT_VOTED_NAMED_MAX).map(voter).collect();
+    let named = keys.by_ref().take(NOT_VOTED_NAMED_MAX).copied().map(Voter::new).collect();
     VoterGroup { named, more: keys.count() }
 }

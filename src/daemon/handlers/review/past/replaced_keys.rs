@@ -16,10 +16,9 @@ pub(super) fn list_for_page(node: &Node, page: &Governance) -> Vec<ReplacedKey> 
         let Ok(new) = PublicKey::admit(keys.new) else { continue };
 
         // The changes come newest first, so a later replacement of the new key is listed already.
-        let new = new.to_string();
         let later = replaced.iter().find(|later| later.old == new);
-        let newest = later.map_or(new, |later| later.newest.clone());
-        replaced.push(ReplacedKey { old: old.to_string(), newest });
+        let newest = later.map_or(new, |later| later.newest);
+        replaced.push(ReplacedKey { old, newest });
     }
     replaced
 }
@@ -35,5 +34,5 @@ pub(super) fn filter_mentioned_in_change(
 
     let review = ChangeReview::of(change.clone());
     let people = Vec::from_iter(review.mentioned_keys());
-    replaced.iter().filter(|key| people.contains(&key.old.as_str())).cloned().collect()
+    replaced.iter().filter(|key| people.contains(&key.old.to_string())).copied().collect()
 }

@@ -1,0 +1,200 @@
+//! Proposals and batches in `--json`.
+
+use serde::Serialize;
+
+use crate::{
+    api::{
+        proposal::{Batch, Proposal, RivalProposal, Vote},
+        report::{Away, Power},
+        status::{WAITING_PROPOSALS_MAX, WaitingProposal},
+    },
+    id::Id,
+    key::PublicKey,
+    text::{people::DisplayNames, proposal::choice_label},
+    time::Timestamp,
+    util::plural::to_strings,
+};
+
+/// The `owner` of a change of participants or parameters.
+const ROSTER_OWNER: &str = "(roster)";
+
+/// A [`Proposal`] with its tally.
+#[derive(Serialize)]
+pub(crate) struct ProposalJson<'a> {
+    id: Id,
+    track: u8,
+    author: PublicKey,
+    owner: String,
+    change: String,
+    diff: Vec<String>,
+    excludes: Vec<RivalJson>,
+    approve: Power,
+    reject: Power,
+    abstain: Power,
+    total: Power,
+    needed: Power,
+    voters: u32,
+    voters_needed: usize,
+    votes_needed: Option<usize>,
+    state: &'static str,
+    reason: String,
+    height: Option<u64>,
+    expires: Option<Timestamp>,
+    seconds_left: Option<u64>,
+    awaited: &'a [PublicKey],
+    awaited_more: usize,
+    awaited_away: &'a [Away],
+    seal_due: Option<Timestamp>,
+    unsealed: Option<String>,
+    /// Empty without a warning.
+    warning: String,
+    ballots: Vec<VoteJson<'a>>,
+}
+
+impl<'a> From<&'a Proposal> for ProposalJson<'a> {
+    fn from(proposal: &'a Proposal) -> ProposalJson<'a> {
+        let owner = proposal.subject.owner();
+        ProposalJson {
+            id: proposal.id,
+            track: proposal.track,
+            author: proposal.author,
+            owner: owner.map_or_else(|| ROSTER_OWNER.to_owned(), ToString::to_string),
+            change: proposal.subject.to_string(),
+            diff: to_strings(&proposal.lines),
+            excludes: proposal.rivals.iter().map(RivalJson::from).collect(),
+            approve: proposal.approving,
+            reject: proposal.rejecting,
+            abstain: proposal.abstaining,
+            total: proposal.total,
+            needed: proposal.required,
+            voters: proposal.approvers,
+            voters_needed: proposal.approvers_needed,
+            votes_needed: proposal.votes_needed,
+            state: proposal.state.as_str(),
+            reason: proposal.cause.to_string(),
+            height: proposal.end_height(),
+            expires: proposal.expires_at,
+            seconds_left: proposal.expires_in.map(|left| left.as_secs()),
+            awaited: &proposal.awaited,
+            awaited_more: proposal.awaited_more,
+            awaited_away: &proposal.awaited_away,
+            seal_due: proposal.seal_due,
+            unsealed: proposal.delay.as_ref().map(ToString::to_string),
+            warning: proposal.warning_text(&DisplayNames::unnamed()).unwrap_or_default(),
+            ballots: proposal.votes.iter().map(VoteJson::from).collect(),
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct RivalJson {
+    id: Id,
+    author: PublicKey,
+    change: String,
+}
+
+impl From<&RivalProposal> for RivalJson {
+    fn from(rival: &RivalProposal) -> RivalJson {
+        RivalJson { id: rival.id, author: rival.author, change: rival.subject.to_string() }
+    }
+}
+
+#[derive(Serialize)]
+struct VoteJson<'a> {
+    voter: PublicKey,
+    choice: &'static str,
+    power: Power,
+    lent: Power,
+    reason: &'a str,
+}
+
+impl<'a> From<&'a Vote> for VoteJson<'a> {
+    fn from(vote: &'a Vote) -> VoteJson<'a> {
+        VoteJson {
+            voter: vote.voter,
+            choice: choice_label(vote.choice),
+            power: vote.power,
+            lent: vote.lent,
+            reason: &vote.reason,
+        }
+    }
+}
+
+/// A [`Batch`] with the state of its proposals.
+#[derive(Serialize)]
+pub(crate) struct BatchJson {
+    id: Id,
+    author: PublicKey,
+    operations: usize,
+    states: Vec<(&'static str, usize)>,
+    approve_least: Power,
+    approve_most: Power,
+    reject_least: Power,
+    reject_most: Power,
+    /// The highest approving power that one of the first proposals requires.
+    needed: Power,
+    votes_needed: Option<usize>,
+    expires: Option<Timestamp>,
+    seconds_left: Option<u64>,
+    first: Vec<BatchChangeJson>,
+}
+
+#[derive(Serialize)]
+struct BatchChangeJson {
+    id: Id,
+    change: String,
+    diff: Vec<String>,
+}
+
+impl From<&Batch> for BatchJson {
+    fn from(batch: &Batch) -> BatchJson {
+        let first = batch.first.iter().map(|proposal| BatchChangeJson {
+            id: proposal.id,
+            change: proposal.subject.to_string(),
+            diff: to_strings(&proposal.lines),
+        });
+        BatchJson {
+            id: batch.id,
+            author: batch.author,
+            operations: batch.size(),
+            states: batch.states.iter().map(|(state, count)| (state.as_str(), *count)).collect(),
+            approve_least: batch.approving[0],
+            approve_most: batch.approving[1],
+            reject_least: batch.rejecting[0],
+            reject_most: batch.rejecting[1],
+            needed: batch.first.iter().map(|proposal| proposal.required).max().unwrap_or_default(),
+            votes_needed: batch.votes_needed,
+            expires: batch.expires_at,
+            seconds_left: batch.expires_in.map(|left| left.as_secs()),
+            first: first.collect(),
+        }
+    }
+}
+
+/// A [`WaitingProposal`].
+#[derive(Serialize)]
+pub(crate) struct WaitingJson<'a> {
+    page: &'a str,
+    id: Id,
+    change: String,
+    reason: String,
+    awaited: &'a [PublicKey],
+    awaited_more: usize,
+    awaited_away: &'a [Away],
+}
+
+/// The first operations of each page that wait for votes. Each operation of a batch has its own row.
+pub(crate) fn list_waiting(waiting: &[WaitingProposal]) -> Vec<WaitingJson<'_>> {
+    let pages = waiting.chunk_by(|one, next| one.selector == next.selector);
+    let first = pages.flat_map(|page| page.iter().take(WAITING_PROPOSALS_MAX));
+    let rows = first.map(|proposal| WaitingJson {
+        page: &proposal.selector,
+        id: proposal.id,
+        change: proposal.subject.to_string(),
+        reason: proposal.cause.to_string(),
+        awaited: &proposal.awaited,
+        awaited_more: proposal.awaited_more,
+        awaited_away: &proposal.awaited_away,
+    });
+    rows.collect()
+}
