@@ -1,7 +1,7 @@
-"""Checks that a program accepts the released commands and options in commands.txt. Aliases and hidden options count.
+"""Checks that a program accepts the released commands and options in commands.txt.
 
     python3 commands.py PROGRAM            fails if the program refuses any
-    python3 commands.py PROGRAM --record   adds all that the program's help shows, for a release
+    python3 commands.py PROGRAM --record   adds all that the program's help or the manual shows, for a release
 """
 
 import pathlib
@@ -10,6 +10,8 @@ import subprocess
 import sys
 
 RELEASED = pathlib.Path(__file__).resolve().with_name("commands.txt")
+# The manual shows these commands, and the help does not list them.
+ONLY_IN_THE_MANUAL = ["page invite"]
 program = sys.argv[1]
 
 
@@ -46,7 +48,10 @@ def is_taken(line):
 released = set(RELEASED.read_text().splitlines())
 
 if sys.argv[2:] == ["--record"]:
-    RELEASED.write_text("".join(f"{line}\n" for line in sorted(released | walk([], set()))))
+    present = walk([], set(ONLY_IN_THE_MANUAL))
+    for command in ONLY_IN_THE_MANUAL:
+        walk(command.split(), present)
+    RELEASED.write_text("".join(f"{line}\n" for line in sorted(released | present)))
     sys.exit()
 
 refused = [line for line in sorted(released) if not is_taken(line)]
