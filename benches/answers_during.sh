@@ -38,7 +38,7 @@ import() { own "$home" page carry "$scratch/bundle" -q && own "$home" page join 
 changes() {
     for n in $(seq 400); do
         sleep 0.01 &
-        own "$home" propose bench set "$(printf 'n%07d' "$n")" A 192.0.2.1 -q || return
+        own "$home" set "$(printf 'n%07d.bench' "$n")" A 192.0.2.1 -q || return
         wait
     done
 }

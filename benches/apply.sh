@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures whether `djdns propose PAGE apply` takes time in proportion to the names of its file.
+# Measures whether `djdns names PAGE import` takes time in proportion to the names of its file.
 #
 #     benches/apply.sh
 #     ROUNDS=3 NAMES="1000 10000" benches/apply.sh
@@ -35,7 +35,7 @@ for _ in $(seq "$rounds"); do
 
         for version in 1 2; do
             zone "$size" "$version"
-            at_home "$home" "$answers" run "$djdns" --data-dir "$home/data" propose "$page" apply "$scratch/zone" --as demo:alice \
+            at_home "$home" "$answers" run "$djdns" --data-dir "$home/data" names "$page" import "$scratch/zone" --as demo:alice \
                 | awk -v size="$size" '{ print $1 / size }' >> "$scratch/$version-$size"
         done
     done

@@ -5,7 +5,7 @@
 #     ROUNDS=11 QUIET=0 SEALS="200 5000" PAGES="10 300" benches/change_cost.sh
 #
 # Each of four cases has two daemons: a host that seals its pages alone, and a peer that follows all of them. In each
-# round every case gets one `djdns propose`, which is sealed at once and synced to the peer. A round lasts over a second,
+# round every case gets one `djdns set`, which is sealed at once and synced to the peer. A round lasts over a second,
 # and the processor time of a daemon is that of the whole round, so it includes periodic work. Then come the newest 200
 # events of `djdns page history`, and QUIET seconds without a change. Figures are medians over the rounds, in
 # milliseconds.
@@ -56,7 +56,7 @@ wait_for() {
 
 # Runs a command at the host of the case $1, and prints its processor time and its duration.
 timed() { at_home "$scratch/host$1" "$answers" run "$djdns" --data-dir "$scratch/host$1/data" "${@:2}"; }
-change() { timed "$1" propose bench set "n$(($2 % 100))" A "$(address $((1000000 + $2)))" --as demo:alice; }
+change() { timed "$1" set "n$(($2 % 100)).bench" A "$(address $((1000000 + $2)))" --as demo:alice; }
 # shellcheck disable=SC2086 # two numbers
 used() { "$answers" used ${daemons[$1]}; }
 

@@ -97,13 +97,13 @@ def measure(home, names, participants):
     node.start("--dns", "127.0.0.1:5353", "--upstream", "127.0.0.1:9")
     run("page", "create", "names", "--participant", "ann", "--participant", "ben", "--zone", str(home / "zone"),
         "--param", "seal_interval=1s")
-    run("page", "import", "people", str(home / "bundle"))
+    run("page", "carry", str(home / "bundle"))
     for page in ("names", "people"):
         run("page", "join", page, node.json("page", "show", page)["page_id"])
-        run("propose", page, "set", "www", "A", "192.0.2.80", "--as", "ben")
+        run("set", "--page", page, "www", "A", "192.0.2.80", "--as", "ben")
     for key in ("ann", "ben"):
         run("host", "names", "--as", key)
-    change = node.json("propose", "names", "set", "final", "A", "192.0.2.81", "--as", "ben")
+    change = node.json("set", "--page", "names", "final", "A", "192.0.2.81", "--as", "ben")
     run("vote", "names", change["id"], "--as", "ann")
     nodes.wait_for(lambda: "made final.names" in run("page", "history", "names", "--limit", "5"), "a final change", pause=0.5)
     next(home.rglob("ben.key")).unlink()

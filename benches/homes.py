@@ -108,7 +108,7 @@ class Home(Machine):
         self.run("key", "new", "founder")
         self.run("page", "join", page, self.run("page", "create", page, "--participant", "founder", "-q"))
         self.run("host", page)
-        self.run("propose", page, "set", "www", "A", "192.0.2.80")
+        self.run("set", "--page", page, "www", "A", "192.0.2.80")
 
     def seconds_until(self, address, begun):
         """Seconds from `begun` until www.ourclub has this address here, or None."""
@@ -140,7 +140,7 @@ def meet_again(mode, ann, ben):
     else:
         ben.stop()
         time.sleep(setting("WAIT", 600))
-    ann.run("propose", "ourclub", "set", "www", "A", "192.0.2.81")
+    ann.run("set", "--page", "ourclub", "www", "A", "192.0.2.81")
     begun = time.monotonic()
     if mode == "sleep":
         ben.daemon.send_signal(signal.SIGCONT)

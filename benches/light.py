@@ -4,7 +4,7 @@ copy, and derives the daily costs of docs/internals/benchmarks.md.
 
     benches/light.py                     a page of 1,000,000 names
     NAMES=10000000 benches/light.py      ten million
-    SERVER=../djdns-0.2 benches/light.py another program, such as a released one, is the peer
+    SERVER=../djdns-0.9 benches/light.py another program, such as a released one, is the peer
 
 DJDNS is the measured program. The peer has a root page with 1000 links, one of them to the page `bench`. The measured
 node trusts the root, and a query brings `bench`. Below 2,000,000 names `page follow --light` chooses the light copy;
@@ -241,7 +241,7 @@ def seal(peer, changed, version):
     changed.update(dict.fromkeys(names, version))
     zone = peer.folder.parent / "bench.zone"
     write_zone(zone, changed)
-    peer.run("propose", "bench", "apply", zone)
+    peer.run("names", "bench", "import", zone)
     until("the changes are sealed", lambda: peer.height() > height)
 
 
@@ -324,7 +324,7 @@ def whole_copy(peer, page, changed, cost):
     seal(peer, changed, 4)
     until("the whole copy follows", lambda: whole.height() == peer.height())
     cost["change"], height = proxy.take() / CHANGES, peer.height()
-    peer.run("propose", "bench", "set", owner(NAMES // 2), "A", "192.0.2.1")
+    peer.run("set", "--page", "bench", owner(NAMES // 2), "A", "192.0.2.1")
     until("the whole copy follows", lambda: whole.height() > height)
     cost["single"] = proxy.take()
     whole.stop()

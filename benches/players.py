@@ -66,7 +66,7 @@ def main(albums):
         row(machine, "star a song", "star", id=lambda n: songs[n]["id"])
         row(machine, "report a play", "scrobble", id=lambda n: songs[n]["id"])
         row(machine, "50 albums, frequent", "getAlbumList2", type="frequent", size=50)
-        machine.run("propose", "tunes", "set", "www", "A", "192.0.2.1", "--as", "demo:alice")
+        machine.run("set", "--page", "tunes", "www", "A", "192.0.2.1", "--as", "demo:alice")
         row(machine, "first request after a change of another name", "ping", rounds=1)
         requests = albums * SONGS // 500
         row(machine, f"500 songs of a full sync ({requests} requests)", "search3", rounds=max(requests, 1),

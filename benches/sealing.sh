@@ -65,7 +65,7 @@ fi
 for ((n = 0; n < changes; n++)); do
     sleep 1.5
     next=$(($(height ann) + 1))
-    change=$(own "$scratch/ann" propose bench set "n$n" A 192.0.2.1 --as ann 2> /dev/null | head -n 1)
+    change=$(own "$scratch/ann" set "n$n.bench" A 192.0.2.1 --as ann 2> /dev/null | head -n 1)
     sleep 0.2
     own "$scratch/ben" vote bench "$change" --approve --as ben > /dev/null
     begun=$(now_us)

@@ -75,7 +75,7 @@ own "$scratch/ben" -q host bench > /dev/null
 eventually own "$scratch/ann" page join bench "$page"
 eventually own "$scratch/ann" share 8096 --at films.bench --no-propose --json
 key=$(grep -o 'did:key:[[:alnum:]]*' "$scratch/said" | head -n 1)
-own "$scratch/ben" -q propose bench set films SERVICE "$key" > /dev/null
+own "$scratch/ben" -q set films.bench SERVICE "$key" > /dev/null
 shared=http://films.bench.localhost:8055 plain=http://192.168.46.2:8096
 eventually curl -sf "$shared/1"
 

@@ -20,7 +20,7 @@
 # Turns: how often the direction of the data changes. Two are a round trip. TCP segments without data and QUIC
 # packets that hold only an acknowledgement do not count.
 #
-# Live: the time from starting the command that changes one entry (`djdns propose`, which signs, or `knotc`)
+# Live: the time from starting the command that changes one entry (`djdns set`, which signs, or `knotc`)
 # until the other side answers dig with it.
 #
 # Everything runs in its own network namespace, so that only these bytes are counted. This needs root, or user
@@ -231,7 +231,7 @@ knot_live() {
 }
 
 djdns_live() {
-    own "$scratch/founder" propose bench set "$(printf 'n%07d' "$1")" A "$(changed "$1")" \
+    own "$scratch/founder" set "$(printf 'n%07d.bench' "$1")" A "$(changed "$1")" \
         > "$scratch/proposed" 2>&1 || fail "$(tail -n 3 "$scratch/proposed")"
     answers 25331 "$1"
 }
@@ -252,17 +252,17 @@ djdns_change() {
     local before batch
     before=$(height "$scratch/follower")
     if [ "$2" -eq 1 ]; then
-        own "$scratch/founder" propose bench set "$(printf 'n%07d' "$1")" A "$(changed "$1")" \
+        own "$scratch/founder" set "$(printf 'n%07d.bench' "$1")" A "$(changed "$1")" \
             > "$scratch/proposed" 2>&1 || fail "$(tail -n 3 "$scratch/proposed")"
     elif [ "${3:-}" = open ]; then
-        own "$scratch/founder" propose bench apply "$scratch/page.zone" --no-vote > "$scratch/batch" \
+        own "$scratch/founder" names bench import "$scratch/page.zone" --no-vote > "$scratch/batch" \
             2> "$scratch/proposed" || fail "$(tail -n 3 "$scratch/proposed")"
         batch=$(grep -om 1 '^[0-9a-f]\{8\}' "$scratch/batch")
         until [[ $(own "$scratch/follower" proposals bench --json) == *"$batch"* ]]; do sleep 0.05; done
         own "$scratch/founder" vote bench "$batch" > "$scratch/proposed" 2>&1 \
             || fail "$(tail -n 3 "$scratch/proposed")"
     else
-        own "$scratch/founder" propose bench apply "$scratch/page.zone" > "$scratch/proposed" 2>&1 \
+        own "$scratch/founder" names bench import "$scratch/page.zone" > "$scratch/proposed" 2>&1 \
             || fail "$(tail -n 3 "$scratch/proposed")"
     fi
     djdns_has "$(($1 + $2 - 1))" "$(changed "$(($1 + $2 - 1))")"

@@ -43,6 +43,13 @@ def wait_for(condition, what="the condition", seconds=PATIENCE, pause=0.2, pause
     raise AssertionError(f"waited {seconds} s for {what}")
 
 
+def change_command(page, verb, *words):
+    """The arguments of djdns that propose a change of a page, such as `set www A 192.0.2.1` or `unlink shop`."""
+    if verb in ("set", "add", "delete"):
+        return [verb, "--page", page, *words]
+    return ["names" if verb == "import" else "propose", page, verb, *words]
+
+
 def isolate():
     """Runs this script again with only loopback and an empty /run, and returns only there. Needs root or user namespaces."""
     if "DJDNS_TEST_NAMESPACE" not in os.environ:

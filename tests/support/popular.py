@@ -111,7 +111,7 @@ class Crowd(lab.Club):
 
     def seal(self, address):
         """Changes the address of www. Returns for each reader how many seconds after the first host it had the seal."""
-        proposal = self.members[0].run("propose", PAGE, "set", "www", "A", address, "-q")
+        proposal = self.members[0].run("set", "--page", PAGE, "www", "A", address, "-q")
         for voter in self.members[1:2]:
             lab.wait_for(lambda voter=voter: not voter.execute("djdns", "vote", PAGE, proposal, check=False).returncode, "the vote")
 

@@ -55,7 +55,7 @@ class FiftyPeople(lab.Test):
         ann.click("1 notice")
         ann.sees("wait until earlier newcomers have finished joining")
 
-        change = self.ann.run("propose", "big", "set", "www", "A", "192.0.2.1", "--as", "ann", "-q")
+        change = self.ann.run("set", "--page", "big", "www", "A", "192.0.2.1", "--as", "ann", "-q")
         for name in ("ben", "cleo"):
             self.ann.run("vote", "big", change, "--as", name)
         lab.wait_for(lambda: '"status":"sealed"' in says(self.ann, "explain", "www.big", "--json"), "a final name", pause=0.5)
@@ -183,7 +183,7 @@ class SmallClub(lab.Test):
         self.assertNotIn("admitted", self.pia.run("watch", "--once", "--no-desktop"))
         self.assertFalse(has_all_machines(self.pia, "choir"))
 
-        said = says(self.pia, "propose", "choir", "set", "pia", "A", "192.0.2.7", env=secret)
+        said = says(self.pia, "set", "--page", "choir", "pia", "A", "192.0.2.7", env=secret)
         self.assertIn("this machine now makes changes of choir final for you", said)
         lab.wait_for(lambda: has_all_machines(self.ida, "choir"), "pia's machine")
 

@@ -188,7 +188,7 @@ class CarryOver(lab.Test):
         self.assertIn("Big Ben", self.ann.run("people"))
         self.assertIn("travel", self.ben.run("machines", CLUB))
 
-        self.ann.run("propose", CLUB, "set", "news", "A", "192.0.2.9")
+        self.ann.run("set", "--page", CLUB, "news", "A", "192.0.2.9")
         self.approve_all(self.ann, self.ben)
 
         self.switch(self.laptop)

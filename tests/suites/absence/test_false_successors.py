@@ -35,7 +35,7 @@ class FalseSuccessors(Story):
         shutil.copytree(self.eve.folder / ".config/djdns/keys", self.thief.folder / ".config/djdns/keys", dirs_exist_ok=True)
         wait_until_says(self.thief, ["page", "participants", CLUB], "ann", "ben", "cleo", "dan")
         stolen = renew(self.thief, "ann", "ben", "cleo", "dan")
-        self.thief.run("propose", CLUB, "set", "www", "A", "192.0.2.66")
+        self.thief.run("set", "--page", CLUB, "www", "A", "192.0.2.66")
 
         for home in self.ann, self.eve:
             wait_until_says(home, ["inbox"], "Endorsed by 1 of 5 members: eve", "seen within the last week", "192.0.2.66")
@@ -61,7 +61,7 @@ class FalseSuccessors(Story):
 
     def test_a_rival_with_a_changed_record_and_an_added_key_says_so(self):
         FalseSuccessors.rival = renew(self.dan, "ann", "ben", "cleo", "eve")
-        self.dan.run("propose", CLUB, "set", "www", "A", "192.0.2.67")
+        self.dan.run("set", "--page", CLUB, "www", "A", "192.0.2.67")
 
         self.dan.run("key", "new", "stranger")
         accepted = self.dan.json("page", "accept", self.rival, "--as", "stranger")

@@ -21,7 +21,7 @@ class Holiday(lab.Test):
 
     def test_a_member_hears_of_a_decision_and_undoes_it(self):
         self.club.notices("cleo")
-        vote(self.ben, CLUB, self.ann.run("propose", CLUB, "set", "www", "A", "192.0.2.80").strip())
+        vote(self.ben, CLUB, self.ann.run("set", "--page", CLUB, "www", "A", "192.0.2.80").strip())
 
         text = self.club.wait_for_notice("cleo", "decided", "www.ourclub", "was accepted")
         wait_until_says(self.cleo, ["explain", f"www.{CLUB}"], ": final")
@@ -63,7 +63,7 @@ class Holiday(lab.Test):
             home.start()
             wait_until_says(home, ["status"], "leaves you out")
 
-        vote(self.eve, CLUB, self.dan.run("propose", CLUB, "set", "late", "A", "192.0.2.81").strip())
+        vote(self.eve, CLUB, self.dan.run("set", "--page", CLUB, "late", "A", "192.0.2.81").strip())
         self.club.pass_time(120)
         self.eve.run("page", "switch", CLUB, "--decline")
         wait_until_says(self.eve, ["status"], "have moved to a new page")

@@ -30,7 +30,7 @@ class LateChanges(Story):
         lab.wait_for(is_reached, f"{expected} at ann's", pause=0.5)
 
     def set_on_old_page(self, name, address):
-        vote(self.cleo, CLUB, self.ben.run("propose", CLUB, "set", name, "A", address, "-q"))
+        vote(self.cleo, CLUB, self.ben.run("set", "--page", CLUB, name, "A", address, "-q"))
 
     def switched_to(self, *options):
         return self.ann.json("page", "successors", self.old, *options)["switched_to"]

@@ -82,7 +82,7 @@ class Lending(lab.Test):
         self.assertEqual(self.ann.json("proposals", CLUB)["operations"], [])
 
     def test_a_lender_is_not_asked_and_sees_how_her_vote_was_cast(self):
-        proposal = self.ben.run("propose", CLUB, "set", "www", "A", "192.0.2.80", "-q")
+        proposal = self.ben.run("set", "--page", CLUB, "www", "A", "192.0.2.80", "-q")
         self.club.wait_for_text("dan", "people lending", "Your lent vote: 40 % agreed through ben and 60 % not cast.")
 
         self.assertEqual(self.club.notices("dan"), [])
@@ -101,7 +101,7 @@ class Lending(lab.Test):
         self.club.wait_for_text("dan", "people lending", "Your lent vote: agreed through ann and ben.")
 
     def test_a_lender_can_still_vote(self):
-        self.cleo.run("propose", CLUB, "set", "mail", "A", "192.0.2.25")
+        self.cleo.run("set", "--page", CLUB, "mail", "A", "192.0.2.25")
         self.console.sees("Your lent vote: not cast.")
         self.console.click("Approve", near="mail.ourclub")
         self.console.sees("You approved", "is in effect")
@@ -115,7 +115,7 @@ class Lending(lab.Test):
         self.assertNotIn("all is well", self.club.wait_for_text("ben", "status", "in a circle"))
         self.club.wait_for_text("cleo", "people lending", "in a circle", "(abstains) 75.00 %")
 
-        self.cleo.run("propose", CLUB, "set", "wiki", "A", "192.0.2.7")
+        self.cleo.run("set", "--page", CLUB, "wiki", "A", "192.0.2.7")
         self.club.wait_for_notice("dan", "vote", "wiki.ourclub")
         self.console.go(f"page?id={CLUB}&show=people")
         self.console.sees("in a circle", "Reaches no voter 75 %")
@@ -173,7 +173,7 @@ class LargePage(lab.Test):
         crowd.run("host", "crowd", "--as", "max")
         for name in lenders:
             crowd.run("delegate", "crowd", "--to", members[0], "--as", name)
-        crowd.run("propose", "crowd", "set", "www", "A", "192.0.2.80", "--as", "max")
+        crowd.run("set", "--page", "crowd", "www", "A", "192.0.2.80", "--as", "max")
 
         zoe.run("join", crowd.run("page", "invite", "crowd"), "--only-follow")
         lab.wait_for(lambda: "Your vote decides" in zoe.run("inbox", check=False), "zoe's deciding vote")

@@ -91,7 +91,7 @@ class LockWarning(lab.Test):
         ben.sees("djdns page renew ourclub --only-active")
 
     def test_a_change_of_a_name_can_still_pass(self):
-        outcome = self.club["ben"].execute("djdns", "propose", CLUB, "set", "www", "A", "192.0.2.80")
+        outcome = self.club["ben"].execute("djdns", "set", "--page", CLUB, "www", "A", "192.0.2.80")
         self.assertNotIn("cannot pass", outcome.stdout + outcome.stderr)
 
     def test_the_warning_ends_when_the_members_return(self):

@@ -262,7 +262,7 @@ class ReleasedNodes(lab.Test):
         self.assertIn("you proposed to remove 150 vanished members", ann.says("people", PAGE, "prune"))
         [batch] = batches(town, ann.machine)
 
-        wait_for_text(lambda: old.says("inbox"), "Not listed here: 140 changes of members")
+        wait_for_text(lambda: old.says("inbox"), "wants to remove 150 people")
         town.vote(batch["id"], [old, other_old, ben])
         town.wait_for_members(600)
 

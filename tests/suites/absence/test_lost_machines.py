@@ -114,7 +114,7 @@ class LostMachines(lab.Test):
         cleo.sees("This machine now makes changes")
         self.wait_for_signer("cleo", "cleo")
 
-        vote(self.club["eve"], CLUB, proposal := self.ann.run("propose", CLUB, "set", "www", "A", "192.0.2.80", "-q"))
+        vote(self.club["eve"], CLUB, proposal := self.ann.run("set", "--page", CLUB, "www", "A", "192.0.2.80", "-q"))
         vote(self.club["fay"], CLUB, proposal)
         wait_until_says(self.dan, ["explain", f"www.{CLUB}"], ": final")
         self.assertNotIn("is still lent", says(self.cleo, "status"))

@@ -54,7 +54,7 @@ class Year(lab.Test):
         first, gone = self.voters[0], self.vanishing.pop()
         before = first.json("page", "show", CLUB)
 
-        lab.wait_for(lambda: first.works("propose", CLUB, "set", f"date{date}", "A", f"192.0.2.{date + 1}"), "the proposal", pause=1)
+        lab.wait_for(lambda: first.works("set", "--page", CLUB, f"date{date}", "A", f"192.0.2.{date + 1}"), "the proposal", pause=1)
         first.run("propose", CLUB, "participant", "remove", gone.key, "--yes")
         proposals = [row["id"] for row in first.json("proposals", CLUB)["operations"]]
         for proposal in proposals:

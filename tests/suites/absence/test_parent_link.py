@@ -64,7 +64,7 @@ class ParentLink(Story):
         self.assertNotIn("given to another page", says(self.ben, "inbox"))
 
     def test_a_reader_without_an_anchor_waits_for_the_parent(self):
-        vote(self.ben, SHOPS, self.ann.run("propose", SHOPS, "set", "www", "A", "192.0.2.81", "-q"))
+        vote(self.ben, SHOPS, self.ann.run("set", "--page", SHOPS, "www", "A", "192.0.2.81", "-q"))
         wait_until_says(self.ann, ["resolve", f"www.{SHOPS}"], "192.0.2.81")
 
         self.assertIn("192.0.2.80", self.zoe.run("resolve", f"www.{SHOPS}"))

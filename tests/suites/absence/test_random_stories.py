@@ -96,7 +96,7 @@ class RandomStory(lab.Test):
         time.sleep(LISTEN_SECONDS)
 
     def change(self, name):
-        self.attempt(name, "propose", CLUB, "set", "www", "A", f"192.0.2.{len(self.lines) % 250}")
+        self.attempt(name, "set", "--page", CLUB, "www", "A", f"192.0.2.{len(self.lines) % 250}")
 
     def let_weeks_pass(self, _, days=None):
         days = days or self.random.choice([9, 20, 35])

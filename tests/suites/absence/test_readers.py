@@ -68,7 +68,7 @@ class Readers(Story):
         self.assertEqual(anchor(self.zoe), self.new)
         self.assertNotIn("successor", says(self.zoe, "status"))
 
-        vote(self.ben, CLUB, self.ann.run("propose", CLUB, "set", "new", "A", "192.0.2.81", "-q"))
+        vote(self.ben, CLUB, self.ann.run("set", "--page", CLUB, "new", "A", "192.0.2.81", "-q"))
         wait_until_says(self.zoe, ["resolve", f"new.{CLUB}"], "192.0.2.81")
 
     def test_a_light_copy_follows_in_the_console_and_stays_light(self):

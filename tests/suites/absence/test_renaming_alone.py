@@ -32,7 +32,7 @@ class RenamingAlone(lab.Test):
             ben.stop()
             ben.start()
 
-        ann.run("propose", CLUB, "set", "www", "A", "192.0.2.80")
+        ann.run("set", "--page", CLUB, "www", "A", "192.0.2.80")
         wait_until_says(ben, ["inbox"], f"www.{CLUB}")
         self.assertIn("--back", says(ben, "status"))
         ben.run("page", "switch", CLUB, "--back")

@@ -62,7 +62,7 @@ class Renewal(lab.Test):
 
         club = lab.Club(CLUB, *cls.homes.values())
         cls.old = club.id
-        proposal = cls.ann.run("propose", CLUB, "set", "www", "A", "192.0.2.80", "-q")
+        proposal = cls.ann.run("set", "--page", CLUB, "www", "A", "192.0.2.80", "-q")
         for home in cls.ben, cls.cleo, cls.dan:
             vote(home, CLUB, proposal)
 
@@ -178,7 +178,7 @@ class Renewal(lab.Test):
         lab.wait_for(lambda: len(successors(self.fay)) == 1, "the end of the rival", pause=0.5)
 
     def test_five_members_make_changes_final(self):
-        proposal = self.ann.run("propose", CLUB, "set", "new", "A", "192.0.2.81", "-q")
+        proposal = self.ann.run("set", "--page", CLUB, "new", "A", "192.0.2.81", "-q")
         for home in self.ben, self.cleo:
             vote(home, CLUB, proposal)
 
@@ -219,7 +219,7 @@ class Renewal(lab.Test):
         self.assertEqual(page(self.hal)["page_id"], self.old)
 
     def test_a_late_change_of_the_old_page_is_offered_again(self):
-        proposal = self.fay.run("propose", CLUB, "set", "late", "A", "192.0.2.82", "-q")
+        proposal = self.fay.run("set", "--page", CLUB, "late", "A", "192.0.2.82", "-q")
         for home in self.hal, self.ida, self.jon:
             vote(home, CLUB, proposal)
 

@@ -42,7 +42,7 @@ class Seats(lab.Test):
     def settle(cls):
         """Waits until the presences are sealed, which the seal of a later change shows."""
         cls.changes = getattr(cls, "changes", 0) + 1
-        proposal = cls.ann.run("propose", CLUB, "set", f"name{cls.changes}", "A", "192.0.2.1", "-q")
+        proposal = cls.ann.run("set", "--page", CLUB, f"name{cls.changes}", "A", "192.0.2.1", "-q")
         for member in cls.others[:2]:
             member.vote(proposal)
         for member in (cls.ann, cls.ben, cls.cleo, cls.dan):

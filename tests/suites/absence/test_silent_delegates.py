@@ -39,7 +39,7 @@ class SilentDelegates(Story):
         self.assertEqual(self.ann.json("people", TOWN, "prune")["members"], [])
 
     def test_one_returning_delegate_unlocks_the_page(self):
-        self.dan.run("propose", TOWN, "set", "dan", "A", "192.0.2.4")
+        self.dan.run("set", "--page", TOWN, "dan", "A", "192.0.2.4")
 
         text = wait_until_says(self.ben, ["status"], "may fail without the votes of eve (20 %)", "strands 9 lenders")
         self.assertEqual(printed_command(text, "people"), ["people", TOWN, "remove", "eve"])

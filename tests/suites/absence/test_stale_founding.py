@@ -92,7 +92,7 @@ class StaleFounding(Story):
             self.assertEqual(anchor(home), self.new)
             wait_until_says(home, ["resolve", f"www.{SHOP}"], "192.0.2.90")
 
-        self.sam.run("propose", self.shop, "set", "www", "A", "192.0.2.91")
+        self.sam.run("set", "--page", self.shop, "www", "A", "192.0.2.91")
         for home in homes:
             wait_until_says(home, ["resolve", f"www.{SHOP}"], "192.0.2.91")
 

@@ -186,7 +186,7 @@ class AgingTown(Town):
             self.admit_lenders(lenders)
 
     def set_name(self, label, address):
-        self.active[0].people[0].execute("propose", PAGE, "set", label, "A", address)
+        self.active[0].people[0].execute("set", "--page", PAGE, label, "A", address)
         self.approve_inboxes()
         with self.hurrying():
             for machine in self.active:

@@ -49,7 +49,7 @@ class Blocked(lab.Test):
 
     def seal(self, name):
         """Three members with equal votes: a seal needs all their machines."""
-        change = self.ben.run("propose", CLUB, "set", name, "A", "192.0.2.81").split()[0]
+        change = self.ben.run("set", "--page", CLUB, name, "A", "192.0.2.81").split()[0]
         lab.wait_for(lambda: not self.cleo.execute("djdns", "vote", CLUB, change, check=False).returncode, "the proposal", 15)
         lab.wait_for(lambda: ": final" in self.ann.says("explain", f"{name}.{CLUB}"), "the seal")
 
@@ -113,7 +113,7 @@ class Blocked(lab.Test):
 
     def test_a_member_who_is_cut_off_is_told(self):
         self.cleo.allow("tcp dport 1")
-        self.assertIn("no other machine has this yet", self.cleo.says("propose", CLUB, "set", "third", "A", "192.0.2.83"))
+        self.assertIn("no other machine has this yet", self.cleo.says("set", "--page", CLUB, "third", "A", "192.0.2.83"))
         lab.wait_for(lambda: "so changes stay on this machine" in self.cleo.says("status"), "the verdict")
         self.assertIn("works only on this network", self.cleo.says("invite", CLUB))
 

@@ -56,7 +56,7 @@ class TreeFile(lab.Test):
         self.assertNotIn("stray", self.zoe.says("page", "list"))
 
     def test_an_old_file_takes_nothing_back(self):
-        self.ann.run("propose", "farms.town", "set", "www", "A", "192.0.2.2")
+        self.ann.run("set", "--page", "farms.town", "www", "A", "192.0.2.2")
         for file in [self.export("town", "--tree", "--format", "snapshot"), self.file]:
             self.assertEqual((self.carry(file)[0], self.zoe.resolves("www.farms.town")), (0, "192.0.2.2"))
 

@@ -73,7 +73,7 @@ class Brevity(lab.Test):
             self.home.run("key", "new", name)
         members = ("demo:alice", "demo:bob", "demo:carol", "ben", "cleo")
         self.home.run("page", "create", "choir.ct", *(f"--participant={member}" for member in members))
-        self.home.run("propose", "choir.ct", "set", "nas", "A", "192.0.2.7", "--as", "demo:alice")
+        self.home.run("set", "--page", "choir.ct", "nas", "A", "192.0.2.7", "--as", "demo:alice")
         sentence = "to point to 192.0.2.7"
 
         listed = self.home.run("inbox")

@@ -76,10 +76,10 @@ class World:
         self.share_films(eve)
         ann.run("agent", "new", "worker", "--page", CLUB, "--capability", "work", "--run", "bin/work", "--only-from", self.old_key)
         ann.run("agent", "new", "writer")
-        ann.run("propose", CLUB, "set", "shop", "A", "192.0.2.1")
+        ann.run("set", "--page", CLUB, "shop", "A", "192.0.2.1")
         self.publish(eve)
         self.approve_all(eve)
-        ann.run("propose", CLUB, "set", "shop._owners", "TXT", self.old_key)
+        ann.run("set", "--page", CLUB, "shop._owners", "TXT", self.old_key)
         self.approve_all(eve)
 
         self.note_secrets(eve)
@@ -135,7 +135,8 @@ class World:
         return is_taken and nodes.poll(lambda: address in says(self.ann, "resolve", f"nas.{CLUB}"), 4, pause=0.3)
 
     def vote(self, home):
-        is_proposed = works(home, "propose", CLUB, "set", "probe", "TXT", str(next(numbers)))
+        # For a key that is no member, `set` would send a request.
+        is_proposed = works(home, "propose", CLUB, "params", f"soft_ttl_max={1 + next(numbers) % 250}")
         if is_proposed:
             self.approve_all(home)
         return is_proposed

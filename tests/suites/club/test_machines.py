@@ -94,7 +94,7 @@ class Machines(lab.Test):
     def test_machines_that_are_apart_lose_nothing(self):
         ann, second, box = self.ann, self.second, self.box.peers()["node"]
         ben = self.ben.json("machines")[0]["participant"]
-        votes = [self.ben.run("propose", "ourclub", "set", f"ben{n}", "A", "192.0.2.1", "-q") for n in range(3)]
+        votes = [self.ben.run("set", "--page", "ourclub", f"ben{n}", "A", "192.0.2.1", "-q") for n in range(3)]
         self.everywhere(lambda home: set(votes) <= states(home).keys(), "Ben's proposals")
         ann.run("vote", "ourclub", votes[2])
         self.everywhere(lambda home: states(home)[votes[2]] == "sealed", "Ann's vote")
@@ -108,7 +108,7 @@ class Machines(lab.Test):
         proposals = []
         for home, vote in zip((ann, second), votes):
             home.run("vote", "ourclub", vote, env=behind)
-            proposals += [home.run("propose", "ourclub", "set", f"{home.name}{n}", "A", "192.0.2.2", "-q", env=behind) for n in range(3)]
+            proposals += [home.run("set", "--page", "ourclub", f"{home.name}{n}", "A", "192.0.2.2", "-q", env=behind) for n in range(3)]
         ann.run("host", "ourclub", "--node", box, env=behind)
         second.run("delegate", "ourclub", "--to", ben, env=behind)
         watchers = [home.spawn("djdns", "watch", "--no-desktop", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for home in (ann, second)]
@@ -203,7 +203,7 @@ class Released(lab.Test):
         club = lab.Club("mixed", new, old)
         copy_key(club, new, second)
         second.run("machines", "add", "--name", "kitchen")
-        proposal = second.run("propose", "mixed", "set", "www", "A", "192.0.2.1", "-q")
+        proposal = second.run("set", "--page", "mixed", "www", "A", "192.0.2.1", "-q")
         lab.wait_for(lambda: old.execute("djdns", "vote", "mixed", proposal, check=False).returncode == 0, "the old node's vote")
         for home in (new, old, second):
             lab.wait_for(lambda: states(home, "mixed").get(proposal) == "sealed", f"the seal at {home.name}")

@@ -30,7 +30,7 @@ class Newcomers(lab.Test):
         self.ask("mallory", self.ann, self.ben)
         self.assertIn("mallory asks to join", self.ben.run("people"))
         [request] = self.ann.json("requests", "ourclub")["petitions"]
-        self.ann.run("request", "refuse", request["id"], "--reason", "we do not know you")
+        self.ann.run("requests", "ourclub", request["id"], "--refuse", "--reason", "we do not know you")
         lab.wait_for(lambda: not self.asking(self.ben), "the refusal at Ben's")
 
     def test_a_request_that_was_voted_down_stays_away(self):

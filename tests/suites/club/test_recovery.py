@@ -14,7 +14,7 @@ class Recovery(lab.Test):
     def setUpClass(cls):
         cls.ann, cls.ben, cls.cleo, cls.dan = homes = [lab.Home(name) for name in ("ann", "ben", "cleo", "dan")]
         cls.club = lab.Club("ourclub", *homes)
-        cls.club.approve(cls.cleo.run("propose", "ourclub", "set", "nas", "A", "192.0.2.1", "-q"), cls.cleo)
+        cls.club.approve(cls.cleo.run("set", "--page", "ourclub", "nas", "A", "192.0.2.1", "-q"), cls.cleo)
         cls.line = cls.ann.run("page", "invite", "ourclub")
 
     def seats(self, name):
@@ -34,7 +34,7 @@ class Recovery(lab.Test):
     def test_the_code_adds_a_machine_that_does_not_seal(self):
         type(self).code, second = self.cleo.run("key", "code"), lab.Home("second")
         self.assertIn("still makes changes final", says(second, "join", self.line, "--recover", input=self.code.lower().replace("-", " ")))
-        self.club.approve(second.run("propose", "ourclub", "set", "wiki", "A", "192.0.2.2", "-q"), second)
+        self.club.approve(second.run("set", "--page", "ourclub", "wiki", "A", "192.0.2.2", "-q"), second)
         (seat,) = self.seats("cleo")
         self.assertEqual((seat["node"], seat["contradiction"]), (self.cleo.peers()["node"], None))
         self.assertNotIn(self.code[:11], second.log.read_text())

@@ -55,7 +55,7 @@ class Undo(lab.Test):
         lab.wait_for(lambda: self.ben.curl("http://www.ourclub.localhost:8055/").text == "first", "the first version")
 
     def test_the_console_takes_a_proposal_back(self):
-        proposal = self.ben.run("propose", "ourclub", "set", "wwww", "A", "192.0.2.1")
+        proposal = self.ben.run("set", "--page", "ourclub", "wwww", "A", "192.0.2.1")
         ben = self.person
         ben.click("Votes")
         ben.click("Undo my latest proposal")
@@ -67,7 +67,7 @@ class Undo(lab.Test):
         self.assertEqual(states[proposal], "withdrawn")
 
     def test_the_console_proposes_to_revert(self):
-        self.club.approve(self.ben.run("propose", "ourclub", "set", "nas", "A", "192.0.2.2"), self.ben)
+        self.club.approve(self.ben.run("set", "--page", "ourclub", "nas", "A", "192.0.2.2"), self.ben)
         self.person.click("Undo my latest proposal")
         self.person.click("Propose to undo it")
         self.person.sees("You proposed to remove nas.ourclub", "1 more vote is needed")

@@ -58,7 +58,7 @@ class Watch(lab.Test):
         options = ["--no-desktop", "--url", f"{self.ntfy.http}/club", "--command", command]
         type(self).box_watcher = self.box.spawn("djdns", "-q", "watch", *options, stdout=subprocess.DEVNULL)
         told = self.box.folder / "told"
-        type(self).proposal = self.ann.run("propose", "ourclub", "set", "note", "TXT", '"' + MARKUP.replace("\\", "\\\\") + '"', "-q")
+        type(self).proposal = self.ann.run("set", "--page", "ourclub", "note", "TXT", '"' + MARKUP.replace("\\", "\\\\") + '"', "-q")
         self.arrives("^A vote waits: ann", self.desktop.texts, "ben", "club", lambda: told.read_text().splitlines() if told.exists() else [])
         title, text = self.ntfy.messages("ben")[-1]
         self.assertEqual(title, "djdns: ourclub")
@@ -99,7 +99,7 @@ class Watch(lab.Test):
         for process in sleepers.values():
             os.kill(process, signal.SIGSTOP)
         for number in range(8):
-            self.ann.run("propose", "ourclub", "set", f"host{number}", "A", "192.0.2.1", "-q")
+            self.ann.run("set", "--page", "ourclub", f"host{number}", "A", "192.0.2.1", "-q")
         for home, process in sleepers.items():
             lab.wait_for(lambda: len(home.json("proposals", "ourclub")["operations"]) == 8, f"the proposals at {home.name}'s")
             os.kill(process, signal.SIGCONT)

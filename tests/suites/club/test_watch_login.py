@@ -82,7 +82,7 @@ class Login(lab.Test):
         hidden.rename(folder)
         for command in commands:
             home.spawn("sh", "-c", command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        self.ann.run("propose", "ourclub", "set", "www", "A", "192.0.2.80")
+        self.ann.run("set", "--page", "ourclub", "www", "A", "192.0.2.80")
         lab.wait_for(lambda: any("www.ourclub" in text for _, text in self.ntfy.messages("ben")), "the notice on ben's phone")
 
     def test_entries_follow_a_program_that_has_moved(self):

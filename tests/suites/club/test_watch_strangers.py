@@ -11,7 +11,7 @@ class Strangers(lab.Test):
         keys = [ann.json("key", "new", "ann")["key"], "eve"]
         page = eve.run("page", "create", "trap.public", *(word for key in keys for word in ("--participant", key)), "-q")
         club.change("link", "trap", page)
-        eve.run("propose", page, "set", "spam", "TXT", "buy now")
+        eve.run("set", "--page", page, "spam", "TXT", "buy now")
 
         def has_proposal():
             ann.run("resolve", "spam.trap.public", check=False)

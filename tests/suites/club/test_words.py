@@ -86,7 +86,7 @@ class Words(lab.Test):
     def test_a_vote_begins_with_its_sentence(self):
         sentence = "ben wants nas.ourclub to point to 192.168.1.20"
         lab.wait_for(lambda: ["min_voters", 2] in self.ben.json("page", "show", "ourclub")["parameters"], "the default rules")
-        proposal = self.proposes(self.ben, "propose ourclub set nas A 192.168.1.20", sentence)
+        proposal = self.proposes(self.ben, "set nas.ourclub A 192.168.1.20", sentence)
         self.says(self.ann, "inbox", f"\n{sentence}\n  ben agreed. ")
         self.says(self.ann, "status", sentence)
         voted = self.says(self.ann, f"vote ourclub {proposal} --reason fine")
@@ -96,7 +96,7 @@ class Words(lab.Test):
         self.says(self.ann, "page history ourclub", f"ben made nas.ourclub point to 192.168.1.20 (proposal {proposal})", "ann: “fine”")
 
     def test_details_and_scripts_get_the_rest(self):
-        proposal = self.ben.run("propose", "ourclub", "set", "box", "A", "192.168.1.21")
+        proposal = self.ben.run("set", "--page", "ourclub", "box", "A", "192.168.1.21")
         self.assertRegex(proposal, r"^[0-9a-f]{64}$")
         details = lab.wait_for(lambda: "box 3600" in (text := read(self.ann, "proposals", "ourclub", "--details")) and text)
         for pattern in ("TRACK", r"\+ box 3600 A 192\.168\.1\.21", r"power \d{7}"):

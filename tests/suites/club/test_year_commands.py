@@ -28,7 +28,7 @@ class Commands:
         say(home, "share", port, "--at", f"{name}.ourclub")
 
     def propose_name(self, home, name, address):
-        say(home, "propose", CLUB, "set", name, "A", address)
+        say(home, "set", "--page", CLUB, name, "A", address)
 
     def what_waits(self, home):
         return say(home, check=False)

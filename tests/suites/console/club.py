@@ -67,10 +67,10 @@ class LivedIn(lab.Club):
         songs = ["Count In", "Second Try", "Broken String", "Good Night"]
         rehearsal = album(ben, "First Rehearsal", "Fünf Freunde", songs, "0x8f2f4f")
         self.open = {
-            "alias": ben.run("propose", "ourclub", "set", "wiki", "CNAME", "www.ourclub.", "--reason", "Easier to remember", "-q"),
+            "alias": ben.run("set", "--page", "ourclub", "wiki", "CNAME", "www.ourclub.", "--reason", "Easier to remember", "-q"),
             "album": self.proposed(ben, lambda: ben.run("track", "add", rehearsal, "--page", "ourclub")),
             "site": self.proposed(cleo, lambda: cleo.run("site", "publish", site(cleo, "Summer party"), "party.ourclub")),
-            "delete": cleo.run("propose", "ourclub", "delete", "printer", "-q"),
+            "delete": cleo.run("delete", "--page", "ourclub", "printer", "-q"),
             "params": cleo.run("propose", "ourclub", "params", "track1_bp=4000", "-q"),
         }
         self.follow(dan)

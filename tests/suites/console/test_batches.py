@@ -13,7 +13,7 @@ class Rename(lab.Test):
         cls.club = lab.Club("ourclub", ann, ben, cleo)
         cls.club.change("set", "nas", "A", "192.0.2.20")
         cls.rename = ann.run("names", "rename", "nas.ourclub", "storage")
-        cls.rival = cleo.run("propose", "ourclub", "set", "storage", "A", "192.0.2.77", "-q")
+        cls.rival = cleo.run("set", "--page", "ourclub", "storage", "A", "192.0.2.77", "-q")
         lab.wait_for(lambda: cls.rival[:8] in ann.run("proposals", "ourclub"), "the rival at ann's")
         cls.ann = Person(ann)
 

@@ -141,7 +141,7 @@ class Frame(lab.Test):
         self.assertTrue(ann.title.startswith(f"({before}) "), ann.title)
         ann.go("why?name=drums.ourclub")
         ann.type("Name", "half a sent")
-        self.club.ben.run("propose", "ourclub", "set", "drums", "A", "192.0.2.77")
+        self.club.ben.run("set", "--page", "ourclub", "drums", "A", "192.0.2.77")
         ann.sees("Proposals that affect this name", "192.0.2.77")
         self.assertEqual(self.count(), before + 1)
         self.assertTrue(ann.title.startswith(f"({before + 1}) "), ann.title)
@@ -183,7 +183,7 @@ class Frame(lab.Test):
         self.assertNotRegex(outcome, r"djdns|[0-9a-f]{8}")
         ann.click("Command", selector="#outcome summary")
         ann.click("Copy", selector="#outcome button")
-        self.assertRegex(ann.clipboard(), r"^djdns propose .* 192\.0\.2\.78")
+        self.assertRegex(ann.clipboard(), r"^djdns (set|add) .* 192\.0\.2\.78 --page ourclub")
         self.assertEqual(ann.faults(), [])
 
     def test_why_explains_in_words(self):

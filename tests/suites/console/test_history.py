@@ -23,7 +23,7 @@ class History(lab.Test):
         lab.wait_for(lambda: "not final" not in status(), f"the seal of {name}")
 
     def change(self, action, name, *words):
-        proposal = self.ann.run("propose", "ourclub", action, name, *words, "-q")
+        proposal = self.ann.run(action, "--page", "ourclub", name, *words, "-q")
         # Voters are listed by the times of their ballots, which each machine rounds up by less than 64 ms.
         time.sleep(0.1)
         self.club.approve(proposal)
@@ -60,7 +60,7 @@ class History(lab.Test):
 
     def test_a_refused_undo_names_the_later_change(self):
         cleo = self.cleo
-        later = self.club.approve(self.ben.run("propose", "ourclub", "set", "www", "A", "192.0.2.2", "-q"), self.ben)
+        later = self.club.approve(self.ben.run("set", "--page", "ourclub", "www", "A", "192.0.2.2", "-q"), self.ben)
         self.wait_until_final("www.ourclub")
 
         cleo.go("page?id=ourclub&show=history")

@@ -32,11 +32,11 @@ class Form(lab.Test):
 
     def serve(self, name, records=NAS):
         (self.home.folder / "zone").write_text(self.home.run("page", "export", "ourclub") + "".join(f"\n{name} 3600 {r}" for r in records) + "\n")
-        self.home.run("propose", "ourclub", "apply", "zone")
+        self.home.run("names", "ourclub", "import", "zone")
         self.approve()
 
     def others_change(self, *words):
-        proposal = self.ben.run("propose", "ourclub", *words, "-q")
+        proposal = self.ben.run(*words, "--page", "ourclub", "-q")
         lab.wait_for(lambda: self.home.execute("djdns", "vote", "ourclub", proposal, check=False).returncode == 0, "ann's vote")
         lab.wait_for(lambda: not self.open_proposals(), "ben's change")
 

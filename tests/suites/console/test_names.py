@@ -194,16 +194,16 @@ class OwnNames(lab.Test):
         cleo.sees("docs.server.mylab Alias www.example.com")
 
     def test_the_terminal_reads_a_target_as_the_console_does(self):
-        self.at_terminal("propose", "server.mylab", "set", "help", "CNAME", "www.example.com")
+        self.at_terminal("set", "--page", "server.mylab", "help", "CNAME", "www.example.com")
         self.assertEqual(self.home.run("resolve", "help.server.mylab", "CNAME").split()[-1], "www.example.com.")
-        self.assertIn("not an IP address", self.at_terminal("propose", "mylab", "set", "a", "CNAME", "192.0.2.1"))
+        self.assertIn("not an IP address", self.at_terminal("set", "--page", "mylab", "a", "CNAME", "192.0.2.1"))
 
-        self.home.run("propose", "mylab", "set", "town", "NS", "ns.example.com.")
-        self.assertIn("djdns: a record at a.town.mylab would never answer", self.at_terminal("propose", "mylab", "set", "a.town", "TXT", "x"))
+        self.home.run("set", "--page", "mylab", "town", "NS", "ns.example.com.")
+        self.assertIn("djdns: a record at a.town.mylab would never answer", self.at_terminal("set", "--page", "mylab", "a.town", "TXT", "x"))
 
     def test_the_terminal_asks_before_an_import_deletes(self):
         (self.home.folder / "zone").write_text("docs CNAME www.example.com.\n")
-        self.assertIn("missing from the file: help", self.at_terminal("page", "import", "server.mylab", "zone"))
+        self.assertIn("missing from the file: help", self.at_terminal("names", "server.mylab", "import", "zone"))
         self.assertIn("help", self.home.run("page", "export", "server.mylab"))
 
 

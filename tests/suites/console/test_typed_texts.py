@@ -92,7 +92,7 @@ class TypedTexts(lab.Test):
         self.assertIn("an escape has changed the text", said)
 
     def test_other_types_lose_a_backslash_with_a_warning(self):
-        for command in ["set", "pc1.ourclub"], ["propose", "ourclub", "set", "pc2"]:
+        for command in ["set", "pc1.ourclub"], ["set", "pc2", "--page", "ourclub"]:
             self.assertIn("loses a backslash", self.home.execute("djdns", *command, "HINFO", r"C:\share", "x").stderr)
         self.assertNotIn("loses", self.home.execute("djdns", "set", "pc3.ourclub", "HINFO", r"C:\\share", "x").stderr)
 

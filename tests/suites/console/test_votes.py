@@ -115,7 +115,7 @@ class Voting(lab.Test):
         zone = [line for line in ben.run("page", "export", "ourclub").splitlines() if not line.startswith("photos")]
         zone += [f"h{n} 300 A 192.0.2.{n}" for n in range(100, 220)] + ['x 300 TXT "<img src=x>"', "zz 300 NS ns.example.org."]
         (ben.folder / "zone").write_text("\n".join(zone) + "\n")
-        ben.run("propose", "ourclub", "apply", "zone", "--yes")
+        ben.run("names", "ourclub", "import", "zone", "--yes")
         ann.click("Votes")
         ann.sees("ben wants to make 123 changes", "add the name server ns.example.org to zz.ourclub", "then controls zz.ourclub",
                  "remove photos.ourclub, with the alias for nas.ourclub", "Not listed here: 113 new names.")

@@ -64,7 +64,7 @@ class Fingerprints(lab.Test):
         lab.wait_for(lambda: self.has_ad(self.ben, "n7.large"), "the flag")
 
     def test_change_without_a_seal_is_insecure(self):
-        proposal = self.ann.run("propose", "ourclub", "set", "shell", "TXT", "changed", "-q")
+        proposal = self.ann.run("set", "--page", "ourclub", "shell", "TXT", "changed", "-q")
         lab.wait_for(lambda: proposal[:8] in self.ben.run("proposals", "ourclub", "--json"), "the proposal")
         self.assertTrue(self.has_ad(self.ben, "shell.ourclub", "SSHFP"))
         # A seal needs both machines.

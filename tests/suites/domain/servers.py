@@ -11,6 +11,7 @@ import dns.query
 import dns.rcode
 import dns.tsig
 import lab
+from nodes import change_command
 
 DOMAIN = "example.org"
 SECRET = "ZXhhbXBsZS1leGFtcGxlLWV4YW1wbGUtZXhhbXBsZS0="
@@ -147,7 +148,7 @@ pages = ["{DOMAIN}"]
         return page
 
     def propose(self, *words):
-        self.run("propose", DOMAIN, *words, "--as", self.name)
+        self.run(*change_command(DOMAIN, *words), "--as", self.name)
 
     def serial(self):
         return ask(self, DOMAIN, "SOA", KEY).answer[0][0].serial

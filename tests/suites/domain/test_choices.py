@@ -39,7 +39,7 @@ class Choices(lab.Test):
         self.assertEqual(self.ann.json("page", "show", page)["name"], f"{DOMAIN}.")
         self.ann.stop()
         self.ann.start()
-        self.ann.run("propose", self.page, "set", "later", "A", "192.0.2.2")
+        self.ann.run("set", "--page", self.page, "later", "A", "192.0.2.2")
         self.expect("later", "192.0.2.2")
         self.expect("www", "192.0.2.1")
         self.ann.run("page", "join", DOMAIN, self.page, "--replace")
@@ -53,9 +53,9 @@ class Choices(lab.Test):
         shutil.copytree(data, copy)
         other = lambda *words, **options: self.ann.run("--data-dir", copy, *words, **options)
         other("page", "confirm", DOMAIN)
-        # The copy has no daemon. Only `propose` can make its seal, and only once the seal interval of 1 s has passed.
+        # The copy has no daemon. Only `set` can make its seal, and only once the seal interval of 1 s has passed.
         time.sleep(2)
-        other("propose", DOMAIN, "set", "www", "A", "192.0.2.20")
+        other("set", "--page", DOMAIN, "www", "A", "192.0.2.20")
         self.assertIn("192.0.2.20", other("page", "export", DOMAIN, "--height", next_height))
         other("page", "export", DOMAIN, "--format", "bundle", "-o", "other.bundle")
         self.ann.start()

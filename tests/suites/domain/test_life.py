@@ -93,7 +93,7 @@ class Life(lab.Test):
         self.ben.run("host", page, "--as", "ben")
         self.ann.propose("link", "big", page)
         self.expect("n1999.big", f'"{"x" * 200}"', "TXT")
-        self.ben.run("propose", page, "set", "later", "A", "192.0.2.9", "--as", "ben")
+        self.ben.run("set", "--page", page, "later", "A", "192.0.2.9", "--as", "ben")
         self.expect("later.big", "192.0.2.9")
 
     def test_the_soa_can_be_set(self):

@@ -61,7 +61,7 @@ class CopiedHome(lab.Test):
 
         self.old.start()
         lab.wait_for(lambda: machines(self.old) == {(True, True), (False, False)}, "both machines")
-        self.club.approve(self.new.run("propose", "ourclub", "set", "new", "A", "192.0.2.2", "-q"))
+        self.club.approve(self.new.run("set", "--page", "ourclub", "new", "A", "192.0.2.2", "-q"))
         lab.wait_for(lambda: self.new.json("page", "show", "ourclub")["open_operations"] == 0, "a seal by the old machine")
 
     def test_a_repaired_node_key_is_no_copy(self):

@@ -24,11 +24,11 @@ class LargeLog(lab.Test):
             return int(pathlib.Path(f"/proc/{ann.daemon.pid}/io").read_text().split()[1])
 
         # The first command after a start may have to find the end of the founding.
-        ann.run("propose", "ourclub", "set", "n1", "A", "192.0.2.2")
+        ann.run("set", "--page", "ourclub", "n1", "A", "192.0.2.2")
         # After the seal interval, a proposal is sealed before the command describes it.
         time.sleep(3)
         before = bytes_read()
-        shown = ann.execute("djdns", "propose", "ourclub", "set", "n2", "A", "192.0.2.2")
+        shown = ann.execute("djdns", "set", "--page", "ourclub", "n2", "A", "192.0.2.2")
 
         self.assertIn("instead of 192.0.2.1", shown.stdout + shown.stderr)
         self.assertLess(bytes_read() - before, log_bytes / 2)

@@ -46,7 +46,7 @@ class Text(lab.Test):
     def test_every_block_is_run_or_has_a_reason(self):
         for page in (README, *PAGES, *REFERENCE):
             self.assertEqual([passage.place for passage in passages(page) if not passage.kind], [])
-            # Tests of released versions read this page's indented blocks. tests/daemon/secondaries and tests/suites/domain run them.
+            # tests/daemon/secondaries and tests/suites/domain run this page's indented blocks.
             if page.name == "secondaries.md":
                 continue
             prose = re.sub(r"(?ms)^```.*?^```", "", page.read_text())

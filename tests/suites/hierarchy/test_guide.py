@@ -73,7 +73,7 @@ class Guide(lab.Test):
         self.assertLessEqual(max(counts.values()), 4, counts)
 
     def test_programs_find_names_at_all_levels(self):
-        self.friends.run("ann", "djdns propose . set www.commons A 192.0.2.9")
+        self.friends.run("ann", "djdns set www.commons A 192.0.2.9 --page .")
         wait_for_proposal(self.friends, "ben", ".")
         self.friends.approve("ben")
         lab.wait_for(lambda: self.getent("www.commons") == "192.0.2.9", "the root's name")

@@ -85,7 +85,7 @@ class Links(lab.Test):
         # Ben's second key has no node, so this page is never sealed.
         self.ben.run("key", "new", "second")
         page = self.ben.run("page", "create", "inn.shops.ourtown", "--participant", "ben", "--participant", "second", "-q")
-        change = self.ben.run("propose", page, "set", "www", "A", "192.0.2.1", "--as", "ben", "-q")
+        change = self.ben.run("set", "--page", page, "www", "A", "192.0.2.1", "--as", "ben", "-q")
         self.ben.run("vote", page, change, "--as", "second")
         self.ben.run("propose", "shops.ourtown", "link", "inn", page, "--as", "ben")
 

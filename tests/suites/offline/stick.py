@@ -154,7 +154,7 @@ class Club:
         return visits
 
     def propose_name(self, author, label="nas"):
-        return self.machines[author].run("propose", "ourclub", "set", label, "A", "192.0.2.20", "-q")
+        return self.machines[author].run("set", "--page", "ourclub", label, "A", "192.0.2.20", "-q")
 
     def final_names(self, name):
         """The zone file of a machine's newest seal."""

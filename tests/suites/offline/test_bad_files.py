@@ -1,14 +1,11 @@
-"""Files that are repeated, out of order, cut, forged or for another page, a restored machine, a full disk, and a released program."""
+"""Files that are repeated, out of order, cut, forged or for another page, a restored machine, and a full disk."""
 
-import os
 import re
 import shlex
 import shutil
 import subprocess
-import unittest
 
 import lab
-import nodes
 from stick import DAY, MESSAGES, OPEN, VOTES, Club, pack, unpack
 
 
@@ -152,16 +149,6 @@ class BadFiles(lab.Test):
         self.follow(self.reader, self.refusal(behind, self.club.stick.read_bytes()))
         self.assertIn("final at height 2: nas.ourclub", behind.run("page", "carry", self.club.stick))
         self.assertIn("--since 2", behind.execute("page", "export", "ourclub", "--since", "3", code=1).stderr)
-
-    @unittest.skipUnless(os.environ.get("DJDNS_0_6"), "needs DJDNS_0_6")
-    def test_version_0_6_reads_a_plain_export(self):
-        released = nodes.Node(self.club.folder / "released", os.environ["DJDNS_0_6"])
-        released.environment.update(self.club.ann.environment, HOME=str(released.folder), DJDNS_DATA_DIR=str(released.data))
-        self.club.ann.run("page", "export", "ourclub", "--format", "bundle", "-o", self.club.stick)
-        released.run("page", "carry", self.club.stick)
-        self.assertEqual(released.json("page", "show", "ourclub")["height"], 2)
-
-        self.assertIn("Use a newer version", self.refusal(released, self.file))
 
 
 class Replacement(lab.Test):

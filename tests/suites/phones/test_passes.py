@@ -19,7 +19,7 @@ import lab
 import nodes
 import player
 from browsers import BrowserError
-from gateway import DOMAIN, App, Gateway, host, url
+from gateway import DOMAIN, App, Gateway, url
 from people import Person
 from site_helpers import publish
 
@@ -200,9 +200,9 @@ class Passes(lab.Test):
     def test_the_start_page_shows_the_waiting_votes(self):
         browser = self.phone.chromium
         self.assertIn("No vote waits for you", browser.open(START).text)
-        self.ann.run("propose", "other", "set", "hidden", "A", "192.0.2.1", "--no-vote", "--as", "ann")
-        self.ann.run("propose", "ourclub", "set", "wiki", "A", "192.0.2.80", "--as", "ann")
-        self.ann.run("propose", "ourclub", "set", "motto", "TXT", "<b>bold</b>", "--as", "ann")
+        self.ann.run("set", "--page", "other", "hidden", "A", "192.0.2.1", "--no-vote", "--as", "ann")
+        self.ann.run("set", "--page", "ourclub", "wiki", "A", "192.0.2.80", "--as", "ann")
+        self.ann.run("set", "--page", "ourclub", "motto", "TXT", "<b>bold</b>", "--as", "ann")
         text = lab.wait_for(lambda: "2 votes waiting" in (text := browser.open(START).text) and text, "the votes")
         for words in ("wiki.ourclub", "192.0.2.80", "<b>bold</b>", "ann agreed", "You cannot vote here", "djdns open"):
             self.assertIn(words, text)

@@ -53,7 +53,7 @@ class Pair:
         self.assertEqual(self.other.dig("www.example.com"), ["192.0.2.250"])
 
     def test_a_seal_waits_until_the_machine_is_back(self):
-        proposal = self.other.json("propose", "ourclub", "set", "www", "A", "192.0.2.81")["id"]
+        proposal = self.other.json("set", "--page", "ourclub", "www", "A", "192.0.2.81")["id"]
         story.wait_for(lambda: story.state("ourclub", self.linux, proposal), "the proposal")
         self.other.stop()
         self.linux.run("vote", "ourclub", proposal)
@@ -80,7 +80,7 @@ class Pair:
             self.assert_range(listener, listener.song_url(title), song)
 
     def test_the_console_shows_the_page_and_casts_a_vote(self):
-        proposal = self.linux.json("propose", "ourclub", "set", "wiki", "A", "192.0.2.82")["id"]
+        proposal = self.linux.json("set", "--page", "ourclub", "wiki", "A", "192.0.2.82")["id"]
         person = Person(self.other)
         person.sees("ourclub", "theirclub")
         person.click("Votes")
@@ -103,7 +103,7 @@ class Pair:
         self.linux.run("host", "lexicon")
 
         def change(address):
-            story.wait_until_sealed("lexicon", self.linux.json("propose", "lexicon", "set", "www", "A", address)["id"], self.linux)
+            story.wait_until_sealed("lexicon", self.linux.json("set", "--page", "lexicon", "www", "A", address)["id"], self.linux)
 
         change("192.0.2.83")
         self.other.run("page", "join", "lexicon", page, "--light")

@@ -220,7 +220,7 @@ def the_service_takes_over():
 def the_service_seals():
     djdns("page", "join", "ours", djdns("-q", "page", "create", "ours", "--participant", "ann", "--param", "seal_interval=1").strip())
     djdns("host", "ours", "--as", "ann")
-    djdns("propose", "ours", "set", "www", "A", "192.0.2.1", "--as", "ann")
+    djdns("set", "--page", "ours", "www", "A", "192.0.2.1", "--as", "ann")
     wait_for(lambda: json.loads(djdns("page", "show", "ours", "--json"))["entries"] == 1, "a seal by the service")
 
 

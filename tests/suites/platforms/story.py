@@ -46,8 +46,8 @@ def approve(page, voter, proposal):
 
 
 def change(page, proposer, voter, *words):
-    """One person runs `djdns propose PAGE WORDS`, and the other approves. Returns the proposal's id."""
-    proposal = proposer.json("propose", page, *words)["id"]
+    """One person proposes a change (`nodes.change_command`), and the other approves. Returns the proposal's id."""
+    proposal = proposer.json(*nodes.change_command(page, *words))["id"]
     approve(page, voter, proposal)
     return proposal
 

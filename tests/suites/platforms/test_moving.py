@@ -50,7 +50,7 @@ class Moving(lab.Test):
         album, self.songs[label] = machine.write_song(label)
         machine.run("track", "add", album, "--page", "ourclub")
         publish(machine, {"index.html": label.encode()}, f"{label}.ourclub")
-        proposal = machine.json("propose", "ourclub", "set", f"name.{label}", "TXT", label)["id"]
+        proposal = machine.json("set", "--page", "ourclub", f"name.{label}", "TXT", label)["id"]
         story.wait_until_sealed("ourclub", proposal, machine)
         for earlier, song in self.songs.items():
             self.assertEqual(machine.dig(f"name.{earlier}.ourclub", "TXT"), [f'"{earlier}"'])
@@ -99,7 +99,7 @@ class Moving(lab.Test):
         self.found(first, "--param", f"open_operations_max={2 * CHECKPOINT_NAMES}")
         first.start()
         zone = "".join(f"name{number} TXT {number}\n" for number in range(CHECKPOINT_NAMES))
-        first.run("page", "import", "ourclub", "-", "--yes", input=zone)
+        first.run("names", "ourclub", "import", "-", "--yes", input=zone)
         story.wait_for(lambda: first.json("page", "show", "ourclub")["entries"] >= CHECKPOINT_NAMES, "the seal of the import")
         first.stop()
 

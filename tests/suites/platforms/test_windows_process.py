@@ -98,7 +98,7 @@ class Process(lab.Test):
         self.assertEqual(terminal.process.wait(lab.PATIENCE), 0)
         self.assertNotIn(b"Wiese", terminal.shown)
         page = self.machine.run("page", "create", "club", "--participant", "ann", "-q")
-        propose = ("djdns", "propose", page, "set", "www", "TXT", "hello")
+        propose = ("djdns", "set", "--page", page, "www", "TXT", "hello")
         self.assertNotEqual(self.machine.execute(*propose, env={"DJDNS_PASSPHRASE": "grune Wiese"}, check=False).returncode, 0)
         self.machine.execute(*propose, env={"DJDNS_PASSPHRASE": "grüne Wiese"})
 

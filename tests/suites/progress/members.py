@@ -9,9 +9,9 @@ import json
 import os
 import pathlib
 import shlex
+import subprocess
 import tempfile
 import time
-import unittest
 
 import lab
 from laptops import CLUB, Laptop, Laptops
@@ -19,8 +19,6 @@ from nodes import poll
 
 DAY = 24 * 3600
 RELEASED = os.environ.get("DJDNS_RELEASED") and os.path.abspath(os.environ["DJDNS_RELEASED"])
-VERSION_0_7 = os.environ.get("DJDNS_0_7") and os.path.abspath(os.environ["DJDNS_0_7"])
-needs_0_7 = unittest.skipUnless(VERSION_0_7, "DJDNS_0_7 names no program")
 # The two problems that `status` reports whatever their cause.
 LAGGING, OVERDUE = "does not catch up", "is overdue"
 DISK = ".local/share"
@@ -128,6 +126,19 @@ class Machine(Laptop):
         self.note("frees disk space")
         self.execute("mount", "-o", "remount,size=4g", DISK)
 
+    def hang_disk(self):
+        """Until `release_disk`, the daemon waits whenever it makes a write durable."""
+        self.note("has a disk that hangs")
+        delay = "--trace=fsync,fdatasync", "--inject=fsync,fdatasync:delay_enter=1800s"
+        command = "strace", "--follow-forks", "--output=/dev/null", f"--attach={self.daemon.pid}", *delay
+        self.strace = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
+        assert "attached" in self.strace.stderr.readline()
+
+    def release_disk(self):
+        self.note("has a working disk again")
+        self.strace.kill()
+        self.strace.communicate()
+
 
 class Transcript:
     def __init__(self):
@@ -146,9 +157,9 @@ class Members:
     `environment` has further variables for the first machines.
     """
 
-    def __init__(self, names, released=(), transcript=None, old_program=RELEASED, environment=()):
+    def __init__(self, names, released=(), transcript=None, environment=()):
         self.transcript = transcript or Transcript()
-        self.machines = {name: Machine(name, self.transcript, old_program if name in released else None) for name in names}
+        self.machines = {name: Machine(name, self.transcript, RELEASED if name in released else None) for name in names}
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=os.environ["LAB_SCRATCH"]))
         for machine in self.machines.values():
             machine.environment.update(environment)
@@ -210,7 +221,7 @@ class Members:
 
     def propose(self, author, voter, label, *record):
         """Two running members agree on a name. Returns the proposal's id."""
-        proposal = self[author].must("propose", CLUB, "set", label, *(record or ("A", "192.0.2.80")), "-q")
+        proposal = self[author].must("set", f"{label}.{CLUB}", *(record or ("A", "192.0.2.80")), "-q")
         self.wait_for(lambda: self[voter].state_of(proposal), f"the proposal at {voter}'s")
         self[voter].must("vote", CLUB, proposal[:8])
         return proposal

@@ -4,10 +4,8 @@ import hashlib
 
 import histories
 import lab
-import released_clients
 from histories import Key
-from moderated import DELEGATES, PAGE, PATIENCE, Town
-from released_clients import needs_released_clients
+from moderated import DELEGATES, PATIENCE, Town
 
 MEMBERS = 10_000
 VOTERS = 7_100
@@ -43,10 +41,6 @@ class FullSeal(lab.Test):
             self.town.deliver(*ballots[start : start + 1000])
 
         self.assertIn(f"{self.admission.id.hex()[:8]} on big.town has passed, but {TOO_MANY}", self.status())
-
-    @needs_released_clients
-    def test_released_clients_report_it(self):
-        released_clients.check(self.town.hosts[0], PAGE, TOO_MANY, timeout=PATIENCE)
 
     def test_other_changes_become_final(self):
         self.town.set_name("www", "192.0.2.2", self.town.delegates)

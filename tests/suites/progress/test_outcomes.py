@@ -1,7 +1,6 @@
 """`status`, the console and the metrics report a page that does not catch up or does not seal, and no healthy page.
 
 The daemons measure these waits by the monotonic clock, which the lab does not move. So all clubs start together, and wait side by side.
-The overdue seals need DJDNS_0_7=PROGRAM, a build of version 0.7.
 """
 
 import concurrent.futures
@@ -13,11 +12,9 @@ import subprocess
 import time
 
 import lab
-import released_clients
 from laptops import CLUB
-from members import LAGGING, OVERDUE, VERSION_0_7, Members, needs_0_7
+from members import LAGGING, OVERDUE, Members
 from nodes import poll
-from released_clients import needs_released_clients
 
 THREE, FOUR = ("ann", "ben", "cleo"), ("ann", "ben", "cleo", "dan")
 LAG_SECONDS, OVERDUE_SECONDS = 120, 300
@@ -43,41 +40,33 @@ def console_home(machine):
     return " ".join(html.unescape(re.sub(r"<[^>]*>", " ", page)).split())
 
 
-class ReplacedLaptop:
-    """A club of version 0.7 that is stuck. Only the new laptop of `owner` has the program under test.
+class StuckSeal:
+    """A club whose machines are all connected, and have all voted on the next seal, which `owner` has proposed.
 
-    Her old laptop proposed a seal and signed it once. Her friends locked on that seal, and were off when she named the new laptop.
+    The disk of `hung` has hung since her first vote, so her last signature is missing. No other machine knows why.
     """
 
     def __init__(self):
-        club = self.club = Members(THREE, released=THREE, old_program=VERSION_0_7)
+        club = self.club = Members(THREE)
         club.propose("ann", "ben", "www")
         club.wait_until_final("www")
         owner = club.proposer(club["ann"].page())
-        first, second = self.friends = [name for name in THREE if name != owner]
-        backup = club.back_up(owner)
+        self.friends = [name for name in THREE if name != owner]
+        self.owner, self.hung = club[owner], club[self.friends[0]]
 
-        def wait_for_signatures(percent):
-            club.wait_for(lambda: f"{percent} % of" in club[first].says("explain", f"wiki.{CLUB}"), f"{percent} % of the signatures")
-
-        club.only(owner, first)
-        club.propose(first, owner, "wiki")
-        wait_for_signatures(33)
-        club.only(first, second)
-        wait_for_signatures(83)
-
-        club.only()
-        self.owner = club.replace_machine(owner, is_updated=True)
-        self.owner.must("restore", backup)
-        self.owner.switch_on()
-        self.owner.must("host", CLUB, "--old-node-lost")
+        club.only(owner, self.hung.name)
+        club.propose(self.hung.name, owner, "wiki")
+        club.wait_for(lambda: "33 % of" in self.owner.says("explain", f"wiki.{CLUB}"), "the first votes of two machines")
+        self.hung.hang_disk()
         self.since = time.monotonic()
         club.only(*THREE)
+        club.wait_for(lambda: "83 % of" in self.owner.says("explain", f"wiki.{CLUB}"), "all signatures but one")
+        self.stuck_since = time.monotonic()
 
         self.early_status, self.early_renewal = self.owner.status(), self.owner.attempt("page", "renew", CLUB)
 
     def wait_until_overdue(self):
-        seconds = max(0, self.since + OVERDUE_SECONDS - time.monotonic()) + lab.PATIENCE
+        seconds = max(0, self.stuck_since + OVERDUE_SECONDS - time.monotonic()) + lab.PATIENCE
         self.club.wait_for(lambda: OVERDUE in self.owner.status(), "the overdue seal", seconds)
 
 
@@ -125,14 +114,13 @@ def wait_for_friends():
 
 
 def setUpModule():
-    global renewed, updated, healthy, waiting
+    global renewed, repaired, healthy, waiting
     # The first club makes the lab, so it is not made by a thread.
     # A relay from the DHT would cut the large packets, and bring them through.
     LargePackets.club = Members(FOUR, environment={"DJDNS_PEERS_DHT": "off"})
     threads = concurrent.futures.ThreadPoolExecutor(4)
     healthy, waiting = threads.submit(live_healthily), threads.submit(wait_for_friends)
-    if VERSION_0_7:
-        renewed, updated = threads.submit(ReplacedLaptop), threads.submit(ReplacedLaptop)
+    renewed, repaired = threads.submit(StuckSeal), threads.submit(StuckSeal)
 
 
 class LargePackets(lab.Test):
@@ -151,7 +139,7 @@ class LargePackets(lab.Test):
         rule = 'iifname != "lo" meta length > 900 drop'
         cls.dan.execute("nft", f"table inet narrow {{ chain arriving {{ type filter hook input priority filter; {rule}; }}; }}")
         # Compression must not fit the record into a small packet.
-        cls.club.propose("ann", "ben", "large", "TXT", *(secrets.token_hex(120) for _ in range(12)))
+        cls.club.propose("ann", "ben", "large", "TXT", *(f'"{secrets.token_hex(120)}"' for _ in range(12)))
         cls.club.wait_until_final("large", *THREE)
 
     def test_status_reports_it_after_two_minutes(self):
@@ -166,10 +154,6 @@ class LargePackets(lab.Test):
     def test_the_metrics_report_it(self):
         self.assertGreater(warnings(self.dan, "freshness"), 0)
         self.assertEqual(warnings(self.club["ann"], "freshness"), 0)
-
-    @needs_released_clients
-    def test_released_clients_report_it(self):
-        released_clients.check(self.dan, CLUB, LAGGING)
 
     def test_the_other_members_have_no_problem(self):
         for name in THREE:
@@ -197,11 +181,10 @@ class LargePackets(lab.Test):
         self.assertEqual(warnings(self.dan, "freshness"), 0)
 
 
-@needs_0_7
 class OverdueSeal(lab.Test):
     @classmethod
     def setUpClass(cls):
-        cls.renewed, cls.updated = renewed.result(), updated.result()
+        cls.renewed, cls.repaired = renewed.result(), repaired.result()
 
     def test_a_young_seal_is_no_problem(self):
         self.assertNotIn(OVERDUE, self.renewed.early_status)
@@ -219,13 +202,10 @@ class OverdueSeal(lab.Test):
     def test_the_metrics_report_it(self):
         self.assertGreater(warnings(self.renewed.owner, "sealing"), 0)
 
-    @needs_released_clients
-    def test_released_clients_report_it(self):
-        released_clients.check(self.renewed.owner, CLUB, OVERDUE)
-
     def test_the_members_renew_the_page(self):
         club, owner, friends = self.renewed.club, self.renewed.owner, self.renewed.friends
         successor = owner.must("page", "renew", CLUB).split()[0]
+        self.renewed.hung.release_disk()
         for name in friends:
             club.wait_for(lambda name=name: successor[:8] in club[name].says("page", "successors", CLUB), f"the successor at {name}'s")
             club[name].must("page", "switch", CLUB, successor[:8], "--yes")
@@ -237,14 +217,13 @@ class OverdueSeal(lab.Test):
             self.assertIn("192.0.2.80", club[name].run("resolve", f"www.{CLUB}"))
         club.wait_for(lambda: OVERDUE not in owner.status(), "the problem's end", 10)
 
-    def test_the_page_goes_on_after_the_update(self):
-        club, owner = self.updated.club, self.updated.owner
-        self.updated.wait_until_overdue()
-        for name in self.updated.friends:
-            club[name].update()
+    def test_the_page_goes_on_with_the_missing_signature(self):
+        club, owner = self.repaired.club, self.repaired.owner
+        self.repaired.wait_until_overdue()
+        self.repaired.hung.release_disk()
 
         club.wait_until_final("wiki", seconds=2 * lab.PATIENCE)
-        club.propose(owner.name, self.updated.friends[0], "nas")
+        club.propose(owner.name, self.repaired.friends[0], "nas")
         club.wait_until_final("nas")
         for name in THREE:
             self.assertEqual(club[name].page()["page_id"], club.id)

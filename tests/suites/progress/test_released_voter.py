@@ -1,5 +1,4 @@
 """Ben votes with the released version, on what Ann corrects, withdraws and retries with the program under test (G5).
-He also runs the program under test against his released daemon.
 
 Needs DJDNS_RELEASED=PROGRAM.
 """
@@ -10,7 +9,6 @@ import unittest
 import lab
 from laptops import CLUB
 from members import RELEASED, Members
-from nodes import DJDNS
 
 
 @unittest.skipUnless(RELEASED, "DJDNS_RELEASED names no program")
@@ -23,7 +21,7 @@ class ReleasedVoter(lab.Test):
     def import_zone(self, *labels):
         """Ann proposes that the page has only these names. Returns the id of her batch."""
         zone = "".join(f"{label} A 192.0.2.{10 + len(label)}\n" for label in labels)
-        return json.loads(self.ann.must("propose", CLUB, "apply", "-", "--json", "--yes", input=zone))["batches"][0]
+        return json.loads(self.ann.must("names", CLUB, "import", "-", "--json", "--yes", input=zone))["batches"][0]
 
     def wait_for_ben(self, label):
         """Ben has all of Ann's statements once her next change is final."""
@@ -59,26 +57,26 @@ class ReleasedVoter(lab.Test):
             self.ben.attempt("vote", CLUB, batch)
             self.assertFalse(self.is_served(label))
 
-    def test_a_new_command_withdraws_a_correction_at_an_old_daemon(self):
+    def test_his_withdrawal_covers_his_correction(self):
         zone = "lamp A 192.0.2.30\nfan A 192.0.2.31\n"
-        batch = json.loads(self.ben.must("propose", CLUB, "apply", "-", "--json", "--yes", input=zone))["batches"][0]
+        batch = json.loads(self.ben.must("names", CLUB, "import", "-", "--json", "--yes", input=zone))["batches"][0]
         self.ben.must("set", f"fan.{CLUB}", "192.0.2.99")
         self.club.wait_for(lambda: self.offered_batches("ann") not in ([], [batch]), "the correction at ann's")
 
-        self.ben.execute(DJDNS, "vote", CLUB, batch, "--withdraw")
+        self.ben.must("vote", CLUB, batch, "--withdraw")
         self.club.propose("ben", "ann", "after-withdrawal")
         self.club.wait_until_final("after-withdrawal")
         self.assertEqual(self.offered_batches("ann"), [])
 
-    def test_a_new_command_keeps_the_exit_code_of_an_old_daemon(self):
+    def test_the_rest_of_a_corrected_import_passes(self):
         # The file removes no name, so that the rest of the corrected batch can stand alone.
         served = self.ann.must("page", "export", CLUB)
         zone = f"{served}\nclock A 192.0.2.40\nbell A 192.0.2.41\n"
-        batch = json.loads(self.ann.must("propose", CLUB, "apply", "-", "--json", "--yes", input=zone))["batches"][0]
+        batch = json.loads(self.ann.must("names", CLUB, "import", "-", "--json", "--yes", input=zone))["batches"][0]
         self.ann.must("set", f"bell.{CLUB}", "192.0.2.99")
         self.wait_for_ben("after-correction")
 
-        approval = self.ben.execute(DJDNS, "vote", CLUB, batch, check=False)
+        approval = self.ben.attempt("vote", CLUB, batch)
         self.club.wait_until_final("clock")
         self.ann.must("delete", f"bell.{CLUB}")
         self.assertEqual(approval.returncode, 0, approval.stderr)

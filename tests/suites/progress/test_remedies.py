@@ -5,10 +5,8 @@ import shlex
 import time
 
 import lab
-import released_clients
 from laptops import CLUB
 from members import DAY, DISK, Machine, Members, Transcript, calendar
-from released_clients import needs_released_clients
 
 THREE, FOUR = ("ann", "ben", "cleo"), ("ann", "ben", "cleo", "dan")
 VOTED_TWICE, STILL_LENT = "its key has voted twice", "is still lent to ann"
@@ -174,15 +172,6 @@ class TwoMachinesLost(Story):
         dan.must(*host)
         self.assert_makes_progress()
         self.assertNotIn(REPLACED, dan.status())
-
-    @needs_released_clients
-    def test_released_clients_report_it(self):
-        dan = self.club.replace_machine("dan")
-        dan.must("restore", self.backup)
-        dan.switch_on()
-
-        self.commands("dan", REPLACED)
-        released_clients.check(dan, CLUB, REPLACED)
 
     def test_the_advice_can_be_dismissed(self):
         club = self.club

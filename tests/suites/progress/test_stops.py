@@ -5,15 +5,12 @@ The daemons measure stalls by the monotonic clock, which the lab does not move. 
 
 import concurrent.futures
 import secrets
-import subprocess
 import time
 import unittest
 
 import lab
-import released_clients
 from laptops import CLUB
 from members import LAGGING, RELEASED, Machine, Members
-from released_clients import needs_released_clients
 
 THREE, FOUR = ("ann", "ben", "cleo"), ("ann", "ben", "cleo", "dan")
 CLAIMED = "a peer claims newer changes"
@@ -27,7 +24,7 @@ WITHOUT_DHT = {"DJDNS_PEERS_DHT": "off"}
 
 def large_record():
     """Compression does not fit it into a small packet."""
-    return "TXT", *(secrets.token_hex(120) for _ in range(12))
+    return "TXT", *(f'"{secrets.token_hex(120)}"' for _ in range(12))
 
 
 class ClubWithMailbox:
@@ -101,7 +98,7 @@ def miss_a_proposal_of_ann(story):
     story.wait_for_peers_of_dan(1)
     story.lose_large_packets()
 
-    story.proposal = story.ann.must("propose", CLUB, "set", "large", *large_record(), "-q")
+    story.proposal = story.ann.must("set", "--page", CLUB, "large", *large_record(), "-q")
     return story
 
 
@@ -186,16 +183,13 @@ class HungDisk(ClubOfThree):
     def test_status_ends_and_names_the_disk(self):
         self.found_club()
         cleo = self.club["cleo"]
-        delay = "--trace=fsync,fdatasync", "--inject=fsync,fdatasync:delay_enter=280s"
-        command = "strace", "--follow-forks", "--output=/dev/null", f"--attach={cleo.daemon.pid}", *delay
-        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as strace:
-            try:
-                self.assertIn("attached", strace.stderr.readline())
-                self.club.propose("ann", "ben", "nas")
-                self.club.wait_for(lambda: "disk has not responded" in cleo.status(), "the report")
-                self.assertNotEqual(cleo.attempt("status").returncode, 0)
-            finally:
-                strace.kill()
+        cleo.hang_disk()
+        try:
+            self.club.propose("ann", "ben", "nas")
+            self.club.wait_for(lambda: "disk has not responded" in cleo.status(), "the report")
+            self.assertNotEqual(cleo.attempt("status").returncode, 0)
+        finally:
+            cleo.release_disk()
 
         self.club.wait_until_final("nas")
         self.assertNotIn("disk", cleo.status())
@@ -241,10 +235,6 @@ class MissedSeal(lab.Test):
     def test_status_reports_the_claim_of_the_mailbox(self):
         self.story.wait_for_warning(CLAIMED)
         self.assertNotRegex(self.story.dan.status(), "all is well|renew")
-
-    @needs_released_clients
-    def test_released_clients_report_it(self):
-        released_clients.check(self.story.dan, CLUB, CLAIMED)
 
     def test_it_ends_when_the_seal_arrives(self):
         story = self.story

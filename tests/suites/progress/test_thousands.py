@@ -1,6 +1,6 @@
-"""A page of 3,000 members has hosts, a whole reader and a light reader of this version and of version 0.7.
+"""A page of 3,000 members has hosts, a whole reader and a light reader.
 
-Version 0.7 does not fetch or send seats in parts. Without DJDNS_0_7=PROGRAM, all machines have this version.
+With DJDNS_RELEASED=PROGRAM, two of the three hosts have the released version.
 """
 
 import pathlib
@@ -9,7 +9,7 @@ import subprocess
 
 import lab
 from browsers import Chromium
-from members import VERSION_0_7
+from members import RELEASED
 from moderated import DELEGATES, PAGE, PATIENCE, Node, Town, did, settle
 
 MEMBERS = 3000
@@ -21,11 +21,11 @@ class Thousands(lab.Test):
     @classmethod
     def setUpClass(cls):
         # Each version has too few seats for a quorum of its own.
-        cls.town = Town(MEMBERS, [None, VERSION_0_7, VERSION_0_7])
+        cls.town = Town(MEMBERS, [None, RELEASED, RELEASED])
         cls.readers = []
 
-    def add_reader(self, name, host, *flags, program=None):
-        reader = Node(name, program=program)
+    def add_reader(self, name, host, *flags):
+        reader = Node(name)
         reader.meet(host)
         reader.run("page", "join", PAGE, self.town.id, "--replace", *flags, timeout=PATIENCE)
         reader.wait_for_final("www", "192.0.2.2")
@@ -36,12 +36,9 @@ class Thousands(lab.Test):
         self.town.set_name("www", "192.0.2.2", self.town.voters())
         self.town.admit(self.town.voters())
 
-    def test_readers_fetch_from_either_version(self):
-        new, old = self.town.hosts[:2]
-        self.add_reader("light", new, "--light")
-        self.add_reader("whole", old)
-        self.add_reader("old-light", new, "--light", program=VERSION_0_7)
-        self.add_reader("old-whole", new, program=VERSION_0_7)
+    def test_readers_fetch_the_page(self):
+        self.add_reader("light", self.town.hosts[0], "--light")
+        self.add_reader("whole", self.town.hosts[1])
 
     def test_all_readers_follow_a_seal(self):
         self.town.set_name("www", "192.0.2.3", self.town.voters())

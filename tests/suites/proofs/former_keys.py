@@ -7,6 +7,7 @@ import subprocess
 import lab
 import machines
 from histories import DAY, History, Key, address
+from nodes import change_command
 
 CLUB, WWW = "club.ourtown", "www.club.ourtown"
 TRUE, FALSE = "192.0.2.1", "192.0.2.66"
@@ -57,7 +58,7 @@ class Story(machines.Test):
 
     @classmethod
     def decide(cls, proposer, voters, *words):
-        proposal = proposer.run("propose", CLUB, *words, "-q")
+        proposal = proposer.run(*change_command(CLUB, *words), "-q")
         for voter in voters:
             lab.wait_for(lambda voter=voter: voter.execute("djdns", "vote", CLUB, proposal, check=False).returncode == 0, "a vote")
 
@@ -146,18 +147,6 @@ class Story(machines.Test):
         for observer in observers:
             lab.wait_for(lambda it=observer: it.json("page", "show", CLUB)["height"] > height, f"a seal at {observer.name}'s")
             self.assertEqual(observer.resolves(f"{label}.{CLUB}"), TRUE)
-
-    @machines.needs_0_6
-    def test_a_node_of_version_0_6_that_meets_only_members_follows(self):
-        self.eve.stop()
-        self.addCleanup(self.eve.start)
-        invited, linked = [self.machine(name, is_0_6=True) for name in ("old-invited", "old-linked")]
-        invited.run("join", self.line, "--only-follow")
-        linked.run("join", self.tom.run("page", "invite", "ourtown"), "--only-follow")
-
-        self.wait_for_true_address(invited)
-        self.wait_for_true_address(linked)
-        self.seal_a_name("wiki", invited)
 
 
 def new_key(machine):

@@ -1,33 +1,21 @@
 """Machines with default settings and a common calendar."""
 
 import functools
-import os
-import pathlib
-import unittest
 
 import lab
 from laptops import Laptop, Laptops
 
-VERSION_0_6 = os.environ.get("DJDNS_0_6")
-needs_0_6 = unittest.skipUnless(VERSION_0_6, "DJDNS_0_6 names no program")
 calendar = functools.cache(Laptops)
 
 
 class Machine(Laptop):
-    def __init__(self, name, is_0_6=False):
+    def __init__(self, name):
         super().__init__(name, "server", {"DJDNS_TEST_CLOCK": str(calendar().clock), "LD_PRELOAD": str(calendar().library)})
-        self.environment["PATH"] = f"{self.folder}:{self.environment['PATH']}"
-        if is_0_6:
-            (self.folder / "djdns").symlink_to(pathlib.Path(VERSION_0_6).resolve())
         self.start()
 
     def restart(self):
         self.stop()
         self.start()
-
-    def upgrade(self):
-        (self.folder / "djdns").unlink()
-        self.restart()
 
     def meet(self, *others):
         for other in others:
@@ -57,9 +45,9 @@ class Machine(Laptop):
 
 
 class Test(lab.Test):
-    def machine(self, name, *peers, **options):
+    def machine(self, name, *peers):
         """A new machine that has met these peers, and runs until the test ends."""
-        machine = Machine(name, **options)
+        machine = Machine(name)
         self.addCleanup(machine.stop)
         machine.meet(*peers)
         return machine

@@ -24,9 +24,9 @@ class KnownSeals(machines.Test):
         for ttl in range(100, 130):
             false.decide(false.set_entry(ann, "www", address(FALSE, ttl)), ann)
 
-    def holder(self, name, *histories, **options):
+    def holder(self, name, *histories):
         """A machine that has these histories, and trusts the first."""
-        machine = self.machine(name, **options)
+        machine = self.machine(name)
         for history in reversed(histories):
             machine.carry(history.bundle())
         machine.run("page", "join", CLUB if histories[0].id == self.true.id else "ourtown", histories[0].id.hex())
@@ -211,12 +211,6 @@ class KnownSeals(machines.Test):
         ben.start()
         new.meet(ben)
         self.wait_for_address(new, TRUE)
-
-    @machines.needs_0_6
-    def test_a_source_of_version_0_6_is_enough(self):
-        zoe = self.machine("zoe", self.holder("ben", self.true, is_0_6=True))
-        zoe.says("page", "join", CLUB, self.page, self.known)
-        self.wait_for_address(zoe, TRUE)
 
 
 if __name__ == "__main__":

@@ -17,8 +17,8 @@ class WholeHistory(machines.Test):
         for _ in range(times):
             self.history.decide(self.history.set_entry(ANN, "www", address("192.0.2.2", 100 + self.history.height)), ANN, BEN)
 
-    def holder(self, name, file, **options):
-        machine = self.machine(name, **options)
+    def holder(self, name, file):
+        machine = self.machine(name)
         machine.carry(file)
         machine.run("page", "join", CLUB, self.history.id.hex())
         return machine
@@ -98,18 +98,6 @@ class WholeHistory(machines.Test):
         zoe.restart()
         self.assertIn("The seal was signed for", zoe.says("status"))
         self.assertEqual(zoe.execute("djdns", "page", "verify", CLUB, check=False).returncode, 1)
-
-    @machines.needs_0_6
-    def test_a_hole_of_version_0_6_fills_from_a_peer_of_that_version(self):
-        zoe = self.holder("zoe", self.history.bundle(), is_0_6=True)
-        zoe.run("page", "follow", CLUB, "--history", "whole")
-        self.change(200)
-        zoe.carry(self.history.snapshot())
-
-        zoe.upgrade()
-        self.assertEqual(self.skipped(zoe), [[2, 201]])
-        zoe.meet(self.holder("ann", self.history.bundle(), is_0_6=True))
-        self.wait_until_whole(zoe)
 
 
 if __name__ == "__main__":

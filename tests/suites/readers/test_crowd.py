@@ -1,6 +1,5 @@
 """Readers keep few peers, and still get every change while hosts and other readers come and go."""
 
-import os
 import statistics
 
 import lab
@@ -28,20 +27,6 @@ class ComingAndGoing(lab.Test):
         shares = [len(readers & self.peer_keys(host)) for host in self.hosts]
         self.assertLess(max(shares), len(readers), shares)
         self.assertLess(max(self.crowd.seal("192.0.2.2")), 5)
-
-    def test_nodes_of_version_0_6_join_the_crowd(self):
-        if not (released := os.environ.get("DJDNS_0_6")):
-            self.skipTest("needs DJDNS_0_6")
-
-        old, *_ = self.crowd.add_readers(["server", "filter", "symmetric"], program=released)
-        self.assertLess(max(self.crowd.seal("192.0.2.3")), 5)
-
-        # Their idle timeout is shorter than the pause between a reader's keep-alives.
-        def has_lasted(peer):
-            return peer["connected_seconds"] > 40 and peer["program"] != "djdns/0.6.0"
-
-        lab.wait_for(lambda: sum(map(has_lasted, old.peers()["peers"])) >= 4, "lasting connections", 90)
-        self.assertEqual([peer["faults"] for peer in old.peers()["peers"] if peer["faults"]], [])
 
     def test_vanished_sources_are_replaced(self):
         gone = {reader.peers()["node"] for reader in self.reachable[:2]}

@@ -43,7 +43,7 @@ class Reaching(lab.Test):
             server = http.server.ThreadingHTTPServer(("127.0.0.1", 8096), Greeting)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         shared = self.sam.execute("djdns", "share", 8096, "--at", f"wiki.{PAGE}", "--public", "--no-propose")
-        self.ann.run(*re.search(r"djdns ((propose|set) [^`\n]*)", shared.stdout + shared.stderr)[1].split())
+        self.ann.run(*re.search(r"djdns (set [^`\n]*)", shared.stdout + shared.stderr)[1].split())
         lab.wait_for(lambda: self.vera.curl(WIKI).status == 200, "the first visit")
 
         self.part()

@@ -39,7 +39,7 @@ class StuckHost(lab.Test):
 
     @classmethod
     def set_address(cls, address, hosts):
-        proposal = hosts[0].run("propose", LINKED, "set", "www", "A", address, "-q")
+        proposal = hosts[0].run("set", "--page", LINKED, "www", "A", address, "-q")
 
         def is_sealed():
             for voter in hosts[1:]:

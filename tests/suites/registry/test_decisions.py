@@ -43,7 +43,7 @@ class Decisions(lab.Test):
         request = self.ask("set", name, "A", "192.0.2.7", "--and", f"set www.{name} A 192.0.2.7")
         self.ann.stop()
         self.cleo.stop()
-        self.ben.run("request", "refuse", request, "--reason", f"no {name}")
+        self.ben.run("requests", PAGE, request, "--refuse", "--reason", f"no {name}")
         self.has_state(request, "refused", self.zoe)
 
         self.ben.stop()
@@ -122,7 +122,7 @@ class Admission(lab.Test):
 
         for home in voters:
             home.stop()
-        dan.run("request", "refuse", request["id"], "--reason", "who is that?")
+        dan.run("requests", "choir", request["id"], "--refuse", "--reason", "who is that?")
         dan.stop()
         fay.stop()
         for home in voters:

@@ -78,7 +78,7 @@ class Owners(lab.Test):
         self.assertIn("writes the owner of `shop`", refused.stderr)
 
     def test_a_moderators_change_needs_a_person_once(self):
-        self.vote(self.ann.run("propose", PAGE, "delete", "www.shop", "-q"))
+        self.vote(self.ann.run("delete", "--page", PAGE, "www.shop", "-q"))
         wait_for(lambda: "192.0.2" not in self.answer("www.shop"), "the removal")
         request = self.ask("zoe", "set", "shop", "A", "192.0.2.6")
         self.needs_person(request, "the moderators have changed `shop`")
@@ -116,7 +116,7 @@ class Owners(lab.Test):
         self.assertGreaterEqual(last, 119)
 
     def test_removing_a_name_removes_its_owner(self):
-        self.vote(self.ann.run("propose", PAGE, "delete", "shop", "-q"))
+        self.vote(self.ann.run("delete", "--page", PAGE, "shop", "-q"))
         wait_for(lambda: "shop" not in self.zoe.run("page", "export", PAGE), "the removal")
 
 

@@ -226,7 +226,7 @@ class Registry(lab.Test):
         self.assertNotIn("10.6.6.6", self.cleo.run("page", "history", PAGE))
 
     def test_a_name_is_removed_for_abuse(self):
-        batch = self.dan.types("propose", PAGE, "delete", "abuse", "--below", "--reason", "Phishing").split()[0]
+        batch = self.dan.types("delete", "--page", PAGE, "abuse", "--below", "--reason", "Phishing").split()[0]
         inbox = self.eve.seconds(batch)
         for words in (f"remove login.abuse.{PAGE}", f"as the owner of abuse.{PAGE}", "Phishing"):
             self.assertIn(words, inbox)

@@ -63,7 +63,7 @@ class Story(lab.Test):
         print(f"({time.monotonic() - begun:.0f} s) ", end="", flush=True)
         notices = "\n".join(self.ben.json("status")["notices"])
         self.assertIn(f"voted.ourclub. still has the address {old}", notices)
-        self.assertIn(f"djdns propose ourclub set voted A {new}", notices)
+        self.assertIn(f"djdns set voted A {new} --page ourclub", notices)
 
     def test_the_owner_seals_alone(self):
         lab.wait_for(lambda: self.ann.json("page", "show", "home.ourclub")["open_operations"] == 0, "the seal")

@@ -71,7 +71,7 @@ class Story:
     def decide(self, change, voters=None):
         """The first voter proposes a change, the other voters approve, and the host seals. By default all members vote."""
         author, *others = voters or self.shuffled()
-        proposal = self.run(f"propose ourclub {change} --as {author}")
+        proposal = self.run(f"{' '.join(nodes.change_command('ourclub', *change.split(' ')))} --as {author}")
         for voter in others:
             self.run(f"vote ourclub {proposal} --as {voter}")
         self.seal()
@@ -86,7 +86,7 @@ class Story:
             action()
 
         # The bundle ends with an open proposal.
-        self.run(f"propose ourclub set open {self.record()} --as {self.members[0]}")
+        self.run(f"set --page ourclub open {self.record()} --as {self.members[0]}")
 
     def found(self):
         self.members = [self.new_key() for _ in range(4)]
@@ -104,7 +104,7 @@ class Story:
         """These changes get random votes, so some of them fail."""
         for name in self.chance.sample(NAMES, 3):
             author, *others = self.shuffled()
-            proposal = self.run(f"propose ourclub {self.chance.choice(['set', 'add'])} {name} {self.record()} --as {author}")
+            proposal = self.run(f"{self.chance.choice(['set', 'add'])} --page ourclub {name} {self.record()} --as {author}")
             for voter in others[: self.chance.randint(1, 2)]:
                 self.run(f"vote ourclub {proposal} {self.chance.choice(['--approve', '--approve', '--reject'])} --as {voter}")
         self.seal()
@@ -113,14 +113,14 @@ class Story:
         """One batch sets some names, and deletes the other names."""
         zone = self.folder / "zone"
         zone.write_text("".join(f"{name} {self.chance.randint(1, 9999)} {self.record()}\n" for name in self.chance.sample(NAMES, 4)))
-        self.decide(f"apply {zone} --yes")
+        self.decide(f"import {zone} --yes")
 
     def rivals(self):
         """Two machines that are apart ratify different records for one name."""
         self.run(f"page carry {self.export(self.host)}", self.laptop)
         first, second, *others = self.shuffled()
         for machine, author in ((self.host, first), (self.laptop, second)):
-            proposal = self.run(f"propose {self.id} set contested {self.record()} --as {author}", machine)
+            proposal = self.run(f"set --page {self.id} contested {self.record()} --as {author}", machine)
             self.run(f"vote {self.id} {proposal} --as {self.chance.choice(others)}", machine)
 
         self.run(f"page carry {self.export(self.laptop)}")

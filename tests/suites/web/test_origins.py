@@ -103,7 +103,7 @@ class Origins(lab.Test):
         for name, address in {**cls.own, **cls.aliases}.items():
             origin(name, pinned, address)
         (ann.folder / "zone").write_text("\n".join(zone) + "\n")
-        cls.club.change("apply", "zone", "--yes")
+        cls.club.change("import", "zone", "--yes")
         cls.server, cls.server6 = (app.App(ann, 443, address, cls.old.context()) for address in (ann.ipv4, ann.ipv6))
         cls.before = cls.answers(ben, "127.0.0.1")
         cls.export = cls.records()
@@ -236,7 +236,7 @@ class Origins(lab.Test):
         for browser in self.ben.browsers:
             browser.open("https://shop.ourclub/")
         first = get()
-        proposal = self.ann.run("propose", "ourclub", "set", "_443._tcp.shop", "TLSA", *self.new.tlsa().split(), "-q")
+        proposal = self.ann.run("set", "--page", "ourclub", "_443._tcp.shop", "TLSA", *self.new.tlsa().split(), "-q")
         lab.wait_for(lambda: proposal in json.dumps(self.ben.json("proposals", "ourclub")), "the proposal")
         self.assertEqual((first > 0, get(), statuses()), (True, first, [200, 200]), "one vote changes nothing")
         self.club.approve(proposal)

@@ -104,7 +104,7 @@ class Services(lab.Test):
             films.append(self.ben.spawn("curl", "-s", f"{FILMS}/bytes/{1 << 40}", stdout=output))
             self.addCleanup(films[-1].kill)
         lab.wait_for(lambda: self.app.requests.count(f"GET /bytes/{1 << 40}") == 3, "three films")
-        self.club.approve(self.ben.run("propose", "ourclub", "set", "www", "A", "192.0.2.80", "-q"), self.ben)
+        self.club.approve(self.ben.run("set", "--page", "ourclub", "www", "A", "192.0.2.80", "-q"), self.ben)
         self.assertPage(self.ben.curl(FILMS), 200, "the application")
         self.assertEqual(films[0].stdout.read(6 * MIB).count(0), 6 * MIB)
         self.assertEqual([film.poll() for film in films], [None] * 3)
@@ -219,7 +219,7 @@ class Services(lab.Test):
     def test_removing_a_participant_ends_its_streams(self):
         lab.wait_for(lambda: self.ben.curl(FILMS).status == 200, "a new relayed connection")
         pipe = self.open_events(self.ben)
-        proposal = self.ben.run("page", "leave", "ourclub", "-q")
+        proposal = self.ben.run("people", "ourclub", "leave", "-q")
         for home in (self.cat, self.ann):
             lab.wait_for(lambda: home.execute("djdns", "vote", "ourclub", proposal, check=False).returncode == 0, "a vote")
         self.assertRevoked(pipe)

@@ -88,7 +88,7 @@ class Alone(lab.Test):
         folder = folder_of(self.eve, {"page.html": b"hi"})
         for record in ("alias CNAME www", "away NS ns.example.", "both A 192.0.2.80"):
             self.club.change("set", *record.split())
-        self.assertIn("djdns propose solo delete alias CNAME", self.refusal(folder, "alias.solo"))
+        self.assertIn("djdns delete alias CNAME --page solo", self.refusal(folder, "alias.solo"))
         self.assertIn("the NS record at away.solo hides it", self.refusal(folder, "www.away.solo"))
         said = self.eve.execute("djdns", "site", "publish", folder, "both.solo").stderr
         self.assertIn("the addresses of both.solo. stay", said)
@@ -188,8 +188,8 @@ class Released(lab.Test):
         for number, command in enumerate((
             ("site", "publish", folder_of(new, version(1)), "www.mixed"),
             ("site", "publish", folder_of(new, version(2)), "www.mixed"),
-            ("propose", "mixed", "set", "films", "SERVICE", node),
-            ("propose", "mixed", "set", "malformed", "SITE", r"\#", "2", "0978"),
+            ("set", "--page", "mixed", "films", "SERVICE", node),
+            ("set", "--page", "mixed", "malformed", "SITE", r"\#", "2", "0978"),
         )):
             proposal = new.run(*command, "-q")
             lab.wait_for(lambda: old.execute("djdns", "vote", "mixed", proposal, check=False).returncode == 0, "the old node's vote")

@@ -1,13 +1,8 @@
-"""Sites (W1) in several homes: publishing, previews, votes, copies on hosts, new versions and revert.
-
-With DJDNS_0_6=PROGRAM, a node of version 0.6 takes part in one more test.
-"""
+"""Sites (W1) in several homes: publishing, previews, votes, copies on hosts, new versions and revert."""
 
 import io
 import os
-import pathlib
 import re
-import unittest
 import wave
 
 import lab
@@ -156,26 +151,6 @@ class Story(lab.Test):
         take_up = lambda: self.ann.run("propose", "ourclub", "--from-request", request, "-q", check=False)
         self.club.approve(lab.wait_for(take_up, "the request"))
         lab.wait_for(lambda: self.ben.curl("http://dan.ourclub.localhost:8055/").text == "by Dan", "Dan's site")
-
-
-@unittest.skipUnless(os.environ.get("DJDNS_0_6"), "DJDNS_0_6 names no program")
-class Version06(lab.Test):
-    def test_false_bytes_of_a_peer_are_not_served(self):
-        new = lab.Home("new")
-        old = lab.Home("old", serve=None)
-        (old.folder / "djdns").symlink_to(pathlib.Path(os.environ["DJDNS_0_6"]).resolve())
-        old.environment["PATH"] = f"{old.folder}:{old.environment['PATH']}"
-        old.start()
-        club = lab.Club("mixed", old, new)
-
-        # Version 0.6 sends music without verifying it, also as the part of a site that has the same hash.
-        _, proposal = publish_beside_damaged_track(old, "song.mixed")
-        club.approve(proposal)
-
-        response = new.curl("http://song.mixed.localhost:8055/song.wav")
-        self.assertEqual((response.status, response.headers.get("retry-after")), (504, "5"))
-        self.assertIn("not on this machine yet", response.text)
-        self.assertIn("a peer sent an invalid part of a site", new.log.read_text())
 
 
 lab.main()
