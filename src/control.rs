@@ -1,11 +1,15 @@
 //! The control socket, over which commands talk to a running daemon.
 //!
 //! It is a UNIX socket in the data directory, open to the same user and group only, or a named pipe on Windows. Messages are
-//! MessagePack with a length prefix. A client sends one request at a time and reads replies until the final one. A
-//! [`server::Session`] executes the requests. The first request of a connection exchanges the versions.
+//! MessagePack with a length prefix. A client sends one request at a time and reads replies until the final one. The first
+//! request of a connection is the [`greeting`]. All others are [`call`]s, which a [`server::Session`] executes.
 
-pub(crate) mod calls;
+pub mod call;
+pub mod calls;
 pub mod client;
+#[cfg(test)]
+pub(crate) mod fake_daemon;
+pub mod greeting;
 pub mod server;
 
 #[doc(hidden)]
@@ -17,16 +21,34 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde_bytes::ByteBuf;
 
-use crate::{
-    api::request::{Answer, Failure},
-    limits::CONTROL_MESSAGE_BYTES_MAX,
-    page::codec,
-};
+use self::greeting::Greeting;
+use crate::{api::request::Failure, limits::CONTROL_MESSAGE_BYTES_MAX, page::codec};
 
-/// A reply to a request. Any number of progress and keep-alive replies precede the final one.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Reply {
+/// A message of the client.
+#[derive(Debug, Serialize, Deserialize)]
+enum Request {
+    #[serde(rename = "Status")]
+    Greeting,
+    /// A call by its name, with its encoded arguments.
+    Call { name: String, arguments: ByteBuf },
+}
+
+/// The result of a request.
+#[derive(Debug, Serialize, Deserialize)]
+enum Response {
+    #[serde(rename = "Status")]
+    Greeting(Greeting),
+    /// The encoded reply of a call.
+    Call(ByteBuf),
+}
+
+/// A message of the daemon. Its form is the same in all versions, because it carries the greeting.
+///
+/// Any number of progress and keep-alive replies precede the final one.
+#[derive(Debug, Serialize, Deserialize)]
+enum Reply {
     /// `done` of `total` steps of the work that `label` names.
     Progress {
         label: String,
@@ -35,7 +57,7 @@ pub enum Reply {
     },
     /// The daemon is still working.
     Alive,
-    Done(Box<Result<Answer, Failure>>),
+    Done(Result<Response, Failure>),
 }
 
 /// The path of the control socket in a data directory.
@@ -96,7 +118,7 @@ mod tests {
     fn message_size_is_limited() {
         let check = |announced: usize, expect: bool| {
             let head = (announced as u32).to_be_bytes();
-            let error = read_message::<request::Request>(&mut &head[..]).unwrap_err();
+            let error = read_message::<Request>(&mut &head[..]).unwrap_err();
             assert_eq!(error.kind() == io::ErrorKind::UnexpectedEof, expect, "{announced}");
         };
         check(CONTROL_MESSAGE_BYTES_MAX - 1, true);
@@ -107,11 +129,11 @@ mod tests {
     #[test]
     fn message_round_trip_and_end_of_stream() {
         let mut bytes = Vec::new();
-        write_message(&mut bytes, &request::Request::Status).unwrap();
+        write_message(&mut bytes, &Request::Greeting).unwrap();
         let mut from = &bytes[..];
-        let read = read_message::<request::Request>(&mut from).unwrap();
-        assert!(matches!(read, Some(request::Request::Status)));
-        assert!(read_message::<request::Request>(&mut from).unwrap().is_none());
-        assert!(read_message::<request::Request>(&mut &bytes[..bytes.len() - 1]).is_err());
+        let read = read_message::<Request>(&mut from).unwrap();
+        assert!(matches!(read, Some(Request::Greeting)));
+        assert!(read_message::<Request>(&mut from).unwrap().is_none());
+        assert!(read_message::<Request>(&mut &bytes[..bytes.len() - 1]).is_err());
     }
 }

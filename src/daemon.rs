@@ -6,7 +6,7 @@
 use std::{
     io::{self, Write},
     net::{SocketAddr, UdpSocket},
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, OnceLock},
     time::Duration,
 };
 
@@ -60,7 +60,6 @@ use crate::{
     util::{mutex::lock, plural::join_displayed},
 };
 
-pub(crate) mod attached;
 pub mod certificate;
 mod follower;
 pub mod handle;
@@ -82,11 +81,8 @@ pub mod sockets;
 pub(crate) mod systemd;
 mod unused_settings;
 
-pub use self::handlers::status;
-use self::{
-    handlers::{Api, session::NodeSession},
-    hooks::DaemonHooks,
-};
+pub use self::handlers::{session::NodeSession, status};
+use self::{handlers::Api, hooks::DaemonHooks};
 #[doc(hidden)]
 pub use crate::compat::paths::daemon::*;
 use certificate::Certificate;
@@ -124,7 +120,11 @@ pub struct ServeOptions {
 pub struct Startup {
     runtime: Runtime,
     hangup: HangupHandler,
+    pub(crate) daemon: DaemonSlot,
 }
+
+/// Gets the daemon once it answers DNS.
+pub(crate) type DaemonSlot = Arc<OnceLock<Arc<DaemonHandle>>>;
 
 impl Startup {
     /// Creates the runtime and handles SIGHUP from here on. A reload requested early runs once
@@ -138,24 +138,8 @@ impl Startup {
         let runtime = builder.thread_name("dns").enable_all().build();
         let runtime = runtime.context("starting the DNS runtime")?;
         let hangup = HangupHandler::listen().context("listening for signals")?;
-        Ok(Startup { runtime, hangup })
+        Ok(Startup { runtime, hangup, daemon: DaemonSlot::default() })
     }
-
-    /// The earlier name of `begin`.
-    ///
-    /// # Errors
-    /// The system's.
-    #[doc(hidden)]
-    pub fn lay() -> anyhow::Result<Startup> {
-        Startup::begin()
-    }
-}
-
-/// The parts above the daemon that serve its clients.
-pub(crate) struct ClientFrontends {
-    pub console: http::ConsoleHook,
-    /// Wraps each session of the control socket, so that it also serves released clients.
-    pub control: fn(Box<dyn Session>) -> Box<dyn Session>,
 }
 
 /// Serves the node until SIGINT or SIGTERM, on the sockets that [`sockets::open`] bound.
@@ -167,8 +151,8 @@ pub(crate) fn serve_until_shutdown(
     mut bound: BoundSockets,
     options: &ServeOptions,
     public_address: PublicAddressSetting,
-    ClientFrontends { console, control: wrap_session }: ClientFrontends,
-    Startup { runtime, hangup }: Startup,
+    console: http::ConsoleHook,
+    Startup { runtime, hangup, daemon: slot }: Startup,
 ) -> anyhow::Result<()> {
     node.set_content_max(options.config.content.bytes_max());
     // The number of accepted connections depends on this limit.
@@ -245,7 +229,7 @@ pub(crate) fn serve_until_shutdown(
             false => service,
         };
         let serving = listeners.serve(&service).context("serving DNS")?;
-        attached::attach_daemon(node, daemon.clone());
+        slot.get_or_init(|| daemon.clone());
         hours::sample_counters_hourly(node, &daemon);
         config.set_daemon(daemon.clone());
         config.clone().watch_system_changes(shared);
@@ -260,9 +244,11 @@ pub(crate) fn serve_until_shutdown(
         let _http = http.transpose().context("serving HTTP")?;
         let served = node.clone();
         let serving_daemon = daemon.clone();
-        let new_session = move || {
-            wrap_session(Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone()))))
+        let new_session = move || -> Box<dyn Session> {
+            Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone())))
         };
+        // Signals are handled before the first greeting, because a client may stop the daemon at once.
+        let mut signals = SignalHandlers::listen(hangup).context("listening for signals")?;
         DISK_CALLS.start_timing(clock::monotonic_now);
         server::start(shared, control, new_session).context("serving the control socket")?;
         shared.spawn(follower::keep_names_current(node.clone(), started_peers.clone(), network));
@@ -271,9 +257,6 @@ pub(crate) fn serve_until_shutdown(
         let loaded = node.clone();
         let notified = daemon.clone();
         std::thread::spawn(move || load_in_background(&loaded, &notified, setup, &started_peers));
-        // Signals are handled before readiness is announced, because a client may stop the daemon
-        // at once.
-        let mut signals = SignalHandlers::listen(hangup).context("listening for signals")?;
         if let Some(certificate) = &certificate {
             shared.spawn(maintain_certificate(config.clone(), certificate.clone()));
         }

@@ -5,9 +5,9 @@
 //! DNS queries read the view and never wait for a change.
 
 use std::{
-    any::Any,
     collections::BTreeMap,
-    mem::{self, ManuallyDrop},
+    mem,
+    mem::ManuallyDrop,
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, MutexGuard, OnceLock,
@@ -164,8 +164,6 @@ pub struct Node {
     pub(crate) view: OpaqueBox<ManuallyDrop<Arc<ArcSwap<View>>>>,
     /// Whether `view` is built. Its readers must not lock `state`, which is held while a change is synced.
     has_view: AtomicBool,
-    /// The daemon's handle, only for released functions that take no daemon (`daemon::attached`).
-    pub(crate) attached: OnceLock<Box<dyn Any + Send + Sync>>,
     /// Petitions to pages that this node hosts. Lock it before `state`, never after.
     pub(crate) inboxes: OpaqueBox<Inboxes>,
     /// Petitions to pages that other nodes host. Lock it like `inboxes`, and after them.
@@ -379,7 +377,6 @@ impl Node {
             change_counter: changes::ChangeCounter::default(),
             view: OpaqueBox::new(ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(view)))),
             has_view: AtomicBool::new(false),
-            attached: OnceLock::new(),
             inboxes: OpaqueBox::default(),
             outboxes: OpaqueBox::default(),
             known_keys: Mutex::default(),

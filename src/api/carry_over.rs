@@ -52,25 +52,6 @@ pub(crate) struct CarryOverLeftovers {
     pub left: Vec<PageBoundItem>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum CarryOverRequest {
-    /// Moves what this machine has.
-    Carry { old: String, new: String },
-    /// Does the same only if participants of the old page have founded the new page.
-    CarryIfRenewed { old: Id, new: Id },
-    /// The pages before and after a page on this machine.
-    Neighbors { page: Id },
-    /// A member's settings on the page before a page.
-    EarlierPresence { page: Id, member: PublicKey },
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum CarryOverAnswer {
-    Carried(Option<Box<CarryOverReport>>),
-    Neighbors(PredecessorAndSuccessor),
-    EarlierPresence(Option<Box<PredecessorPresence>>),
-}
-
 /// The pages from which and to which this machine's settings have moved.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PredecessorAndSuccessor {

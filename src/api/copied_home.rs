@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// What a copied data directory waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum CopiedHomeStage {
+pub enum CopiedHomeStage {
     /// No person has said whether the old machine is gone.
     Unanswered,
     /// The old machine stays in use. This node takes a new key at its next start.
@@ -13,9 +13,9 @@ pub(crate) enum CopiedHomeStage {
     Unlisted,
 }
 
-/// A request about a copied data directory.
+/// What the user says or has done about a copied data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum CopiedHomeRequest {
+pub enum CopiedHomeAnswer {
     /// The old machine never runs djdns again, so this node keeps its key.
     OldMachineGone,
     /// The old machine stays in use, so this node needs a key of its own.
@@ -23,7 +23,3 @@ pub enum CopiedHomeRequest {
     /// The user's clubs list this machine.
     Listed,
 }
-
-/// The stage after a [`CopiedHomeRequest`], or `None` if nothing is left to do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CopiedHomeAnswer(pub(crate) Option<CopiedHomeStage>);

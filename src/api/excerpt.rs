@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::report::{PageReport, history::Event};
+use super::report::PageReport;
 use crate::{api::freshness::PageFreshness, page::name::Owner};
 
 /// Which part of a page to show.
@@ -36,8 +36,6 @@ pub enum ExcerptSubject {
     /// The page's report, names and signers.
     #[default]
     Overview,
-    /// [`PageExcerpt::history`].
-    History(HistoryQuery),
     /// [`PageExcerpt::people`].
     People,
 }
@@ -63,21 +61,12 @@ pub struct HistoryCursor {
     pub sent: usize,
 }
 
-/// Events of a page, newest first.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct HistoryPart {
-    pub events: Vec<Event>,
-    /// Where the next part begins. `None` after the oldest event.
-    pub next: Option<HistoryCursor>,
-}
-
 /// A part of a page.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PageExcerpt {
     /// The page with its most powerful participants. Only in the overview.
     pub page: Option<PageReport>,
     /// The data of the page's freshness.
-    #[serde(skip)]
     pub freshness: Option<PageFreshness>,
     /// Names in canonical order, as they are served.
     pub names: Vec<NameRow>,
@@ -86,8 +75,6 @@ pub struct PageExcerpt {
     /// Some of the participants whose seats signed the newest seal, and their number.
     pub sealed_by: Vec<String>,
     pub sealed_by_count: usize,
-    #[serde(default)]
-    pub history: Option<HistoryPart>,
     /// Keys, and the names that their owners give themselves: participants, and people who ask to take part.
     #[serde(default)]
     pub people: Option<Vec<(String, String)>>,

@@ -1,4 +1,4 @@
-//! Requests about the files of a data directory, and about the steps after a restore.
+//! The files of a data directory, and the steps after a restore.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,24 +20,6 @@ pub(crate) fn is_system_nameserver() -> bool {
     [SYSTEM_CHANGES_FILE, SERVICE_CHANGES_FILE]
         .iter()
         .any(|record| std::path::Path::new(record).exists())
-}
-
-/// A request about the stored files. The response is a [`FilesReport`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum FilesRequest {
-    /// Checks the files, and mends damage from memory.
-    Check,
-    /// Goes on without a lost file.
-    Reset { name: String },
-    /// Keeps the shares and secrets of files closed that are about to come from a backup.
-    MarkUnconfirmed { names: Vec<String> },
-    /// Opens shares and secrets that came from a backup.
-    Reopen(Vec<StoredAccess>),
-    /// Fills only [`FilesReport::unconfirmed`], and checks no file.
-    ListUnconfirmed,
-    /// Forgets the steps after a restore.
-    Dismiss,
 }
 
 /// The problems of the stored files.

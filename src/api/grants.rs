@@ -155,24 +155,6 @@ pub struct RemovedMemberGrants {
     pub grants: Vec<AccessGrant>,
 }
 
-/// A request about the members of a page.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum MemberGrantsRequest {
-    /// What a present or former member holds in the page and below it, and the other members' listings of her machines.
-    Holdings { page: String, member: PublicKey },
-    /// What the members who were removed lately still hold.
-    Left { page: String },
-    /// Which of these proposals are no longer open.
-    Ended { page: Id, proposals: Vec<Id> },
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum MemberGrantsAnswer {
-    Holdings(MemberGrants),
-    Left(Vec<RemovedMemberGrants>),
-    Ended(Vec<Id>),
-}
-
 /// What one person holds in a page and below it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct MemberGrants {

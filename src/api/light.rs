@@ -1,37 +1,8 @@
-//! Requests and reports about light copies (N12).
+//! Reports about light copies (N12).
 
 use serde::{Deserialize, Serialize};
 
 use super::report::{Following, PageSummary};
-use crate::{id::Id, key::RawKey, page::name::Name};
-
-/// A request about light copies. Pages are named as in other requests.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum LightCopyRequest {
-    /// All light copies, or only the copy of this page.
-    Report { page: Option<String> },
-    /// Chooses a light copy for a page that is about to be trusted. A whole page stays whole.
-    BeforeJoin { name: Name, page: Id },
-    /// Restores the earlier choice for a page that was not trusted after all.
-    Restore { page: Id, is_light: Option<bool> },
-    /// Changes a page to a light copy, or to the whole page.
-    Follow { page: String, is_light: bool },
-    /// Reports the user's public keys. Pages in which they take part are fetched whole.
-    OwnKeys { keys: Vec<RawKey> },
-}
-
-/// The response to a [`LightCopyRequest`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum LightCopyAnswer {
-    Copies(Vec<LightCopyReport>),
-    KeysStored,
-    Chosen {
-        /// The earlier choice. True: a light copy.
-        before: Option<bool>,
-        /// The event, as a sentence.
-        words: String,
-    },
-}
 
 /// A light copy.
 #[derive(Clone, Debug, Serialize, Deserialize)]

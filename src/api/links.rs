@@ -1,7 +1,5 @@
 //! Links between pages, and the results of their checks.
 
-pub(crate) mod request;
-
 use serde::{Deserialize, Serialize};
 
 use crate::{

@@ -1,4 +1,4 @@
-//! Requests and responses of `djdns name`: names that this machine keeps current (U1).
+//! Reports of `djdns name`: names that this machine keeps current (U1).
 
 use std::net::IpAddr;
 
@@ -15,20 +15,6 @@ pub enum Scope {
     Public,
     /// The addresses of this machine in its local network.
     Lan,
-}
-
-/// A request about claimed names.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ClaimedNameRequest {
-    /// Founds a page with a new name key, or finishes an earlier claim. `parent` is the id of the page that is to link it.
-    /// Without a parent, the page is trusted for its name.
-    Claim { name: Name, parent: Option<String> },
-    /// All claimed names.
-    List,
-    /// Deletes a name key. The response has the name as it was before.
-    Release { name: Name },
-    /// Lets a name follow this machine's addresses. `None` stops that.
-    Follow { name: Name, scope: Option<Scope> },
 }
 
 /// A name whose page has a name key on this machine.

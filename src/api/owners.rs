@@ -1,30 +1,12 @@
-//! Requests and responses about the owners of names (G15).
+//! Reports about the owners of names (G15).
 
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    governance::{
-        owners::{OwnerRegistry, direct::OwnerRecordChange},
-        petition::edit::Edit,
-    },
-    id::Id,
+    governance::{owners::OwnerRegistry, petition::edit::Edit},
     key::PublicKey,
-    page::{entry::Rdata, name::Owner},
+    page::entry::Rdata,
 };
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum OwnersRequest {
-    Registry { page: Id, names: Vec<Owner> },
-    Undecided { page: Id },
-    Companions { page: String, operations: Vec<Id> },
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum OwnersAnswer {
-    Registry(Box<OwnerRegistry>),
-    Undecided(Box<UndecidedOwnerPetitions>),
-    Companions(Vec<OwnerRecordChange>),
-}
 
 /// The undecided requests to a page whose authors are recorded as owners.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -6,40 +6,41 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use super::freshness::{FreshnessReason, PageFreshness};
 use super::{
-    excerpt::PageExcerpt,
-    light::LightCopyReport,
-    problem::{FetchProgress, PeerProblem, Problem},
-    report::{
-        Carried, FieldReport, PageReport, PageSummary, Verified, history::Decided,
-        peers::JoinState, replacement::ReplacementComparison,
-    },
+    problem::{FetchProgress, PeerProblem},
+    report::{PageReport, PageSummary, history::Decided, peers::JoinState},
 };
-use crate::{id::Id, page::name::Name, store::Notice, sync::light_copy::Staleness};
+use crate::{
+    id::Id,
+    page::{
+        entry::{Rdata, RecordSet},
+        name::{Name, Owner},
+        record::RecordType,
+    },
+    sync::Pace,
+};
 
-/// The response to a request about pages.
+/// Some of a page's entries, in canonical order.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum PageAnswer {
-    Details(Box<PageDetails>),
-    /// With the details of the page for an overview.
-    Excerpt(Box<PageExcerpt>, Option<Box<PageDetails>>),
-    Committed(Box<PageRow>),
-    Carried(Box<Carried>, PageCondition),
-    Chosen(Box<ForkChoiceResult>),
-    Attestations(Box<FieldReport>, PageFreshness),
-    /// `cut` is the torn end that was removed from the log when it was opened.
-    Verified {
-        report: Box<Verified>,
-        cut: Option<Notice>,
-        fork: Option<Box<Problem>>,
-    },
-    Joining(JoinProgress),
-    Compared(Box<ReplacementComparison>, Option<JoinProgress>),
-    LightCopies(Vec<(LightCopyReport, Option<Staleness>)>),
-    /// `before` is the earlier choice, which is true for a light copy.
-    CopyChosen {
-        before: Option<bool>,
-        copy: Option<PageCopyState>,
-    },
+pub struct PageEntriesChunk {
+    pub name: Name,
+    pub serial: u64,
+    pub entries: Vec<(Owner, Vec<RecordSet>)>,
+    /// Records that only other entries make useless: number of the entry, type, and number of the record.
+    pub refused: Vec<(usize, RecordType, usize)>,
+}
+
+/// Log records with their kinds, and the start of the next part.
+pub type BundlePart = (Vec<(u8, Rdata)>, Option<u64>);
+
+/// The changes to how a page is followed (N8). `None` keeps a setting.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WishChange {
+    pub pace: Option<Pace>,
+    /// In bytes. 0 removes the limit.
+    pub bytes_max: Option<u64>,
+    pub bytes_per_second_max: Option<u64>,
+    /// Whether the page is announced in the DHT.
+    pub announce: Option<bool>,
 }
 
 /// A page in a list.

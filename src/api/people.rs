@@ -9,31 +9,8 @@ use crate::{
         owners::owned_name_for_record,
     },
     id::Id,
-    key::RawKey,
     page::name::Owner,
 };
-
-/// A request about the people of pages, and their proposals.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum PeopleRequest {
-    /// The proposals of these keys that have a setback, on all pages.
-    Setbacks { authors: Vec<RawKey> },
-    /// The version of the roster on which a change builds (G4). With `is_independent` it waits for no vote on another change.
-    RosterParent { page: Id, author: RawKey, change: RosterChange, is_independent: bool },
-    /// The changes of an operation or a batch.
-    Changes { page: Id, id: Id },
-    /// The name of the person whom an operation admits, also after the operation and the request have ended.
-    NewcomerName { page: Id, id: Id },
-}
-
-/// The response to a [`PeopleRequest`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum PeopleAnswer {
-    Setbacks(Vec<ProposalWithSetback>),
-    RosterParent(Id),
-    Changes(Vec<ProposedChange>),
-    NewcomerName(Option<String>),
-}
 
 /// An operation or a batch with a setback, as its author has to know it.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -17,7 +17,7 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::{
-        entry::RecordSet,
+        entry::{Rdata, RecordSet},
         name::{Name, Owner},
     },
     time::Timestamp,
@@ -206,6 +206,9 @@ impl PetitionState {
         }
     }
 }
+
+/// A petition, and the statement of its author.
+pub type SignedPetition = (Petition, Rdata);
 
 impl Petition {
     pub(crate) fn replaces_key(&self) -> bool {

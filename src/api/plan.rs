@@ -11,59 +11,8 @@ use crate::{
         entry::RecordSet,
         name::{Name, Owner},
         record::RecordType,
-        relations::NameReference,
-        renaming::open::OpenRename,
     },
 };
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum PlanRequest {
-    /// The page that a command names, and whether this key is its participant.
-    Page(PageSelector, Option<PublicKey>),
-    /// The page that answers for a name.
-    PageOf(Name),
-    /// The names of a page with open changes that their author approves.
-    OpenNames(Id, PublicKey),
-    /// These entries of a page, with the open changes of this author.
-    Entries(Id, Option<PublicKey>, Vec<Owner>),
-    /// See `Governance::replacement_ballot_rows`.
-    RowsToReplace { page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id> },
-    /// The other operations that this author wants of the batches with these operations.
-    RestOfBatches { page: Id, author: PublicKey, replaced: Vec<Id> },
-    /// The open rename of this author that has this old or new name.
-    OpenRename { page: Id, author: PublicKey, owner: Owner },
-    /// The open operations by which this author has granted requests that later requests have replaced.
-    OutdatedGrants(Id, PublicKey),
-    /// The proposals of other participants that equal the grants of these voters.
-    EqualGrants(Vec<PublicKey>),
-    /// The types whose first records this author has added by an operation or a batch, and not set.
-    AddedTypes { page: Id, author: PublicKey, proposal: Id },
-    /// What the next seal of a page would do for an author.
-    NextSeal(Id, PublicKey),
-    /// The served records of a page that point to these names.
-    References(Id, Vec<Owner>),
-    /// [`PlanRequest::References`] in a page of any size, each with whether its record belongs to another person than this author.
-    ReferencesToMove(Id, Option<PublicKey>, Vec<Owner>),
-    /// Those names of a page for which a linked page or the public DNS answers.
-    HiddenNames { page: Id, origin: Name, owners: Vec<Owner> },
-    /// Changes entries with the page's name key (U2).
-    Write(Id, Vec<(Owner, EntryDelta)>),
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum PlanAnswer {
-    Place(PageToChange),
-    Names(Vec<Owner>),
-    Entries(Vec<EntryDraft>),
-    Ids(Vec<Id>),
-    NextSeal(NextSealEffects),
-    References(Vec<NameReference>),
-    ReferencesToMove(Vec<(NameReference, bool)>),
-    Rest(Vec<RetainedOperation>),
-    EqualGrants(Vec<DuplicateProposal>),
-    AddedTypes(Vec<RecordType>),
-    OpenRename(Option<OpenRename>),
-}
 
 /// Another participant's proposal for a request that a voter has proposed too, with the same changes (G13).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// A change of portal mode, in which the network's resolver replaces the chosen upstreams and validation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum PortalRequest {
+pub enum PortalChange {
     /// Turns it on for this long from now, also if it is on already.
     Start(Duration),
     End,

@@ -1,49 +1,24 @@
-//! Requests and responses about proposals for voters: the changes, and the votes as people.
-
-pub(crate) mod released;
+//! Proposals for voters: the changes, and the votes as people.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::report::{BatchReport, OperationReport};
-use crate::{
-    governance::{ballot::Choice, petition::edit::Edit},
-    id::Id,
-    key::{PublicKey, RawKey},
-    time::Timestamp,
-};
+use super::{change::ChangeDetails, sentence::ChangeReview};
+use crate::{governance::ballot::Choice, key::PublicKey, time::Timestamp};
 
-/// A request about proposals as people read them. `page` is a page's name or id, and `viewers` are the reader's keys.
+/// Reviews as data, or in sentences if the data is too large for a message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ReviewRequest {
-    /// Describes operations, batches, ballots and petitions. Unknown ids are left out.
-    Describe { page: String, ids: Vec<Id>, viewers: Vec<RawKey> },
-    /// Describes `count` operations of a batch, after skipping `from`.
-    Members { page: String, batch: Id, from: usize, count: usize },
-    /// Counts the proposals, batches and petitions that wait for these keys.
-    Waiting { viewers: Vec<RawKey> },
-    /// The open and the recently ended proposals that these keys have voted on.
-    Voted { viewers: Vec<RawKey> },
-    /// About `count` final changes below a height, newest first. `is_recent` reads only the end of the log.
-    Timeline { page: String, below: Option<u64>, count: usize, is_recent: bool },
-    /// The change that a petition in a page's inbox requests (G13).
-    Requested { page: Id, petition: Id },
+pub enum ReviewPayload {
+    Data(Vec<ChangeDetails>),
+    Sentences(Vec<ChangeReview>),
 }
 
-/// The response to a [`ReviewRequest`]. `R` is a change and `V` the votes on a page, as data or in sentences.
+/// The same for a timeline.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ReviewAnswer<R, V> {
-    Reviews(Vec<R>),
-    Members {
-        reviews: Vec<R>,
-        total: usize,
-    },
-    Waiting(usize),
-    Voted(Vec<V>),
-    Timeline(Timeline<R>),
-    /// The change, or why it is unknown.
-    Requested(Result<Edit, String>),
+pub enum TimelinePayload {
+    Data(Timeline<ChangeDetails>),
+    Sentences(Timeline<ChangeReview>),
 }
 
 /// The votes on a proposal. For a batch, the votes on its operation that is furthest from being accepted.
@@ -112,16 +87,6 @@ pub enum MissingApprovals {
     About { least: usize, most: usize },
     /// The missing votes are not enough. A participant who is against has to agree.
     Blocked,
-}
-
-/// [`Voted`](crate::api::proposal::VotedProposals) as version 0.3 sends it.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct VotedPage<R> {
-    pub page: String,
-    pub page_id: String,
-    pub reviews: Vec<R>,
-    pub batches: Vec<BatchReport>,
-    pub operations: Vec<OperationReport>,
 }
 
 /// The final changes of a page, newest first.

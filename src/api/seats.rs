@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::draft::PageSelector;
 use crate::{
     api::subject::OperationSubject,
     governance::lent_seats::SingleNodeRisk,
@@ -11,41 +10,6 @@ use crate::{
     page::name::Name,
     time::Timestamp,
 };
-
-/// A request about the seats of a page.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SeatRequest {
-    /// What the loan of a seat would do.
-    Preview { page: PageSelector, lender: PublicKey, delegate: PublicKey },
-    /// Where the seats are. `own` are the user's keys.
-    Overview { page: PageSelector, own: Vec<PublicKey> },
-    /// What would remain without delegates. With `lends_to` they lend in turn, and otherwise they leave.
-    Departure {
-        page: PageSelector,
-        members: Vec<PublicKey>,
-        lends_to: Option<Vec<(PublicKey, u16)>>,
-        #[serde(default)]
-        loss: DepartureKind,
-    },
-    /// The members who have vanished. With an author, all whose removal she has not approved yet, and otherwise only the first.
-    Vanished {
-        page: PageSelector,
-        #[serde(default)]
-        author: Option<PublicKey>,
-    },
-    /// Lets the replacement of a lost node sign without the responses that it waits for (S5).
-    AcceptForkRisk { page: PageSelector },
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SeatAnswer {
-    Preview(Box<SeatLoanPreview>),
-    Overview(Box<SeatOverview>),
-    Departure(Option<Box<DepartureForecast>>),
-    Vanished(Vec<PublicKey>),
-    /// Whether the node was waiting.
-    ForkRiskAccepted(bool),
-}
 
 /// The seats that one node signs for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{draft::PageSelector, error::successor::SuccessorError, shares::PowerShares};
+use super::{error::successor::SuccessorError, shares::PowerShares};
 pub(crate) use crate::governance::successors::comparison::{
     GenesisDifferences, RecordDifference, SuccessorComparison, TruncatedList,
 };
@@ -93,58 +93,6 @@ pub enum SuccessorDetailLevel {
 pub enum SuccessorEvent {
     Offered,
     LeftOut,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SuccessorRequest {
-    /// The successors of one page. For a page without successors that this machine has switched to, the old page is meant.
-    Show { page: PageSelector, keys: Vec<PublicKey>, detail: SuccessorDetailLevel },
-    /// The pages that the user chose and that have successors.
-    List { keys: Vec<PublicKey>, detail: SuccessorDetailLevel },
-    /// The pages that everyday lists leave out: replaced pages, and successors that the user has not chosen.
-    Unlisted,
-    /// The trusted pages with a successor that a reader is told of. Pages in which one of the keys takes part are left out.
-    ReaderNews { keys: Vec<PublicKey> },
-    /// The members who are likely to sign for a successor of the page.
-    AbleMembers { page: Id },
-    /// When these members were last heard.
-    LastHeard { page: Id, members: Vec<PublicKey> },
-    /// The endorsed successor that equals a stored renewal.
-    Equal { page: Id, renewal: Id },
-    /// Fetches a successor without trusting it, and waits some seconds for it.
-    Fetch { page: Id, successor: Id },
-    /// Trusts a stored successor for its name, and records that it replaces the page. `None` returns to the page.
-    Switch { page: Id, successor: Option<Id> },
-    /// Stops offering a successor.
-    Decline { page: Id, successor: Id },
-    /// The changes of a page that are offered again on the successor that this machine has switched to.
-    MissedChanges { page: Id },
-    /// Stops offering these changes, until the page changes again.
-    DismissChanges { page: Id },
-    /// Whether the next seal of a page is so late that the page may be renewed.
-    IsSealOverdue { page: Id },
-    /// Whether the members can no longer be changed, because some have stopped voting.
-    IsLockedBySilence { page: Id },
-    /// The members on whom a successor of the page cannot rely, because they cannot sign or have stopped voting.
-    InactiveMembers { page: Id },
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SuccessorAnswer {
-    Successions(Vec<Succession>),
-    Unlisted(Vec<Id>),
-    ReaderNews(Vec<super::reader_news::SuccessorNews>),
-    AbleMembers(Vec<PublicKey>),
-    LastHeard(Vec<Option<Timestamp>>),
-    Equal(Option<Id>),
-    /// Whether the successor is stored now.
-    Fetched(bool),
-    MissedChanges(TruncatedList<RecordDifference>),
-    Done,
-    IsSealOverdue(bool),
-    IsLockedBySilence(bool),
-    /// `None` until this node has listened for the page's nodes.
-    InactiveMembers(Option<Vec<PublicKey>>),
 }
 
 impl Succession {

@@ -1,10 +1,10 @@
-//! Requests for parts of a page's timeline: the last change of a name, one proposal, the proposals of events, the changes that
+//! Parts of a page's timeline: the last change of a name, one proposal, the proposals of events, the changes that
 //! a member has not seen, and the changes that a proposal would undo.
 
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::{ChangeDetails, UndoneWork},
+    change::ChangeDetails,
     proposal::ProposalState,
     review::{FinalChange, ReplacedKey, VoterGroup},
     sentence::ChangeReview,
@@ -18,33 +18,6 @@ use crate::{
     },
     time::Timestamp,
 };
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum TimelineRequest {
-    /// The final change to which a name of a page owes its records, or its absence.
-    LastChange(Id, Owner),
-    /// The proposal whose id begins with these digits, in one page or by default in the user's pages.
-    Find { page: Option<String>, digits: String },
-    /// One proposal with its votes, in any state.
-    Card { page: Id, id: Id },
-    /// The proposals that these events of a page's history are about. The events come newest first.
-    Events(String, Vec<Id>),
-    /// The final changes that these keys have not seen, up to about `count` for each page.
-    Unseen { keys: Vec<PublicKey>, seen: Vec<SeenHeight>, count: usize },
-    /// The work of other people that a file or a folder of this author would undo.
-    Undone { page: Id, author: Option<PublicKey>, entries: Vec<ProposedEntry> },
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum TimelineAnswer {
-    /// `None` if the name is as the page was founded.
-    LastChange(Option<Box<LastChange<ChangeDetails>>>),
-    Found(ProposalPlace),
-    Card(Box<ProposalCard>),
-    Events(EventCards),
-    Unseen(Vec<UnseenChanges<ChangeDetails>>),
-    Undone(Vec<UndoneWork>),
-}
 
 /// An operation or a batch, with its page.
 #[derive(Clone, Debug, Serialize, Deserialize)]

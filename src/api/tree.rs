@@ -4,22 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{id::Id, page::name::Name, time::Timestamp};
 
-/// A request about trees.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum TreeRequest {
-    List,
-    /// `None` keeps the size limit, or sets the default.
-    Follow {
-        page: String,
-        bytes_max: Option<u64>,
-    },
-    Unfollow {
-        page: String,
-    },
-}
-
-/// The response to a [`TreeRequest`].
+/// The trusted pages with the pages below them, and the followed trees.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PageHierarchy {
     /// Each page is followed by the pages below it. Empty after a change.

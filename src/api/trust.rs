@@ -1,46 +1,16 @@
-//! Known seals (T9), other histories (T4) and holes in a history (N18), as requests, problems and errors.
+//! Known seals (T9), other histories (T4) and holes in a history (N18), as reports, problems and errors.
 
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-use super::{draft::PageSelector, failure::Failure, links::NewLink};
+use super::failure::Failure;
 use crate::{
     governance::known_seal::{KnownSeal, KnownSealAgreement},
     id::Id,
     key::PublicKey,
     page::name::Name,
 };
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum TrustRequest {
-    /// The known seal that this machine names for a page.
-    KnownSeal(PageSelector),
-    /// Sets the known seal of a missing page, or compares a stored copy with the seal. It changes no stored copy.
-    Offer(PageSelector, KnownSeal),
-    /// Replaces the stored copy by the history of a seal that a peer has proved.
-    Switch(Id, KnownSeal),
-    Holes(PageSelector),
-    /// The parent's link to a page with the page's present known seal, if the link has another seal.
-    NewerLink(PageSelector),
-    /// The links of hosted pages for which a newer known seal is to be requested now.
-    DueLinks,
-    /// Notes that a seal needs no further request for the link to this page.
-    NoteAsked(Id, KnownSeal),
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum TrustAnswer {
-    KnownSeal(Option<KnownSeal>),
-    /// `None` if the page is not stored.
-    Offered(Option<KnownSealComparison>),
-    Switched,
-    Holes(Vec<HistoryGap>),
-    /// With the id of the parent.
-    NewerLink(Option<(Id, NewLink)>),
-    DueLinks(Vec<(Id, NewLink)>),
-    Noted,
-}
 
 /// A stored copy that was compared with a known seal.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,4 +1,4 @@
-//! Requests and responses of a vote. One request prepares the ballot, and a second request casts it.
+//! The data of a vote. One call prepares the ballot, and a second call casts it.
 
 use std::collections::BTreeMap;
 
@@ -6,32 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     draft::{Draft, PageSelector},
-    error::submit::SubmitError,
     petition::Petition,
     proposal::{ProposalList, ProposalState},
     report::machines::PageMachines,
-    sentence::ChangeReview,
+    review::ReviewPayload,
 };
-use crate::{
-    governance::owners::direct::OwnerRecordChange,
-    id::Id,
-    key::{PublicKey, RawKey},
-    page::entry::Rdata,
-};
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum VoteRequest {
-    /// Finds the proposals and batches with these id prefixes, and drafts the voter's ballot.
-    Prepare { page: PageSelector, voter: RawKey, prefixes: Vec<String> },
-    /// Submits signed ballots, and then reports.
-    Cast { ballots: Vec<Rdata>, report: TallyRequest },
-    /// Reports on further targets of a large vote.
-    Tally(TallyRequest),
-    /// Counts the proposals of a page that wait for votes. A batch counts once.
-    CountAwaited(PageSelector),
-    /// Counts the open proposals of a page, or of the user's pages. A batch counts once.
-    CountOpen(Option<PageSelector>),
-}
+use crate::{governance::owners::direct::OwnerRecordChange, id::Id, key::PublicKey};
 
 /// Asks for the votes on some proposals and batches.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -49,14 +29,6 @@ pub enum NameScope {
     Mentioned,
     /// The people of all pages.
     All,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum VoteAnswer {
-    Prepared(Result<Box<BallotDraft>, NotVotableReason>),
-    Cast(Result<Box<TallyReport>, Box<SubmitError>>),
-    Tally(Box<TallyReport>),
-    Awaited(usize),
 }
 
 /// The data that a voter needs to sign a ballot.
@@ -154,11 +126,4 @@ pub struct TallyOverview {
     pub reviews: ReviewPayload,
     /// The progress of the next seal, if an accepted change waits for it.
     pub machines: Option<PageMachines>,
-}
-
-/// Reviews as data, or in sentences if the data is too large for a message.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ReviewPayload {
-    Data(Vec<super::change::ChangeDetails>),
-    Sentences(Vec<ChangeReview>),
 }

@@ -4,25 +4,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    absence::{LockRisk, LockWarning, SilentVoters},
-    draft::PageSelector,
-};
+use super::absence::{LockRisk, LockWarning, SilentVoters};
 use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum VoteFlowRequest {
-    /// What these keys have to know about their pages. Without keys, the warnings for all members.
-    Standings(Vec<PublicKey>),
-    /// Who carries the votes of a page.
-    Carriers(PageSelector),
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum VoteFlowAnswer {
-    Standings(Vec<LoanSummary>),
-    Carriers(Box<VoteDistribution>),
-}
 
 /// The loans of the reader's keys on one page, and the absences that endanger the page.
 #[derive(Clone, Debug, Serialize, Deserialize)]

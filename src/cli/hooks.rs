@@ -13,7 +13,7 @@ use clap::Subcommand;
 use crate::{
     api::problem::Problem,
     client::{Client, Result, status::UserStatus},
-    daemon::ports::Port53Conflicts,
+    daemon::{DaemonSlot, ports::Port53Conflicts},
     hooks::Features,
     node::Node,
     page::name::Name,
@@ -44,6 +44,7 @@ pub(crate) trait CliHooks {
     /// Starts what only `djdns serve --service DIR` runs, until the result is dropped. `dns` has the addresses of DNS.
     fn serve_for_service(
         node: &Arc<Node>,
+        daemon: DaemonSlot,
         dns: &[SocketAddr],
         dir: PathBuf,
     ) -> io::Result<Box<dyn Any>>;

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::{context::CommandContext, output};
 use crate::{
-    api::public_names::{PortalMode, PortalRequest, PublicNamesProblem},
+    api::public_names::{PortalChange, PortalMode, PublicNamesProblem},
     client::Result,
     clock,
     limits::PORTAL_DURATION_DEFAULT,
@@ -45,9 +45,9 @@ struct PortalJson {
 impl PortalCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let request = if self.off {
-            PortalRequest::End
+            PortalChange::End
         } else {
-            PortalRequest::Start(self.duration.unwrap_or(PORTAL_DURATION_DEFAULT))
+            PortalChange::Start(self.duration.unwrap_or(PORTAL_DURATION_DEFAULT))
         };
         let mode = context.set_portal_mode(request)?;
 

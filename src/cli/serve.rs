@@ -11,14 +11,14 @@ use clap::Args;
 
 use super::{GlobalOptions, beginning, context::CommandContext, hooks::CliHooks};
 use crate::{
-    api::{files::SERVICE_DATA_DIR, report::Status},
+    api::files::SERVICE_DATA_DIR,
     client::{
         ClientError, Options, Result, background,
         hooks::ClientHooks,
         location::LocationSource,
-        session::{LOCK_ATTEMPTS_MAX, LOCK_RETRY_DELAY, daemon_status, read_env_var},
+        session::{LOCK_ATTEMPTS_MAX, LOCK_RETRY_DELAY, greet_daemon_at, read_env_var},
     },
-    clock, compat,
+    clock,
     config::{
         Config,
         dht::{DhtArguments, DhtListen, DhtNode},
@@ -27,9 +27,11 @@ use crate::{
         peers::{Contact, Listen, PeerListen},
         public_address::{PublicAddress, PublicAddressSetting},
     },
+    console::server::read_only,
+    daemon,
     daemon::{
-        self, ServeOptions, Startup, log_output,
-        ports::{self, FallbackPorts, ListenerAddresses},
+        ServeOptions, Startup, log_output, ports,
+        ports::{FallbackPorts, ListenerAddresses},
         sockets,
         systemd::notify,
     },
@@ -158,11 +160,8 @@ fn data_dir(context: &CommandContext) -> Result<PathBuf> {
 
 /// Refuses to start if another daemon uses the same data directory.
 fn check_no_daemon_running(data_dir: &Path) -> Result<()> {
-    let Some(status) = daemon_status(data_dir) else { return Ok(()) };
-    let process = match status {
-        Ok(Status { daemon: Some(process), .. }) => format!(", process {process}"),
-        _ => String::new(),
-    };
+    let Some(greeting) = greet_daemon_at(data_dir) else { return Ok(()) };
+    let process = greeting.map_or_default(|daemon| format!(", process {}", daemon.process));
     Err(ClientError::refused(format!(
         "a daemon already runs for {}{process}\n\
              `djdns status` shows its state. A second node needs \
@@ -383,7 +382,7 @@ impl ServeCommand {
         // Sockets come first: opening them drops privileges, and threads inherit those of their parent.
         let bound = sockets::bind_all(&options, self.web, &mut ports)?;
         let _log = log_output::start_thread().map_err(anyhow::Error::from)?;
-        let ground = Startup::begin()?;
+        let startup = Startup::begin()?;
         let node = {
             let mut progress = context.start_progress();
             let mut tries = 0;
@@ -405,15 +404,17 @@ impl ServeCommand {
         for notice in node.notices() {
             tracing::warn!("{notice}");
         }
-        let start = |dir| Features::serve_for_service(&node, &bound.dns_addresses(), dir);
+        let start = |dir| {
+            Features::serve_for_service(&node, startup.daemon.clone(), &bound.dns_addresses(), dir)
+        };
         let _service = self.service.map(start).transpose().map_err(anyhow::Error::from)?;
         Ok(daemon::serve_until_shutdown(
             &node,
             bound,
             &options,
             public_address,
-            compat::serve::faces(),
-            ground,
+            read_only::serve_path,
+            startup,
         )?)
     }
 }

@@ -17,18 +17,17 @@ use crate::{
     api::{
         light::LightCopyReport,
         problem::{InternalProblem, Problem, ProblemArea, ProblemKind},
-        report::{
-            self, connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors,
-        },
+        report,
+        report::{connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors},
         status::{NodeStatus, UpstreamStatus, WAITING_PROPOSALS_MAX},
     },
     client::{
-        Attendance, Client, ClientError, ErrorKind, NodeContact, Options, Result, UserStatus,
+        Attendance, Client, ErrorKind, NodeContact, Options, Result, UserStatus,
         attendance::MemberListLength, location::service_dir, notices::ObjectedProposal,
-        participant, session::read_env_var, signing::KeyNames, status::older,
+        participant, session::read_env_var, signing::KeyNames,
     },
-    clock,
-    config::{self, paths},
+    clock, config,
+    config::paths,
     dns::transfer::secondary::SecondaryState,
     hooks::Features,
     id::Id,
@@ -70,7 +69,6 @@ pub(crate) struct StatusCommand {
 
 impl StatusCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        context.set_restart_offer(None);
         if let Some(client) = client_of_last_good_settings(context) {
             **context = client.with_ui(TerminalUi::new(context.quiet));
         }
@@ -78,10 +76,7 @@ impl StatusCommand {
             return check::check_daemon_answers_dns(context);
         }
 
-        let (mut status, known) = match context.user_status() {
-            Err(ClientError::OlderDaemon) => return show_older_daemon(context),
-            status => status?,
-        };
+        let (mut status, known) = context.user_status()?;
 
         let light = context.light_copy_reports(None)?;
         if context.json {
@@ -186,40 +181,6 @@ pub(super) fn client_despite_config_error(context: &CommandContext) -> Option<Cl
     let mut client = Client::new(Options { config_file: None, ..options.clone() }.data_dir(dir));
     client.require_daemon().ok()?;
     Some(client)
-}
-
-/// The main facts about an older daemon, with its own sentences.
-fn show_older_daemon(context: &mut CommandContext) -> Result<()> {
-    let report = context.status_of_any_version()?;
-    let status = older::convert_old_status(&report)?;
-    if context.json {
-        let mut report = report;
-        report.notices.insert(0, older::outdated_daemon_problem(&report).to_string());
-        report.health = summarize_health(&status.problems);
-        return output::print_json(&report);
-    }
-
-    let style = context.style;
-    let mut out = style.paint(TextColor::Bold, &summarize_health(&status.problems)) + "\n";
-    for problem in listed_problems(&status.problems) {
-        out += &style.paint(TextColor::Notice, &format_list_item(&problem.to_string()));
-    }
-    out += "\n";
-    if !context.details {
-        return context.print_paged(&(out + &details_hint(style)));
-    }
-
-    let mut table = TextTable::new(["", ""]);
-    let mut row = |what: &str, value: String| table.add_row([label_cell(what), text_cell(value)]);
-    row("peers", report.peers.map_or_else(|| "off".to_owned(), |peers| peers.words));
-    row("version", status.version);
-    if let Some(process) = status.daemon {
-        row("daemon", format!("running, process {process}"));
-    }
-    row("data", status.data_dir);
-    row("DNS", join_displayed(&status.dns, ", "));
-
-    context.print_paged(&(out + &table.render(style)))
 }
 
 /// Peers that are listed by name (choice: a club fits into two lines).

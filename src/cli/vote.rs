@@ -16,8 +16,7 @@ use super::{
 use crate::{
     api::{
         request::PageSelector,
-        sentence::ChangeReview,
-        vote::{NameScope, ReviewPayload, TallyOverview},
+        vote::{NameScope, TallyOverview},
     },
     client::{
         ClientError, ErrorKind, Result, SignOptions, Tally, input::InputLimit, signing::KeyNames,
@@ -201,10 +200,7 @@ fn merge_overviews(
         }
         names.extend(overview.names);
         next_seal = next_seal.or(overview.machines);
-        reviews.extend(match overview.reviews {
-            ReviewPayload::Data(changes) => ChangeReview::all(changes),
-            ReviewPayload::Sentences(sentences) => sentences,
-        });
+        reviews.extend(overview.reviews.described());
     }
 
     let known = KeyNames::from_chosen_names(context, names.into_iter().collect());

@@ -165,7 +165,7 @@ impl Client {
                 return Ok(report);
             }
         }
-        self.call(calls::page(page))
+        self.call(calls::ReadPage { page: page.to_owned() })
     }
 }
 

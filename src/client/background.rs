@@ -9,13 +9,10 @@ use std::{
 };
 
 use super::{
-    ClientError, Result,
-    session::{LOCK_RETRY_DELAY, daemon_status},
+    ClientError, ErrorKind, Result,
+    session::{LOCK_RETRY_DELAY, call_daemon_at},
 };
-use crate::{
-    api::{error::action::ActionError, request::FailureKind},
-    clock,
-};
+use crate::{api::error::action::ActionError, clock, control::calls};
 
 /// Bytes of the daemon's standard error that are kept (choice: far more than a start writes).
 const OUTPUT_BYTES_MAX: u64 = 1 << 20;
@@ -61,8 +58,8 @@ pub(crate) fn start_daemon(mut command: Command, data_dir: &Path) -> Result<u32>
     Ok(process)
 }
 
-/// Whether a daemon responds. Its control socket accepts connections earlier, when its start can still fail.
+/// Whether a daemon has loaded its pages. Its control socket accepts connections earlier, when its start can still fail.
 fn is_daemon_ready(data_dir: &Path) -> bool {
-    let Some(response) = daemon_status(data_dir) else { return false };
-    !response.is_err_and(|failure| failure.kind == FailureKind::Unreachable)
+    let Some(response) = call_daemon_at(data_dir, calls::ReadStatus) else { return false };
+    !response.is_err_and(|error| error.kind() == ErrorKind::Unreachable)
 }

@@ -329,7 +329,7 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachineSetup {
     let mut had_https = false;
     if had_daemon {
         // A backup reads the files itself, and is needed most when the daemon is stuck or about to be replaced.
-        match client.call_daemon(calls::check_files()).and_then(|_| Features::has_https(client)) {
+        match client.call_daemon(calls::CheckFiles).and_then(|_| Features::has_https(client)) {
             Ok(has_https) => had_https = has_https,
             Err(error) => {
                 client.warn(format!("the backup is made without the daemon's help: {error}"));

@@ -167,7 +167,7 @@ fn fetch_own_beacon(client: &mut Client, letters: usize) -> Result<BeaconReport>
         None => FallbackPorts::load(&data_dir).get(ports::PEERS_LISTENER),
     };
 
-    client.call(calls::beacon(port.unwrap_or(PEERS_PORT), letters))
+    client.call(calls::ReadBeacon { port: port.unwrap_or(PEERS_PORT), letters })
 }
 
 /// Whether a daemon runs without peers.
@@ -176,7 +176,7 @@ fn are_peers_disabled(client: &mut Client, report: &BeaconReport) -> Result<bool
     if !report.daemon || report.long.is_some() {
         return Ok(false);
     }
-    Ok(client.call(calls::status())?.peers.is_none())
+    Ok(client.call(calls::ReadStatus)?.peers.is_none())
 }
 
 /// Why there is no long form.

@@ -126,7 +126,7 @@ pub(crate) fn import_bundle(
 
 /// An import succeeds with its news, also if its earlier seals do not fit on the disk.
 fn warn_of_unstored_history(client: &mut Client, page: Id) {
-    let Some(status) = client.call_if_possible(calls::status()) else { return };
+    let Some(status) = client.call_if_possible(calls::ReadStatus) else { return };
 
     for problem in status.problems {
         if let Some(InternalProblem::Trust(trust)) = problem.as_internal()
@@ -154,7 +154,7 @@ pub(crate) fn import_incremental_bundle(
     if !client.daemon_runs()? && crate::node::is_new(&client.data_dir()?) {
         return Err(ClientError::refused(IncrementError::NoPage { page: found }));
     }
-    client.call(transfer::import_increment(file))
+    client.call(transfer::ImportIncrement { file: Rdata(file.into()) })
 }
 
 /// An incremental bundle with what follows the height `since` (S10).
@@ -163,7 +163,7 @@ pub(crate) fn export_increment(
     page: &str,
     since: u64,
 ) -> Result<(Vec<u8>, IncrementReport)> {
-    let (file, report) = client.call(transfer::export_increment(page, since))?;
+    let (file, report) = client.call(transfer::ExportIncrement { page: page.to_owned(), since })?;
     Ok((file.0.into_vec(), report))
 }
 

@@ -4,15 +4,15 @@ use std::path::Path;
 
 use super::{AddMachineOptions, Client, MemberMachines, Result};
 use crate::{
-    api::copied_home::{CopiedHomeAnswer, CopiedHomeRequest, CopiedHomeStage},
-    control::calls::copied_home::answer_copy,
+    api::copied_home::{CopiedHomeAnswer, CopiedHomeStage},
+    control::calls::AnswerCopiedHome,
     text::copied_home as text,
 };
 
 impl Client {
     /// Records that the old machine never runs djdns again. This node keeps its key.
     pub(crate) fn confirm_old_machine_gone(&mut self) -> Result<()> {
-        self.call(answer_copy(CopiedHomeRequest::OldMachineGone)).map(drop)
+        self.call(AnswerCopiedHome { answer: CopiedHomeAnswer::OldMachineGone }).map(drop)
     }
 
     /// Gives this node a key of its own, and lists it as a further machine in the user's clubs, which it returns. A running
@@ -21,7 +21,7 @@ impl Client {
         &mut self,
         program: &Path,
     ) -> Result<Vec<MemberMachines>> {
-        let CopiedHomeAnswer(stage) = self.call(answer_copy(CopiedHomeRequest::OldMachineStays))?;
+        let stage = self.call(AnswerCopiedHome { answer: CopiedHomeAnswer::OldMachineStays })?;
         if stage == Some(CopiedHomeStage::AwaitsRestart) {
             if self.daemon_runs()? {
                 self.restart_daemon(program)
@@ -48,7 +48,7 @@ impl Client {
         }
 
         if !has_failed {
-            self.call(answer_copy(CopiedHomeRequest::Listed))?;
+            self.call(AnswerCopiedHome { answer: CopiedHomeAnswer::Listed })?;
         }
         Ok(lists)
     }

@@ -7,7 +7,7 @@ use crate::{client::NoteKind, control::calls, id::Id};
 ///
 /// `is_shared`: the page is announced there. A failure does not stop the command, which can do without the DHT.
 pub(crate) fn permit_dht(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
-    match client.call(calls::enter_dht(page, is_shared)) {
+    match client.call(calls::EnterDht { page, is_shared }) {
         Ok((notice, is_joined)) => {
             notice
                 .into_iter()
@@ -23,5 +23,5 @@ pub(crate) fn permit_dht(client: &mut Client, page: Option<Id>, is_shared: bool)
 
 /// Announces a page in the DHT for an invitation. Returns the notice for the user, if this is the first use of the DHT.
 pub(crate) fn announce_page(client: &mut Client, page: Option<Id>) -> Result<Option<String>> {
-    Ok(client.call(calls::enter_dht(page, true))?.0)
+    Ok(client.call(calls::EnterDht { page, is_shared: true })?.0)
 }

@@ -182,7 +182,7 @@ impl Client {
         // The two most powerful participants show it, however large the page is.
         let strongest =
             ExcerptQuery { participants: 2, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
-        let excerpt = match self.call(calls::excerpt(strongest)) {
+        let excerpt = match self.call(calls::ReadExcerpt { query: strongest }) {
             // The page has not arrived yet, or is a light copy.
             Err(error) if error.is_refusal() => return Ok(None),
             excerpt => excerpt?,
@@ -218,7 +218,7 @@ impl Client {
 
     /// The open operations that admit participants or end the founding.
     pub(crate) fn open_admissions(&mut self, page: &str) -> Result<OpenAdmissions> {
-        self.call(calls::admissions(page))
+        self.call(calls::ListAdmissions { page: page.to_owned() })
     }
 
     /// The page of this name that the user is founding, or has founded alone: its id, the founder's key and the number of friends.
@@ -227,7 +227,7 @@ impl Client {
         founding: &FoundingSpec,
     ) -> Result<Option<(String, String, u32)>> {
         let name = &founding.name;
-        let pages = self.call(calls::pages())?;
+        let pages = self.call(calls::ListPages)?;
         let mut in_use = None;
         for page in
             pages.into_iter().filter(|page| page.name == name.to_string() && !page.demonstration)

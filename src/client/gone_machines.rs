@@ -164,7 +164,7 @@ fn find_gone_listings(client: &mut Client) -> Result<Vec<GoneMachineListing>> {
         let member = own.file.public();
         let authors = pages.iter().map(|page| (page.page_id.clone(), member.raw())).collect();
 
-        for (page, draft) in pages.iter().zip(client.call(calls::drafts(authors))?) {
+        for (page, draft) in pages.iter().zip(client.call(calls::PrepareDrafts { authors })?) {
             let Ok(draft) = draft else { continue };
             let Some(presence) = draft.presence.as_ref().filter(|_| draft.takes_part) else {
                 continue;

@@ -50,7 +50,7 @@ pub(crate) struct RevocationResult {
 impl Client {
     /// The grants that this machine knows of. The settings of other machines are known only there.
     pub(crate) fn list_grants(&mut self, of: GrantFilter) -> Result<GrantList> {
-        self.call(calls::grants::list(of))
+        self.call(calls::grants::ListGrants { filter: of })
     }
 
     /// What a person holds in a page and below it. `name` may also mean a former member, or be a key.
@@ -61,7 +61,7 @@ impl Client {
             }
             member => member?,
         };
-        self.call(calls::grants::holdings(page, member))
+        self.call(calls::grants::ListMemberGrants { page: page.to_owned(), member })
     }
 
     fn find_other_person_by_name(&mut self, name: &str) -> Option<PublicKey> {
@@ -82,7 +82,7 @@ impl Client {
         &mut self,
         page: &str,
     ) -> Result<Vec<RemovedMemberGrants>> {
-        self.call(calls::grants::left(page))
+        self.call(calls::grants::ListRemovedMemberGrants { page: page.to_owned() })
     }
 
     /// Ends grants of this machine, and proposes to end the others. One failure does not stop the rest.
@@ -230,7 +230,10 @@ impl Client {
         let mut finished = HashSet::new();
 
         for row in self.list_due_removals()? {
-            let holdings = self.call(calls::grants::holdings(&row.page.to_string(), row.member))?;
+            let holdings = self.call(calls::grants::ListMemberGrants {
+                page: row.page.to_string(),
+                member: row.member,
+            })?;
             let mut grants = holdings.revocable_grants();
             grants.retain(|grant| grant.is_sure && !holdings.takes_part);
 
@@ -273,7 +276,10 @@ impl Client {
         let mut ended = HashSet::new();
         for page in rows.iter().map(|row| row.page).collect::<HashSet<Id>>() {
             let proposals = rows.iter().filter(|row| row.page == page).map(|row| row.proposal);
-            ended.extend(self.call(calls::grants::ended_proposals(page, proposals.collect()))?);
+            ended.extend(self.call(calls::grants::SelectEndedProposals {
+                page,
+                proposals: proposals.collect(),
+            })?);
         }
         rows.retain(|row| ended.contains(&row.proposal));
         Ok(rows)

@@ -53,7 +53,7 @@ impl Client {
 
     /// The inbox of one key on the pages of this machine. Queries no peer.
     pub(crate) fn inbox_for_key(&mut self, key: RawKey) -> Result<Inbox> {
-        self.call(calls::inbox(key))
+        self.call(calls::ReadInbox { key })
     }
 
     /// The pages that peers have and in which these keys participate. Empty without peers.
@@ -70,7 +70,7 @@ impl Client {
 
         let Some(node) = self.node_key() else { return Ok(Vec::new()) };
         let sign = |key: &SecretKey| (key.public().raw(), key.sign_membership_mandate(&node));
-        self.call(calls::offered_pages(secrets.iter().map(sign).collect()))
+        self.call(calls::ListOfferedPages { keys: secrets.iter().map(sign).collect() })
     }
 
     /// The number of proposals, batches and petitions that wait for these keys.
@@ -78,6 +78,6 @@ impl Client {
         if keys.is_empty() {
             return Ok(0);
         }
-        self.call(calls::count_waiting(keys))
+        self.call(calls::CountWaiting { viewers: keys })
     }
 }

@@ -52,7 +52,7 @@ pub(crate) fn prefix_too_short_error(text: &str) -> Option<ClientError> {
 /// When no known key has the prefix, or several have it.
 pub(crate) fn find_known_key(client: &mut Client, text: &str) -> Result<Option<PublicKey>> {
     let Some(prefix) = parse_key_prefix(text) else { return Ok(None) };
-    let node = client.call(calls::keys(prefix))?;
+    let node = client.call(calls::FindKeys { prefix: prefix.to_owned() })?;
     let own = Keyring::open(client)?.load_all()?.0.into_iter().map(|stored| stored.file.public());
     let demo = demo::participants().map(|(_, key)| key);
     let known = node.iter().filter_map(|key| PublicKey::parse(key).ok()).chain(own).chain(demo);

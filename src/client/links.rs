@@ -58,7 +58,7 @@ impl Client {
     /// The page that can link a name. Fetches it if trusted pages lead to it.
     pub(crate) fn find_parent_page(&mut self, name: &Name) -> Result<ParentPage> {
         self.allow_creating_data_dir();
-        self.call(links::parent(name.clone()))
+        self.call(links::FindParent { name: name.clone() })
     }
 
     /// The link for `name` in the page `parent`, with beacons. `subpage` is an invitation, a page id, its first digits, or the name itself.
@@ -95,7 +95,8 @@ impl Client {
             Err(damage) => return Err(ClientError::invalid(damage)),
         };
 
-        let beacons = self.call(links::beacons(parent, page, invitation))?;
+        let beacons =
+            self.call(links::ListLinkBeacons { parent: parent.to_owned(), page, invitation })?;
         Ok(NewLink { name, page, beacons })
     }
 
@@ -106,7 +107,7 @@ impl Client {
         }
         links.iter().try_for_each(|link| check_name(&link.name))?;
 
-        let checked = self.call(links::check(parent, links))?;
+        let checked = self.call(links::CheckLinks { parent: parent.to_owned(), links })?;
 
         let mut warnings = Vec::new();
         for CheckedLink { name, page, check, .. } in checked {

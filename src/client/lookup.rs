@@ -104,12 +104,12 @@ impl Client {
                 "{rtype} is not a type that records can have"
             )));
         }
-        self.call(calls::resolve(name.clone(), rtype, offline))
+        self.call(calls::ResolveName { name: name.clone(), rtype, offline })
     }
 
     /// The site or the service that a name leads to.
     pub(crate) fn find_web_target(&mut self, name: &Name) -> Result<Option<WebTarget>> {
-        self.call(calls::web_of(name.clone()))
+        self.call(calls::FindWebTarget { name: name.clone() })
     }
 
     /// Explains the answer for a name: its page, whether it is final, and which votes are missing.
@@ -147,14 +147,17 @@ impl Client {
         let (Some(step), Some(owner)) = (&explained.page, &explained.owner) else {
             return Vec::new();
         };
-        let drafts =
-            self.call_if_possible(calls::plan::entries(step.page, None, vec![owner.clone()]));
+        let drafts = self.call_if_possible(calls::plan::DraftEntries {
+            page: step.page,
+            author: None,
+            owners: vec![owner.clone()],
+        });
         drafts.into_iter().flatten().flat_map(|draft| draft.ratified).collect()
     }
 
     /// [`Client::explain`] as data.
     pub(crate) fn fetch_explanation(&mut self, name: &Name) -> Result<NameExplanation> {
-        self.call(calls::explain(name.clone()))
+        self.call(calls::ExplainName { name: name.clone() })
     }
 }
 

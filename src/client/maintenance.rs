@@ -19,7 +19,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn flush_cache(&mut self) -> Result<u64> {
-        self.call_daemon(calls::flush_cache())
+        self.call_daemon(calls::FlushCache)
     }
 
     /// Stops the daemon of this client's data directory, and waits until it has ended.
@@ -64,7 +64,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn confirm_clock(&mut self) -> Result<u64> {
-        self.call(calls::confirm_clock())?;
+        self.call(calls::ConfirmClock)?;
         Ok(clock::now())
     }
 }

@@ -90,17 +90,17 @@ impl Client {
     }
 
     pub(crate) fn stats_report(&mut self) -> Result<running::Stats> {
-        self.call_daemon(calls::stats()).map(|stats| *stats)
+        self.call_daemon(calls::ReadStats).map(|stats| *stats)
     }
 
     /// Whether a daemon runs and validates answers by DNSSEC.
     pub(crate) fn is_dnssec_enabled(&mut self) -> Result<bool> {
-        self.call(calls::validates())
+        self.call(calls::IsValidating)
     }
 
     /// The daemon's counters for each of the last 24 hours.
     pub(crate) fn hourly_stats(&mut self) -> Result<Vec<HourReport>> {
-        self.call_daemon(calls::day())
+        self.call_daemon(calls::ReadLastDay)
     }
 
     /// Returns the newest log lines, of which the daemon keeps a thousand.
@@ -121,7 +121,8 @@ impl Client {
 
     /// The newest lines, or the lines after a position, for which this waits.
     pub(crate) fn fetch_log_lines(&mut self, next: Option<u64>) -> Result<running::LogPart> {
-        let part = self.call_daemon(calls::log(next.unwrap_or(0), next.is_some()));
+        let part =
+            self.call_daemon(calls::ReadLog { from: next.unwrap_or(0), wait: next.is_some() });
         part.map_err(|error| match error.kind() {
             ErrorKind::Unreachable if next.is_some() => ActionError::NoDaemonForLog.into(),
             _ => error,

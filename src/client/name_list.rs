@@ -244,7 +244,7 @@ impl Client {
         if operations < 2 {
             return operations;
         }
-        let call = calls::vote::count_open(page.map(str::to_owned));
+        let call = calls::vote::CountOpenProposals { page: page.map(str::to_owned) };
         self.call_if_possible(call).unwrap_or(operations)
     }
 
@@ -254,7 +254,8 @@ impl Client {
         if estimate == 0 {
             return 0;
         }
-        self.call_if_possible(calls::vote::count_awaited(&page.page_id)).unwrap_or(estimate)
+        self.call_if_possible(calls::vote::CountAwaitedProposals { page: page.page_id.clone() })
+            .unwrap_or(estimate)
     }
 }
 

@@ -9,7 +9,7 @@ use crate::{
         error::{action::ActionError, note::ActionNote},
         names::{ClaimReport, ClaimState, FollowedName, Scope},
     },
-    control::calls::{self, TypedCall},
+    control::{call::Call, calls},
     id::Id,
     key::PublicKey,
     page::{name::Name, record::RecordType},
@@ -113,7 +113,7 @@ impl Client {
     /// If the page above is not on this machine, or the name is taken.
     pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
         let parent = self.parent_page_id(name)?;
-        let claim = calls::claim_name(name.clone(), Some(parent.clone()));
+        let claim = calls::ClaimName { name: name.clone(), parent: Some(parent.clone()) };
         let is_settled = |claimed: &ClaimedName| match claimed.name == *name {
             true => claimed.state == ClaimState::Granted,
             false => name.is_at_or_below(&claimed.name),
@@ -156,7 +156,8 @@ impl Client {
     /// If the name comes from another page.
     pub fn claim_page(&mut self, name: &Name) -> Result<ClaimedName> {
         self.allow_creating_data_dir();
-        let claimed = self.send_claim_request(calls::claim_name(name.clone(), None))?;
+        let claimed =
+            self.send_claim_request(calls::ClaimName { name: name.clone(), parent: None })?;
         self.warn_of_name_takeover(name);
         Ok(claimed)
     }
@@ -166,7 +167,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or cannot read its name keys.
     pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
-        let claims = self.call(calls::claims())?;
+        let claims = self.call(calls::ListClaims)?;
         claims.into_iter().map(ClaimedName::from_report).collect()
     }
 
@@ -177,7 +178,7 @@ impl Client {
     /// # Errors
     /// If the name is not claimed, or cannot have addresses.
     pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
-        let claimed = self.send_claim_request(calls::follow_name(name.clone(), scope))?;
+        let claimed = self.send_claim_request(calls::FollowName { name: name.clone(), scope })?;
         if scope == Some(Scope::Public) {
             // DHT nodes report the public address (D9).
             dht_entry::permit_dht(self, Some(claimed.page), false);
@@ -196,7 +197,7 @@ impl Client {
         if !options.force {
             self.confirm_release(&claimed)?;
         }
-        let released = self.send_claim_request(calls::release_name(name.clone()))?;
+        let released = self.send_claim_request(calls::ReleaseName { name: name.clone() })?;
         let proposal =
             self.unlink_released_name(&released, options.key.clone()).unwrap_or_else(|error| {
                 self.report_omission(omissions::describe_remaining_link(&error));
@@ -278,7 +279,7 @@ impl Client {
         found.ok_or_else(|| ActionError::NotClaimed { name: name.clone() }.into())
     }
 
-    fn send_claim_request(&mut self, call: TypedCall<ClaimReport>) -> Result<ClaimedName> {
+    fn send_claim_request(&mut self, call: impl Call<Reply = ClaimReport>) -> Result<ClaimedName> {
         ClaimedName::from_report(self.call(call)?)
     }
 }

@@ -45,7 +45,7 @@ impl Client {
         let keys = self.own_keys()?;
         let mut clubs = self.renewal_news()?;
         clubs.extend(self.vote_loan_news(&keys)?);
-        clubs.extend(self.call(calls::news(keys.clone()))?);
+        clubs.extend(self.call(calls::ListNews { keys: keys.clone() })?);
         clubs.extend(self.objection_news(&keys));
         clubs.extend(self.successor_notices_for_reader(&keys)?);
         let mut waiting: Vec<_> =
@@ -68,9 +68,10 @@ impl Client {
     }
 
     fn name_decision_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
-        let mut clubs = self.call(calls::links::news(keys.to_vec()))?;
+        let mut clubs = self.call(calls::links::ListNameNews { keys: keys.to_vec() })?;
         clubs.extend(
-            self.call_if_possible(calls::overridden_votes(keys.to_vec())).unwrap_or_default(),
+            self.call_if_possible(calls::ListOverriddenVotes { keys: keys.to_vec() })
+                .unwrap_or_default(),
         );
         Ok(clubs)
     }
@@ -80,7 +81,7 @@ impl Client {
         if keys.is_empty() {
             return Vec::new();
         }
-        self.call_if_possible(calls::objections(keys.to_vec())).unwrap_or_default()
+        self.call_if_possible(calls::ListObjections { keys: keys.to_vec() }).unwrap_or_default()
     }
 
     /// A notice for each objection to the proposals of one key, or by default of the user's keys.
@@ -101,7 +102,10 @@ impl Client {
             ids.dedup();
 
             let viewers = keys.iter().map(PublicKey::raw).collect();
-            for review in self.call(calls::reviews(&club.page_id.to_string(), ids, viewers))? {
+            for review in self
+                .call(calls::ReviewChanges { page: club.page_id.to_string(), ids, viewers })?
+                .described()
+            {
                 proposals.push(ObjectedProposal {
                     page: club.page.clone(),
                     page_id: club.page_id,
@@ -143,7 +147,11 @@ impl Client {
         let mut notices = Vec::new();
         for (club, item) in items {
             let viewers = keys.iter().map(PublicKey::raw).collect();
-            let call = calls::reviews(&club.page_id.to_string(), vec![item.id], viewers);
+            let call = calls::ReviewChanges {
+                page: club.page_id.to_string(),
+                ids: vec![item.id],
+                viewers,
+            };
             // The page of the reader's own request may be a light copy, which has no reviews.
             let needs_no_review = matches!(
                 item.kind,
@@ -156,7 +164,7 @@ impl Client {
             let review = if needs_no_review || matches!(item.kind, NewsKind::Flow(_)) {
                 None
             } else {
-                self.call(call)?.pop()
+                self.call(call)?.described().pop()
             };
             let author = review.as_ref().map(|review| review.author.as_str());
             let own = author.filter(|author| keys.iter().any(|key| key.to_string() == *author));

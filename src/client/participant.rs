@@ -47,7 +47,7 @@ pub(crate) fn own_participant_keys(client: &mut Client, page: &str) -> Result<Ve
     }
 
     let authors = keys.iter().map(|key| (page.to_owned(), key.file.public().raw())).collect();
-    let drafts = client.call(calls::drafts(authors))?;
+    let drafts = client.call(calls::PrepareDrafts { authors })?;
 
     let mut members = Vec::new();
     for (key, draft) in keys.into_iter().zip(drafts) {

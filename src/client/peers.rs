@@ -100,7 +100,7 @@ impl Client {
 
     /// [`Client::peers`] with all that the daemon reports.
     pub(crate) fn peer_list(&mut self) -> Result<PeerList> {
-        self.call_daemon(calls::peers())
+        self.call_daemon(calls::ListPeers)
     }
 
     /// Connects the running daemon to another node, and remembers that node.
@@ -120,7 +120,7 @@ impl Client {
 
     /// What uses the disk, and which files have too few copies among the peers. An older daemon reports nothing.
     pub(crate) fn space_report(&mut self, always_measures: bool) -> SpaceReport {
-        self.call_if_possible(calls::space::report(always_measures)).unwrap_or_default()
+        self.call_if_possible(calls::MeasureSpace { always_measures }).unwrap_or_default()
     }
 
     pub(super) fn warn_of_unsent(&self) {
@@ -132,7 +132,8 @@ impl Client {
     /// Says when no other machine gets the statements that were just signed. An action with many submissions says it once.
     pub(crate) fn warn_once_if_unsent(&mut self, page: Id) {
         let is_checked = clock::monotonic_now() < self.unsent_checked_until;
-        if !is_checked && self.call_if_possible(calls::transfer::is_unsent(page)).unwrap_or(false) {
+        if !is_checked && self.call_if_possible(calls::transfer::IsUnsent { page }).unwrap_or(false)
+        {
             self.warn_of_unsent();
         }
         self.unsent_checked_until = clock::monotonic_now() + Duration::from_secs(5);
@@ -158,7 +159,7 @@ impl Client {
         if self.daemon_runs()? {
             dht_entry::permit_dht(self, None, false);
         }
-        self.call_daemon(calls::connect(to))
+        self.call_daemon(calls::ConnectPeer { to })
     }
 
     /// The daemon's connections, with the names that this user knows. `None` without a daemon, or if peers are off.
@@ -166,7 +167,7 @@ impl Client {
         &mut self,
         known: &DisplayNames,
     ) -> Result<Option<ConnectionsReport>> {
-        let connections = self.call(calls::connections())?;
+        let connections = self.call(calls::ListConnections)?;
         Ok(connections.map(|all| all.named(|key| known.known(key).map(str::to_owned))))
     }
 }

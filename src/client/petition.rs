@@ -147,7 +147,11 @@ impl Client {
         key: PublicKey,
         owners: Vec<Owner>,
     ) -> Result<RequestDraft> {
-        let draft = self.call(calls::draft_request(page, key.raw(), owners))?;
+        let draft = self.call(calls::PrepareRequestDraft {
+            page: page.to_owned(),
+            author: key.raw(),
+            owners,
+        })?;
         if draft.takes_part {
             return Err(ClientError::AlreadyParticipant {
                 key: key.to_string(),
@@ -200,7 +204,7 @@ impl Client {
         let mut report = Err(ClientError::UnexpectedResponse);
         for petition in petitions {
             let signed = Rdata(petition.bytes().into());
-            report = Ok(self.call(calls::send_petition(signed))?);
+            report = Ok(self.call(calls::SendPetition { petition: signed })?);
         }
 
         if draft.is_demonstration {
@@ -223,7 +227,7 @@ impl Client {
         loop {
             let is_searching =
                 self.daemon_runs()? && dht_entry::permit_dht(self, Some(page), false);
-            let joining = self.call(calls::fetch_for_request(name.clone(), page))?;
+            let joining = self.call(calls::FetchForRequest { name: name.clone(), page })?;
             let Some(joining) = joining.filter(|joining| joining.state() != JoinState::Fetched)
             else {
                 return Ok(());
@@ -271,7 +275,7 @@ impl Client {
             let refusal = Refusal::sign(&report.page_id, &refusing, key).map_err(|refusal| {
                 ClientError::refused(format!("the request cannot be refused: {refusal}"))
             })?;
-            match self.call(calls::refuse_petition(Rdata(refusal.bytes().into()))) {
+            match self.call(calls::RefusePetition { refusal: Rdata(refusal.bytes().into()) }) {
                 // Version 0.3 decides each part by itself.
                 Err(error) if !is_waiting => return Err(error),
                 result => results.push(result),
@@ -286,7 +290,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn petitions(&mut self, page: &str, all: bool) -> Result<PetitionList> {
-        self.call(calls::petitions(page, all))
+        self.call(calls::ListPetitions { page: page.to_owned(), all })
     }
 
     /// Lists the petitions that were made on this machine.
@@ -294,7 +298,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn own_petitions(&mut self) -> Result<Vec<Petition>> {
-        self.call(calls::own_petitions())
+        self.call(calls::ListOwnPetitions)
     }
 
     /// Finds a petition by its id, or the first six or more digits.
@@ -336,7 +340,7 @@ impl Client {
         id: &str,
     ) -> Result<(Petition, SignedPetition)> {
         let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
-        let (petition, signed) = self.call(calls::petition(&prefix))?;
+        let (petition, signed) = self.call(calls::FindPetition { prefix: prefix.clone() })?;
         let signed = SignedPetition::admit(&signed.0).map_err(|refusal| {
             ClientError::refused(format!(
                 "the request {} is not valid: \

@@ -7,10 +7,10 @@ use super::{
 };
 use crate::{
     api::{
-        public_names::{PortalError, PortalMode, PortalRequest},
+        public_names::{PortalChange, PortalError, PortalMode},
         uninstall::InstalledItemKind,
     },
-    control::{calls::portal::change_portal, client::Client as Connection},
+    control::{calls::ChangePortal, client::Client as Connection},
     hooks::Features,
     os::privileges,
 };
@@ -20,29 +20,29 @@ impl Client {
     ///
     /// The browser queries the machine's nameserver, which may be another node than the user's own. That node is changed
     /// too, unless the user has named a data directory on the command line or in a variable.
-    pub(crate) fn set_portal_mode(&mut self, request: PortalRequest) -> Result<Option<PortalMode>> {
+    pub(crate) fn set_portal_mode(&mut self, change: PortalChange) -> Result<Option<PortalMode>> {
         let Some(dir) = self.system_nameserver_data_dir()? else {
-            return self.send_portal_request(request);
+            return self.send_portal_change(change);
         };
 
         let mut nameserver = Client::new(self.options().clone().data_dir(dir));
-        let mode = nameserver.send_portal_request(request)?;
+        let mode = nameserver.send_portal_change(change)?;
 
         // The user's own daemon may be stopped, or may have no protection to suspend.
-        if let Err(error) = self.send_portal_request(request) {
+        if let Err(error) = self.send_portal_change(change) {
             tracing::debug!(%error, "the user's own daemon does not follow portal mode");
         }
         Ok(mode)
     }
 
-    fn send_portal_request(&mut self, request: PortalRequest) -> Result<Option<PortalMode>> {
+    fn send_portal_change(&mut self, change: PortalChange) -> Result<Option<PortalMode>> {
         let is_denied = Connection::connect(&self.data_dir()?)
             .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
         if is_denied && !privileges::is_root() {
             return Err(ClientError::refused(PortalError::Denied));
         }
 
-        self.call_daemon(change_portal(request))
+        self.call_daemon(ChangePortal { change })
     }
 
     /// The data directory of the service that is the machine's nameserver, if this client means another node by default.

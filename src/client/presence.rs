@@ -143,7 +143,7 @@ impl Client {
             Some(self.preferred_name_spelling(&key.public(), key_name))
         });
         let loan = self.prepare_first_loan(page, key.public(), named.is_some())?;
-        let addresses = self.call_if_possible(calls::transfer::host_addresses()).flatten();
+        let addresses = self.call_if_possible(calls::transfer::ListHostAddresses).flatten();
         let mut lost = None;
         let mut admitted_to = None;
         let mut previous_node = None;

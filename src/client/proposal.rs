@@ -36,7 +36,7 @@ impl Client {
         all: bool,
         after: usize,
     ) -> Result<ProposalList> {
-        self.call(calls::proposals(page, all, after))
+        self.call(calls::ListProposals { page: page.to_owned(), all, after })
     }
 
     /// Lists one batch and its proposals. `id` is the batch's id, or its first six or more digits.
@@ -45,12 +45,12 @@ impl Client {
     /// If the page has no such batch.
     pub fn batch(&mut self, page: &str, id: &str) -> Result<ProposalList> {
         let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
-        self.call(calls::batch(page, &prefix))
+        self.call(calls::FindBatch { page: page.to_owned(), prefix: prefix.clone() })
     }
 
     /// The proposal whose id begins with these digits, or the batch with some of its proposals.
     pub(crate) fn find_proposal(&mut self, page: &str, prefix: &str) -> Result<ProposalList> {
-        self.call(calls::proposal(page, prefix))
+        self.call(calls::FindProposal { page: page.to_owned(), prefix: prefix.to_owned() })
     }
 
     /// The proposal that the arguments `PAGE [ID]` name. Without `id`, digits that name no page mean a proposal.
@@ -91,7 +91,8 @@ impl Client {
         id: &str,
     ) -> Result<ProposalPlace> {
         let digits = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
-        let found = self.call(calls::timeline::find(page, digits));
+        let found =
+            self.call(calls::timeline::LocateProposal { page: page.map(str::to_owned), digits });
 
         // The card of a request ends in an id too.
         if found.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
@@ -104,7 +105,7 @@ impl Client {
 
     /// A proposal or batch with its votes, in any state.
     pub(crate) fn proposal_card(&mut self, place: &ProposalPlace) -> Result<ProposalCard> {
-        Ok(*self.call(calls::timeline::card(place.page, place.id))?)
+        Ok(*self.call(calls::timeline::ReadProposalCard { page: place.page, id: place.id })?)
     }
 
     /// The proposal with this id.

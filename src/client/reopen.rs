@@ -11,7 +11,7 @@ impl Client {
     /// Asks about everything that is closed, and opens what the user wants. Returns what was opened.
     pub(crate) fn offer_to_reopen(&mut self, has_consent: bool) -> Result<Vec<StoredAccess>> {
         let mut confirmed = Vec::new();
-        for access in self.call(calls::list_unconfirmed())? {
+        for access in self.call(calls::ListUnconfirmed)? {
             let noun = describe_stored_access(&access);
             let facts = format!("the backup has {noun}, which you may have closed since");
             if self.has_consent(&Risk::new(facts, format!("Open {noun} again?")), has_consent)? {
@@ -20,7 +20,7 @@ impl Client {
         }
 
         if !confirmed.is_empty() {
-            self.call(calls::reopen(confirmed.clone()))?;
+            self.call(calls::ReopenAccess { confirmed: confirmed.clone() })?;
         }
         Ok(confirmed)
     }
@@ -34,7 +34,7 @@ impl Client {
         selectors: &[String],
         has_consent: bool,
     ) -> Result<Vec<StoredAccess>> {
-        let mut closed = self.call(calls::list_unconfirmed())?;
+        let mut closed = self.call(calls::ListUnconfirmed)?;
         let known: Vec<String> = closed.iter().map(StoredAccess::selector).collect();
         let listed = if known.is_empty() { "nothing".to_owned() } else { known.join(", ") };
 
@@ -55,7 +55,7 @@ impl Client {
             )));
         }
         closed.retain(|access| selectors.contains(&access.selector()));
-        self.call(calls::reopen(closed.clone()))?;
+        self.call(calls::ReopenAccess { confirmed: closed.clone() })?;
         Ok(closed)
     }
 
@@ -64,7 +64,7 @@ impl Client {
         &mut self,
         is_listed: &dyn Fn(&StoredAccess) -> bool,
     ) -> Result<Vec<StoredAccess>> {
-        let mut closed = self.call(calls::list_unconfirmed())?;
+        let mut closed = self.call(calls::ListUnconfirmed)?;
         closed.retain(is_listed);
         if !closed.is_empty() {
             self.show_note(describe_unconfirmed(&closed));

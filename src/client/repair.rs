@@ -61,7 +61,7 @@ impl Client {
 
     /// The lost files of the data directory and of the key directory.
     pub(crate) fn find_lost_files(&mut self) -> Result<FilesReport> {
-        self.call(calls::check_files()).map(|report| self.with_missing_keys(report))
+        self.call(calls::CheckFiles).map(|report| self.with_missing_keys(report))
     }
 
     /// Goes on without a lost file or identity key.
@@ -76,7 +76,9 @@ impl Client {
         let mut keys = self.missing_keys();
         keys.retain(|missing| missing.file_name() == name);
         if keys.is_empty() {
-            return self.call(calls::reset_file(name)).map(|report| self.with_missing_keys(report));
+            return self
+                .call(calls::ResetFile { name })
+                .map(|report| self.with_missing_keys(report));
         }
 
         KnownKeys::mark_abandoned(&self.key_dir()?, &keys)?;
@@ -85,7 +87,7 @@ impl Client {
 
     /// Forgets the steps after a restore.
     pub(crate) fn dismiss_restore_steps(&mut self) -> Result<FilesReport> {
-        self.call(calls::dismiss_restore()).map(|report| self.with_missing_keys(report))
+        self.call(calls::DismissRestore).map(|report| self.with_missing_keys(report))
     }
 
     fn with_missing_keys(&self, mut report: FilesReport) -> FilesReport {
@@ -206,7 +208,7 @@ impl Client {
         let dir = self.existing_data_dir()?;
         if !reopens {
             let names = found.iter().map(|(file, _)| file.name.to_owned()).collect();
-            self.call(calls::mark_unconfirmed(names))?;
+            self.call(calls::MarkUnconfirmed { names })?;
         }
         for (file, bytes) in &found {
             stage_repair(&dir, file, bytes).map_err(anyhow::Error::from)?;
@@ -235,7 +237,7 @@ impl Client {
     /// # Errors
     /// If other nodes seal the page too, this node knows of seals that it lacks, or the disk fails.
     pub fn confirm_page(&mut self, page: &PageSelector) -> Result<bool> {
-        self.call(calls::confirm_page(page))
+        self.call(calls::ConfirmPage { page: page.to_owned() })
     }
 
     /// Lets this node sign the seals of a page without the machines that it waits for, after it has replaced a lost machine with
@@ -246,6 +248,6 @@ impl Client {
     /// # Errors
     /// If the page is not here, or the disk fails.
     pub fn accept_fork_risk(&mut self, page: &PageSelector) -> Result<bool> {
-        self.call(calls::seats::accept_fork_risk(page))
+        self.call(calls::seats::AcceptForkRisk { page: page.to_owned() })
     }
 }

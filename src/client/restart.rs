@@ -2,7 +2,7 @@
 
 use std::{
     io,
-    net::{SocketAddr, UdpSocket},
+    net::UdpSocket,
     path::Path,
     process::{Command, Stdio},
 };
@@ -94,9 +94,7 @@ impl Client {
 
     /// Refuses if the new program may not use a DNS port of the daemon. The machine could lose its nameserver.
     fn check_port_permission(&self, program: &Path) -> Result<()> {
-        let status = self.status_of_any_version()?;
-
-        for address in status.dns.iter().filter_map(|address| address.parse::<SocketAddr>().ok()) {
+        for address in self.greet_daemon()?.dns {
             // The permission is checked first, so a port that the daemon holds is only "in use".
             if UdpSocket::bind(address)
                 .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)

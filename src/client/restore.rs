@@ -174,7 +174,7 @@ impl Client {
             Ok(_) => self.offer_to_reopen(options.reopen).map(drop),
             Err(_) => Ok(()),
         };
-        match self.call(calls::check_files()) {
+        match self.call(calls::CheckFiles) {
             Ok(report) => {
                 report.troubles.iter().chain(&report.steps).for_each(|step| self.show_note(step));
             }
@@ -563,10 +563,10 @@ fn find_hosting_changes(
     let known = KeyNames::load(client);
     let mut found = Vec::new();
     // `djdns name claim` moves a claimed name.
-    let claims = client.call(calls::claims())?;
+    let claims = client.call(calls::ListClaims)?;
     let is_claimed =
         |page: &PageSummary| claims.iter().any(|claim| claim.page.to_string() == page.page_id);
-    let unlisted = client.call(calls::successors::unlisted())?;
+    let unlisted = client.call(calls::successors::ListNonCurrentPages)?;
     for page in pages.into_iter().filter(|page| page.damaged.is_none() && !is_claimed(page)) {
         if unlisted.contains(&field::parse_id(&page.page_id)?) {
             continue;

@@ -97,7 +97,10 @@ impl Client {
             self.remove_machine(&page, *node, &options)?;
         }
         let list = self.member_machines(&page, member)?;
-        let is_lent = !self.call(calls::seats::overview(&page, vec![member]))?.own.is_empty();
+        let is_lent = !self
+            .call(calls::seats::ListSeats { page: page.clone(), own: vec![member] })?
+            .own
+            .is_empty();
         if !is_lent && list.machines.iter().all(|machine| !machine.seals) {
             self.host(&page, &HostOptions { key, ..HostOptions::default() })?;
         } else if list.this_machine().is_none() {

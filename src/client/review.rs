@@ -55,7 +55,7 @@ impl Client {
 
     /// The machines of pages, as this node sees them.
     pub(crate) fn fetch_machines_report(&mut self, of: MachinesQuery) -> Result<MachinesReport> {
-        self.call(calls::machines(of))
+        self.call(calls::ListMachines { query: of })
     }
 
     /// Describes proposals, batches and petitions of a page.
@@ -76,7 +76,14 @@ impl Client {
     ) -> Result<ReviewsById> {
         let mut reviews = Vec::new();
         for part in ids.chunks(REVIEWS_MAX) {
-            reviews.extend(self.call(calls::reviews(page, part.to_vec(), viewers.to_vec()))?);
+            reviews.extend(
+                self.call(calls::ReviewChanges {
+                    page: page.to_owned(),
+                    ids: part.to_vec(),
+                    viewers: viewers.to_vec(),
+                })?
+                .described(),
+            );
         }
         Ok(reviews.into())
     }
@@ -89,7 +96,9 @@ impl Client {
         from: usize,
         count: usize,
     ) -> Result<(Vec<ChangeReview>, usize)> {
-        self.call(calls::batch_members(page, batch, from, count))
+        let (reviews, total) =
+            self.call(calls::ReviewBatch { page: page.to_owned(), batch, from, count })?;
+        Ok((reviews.described(), total))
     }
 
     /// The proposals that these keys have voted on lately.
@@ -97,7 +106,7 @@ impl Client {
         &mut self,
         keys: Vec<RawKey>,
     ) -> Result<Vec<VotedProposals>> {
-        self.call(calls::voted(keys))
+        self.call(calls::ListVotedProposals { viewers: keys })
     }
 
     /// Describes the final changes of a page, newest first, from the seals below a height.
@@ -108,6 +117,8 @@ impl Client {
         count: usize,
         is_recent: bool,
     ) -> Result<Timeline<ChangeReview>> {
-        self.call(calls::timeline(page, below, count, is_recent))
+        Ok(self
+            .call(calls::ReadTimeline { page: page.to_owned(), below, count, is_recent })?
+            .described())
     }
 }

@@ -22,24 +22,18 @@ use crate::{
     api::{
         error::action::ActionError,
         files::SERVICE_DATA_DIR,
-        report::Status,
-        request::{Answer, Failure, FailureKind, Request},
+        request::{Failure, FailureKind},
     },
-    clock,
-    config::{self, Config},
+    clock, config,
+    config::Config,
     control::{
-        calls::{self, TypedCall, any_version},
-        client::{self, Client as Connection},
-        server::Session,
-        socket_path,
+        call::Call, calls, client, client::Client as Connection, greeting::Greeting, socket_path,
     },
     daemon::handlers::session::NodeSession,
     key::PublicKey,
     limits::{BEACON_RECORD_LETTERS, CONTROL_SILENCE, PEERS_PORT},
-    node::{
-        self, Node,
-        hooks::{self, FeatureSettings},
-    },
+    node,
+    node::{Node, hooks, hooks::FeatureSettings},
     os::{path_error, privileges, users},
     store::StoreError,
     text::error::client::OLDER_DAEMON_MESSAGE,
@@ -133,21 +127,22 @@ enum NodeConnection {
     /// The daemon of the data directory.
     Daemon(DaemonLink),
     /// This process, which opened the data directory itself or is the daemon.
-    Direct(Box<dyn Session>),
+    Direct(Box<NodeSession>),
 }
 
 /// Sends a call to the daemon of a data directory, and never opens that directory. `None` if no daemon can be reached.
-///
-/// The version is not checked, so that a daemon of any version can be found, stopped and replaced. The call has to be one whose
-/// request and answer are the same in the released versions.
-pub(crate) fn call_daemon_at<T>(data_dir: &Path, call: TypedCall<T>) -> Option<Result<T, Failure>> {
+pub(crate) fn call_daemon_at<C: Call>(data_dir: &Path, call: C) -> Option<Result<C::Reply>> {
     let mut connection = Connection::connect(data_dir).ok()??;
-    Some(call.send(|request| connection.ask(&request, &mut |_, _, _| {})))
+    let mut send = || {
+        connection.greet()?.check_version()?;
+        Ok(connection.call(&call, &mut |_, _, _| {})?)
+    };
+    Some(send())
 }
 
-/// The status of the daemon of a data directory. `None` if no daemon can be reached.
-pub(crate) fn daemon_status(data_dir: &Path) -> Option<Result<Status, Failure>> {
-    call_daemon_at(data_dir, any_version::status())
+/// The greeting of the daemon of a data directory, which may have any version. `None` if no daemon can be reached.
+pub(crate) fn greet_daemon_at(data_dir: &Path) -> Option<Result<Greeting, Failure>> {
+    Some(Connection::connect(data_dir).ok()??.greet())
 }
 
 impl Client {
@@ -170,8 +165,8 @@ impl Client {
     }
 
     /// A client inside the daemon. It has no keys, and reads no configuration and no other file of a user.
-    pub(crate) fn new_inside_daemon(session: Box<dyn Session>) -> Client {
-        let link = Arc::new(Mutex::new(Some(NodeConnection::Direct(session))));
+    pub(crate) fn new_inside_daemon(session: NodeSession) -> Client {
+        let link = Arc::new(Mutex::new(Some(NodeConnection::Direct(Box::new(session)))));
         Client { is_in_daemon: true, link, ..Client::new(Options::default()) }
     }
 
@@ -294,28 +289,24 @@ impl Client {
     ///
     /// # Errors
     /// The node's refusal, or why there is no node to ask.
-    pub(crate) fn call<T>(&mut self, call: TypedCall<T>) -> Result<T> {
-        call.send(|request| self.send_node_request(request))
-    }
-
-    /// Sends a call for a remark. It is not worth an error, or the restart of an older daemon.
-    pub(crate) fn call_if_possible<T>(&mut self, call: TypedCall<T>) -> Option<T> {
-        let offer = self.restart_offer.take();
-        let result = self.call(call).ok();
-        self.restart_offer = offer;
-        result
-    }
-
-    fn send_node_request(&mut self, request: Request) -> Result<Answer> {
+    pub(crate) fn call<C: Call>(&mut self, call: C) -> Result<C::Reply> {
         self.connect_or_restart()?;
 
         let mut progress = self.start_progress();
         let on_progress = &mut |label: &str, done, total| progress.update(label, done, total);
         match &mut *lock(&self.link) {
-            Some(NodeConnection::Daemon(daemon)) => Ok(daemon.ask(&request, on_progress)?),
-            Some(NodeConnection::Direct(session)) => Ok(session.handle(request, on_progress)?),
+            Some(NodeConnection::Daemon(daemon)) => Ok(daemon.call(&call, on_progress)?),
+            Some(NodeConnection::Direct(session)) => Ok(session.call(call, on_progress)?),
             None => Err(ClientError::UnexpectedResponse),
         }
+    }
+
+    /// Sends a call for a remark. It is not worth an error, or the restart of an older daemon.
+    pub(crate) fn call_if_possible<C: Call>(&mut self, call: C) -> Option<C::Reply> {
+        let offer = self.restart_offer.take();
+        let result = self.call(call).ok();
+        self.restart_offer = offer;
+        result
     }
 
     /// Connects to the node. If that is an older daemon, it offers the restart.
@@ -334,20 +325,8 @@ impl Client {
         self.connect_to_current_version()
     }
 
-    /// Connects to the node, and fails if it is an older daemon.
+    /// Connects to the node, and fails if it is a daemon of another version.
     pub(crate) fn connect_to_current_version(&self) -> Result<()> {
-        self.connect_to_node()?;
-
-        let is_too_old = |link: &mut NodeConnection| matches!(link, NodeConnection::Daemon(daemon) if daemon.is_older());
-        // The connection is closed, because the user restarts that daemon next.
-        match lock(&self.link).take_if(is_too_old) {
-            Some(_) => Err(ClientError::OlderDaemon),
-            None => Ok(()),
-        }
-    }
-
-    /// Connects to the node, and checks the version of a daemon once for each connection.
-    fn connect_to_node(&self) -> Result<()> {
         self.drop_closed_connection();
 
         let mut slot = lock(&self.link);
@@ -361,11 +340,9 @@ impl Client {
             }
         };
 
-        if let NodeConnection::Daemon(daemon) = &mut link
-            && !daemon.greet_once()?
-        {
-            // A daemon that is ending closes the connection too, but does not report its status afterwards.
-            return self.status_of_any_version().and(Err(ClientError::OlderDaemon));
+        // A failure closes the connection, because the user restarts that daemon next.
+        if let NodeConnection::Daemon(daemon) = &mut link {
+            daemon.greet_once()?.check_version()?;
         }
 
         *slot = Some(link);
@@ -381,13 +358,12 @@ impl Client {
         lock(&self.link).take_if(is_closed);
     }
 
-    /// The released report of the daemon, which all versions send.
-    pub(crate) fn status_of_any_version(&self) -> Result<Status> {
-        let Some(mut connection) = self.connect_to_daemon()? else {
-            return Err(ClientError::NoDaemon { data_dir: self.data_dir()? });
-        };
-
-        Ok(any_version::status().send(|request| connection.ask(&request, &mut |_, _, _| {}))?)
+    /// The greeting of the daemon, which may have any version.
+    pub(crate) fn greet_daemon(&self) -> Result<Greeting> {
+        match self.connect_to_daemon()? {
+            Some(mut connection) => Ok(connection.greet()?),
+            None => Err(ClientError::NoDaemon { data_dir: self.data_dir()? }),
+        }
     }
 
     /// Lets the next call offer to restart an older daemon as `program`. `None` withdraws the offer.
@@ -399,7 +375,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::call`], and when no daemon runs.
-    pub(crate) fn call_daemon<T>(&mut self, call: TypedCall<T>) -> Result<T> {
+    pub(crate) fn call_daemon<C: Call>(&mut self, call: C) -> Result<C::Reply> {
         self.require_daemon()?;
         self.call(call)
     }
@@ -446,7 +422,9 @@ impl Client {
 
     /// The key of the node. `None` if the node has no usable key or cannot be reached.
     pub(crate) fn node_key(&mut self) -> Option<PublicKey> {
-        let beacon = self.call(calls::beacon(PEERS_PORT, BEACON_RECORD_LETTERS)).ok()?;
+        let beacon = self
+            .call(calls::ReadBeacon { port: PEERS_PORT, letters: BEACON_RECORD_LETTERS })
+            .ok()?;
         PublicKey::parse(&beacon.key).ok()
     }
 
@@ -551,7 +529,7 @@ impl Client {
         for notice in node.notices_except_damage() {
             self.show_hint(notice);
         }
-        NodeConnection::Direct(Box::new(NodeSession::in_process(node)))
+        NodeConnection::Direct(Box::new(NodeSession::offline(node.clone())))
     }
 
     /// Whether the user may be asked a question of this kind. An option that gives the answer, such as `--yes`, is up to the caller.
@@ -594,69 +572,38 @@ pub(crate) fn read_env_var(name: &str) -> Option<OsString> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        api::internal::{InternalAnswer, InternalRequest},
-        control::server,
-    };
-
-    struct Flushing;
-
-    impl Session for Flushing {
-        fn handle(
-            &mut self,
-            _: Request,
-            _: &mut dyn FnMut(&str, u64, u64),
-        ) -> Result<Answer, Failure> {
-            Ok(Answer::CacheFlushed { removed: 3 })
-        }
-    }
-
-    /// A daemon that responds to every request with its version.
-    struct Versioned(&'static str);
-
-    impl Session for Versioned {
-        fn handle(
-            &mut self,
-            _: Request,
-            _: &mut dyn FnMut(&str, u64, u64),
-        ) -> Result<Answer, Failure> {
-            Ok(Answer::Internal(InternalAnswer::Hello { version: self.0.to_owned() }))
-        }
-    }
-
-    /// Whether a client sends the request to a daemon of this version.
-    fn is_sent(request: InternalRequest, version: &'static str) -> bool {
-        let dir = tempfile::tempdir().unwrap();
-        let listener = server::bind(dir.path()).unwrap();
-        std::thread::spawn(move || {
-            server::serve(&listener, &mut || Box::new(Versioned(version)) as Box<dyn Session>);
-        });
-
-        let mut client = Client::new_inside_daemon(Box::new(Flushing));
-        let connection = Connection::connect(dir.path()).unwrap().unwrap();
-        *lock(&client.link) = Some(NodeConnection::Daemon(DaemonLink::new(connection)));
-        match client.send_node_request(Request::Internal(request)) {
-            Ok(_) => true,
-            Err(ClientError::OlderDaemon) => false,
-            Err(error) => panic!("{error}"),
-        }
-    }
+    use crate::control::fake_daemon;
 
     #[test]
-    fn an_older_daemon_gets_no_call() {
-        assert!(!is_sent(InternalRequest::Validates, "0.9.0"));
-        assert!(is_sent(InternalRequest::Validates, env!("CARGO_PKG_VERSION")));
+    fn a_daemon_of_another_version_gets_no_call() {
+        let count_calls = |version: &str| {
+            let dir = tempfile::tempdir().unwrap();
+            let daemon = fake_daemon::start(dir.path(), version, usize::MAX);
+
+            let connection = Connection::connect(dir.path()).unwrap().unwrap();
+            let mut client = Client::new(Options::default());
+            *lock(&client.link) = Some(NodeConnection::Daemon(DaemonLink::new(connection)));
+            client.call(calls::FlushCache).unwrap_err();
+            drop(client);
+            daemon.join().unwrap()
+        };
+
+        assert_eq!(count_calls("0.9.0"), 0);
+        assert_eq!(count_calls("99.0.0"), 0);
+        assert_eq!(count_calls(env!("CARGO_PKG_VERSION")), 1);
     }
 
     #[test]
     fn a_client_in_the_daemon_has_no_files() {
-        let mut client = Client::new_inside_daemon(Box::new(Flushing));
+        let dir = tempfile::tempdir().unwrap();
+        let node = Node::open(dir.path(), "a test", &mut |_, _, _| {}).unwrap();
+        let mut client = Client::new_inside_daemon(NodeSession::offline(node));
         for client in [&client, &client.new_sharing_connection()] {
             assert!(
                 client.keys().is_err() && client.config().is_err() && client.data_dir().is_err()
             );
         }
         client.disconnect();
-        assert_eq!(client.call_daemon(calls::flush_cache()).unwrap(), 3);
+        assert!(client.call_daemon(calls::ListClaims).unwrap().is_empty());
     }
 }

@@ -161,7 +161,7 @@ fn self_chosen_name_error(client: &mut Client, name: &str) -> Option<ClientError
 
 /// The names that participants of stored pages give themselves, with their keys.
 pub(crate) fn fetch_self_chosen_names(client: &mut Client) -> Vec<(String, String)> {
-    client.call(calls::names()).unwrap_or_default()
+    client.call(calls::ListKeyNames).unwrap_or_default()
 }
 
 fn invalid_key_error(text: &str, refusal: &KeyRefusal) -> ClientError {
@@ -246,8 +246,9 @@ impl KeyNames {
 
     /// The user's names, and the people of one page.
     fn for_page(client: &mut Client, page: &str) -> Option<KeyNames> {
-        let excerpt =
-            client.call(calls::excerpt(ExcerptQuery::only(page, ExcerptSubject::People))).ok()?;
+        let excerpt = client
+            .call(calls::ReadExcerpt { query: ExcerptQuery::only(page, ExcerptSubject::People) })
+            .ok()?;
         Some(KeyNames::from_chosen_names(client, excerpt.people?).without_key_suffixes())
     }
 
@@ -396,7 +397,7 @@ pub(crate) fn fetch_draft_unchecked(
     owners: Vec<Owner>,
     slots: usize,
 ) -> Result<Draft> {
-    client.call(calls::draft(page, author.raw(), owners, slots))
+    client.call(calls::PrepareDraft { page: page.to_owned(), author: author.raw(), owners, slots })
 }
 
 /// One of the page's parameters.
@@ -567,12 +568,13 @@ fn submit_for_petition(
     petition: Option<Id>,
     statements: &[Statement],
 ) -> Result<()> {
-    let call = match petition {
-        Some(petition) => calls::take_up(petition, encode_statements(statements)),
-        None => calls::submit(encode_statements(statements)),
+    let encoded = encode_statements(statements);
+    let result = match petition {
+        Some(petition) => client.call(calls::TakeUpPetition { petition, statements: encoded })?,
+        None => client.call(calls::SubmitStatements { statements: encoded })?,
     };
 
-    client.call(call)?.map_err(|error| explain_refusal(client, &error))?;
+    result.map_err(|error| explain_refusal(client, &error))?;
     if let Some(first) = statements.first() {
         client.warn_once_if_unsent(first.page());
     }

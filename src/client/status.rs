@@ -1,14 +1,12 @@
 //! The state of the node, and what needs attention.
 
-pub(crate) mod older;
-
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
 };
 
 use super::{
-    error::{ClientError, Result},
+    error::Result,
     hooks::ClientHooks,
     keys::ring::Keyring,
     session::{Client, read_env_var},
@@ -109,7 +107,7 @@ pub(crate) trait StatusHooks {
 impl Client {
     /// The state of the node, without what depends on the user's keys and settings.
     pub(crate) fn node_status(&mut self) -> Result<NodeStatus> {
-        self.call(calls::status())
+        self.call(calls::ReadStatus)
     }
 
     /// The problem if this machine's system refuses to send to other nodes.
@@ -132,20 +130,13 @@ impl Client {
         })
     }
 
-    /// Returns the state of the node. Works without a daemon. An older daemon is a problem, and its own problems are sentences.
+    /// Returns the state of the node. Works without a daemon.
     ///
     /// # Errors
-    /// If there is no data directory, or the daemon cannot be reached.
+    /// If there is no data directory, or the daemon cannot be reached or has another version.
     pub fn status(&mut self) -> Result<Status> {
         use ProblemArea::*;
-        let (node, web, known) = match self.user_status() {
-            Ok((UserStatus { node, web, .. }, known)) => (node, web, known),
-            Err(ClientError::OlderDaemon) => {
-                let node = older::convert_old_status(&self.status_of_any_version()?)?;
-                (node, None, KeyNames::from_chosen_names(self, Vec::new()))
-            }
-            Err(error) => return Err(error),
-        };
+        let (UserStatus { node, web, .. }, known) = self.user_status()?;
 
         let areas: [&[_]; 6] =
             [&[Upstreams], &[Peers], &[Daemon], &[Sealing], &[Freshness], &[Storage, General]];
@@ -176,7 +167,6 @@ impl Client {
 
     /// [`Client::status`] with all that the node reports, and the names that the user knows.
     pub(crate) fn user_status(&mut self) -> Result<(UserStatus, KeyNames)> {
-        self.connect_to_current_version()?;
         let mut node = self.node_status()?;
         self.drop_reader_problems_of_members(&mut node.problems)?;
         let mut superseded = Vec::new();

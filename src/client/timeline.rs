@@ -51,7 +51,7 @@ pub(crate) fn fetch_last_changes(
     let mut owners = vec![source.clone()];
     owners.extend(explained.name.relative_to(&page.name).ok().filter(|own| own != source));
     for owner in owners {
-        let call = calls::timeline::last_change(page.page, owner);
+        let call = calls::timeline::FindLastChange { page: page.page, owner };
         let Some(last) = client.call_if_possible(call).flatten() else { continue };
 
         let LastChange { operation, row } = *last;
@@ -79,7 +79,10 @@ pub(crate) fn fetch_event_cards(
 
     let mut all = EventCards::default();
     for part in events.chunks(EVENTS_PER_REQUEST) {
-        let part = client.call_if_possible(calls::timeline::events(page, part.to_vec()))?;
+        let part = client.call_if_possible(calls::timeline::ReadEventCards {
+            page: page.to_owned(),
+            events: part.to_vec(),
+        })?;
         all.cards.extend(part.cards);
         all.failures.extend(part.failures);
         all.replaced_keys = part.replaced_keys;
@@ -95,11 +98,11 @@ pub(crate) fn fetch_unseen_changes(
     key: Option<&str>,
     count: usize,
 ) -> Result<Vec<UnseenChanges<ChangeReview>>> {
-    let call = calls::timeline::unseen(
-        client.selected_or_own_keys(key)?,
-        seen::read_seen_heights(client),
+    let call = calls::timeline::ListUnseenChanges {
+        keys: client.selected_or_own_keys(key)?,
+        seen: seen::read_seen_heights(client),
         count,
-    );
+    };
 
     let mut pages = Vec::new();
     let mut without_news = Vec::new();
@@ -152,7 +155,11 @@ impl PossiblyStaleInput<'_> {
         let mut undone = Vec::new();
         while entries.peek().is_some() {
             let part = entries.by_ref().take(ENTRIES_PER_REQUEST).collect();
-            let call = calls::timeline::undone(self.page, self.author, part);
+            let call = calls::timeline::FindUndoneWork {
+                page: self.page,
+                author: self.author,
+                entries: part,
+            };
             let Some(work) = client.call_if_possible(call) else { break };
             undone.extend(work);
         }

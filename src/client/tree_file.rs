@@ -56,10 +56,10 @@ pub(crate) fn export(
     // Each link adds a label to the name, so no page comes twice.
     while let Some(page) = queue.pop_front() {
         client.export_page(&page.to_string(), options, out)?;
-        let (links, signed) = client.call(transfer::branch(page))?;
+        let (links, signed) = client.call(transfer::ReadBranch { page })?;
         attestations.push(codec::encode(&(page, signed)));
         if !links.is_empty() {
-            let call = transfer::unproved_subpages(page, as_snapshots);
+            let call = transfer::ListUnprovedSubpages { parent: page, as_snapshots };
             unproved.extend(client.call_if_possible(call).unwrap_or_default());
         }
         for (link, is_stored) in links {
@@ -135,7 +135,7 @@ fn import_tree_bundle(
         for (_, record) in records.take(TREE_LINKS_MAX as usize) {
             let (page, signed) =
                 codec::decode(record, CONTROL_PART_BYTES).map_err(ClientError::refused)?;
-            client.call(transfer::add_attestations(page, signed))?;
+            client.call(transfer::AddAttestations { page, signed })?;
         }
         return Ok(true);
     }
@@ -149,13 +149,13 @@ fn import_tree_bundle(
 
     // The import makes any page a chosen page, so this is asked first.
     let follows_link =
-        !is_top && client.call_if_possible(transfer::follows_link(page)) == Some(true);
+        !is_top && client.call_if_possible(transfer::IsDecidedByLink { page }) == Some(true);
     let carried = client.import_with_report(part, None)?;
     if follows_link {
-        client.call(transfer::note_in_tree(page))?;
+        client.call(transfer::MarkImportedWithTree { page })?;
     }
 
-    linked.extend(client.call(transfer::branch(page))?.0.into_iter().map(|(link, _)| link));
+    linked.extend(client.call(transfer::ReadBranch { page })?.0.into_iter().map(|(link, _)| link));
     if CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
         let name = &carried.page.name;
         return Err(ClientError::refused(format!("{name} has another history on this machine")));

@@ -54,7 +54,9 @@ impl Client {
         };
 
         let undo = match request.proposal {
-            Some(place) => self.call(calls::undo_proposal(place.page, place.id))?.map(|undo| *undo),
+            Some(place) => {
+                self.call(calls::PlanUndo { page: place.page, id: place.id })?.map(|undo| *undo)
+            }
             None => self.plan_undo_for_keys(request.page, authors.clone())?,
         };
         let undo =
@@ -68,7 +70,7 @@ impl Client {
         page: Option<&str>,
         authors: Vec<RawKey>,
     ) -> Result<Option<UndoCandidate>> {
-        let call = calls::undo(page.map(str::to_owned), authors);
+        let call = calls::PlanLatestUndo { page: page.map(str::to_owned), authors };
         Ok(self.call(call)?.map(|undo| *undo))
     }
 

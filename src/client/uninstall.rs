@@ -13,7 +13,7 @@ use super::{
     Client, ClientError, Result, SystemOptions,
     hooks::{ClientHooks, SystemInstalledItem},
     participant,
-    session::{daemon_status, read_env_var},
+    session::{greet_daemon_at, read_env_var},
 };
 use crate::{
     api::{
@@ -65,8 +65,9 @@ impl Client {
             let obstacle = find_removal_obstacle(&entry);
             items.push(InstalledItem { obstacle, ..item(InstalledItemKind::Menu, Some(&entry)) });
         }
-        items
-            .extend(daemon_status(&data_dir).map(|_| item(InstalledItemKind::RunningDaemon, None)));
+        items.extend(
+            greet_daemon_at(&data_dir).map(|_| item(InstalledItemKind::RunningDaemon, None)),
+        );
         if let Some(log) = autostart::launch_agent_log() {
             let files = [log.with_extension("old"), log].into_iter().filter(|file| file.is_file());
             items.extend(files.map(|file| item(InstalledItemKind::Log, Some(&file))));
@@ -148,7 +149,7 @@ impl Client {
             InstalledItemKind::AtLogin => drop(self.remove_login_entries()?),
             InstalledItemKind::Menu => menu::remove(&path).map_err(failed)?,
             // On Windows and macOS the daemon may have been the service, which has ended.
-            InstalledItemKind::RunningDaemon if daemon_status(&data_dir).is_none() => {}
+            InstalledItemKind::RunningDaemon if greet_daemon_at(&data_dir).is_none() => {}
             InstalledItemKind::RunningDaemon => self.stop_daemon()?,
             InstalledItemKind::Data => {
                 let marker = self.data_dir_marker().filter(|marker| marker.is_for_dir(&path));
@@ -182,7 +183,7 @@ impl Client {
     pub(crate) fn own_clubs(&mut self) -> Result<Vec<(String, String)>> {
         let keys = self.keys()?.iter().map(|identity| identity.key.raw()).collect();
         let mut clubs = Vec::new();
-        for page in self.call(calls::machines(MachinesQuery::Own(keys)))?.pages {
+        for page in self.call(calls::ListMachines { query: MachinesQuery::Own(keys) })?.pages {
             // The only member of a club cannot leave it.
             if page.participants > 1
                 && !participant::own_participant_keys(self, &page.page_id)?.is_empty()
@@ -201,8 +202,7 @@ fn depends_on_data_dir(item: &SystemInstalledItem, data_dir: &Path) -> bool {
         return resolved(recorded) == resolved(data_dir);
     }
 
-    let running = daemon_status(data_dir).and_then(Result::ok).map(|status| status.dns);
-    let own: Vec<SocketAddr> = running.iter().flatten().filter_map(|at| at.parse().ok()).collect();
+    let own = greet_daemon_at(data_dir).and_then(Result::ok).map_or_default(|daemon| daemon.dns);
     let is_own = |to: &SocketAddr| {
         own.iter()
             .any(|at| at.port() == to.port() && (at.ip() == to.ip() || at.ip().is_unspecified()))

@@ -148,7 +148,10 @@ impl Client {
         // A longer list comes from a program, which has listed all operations.
         let mut companions = Vec::new();
         if targets.len() <= BALLOT_ROWS_MAX {
-            companions = self.call(calls::owners::companions(page, targets.to_vec()))?;
+            companions = self.call(calls::owners::FindOwnerRecordChanges {
+                page: page.to_owned(),
+                operations: targets.to_vec(),
+            })?;
         }
         let draft = signing::fetch_draft_unchecked(self, page, &key.public(), Vec::new(), 0)?;
         signing::require_participant(self, page, &key.public(), &draft)?;
@@ -190,7 +193,7 @@ impl Client {
                 TallyRequest { page: vote.page.to_owned(), targets: part.to_vec(), names };
             let report = match draft.take() {
                 Some(draft) => self.cast_ballot(vote, &covered, &markings, draft, &request)?,
-                None => self.call(calls::vote::tally(request))?,
+                None => self.call(calls::vote::ReadTally { request })?,
             };
 
             let list = report.list.with_text_fields();
@@ -215,7 +218,11 @@ impl Client {
             prefixes.push(parse::parse_id_prefix(id.as_ref()).map_err(ClientError::invalid)?);
         }
 
-        match self.call(calls::vote::prepare(vote.page, vote.key.public().raw(), prefixes))? {
+        match self.call(calls::vote::PrepareBallot {
+            page: vote.page.to_owned(),
+            voter: vote.key.public().raw(),
+            prefixes,
+        })? {
             Ok(ballot) => Ok(*ballot),
             Err(NotVotableReason::Petition(petition)) => {
                 Err(vote_on_petition_error(&petition).into())
@@ -378,8 +385,10 @@ impl Client {
                 }
             }
 
-            let result =
-                self.call(calls::vote::cast(signing::encode_statements(&ballots), report.clone()))?;
+            let result = self.call(calls::vote::CastBallots {
+                ballots: signing::encode_statements(&ballots),
+                report: report.clone(),
+            })?;
             let cast = result.map_err(|error| signing::explain_refusal(self, &error))?;
             if cast.is_unsent {
                 self.warn_of_unsent();

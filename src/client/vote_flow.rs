@@ -20,17 +20,17 @@ impl Client {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
-        self.call(calls::vote_flow::standings(keys.to_vec()))
+        self.call(calls::vote_flow::ListLoanSummaries { keys: keys.to_vec() })
     }
 
     /// Who carries the votes of a page.
     pub(crate) fn fetch_vote_distribution(&mut self, page: &str) -> Result<VoteDistribution> {
-        self.call(calls::vote_flow::carriers(page))
+        self.call(calls::vote_flow::ListDelegates { page: page.to_owned() })
     }
 
     /// The news about loans and absences. Without keys, the warnings for all members.
     pub(super) fn vote_loan_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
-        let standings = self.call(calls::vote_flow::standings(keys.to_vec()))?;
+        let standings = self.call(calls::vote_flow::ListLoanSummaries { keys: keys.to_vec() })?;
         Ok(standings.iter().map(build_news).collect())
     }
 

@@ -3,11 +3,10 @@
 use crate::{
     api::{
         effect::AppliedChanges,
-        excerpt::HistoryPart,
-        history::{HistoryRow, HistoryRowContents, HistoryRows},
+        history::{HistoryRow, HistoryRowContents},
         report::{
-            Rival,
-            effect::{self, ChangedEntry},
+            Rival, effect,
+            effect::ChangedEntry,
             history::{Contradicted, Event, SealEvent},
         },
     },
@@ -15,12 +14,6 @@ use crate::{
     text::{change::diff::lines_to_strings, people::DisplayNames},
     util::plural::to_strings,
 };
-
-impl From<HistoryRows> for HistoryPart {
-    fn from(HistoryRows { rows, next }: HistoryRows) -> HistoryPart {
-        HistoryPart { events: rows.into_iter().map(Event::from).collect(), next }
-    }
-}
 
 impl From<HistoryRow> for Event {
     fn from(row: HistoryRow) -> Event {

@@ -127,7 +127,6 @@ pub(crate) mod control {
 
 pub(crate) mod daemon {
     pub use crate::{
-        compat::{serve::serve, session::session},
         daemon::{handle as running, handlers::beacon, log_buffer as recent, sockets as doors},
         node::{
             self, env as surroundings, follow_policy as wishes, freshness,
@@ -155,23 +154,6 @@ pub(crate) mod daemon {
         pub const SUBMITTED: &str = "submitted";
     }
 
-    pub mod inbox {
-        #[expect(deprecated, reason = "a released path")]
-        pub use crate::daemon::handlers::petitions::awaiting;
-        pub use crate::daemon::handlers::petitions::{ask, of, one, own, petition_report, refuse};
-
-        #[deprecated(note = "renamed to `daemon::api::petitions::PetitionStatus`")]
-        pub type Told<'a> = crate::daemon::handlers::petitions::PetitionStatus<'a>;
-
-        pub use crate::node::petitions::inbox::*;
-    }
-
-    pub mod outbox {
-        pub use crate::{
-            daemon::handlers::petitions::{keep, sent, with_prefix},
-            node::petitions::{hosts::*, outbox::*},
-        };
-    }
     #[deprecated(note = "renamed to `Startup`")]
     pub type Ground = crate::daemon::Startup;
 }
@@ -180,11 +162,6 @@ pub(crate) mod node {
     pub use crate::features::{agents::node as agents, music::node as content};
 }
 
-pub(crate) mod petitions {
-    pub use crate::compat::petitions::*;
-}
-
 pub(crate) mod status {
-    #[expect(deprecated, reason = "released paths")]
-    pub use crate::compat::status::{in_words, page, page_with, pages, status, summary};
+    pub use crate::compat::status::in_words;
 }

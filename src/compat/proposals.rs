@@ -2,46 +2,17 @@
 
 use crate::{
     api::{
-        decisions::ProposalAnswer,
         inbox::{Inbox, PageInbox},
         petition::{Petition, PetitionOrigin},
-        proposal::{Batch, Proposal, ProposalList, VotedProposals},
+        proposal::{Batch, Proposal},
         report::{
             BallotReport, BatchChange, BatchReport, HostWord, InboxPage, InboxReport,
             OperationReport, PetitionReport, ROSTER, Rival,
         },
-        request::Answer,
-        review::VotedPage,
-        sentence::ChangeReview,
     },
-    text::{self, change::diff::lines_to_strings, people::DisplayNames},
+    text,
+    text::{change::diff::lines_to_strings, people::DisplayNames},
 };
-
-/// The response to a released request.
-pub(crate) fn answer(answer: ProposalAnswer) -> Answer {
-    let proposals = |list: ProposalList, batches, batch| {
-        let ProposalList { page, proposals, more, .. } = list;
-        Answer::Proposals { page, batches, operations: reports(&proposals), more, batch }
-    };
-    match answer {
-        ProposalAnswer::List(list) => {
-            let batches = reports(&list.batches);
-            proposals(list, batches, None)
-        }
-        ProposalAnswer::Found(list) => {
-            let batch = list.batches.first().map(BatchReport::from);
-            proposals(list, Vec::new(), batch)
-        }
-        ProposalAnswer::Inbox(inbox) => Answer::Inbox((&inbox).into()),
-        ProposalAnswer::Petition(petition, signed) => {
-            Answer::Petition { petition: (&*petition).into(), signed }
-        }
-        ProposalAnswer::Petitions(list) => {
-            Answer::Petitions { petitions: reports(&list.petitions), page: list.page }
-        }
-        newer => Answer::Decisions(newer),
-    }
-}
 
 pub(super) fn reports<'a, T, R: From<&'a T>>(all: &'a [T]) -> Vec<R> {
     all.iter().map(R::from).collect()
@@ -183,18 +154,6 @@ impl From<&Inbox> for InboxReport {
             unhosted: inbox.unhosted.clone(),
             removed: inbox.removed.clone(),
             offered: inbox.offered.clone(),
-        }
-    }
-}
-
-impl From<VotedProposals> for VotedPage<ChangeReview> {
-    fn from(VotedProposals { page_id, changes, list }: VotedProposals) -> VotedPage<ChangeReview> {
-        VotedPage {
-            page_id: page_id.to_string(),
-            reviews: ChangeReview::all(changes),
-            batches: reports(&list.batches),
-            operations: reports(&list.proposals),
-            page: list.page,
         }
     }
 }

@@ -3,23 +3,23 @@
 use super::peers::neighbourhood;
 use crate::{
     api::{
-        page::PageRow,
         problem::{Problem, ProblemArea, ProblemKind, Severity},
-        report::{Anchor, PageReport, PageSummary, Status, running::Forwarding},
+        report::{Anchor, Status, running::Forwarding},
         status::{NodeStatus, UpstreamStatus},
     },
     daemon::{
-        attached,
         certificate::{Certificate, CertificateInfo},
         handle::DaemonHandle,
         handlers::beacon,
     },
-    governance::Governance,
     id::Id,
     node::{Node, follow_policy::FollowPolicies},
     page::name::Name,
     store::{Store, StoreError},
-    text::problem::{self, QUERY_LOG_IS_ON, problems_in_areas},
+    text::{
+        problem,
+        problem::{QUERY_LOG_IS_ON, problems_in_areas},
+    },
     time::Timestamp,
     util::plural::to_strings,
 };
@@ -152,36 +152,6 @@ impl DaemonHandle {
     pub fn doors(&self) -> Vec<String> {
         self.listener_problems().iter().map(Problem::to_string).collect()
     }
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn status(node: &Node) -> Status {
-    report(attached::api_for_node(node).node_status())
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn pages(node: &Node) -> Vec<PageSummary> {
-    attached::api_for_node(node).page_rows().into_iter().map(PageRow::into_summary).collect()
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn summary(node: &Node, governance: &Governance) -> PageSummary {
-    attached::api_for_node(node).page_row(governance).into_summary()
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn page(node: &Node, governance: &Governance) -> PageReport {
-    attached::api_for_node(node).page_details(governance, usize::MAX).described()
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn page_with(node: &Node, governance: &Governance, participants: usize) -> PageReport {
-    attached::api_for_node(node).page_details(governance, participants).described()
 }
 
 #[cfg(test)]

@@ -6,18 +6,16 @@ use std::{
     time::Duration,
 };
 
-use super::{Reply, read_message, socket_path, write_message};
+use super::{
+    Reply, Request, Response,
+    call::{self, Call},
+    greeting::Greeting,
+    read_message, socket_path, write_message,
+};
 use crate::{
-    api::{
-        error::daemon::DaemonError,
-        internal::{InternalAnswer, InternalRequest},
-        request::{Answer, Failure, Request, UnexpectedAnswer},
-    },
+    api::{error::daemon::DaemonError, request::Failure},
     limits::{CONTROL_IDLE, CONTROL_SILENCE},
-    os::{
-        control_socket::{self, Stream},
-        signals,
-    },
+    os::{control_socket, control_socket::Stream, signals},
 };
 
 /// A connection to a running daemon.
@@ -75,63 +73,69 @@ impl Client {
         }
     }
 
-    /// Sends a request, passes progress on, and returns the answer.
+    /// Sends a call, passes progress on, and returns the reply. The daemon has to be of this program's minor version.
     ///
     /// # Errors
     /// The daemon's error, or the loss of the connection.
-    pub fn ask(
+    pub fn call<C: Call>(
         &mut self,
-        request: &Request,
+        call: &C,
         progress: &mut dyn FnMut(&str, u64, u64),
-    ) -> Result<Answer, Failure> {
-        match self.exchange(request, progress)? {
-            Some(answer) => answer,
-            None => Err(connection_lost_failure(io::ErrorKind::ConnectionReset.into())),
+    ) -> Result<C::Reply, Failure> {
+        let reply = self.send_call(C::NAME, call::encode(call)?, progress)?;
+        call::decode(&reply).map(C::complete)
+    }
+
+    fn send_call(
+        &mut self,
+        name: &str,
+        arguments: Vec<u8>,
+        progress: &mut dyn FnMut(&str, u64, u64),
+    ) -> Result<Vec<u8>, Failure> {
+        let request = Request::Call { name: name.to_owned(), arguments: arguments.into() };
+        match self.exchange(&request, progress)? {
+            Response::Call(reply) => Ok(reply.into_vec()),
+            Response::Greeting(_) => Err(DaemonError::UnexpectedResponse.into()),
         }
     }
 
-    /// Exchanges versions, and returns the daemon's version. The daemon then responds with data instead of sentences.
+    /// Asks the daemon for its version. Every version understands this request, and it changes nothing.
     ///
-    /// Returns `None` if the daemon closes the connection, as versions before 0.5 do.
-    pub(crate) fn exchange_versions(&mut self) -> Result<Option<String>, Failure> {
-        let version = env!("CARGO_PKG_VERSION").to_owned();
-        let hello = Request::Internal(InternalRequest::Hello { version });
-
-        let answer = self.exchange(&hello, &mut |_, _, _| {})?;
-        match answer.transpose()? {
-            Some(Answer::Internal(InternalAnswer::Hello { version })) => Ok(Some(version)),
-            Some(_) => Err(UnexpectedAnswer.into()),
-            None => Ok(None),
+    /// # Errors
+    /// The daemon's refusal of the connection, or its loss.
+    pub fn greet(&mut self) -> Result<Greeting, Failure> {
+        match self.exchange(&Request::Greeting, &mut |_, _, _| {})? {
+            Response::Greeting(greeting) => Ok(greeting),
+            Response::Call(_) => Err(DaemonError::UnexpectedResponse.into()),
         }
     }
 
-    /// Sends a request and reads its answer. Returns `None` if the daemon closes the connection instead.
     fn exchange(
         &mut self,
         request: &Request,
         progress: &mut dyn FnMut(&str, u64, u64),
-    ) -> Result<Option<Result<Answer, Failure>>, Failure> {
-        let answer = write_message(&mut self.stream, request)
+    ) -> Result<Response, Failure> {
+        let response = write_message(&mut self.stream, request)
             .map_err(to_send_failure)
-            .and_then(|()| self.read_answer(progress).map_err(to_read_failure));
+            .and_then(|()| self.read_response(progress).map_err(to_read_failure));
 
-        self.is_lost |= !matches!(answer, Ok(Some(_)));
-        answer
+        self.is_lost |= response.is_err();
+        response?
     }
 
-    /// Reads replies until the final reply. Returns `None` if the daemon closes the connection before that.
-    fn read_answer(
+    /// Reads replies until the final reply.
+    fn read_response(
         &mut self,
         progress: &mut dyn FnMut(&str, u64, u64),
-    ) -> io::Result<Option<Result<Answer, Failure>>> {
+    ) -> io::Result<Result<Response, Failure>> {
         while let Some(reply) = read_message(&mut self.stream)? {
             match reply {
                 Reply::Progress { label, done, total } => progress(&label, done, total),
                 Reply::Alive => {}
-                Reply::Done(answer) => return Ok(Some(*answer)),
+                Reply::Done(response) => return Ok(response),
             }
         }
-        Ok(None)
+        Err(io::ErrorKind::ConnectionReset.into())
     }
 }
 
@@ -153,11 +157,9 @@ fn to_send_failure(error: io::Error) -> Failure {
 /// Describes why no response was read: it is invalid, or the connection is lost.
 fn to_read_failure(error: io::Error) -> Failure {
     match error.kind() {
-        io::ErrorKind::InvalidData => Failure::refused(format!(
-            "the daemon sent a response that this program cannot read\n\
-             Cause: {error}\n\
-             The daemon may run a different version. Restart the daemon"
-        )),
+        io::ErrorKind::InvalidData => {
+            DaemonError::UnreadableMessage { cause: error.to_string() }.into()
+        }
         _ => connection_lost_failure(error),
     }
 }
@@ -181,7 +183,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let _listener = control_socket::bind(&socket_path(dir.path())).unwrap();
         let mut client = Client::connect_with_timeout(dir.path(), SHORT).unwrap().unwrap();
-        let failure = client.ask(&Request::Status, &mut |_, _, _| {}).unwrap_err();
+        let failure = client.greet().unwrap_err();
         assert_eq!(failure.kind, crate::api::request::FailureKind::Unreachable);
         assert!(failure.message.contains("no response for 15 s, it may be stopped"), "{failure}");
     }
@@ -206,20 +208,6 @@ mod tests {
     }
 
     #[test]
-    fn a_released_daemon_has_no_version_to_exchange() {
-        let dir = tempfile::tempdir().unwrap();
-        let listener = control_socket::bind(&socket_path(dir.path())).unwrap();
-        let older = std::thread::spawn(move || {
-            let first = read_message(&mut control_socket::accept(&listener).unwrap()).unwrap();
-            assert!(matches!(first, Some(Request::Internal(InternalRequest::Hello { .. }))));
-        });
-
-        let mut client = Client::connect(dir.path()).unwrap().unwrap();
-        assert_eq!(client.exchange_versions(), Ok(None));
-        older.join().unwrap();
-    }
-
-    #[test]
     fn keep_alive_is_not_the_answer() {
         let dir = tempfile::tempdir().unwrap();
         let listener = control_socket::bind(&socket_path(dir.path())).unwrap();
@@ -227,11 +215,11 @@ mod tests {
             let mut stream = control_socket::accept(&listener).unwrap();
             read_message::<Request>(&mut stream).unwrap();
             write_message(&mut stream, &Reply::Alive).unwrap();
-            write_message(&mut stream, &Reply::Done(Box::new(Ok(Answer::Joined)))).unwrap();
+            let reply = Response::Call(call::encode(&3).unwrap().into());
+            write_message(&mut stream, &Reply::Done(Ok(reply))).unwrap();
         });
         let mut client = Client::connect(dir.path()).unwrap().unwrap();
-        let answer = client.ask(&Request::Status, &mut |_, _, _| {});
-        assert!(matches!(answer, Ok(Answer::Joined)));
+        assert_eq!(client.call(&crate::control::calls::FlushCache, &mut |_, _, _| {}), Ok(3));
         node.join().unwrap();
     }
 }

@@ -16,15 +16,16 @@ use std::{
     time::Duration,
 };
 
-use super::{Reply, read_message, socket_path, write_message};
+use super::{
+    Reply, Request, Response, call::Call, calls::ReadStatus, greeting::Greeting, read_message,
+    socket_path, write_message,
+};
 use crate::{
-    api::{
-        error::daemon::DaemonError,
-        request::{Answer, Failure, Request},
-    },
+    api::{error::daemon::DaemonError, request::Failure},
     limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE, CONTROL_TRANSFER_IDLE},
     os::{
-        control_socket::{self, AsyncListener, Listener, Stream},
+        control_socket,
+        control_socket::{AsyncListener, Listener, Stream},
         scheduling,
     },
     runtime::Spawner,
@@ -37,15 +38,19 @@ pub trait Session: Send {
     /// Notes the user of the client, by number, before the first request.
     fn set_user(&mut self, _user: u32) {}
 
-    /// Executes a request and reports its progress.
+    /// What the daemon says about itself. It waits for nothing.
+    fn greet(&self) -> Greeting;
+
+    /// Executes the call of this name, reports its progress, and returns its encoded reply.
     ///
     /// # Errors
     /// A [`Failure`] with a sentence for the user.
     fn handle(
         &mut self,
-        request: Request,
+        name: &str,
+        arguments: &[u8],
         progress: &mut dyn FnMut(&str, u64, u64),
-    ) -> Result<Answer, Failure>;
+    ) -> Result<Vec<u8>, Failure>;
 
     /// Whether the client has begun an upload or a download in parts, which would be lost with its connection.
     fn is_transferring(&self) -> bool {
@@ -73,17 +78,7 @@ pub fn bind(data_dir: &Path) -> io::Result<Listener> {
     control_socket::bind(&socket_path(data_dir))
 }
 
-/// Serves clients until the process ends. Each client gets its own session.
-pub fn serve(listener: &Listener, session: &mut dyn FnMut() -> Box<dyn Session>) {
-    let clients = Arc::new(AtomicUsize::new(0));
-    loop {
-        if start_session(control_socket::accept(listener), &clients, session).is_err() {
-            sleep_after_accept_error();
-        }
-    }
-}
-
-/// [`serve`] as a task, so that only connected clients have a thread.
+/// Serves clients in a task, so that only connected clients have a thread. Each client gets its own session.
 ///
 /// # Errors
 /// If the socket cannot be registered with the runtime.
@@ -153,14 +148,6 @@ const STATUS_DISK_TIMEOUT: Duration = Duration::from_secs(20);
 /// The same for other requests, which fail then (choice: the sync of a large import takes less, also on a memory card).
 const DISK_TIMEOUT: Duration = Duration::from_secs(300);
 
-#[expect(
-    clippy::disallowed_methods,
-    reason = "no event tells when a file descriptor is free again"
-)]
-fn sleep_after_accept_error() {
-    thread::sleep(ACCEPT_RETRY_DELAY);
-}
-
 /// One of [`CONTROL_CLIENTS_MAX`] permits.
 struct ClientPermit(Arc<AtomicUsize>);
 
@@ -188,13 +175,13 @@ fn admit_client(stream: Stream, clients: &Arc<AtomicUsize>) -> io::Result<(Strea
 }
 
 /// Sends the answer, or an error if it is too large.
-fn send_answer(out: &mut Stream, answer: Result<Answer, Failure>) -> io::Result<()> {
-    match write_message(out, &Reply::Done(Box::new(answer))) {
+fn send_answer(out: &mut Stream, answer: Result<Response, Failure>) -> io::Result<()> {
+    match write_message(out, &Reply::Done(answer)) {
         Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
             let failure = Failure::refused(format!(
                 "the response is too large: {error}\nRequest less data at a time"
             ));
-            write_message(out, &Reply::Done(Box::new(Err(failure))))
+            write_message(out, &Reply::Done(Err(failure)))
         }
         sent => sent,
     }
@@ -215,12 +202,12 @@ fn serve_requests(
         if std::mem::take(&mut is_first) {
             session.set_user(stream.peer_user()?);
         }
-        let bare = if let Request::AsData(bare) = &request { bare } else { &request };
-        if matches!(bare, Request::Stage { genesis: Some(_), .. }) {
-            step_back();
-        }
+        let Request::Call { name, arguments } = request else {
+            send_answer(stream, Ok(Response::Greeting(session.greet())))?;
+            continue;
+        };
 
-        let is_status = matches!(bare, Request::Status | Request::Problems);
+        let is_status = name == ReadStatus::NAME;
         let timeout = if is_status { STATUS_DISK_TIMEOUT } else { DISK_TIMEOUT };
         let check_disk = || match disk_wait() {
             waited if waited >= timeout => Err(Failure::from(DaemonError::DiskHangs { waited })),
@@ -232,9 +219,10 @@ fn serve_requests(
             if is_status {
                 check_disk()?;
             }
-            session.handle(request, &mut |label, done, total| {
+            let reply = session.handle(&name, &arguments, &mut |label, done, total| {
                 send_interim_reply(&out, &Reply::Progress { label: label.to_owned(), done, total });
-            })
+            })?;
+            Ok(Response::Call(reply.into()))
         });
         match lock(&out).as_mut() {
             Some(out) => send_answer(out, answer)?,
@@ -250,13 +238,24 @@ fn serve_requests(
 /// Waits for a request. An idle client can connect again, but a client in a transfer cannot, so it gets more time.
 fn next_request(stream: &mut Stream, session: &dyn Session) -> io::Result<Option<Request>> {
     if !session.is_transferring() {
-        return read_message(stream);
+        return read_request(stream);
     }
 
     stream.set_timeout(CONTROL_TRANSFER_IDLE)?;
-    let request = read_message(stream)?;
+    let request = read_request(stream)?;
     stream.set_timeout(CONTROL_IDLE)?;
     Ok(request)
+}
+
+/// Reads a request. A client whose message is none learns why the connection ends.
+fn read_request(stream: &mut Stream) -> io::Result<Option<Request>> {
+    match read_message(stream) {
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+            send_answer(stream, Err(DaemonError::UnknownRequest.into()))?;
+            Err(error)
+        }
+        request => request,
+    }
 }
 
 /// Runs `work` and sends keep-alive replies meanwhile. Much of the long work has no steps to count, and
@@ -315,16 +314,25 @@ pub fn step_back() {
 mod tests {
     use super::*;
 
+    fn call(name: &str) -> Request {
+        Request::Call { name: name.to_owned(), arguments: Default::default() }
+    }
+
     /// Works until the test has received a keep-alive reply.
     struct Slow(mpsc::Receiver<()>);
 
     impl Session for Slow {
+        fn greet(&self) -> Greeting {
+            Greeting::new(Vec::new())
+        }
+
         fn handle(
             &mut self,
-            _: Request,
+            _: &str,
+            _: &[u8],
             _: &mut dyn FnMut(&str, u64, u64),
-        ) -> Result<Answer, Failure> {
-            self.0.recv().map(|()| Answer::Joined).map_err(Failure::refused)
+        ) -> Result<Vec<u8>, Failure> {
+            self.0.recv().map(|()| Vec::new()).map_err(Failure::refused)
         }
     }
 
@@ -332,9 +340,8 @@ mod tests {
     fn excess_clients_are_rejected_immediately() {
         let dir = tempfile::tempdir().unwrap();
         let listener = bind(dir.path()).unwrap();
-        thread::spawn(move || {
-            serve(&listener, &mut || Box::new(Slow(mpsc::channel().1)) as Box<dyn Session>);
-        });
+        let runtime = crate::runtime::SharedRuntime::start().unwrap();
+        start(runtime.spawner(), listener, || Box::new(Slow(mpsc::channel().1))).unwrap();
         let path = socket_path(dir.path());
         let connect = |_| control_socket::connect(&path, CONTROL_IDLE).unwrap().unwrap();
         let _idle: Vec<Stream> = (0..CONTROL_CLIENTS_MAX).map(connect).collect();
@@ -386,8 +393,8 @@ mod tests {
             conversation.server.join().unwrap().unwrap();
         };
 
-        check(Request::Status, || STATUS_DISK_TIMEOUT / 2);
-        check(Request::Pages, || DISK_TIMEOUT / 2);
+        check(call(ReadStatus::NAME), || STATUS_DISK_TIMEOUT / 2);
+        check(call("ListPages"), || DISK_TIMEOUT / 2);
     }
 
     /// Is in a transfer or not, and gets no request.
@@ -400,12 +407,17 @@ mod tests {
             self.is_transferring
         }
 
+        fn greet(&self) -> Greeting {
+            Greeting::new(Vec::new())
+        }
+
         fn handle(
             &mut self,
-            _: Request,
+            _: &str,
+            _: &[u8],
             _: &mut dyn FnMut(&str, u64, u64),
-        ) -> Result<Answer, Failure> {
-            Ok(Answer::Staged)
+        ) -> Result<Vec<u8>, Failure> {
+            Ok(Vec::new())
         }
     }
 
@@ -422,8 +434,8 @@ mod tests {
         // The client pauses by waiting for a reply that does not come.
         client.set_timeout(idle * 100).unwrap();
         assert!(read_message::<Reply>(&mut client).is_err());
-        write_message(&mut client, &Request::Commit).unwrap();
-        assert!(matches!(server.join().unwrap(), Ok(Some(Request::Commit))));
+        write_message(&mut client, &Request::Greeting).unwrap();
+        assert!(matches!(server.join().unwrap(), Ok(Some(Request::Greeting))));
     }
 
     #[test]
@@ -437,13 +449,31 @@ mod tests {
             conversation
         };
 
-        check(Request::Problems, || STATUS_DISK_TIMEOUT);
-        check(Request::AsData(Box::new(Request::Status)), || STATUS_DISK_TIMEOUT);
+        check(call(ReadStatus::NAME), || STATUS_DISK_TIMEOUT);
 
         // The client would take a late answer for that of its next request.
-        let mut conversation = check(Request::Pages, || DISK_TIMEOUT);
+        let mut conversation = check(call("ListPages"), || DISK_TIMEOUT);
         conversation.finish_work.send(()).unwrap();
         assert!(!matches!(read_message::<Reply>(&mut conversation.client), Ok(Some(_))));
+    }
+
+    /// Otherwise a daemon with a hung disk could not be restarted.
+    #[test]
+    fn the_greeting_needs_no_disk() {
+        let mut conversation = Conversation::begin(&Request::Greeting, || DISK_TIMEOUT);
+        assert!(matches!(conversation.next_reply(), Reply::Done(Ok(Response::Greeting(_)))));
+    }
+
+    #[test]
+    fn a_client_of_another_version_is_told_the_daemons_version() {
+        let (mut client, mut served) = control_socket::pair();
+        write_message(&mut client, &"Pages").unwrap();
+        assert!(read_request(&mut served).is_err());
+
+        let Some(Reply::Done(Err(failure))) = read_message(&mut client).unwrap() else {
+            panic!("no failure")
+        };
+        assert!(failure.message.contains(env!("CARGO_PKG_VERSION")), "{failure}");
     }
 
     #[test]

@@ -1,9 +1,13 @@
-//! The responses of the control socket and the HTTP API.
+//! The handlers of calls, and the reports of the HTTP API.
 //!
 //! A report that needs only pages takes a [`Node`]. A report that also needs sockets or peers takes an `Api`.
 
 use super::handle::DaemonHandle;
-use crate::{node::Node, peers::PeersService};
+use crate::{
+    api::{error::daemon::DaemonError, failure::Failure, report::peers::PEERS_OFF_MESSAGE},
+    node::Node,
+    peers::PeersService,
+};
 
 mod absences;
 mod admissions;
@@ -19,6 +23,7 @@ pub(crate) mod effect;
 pub(crate) mod entry_version;
 pub(crate) mod excerpt;
 pub(crate) mod explain;
+mod export;
 mod files;
 pub(crate) mod forget;
 pub(crate) mod grants;
@@ -44,11 +49,13 @@ mod name_news;
 mod names;
 mod newcomers;
 pub(crate) mod news;
+mod node_state;
 mod objections;
 pub(crate) mod open_already;
 pub(crate) mod operations;
 mod overridden_votes;
 mod owners;
+pub(crate) mod pages;
 mod people;
 mod petition_changes;
 pub mod petitions;
@@ -61,6 +68,7 @@ pub(crate) mod quorum;
 mod reader_news;
 pub(crate) mod reading;
 pub(crate) mod references;
+pub(crate) mod registry;
 mod removed;
 pub(crate) mod resolve;
 pub(crate) mod review;
@@ -83,6 +91,7 @@ pub(crate) mod trust;
 mod unchosen;
 mod undo;
 pub(crate) mod undone;
+pub(crate) mod upload;
 mod vote;
 mod vote_flow;
 
@@ -109,4 +118,45 @@ impl<'a> Api<'a> {
     pub(crate) fn peers(self) -> Option<&'a PeersService> {
         self.daemon?.peers()
     }
+
+    /// The running daemon.
+    pub(crate) fn require_daemon(self) -> Result<&'a DaemonHandle, Failure> {
+        self.daemon.ok_or_else(|| DaemonError::NotRunning.into())
+    }
+
+    /// The peers of the running daemon.
+    fn require_peers(self) -> Result<&'a PeersService, Failure> {
+        self.require_daemon()?.peers().ok_or_else(|| Failure::unreachable(PEERS_OFF_MESSAGE))
+    }
+}
+
+/// Adds the handlers of the core.
+fn register(handlers: &mut registry::Handlers) {
+    carry_over::register(handlers);
+    excerpt::register(handlers);
+    export::register(handlers);
+    files::register(handlers);
+    history::register(handlers);
+    invitations::register(handlers);
+    light::register(handlers);
+    links::register(handlers);
+    member_grants::register(handlers);
+    names::register(handlers);
+    news::register(handlers);
+    node_state::register(handlers);
+    owners::register(handlers);
+    pages::register(handlers);
+    people::register(handlers);
+    plan::register(handlers);
+    proofs::register(handlers);
+    proposals::register(handlers);
+    review::register(handlers);
+    seats::register(handlers);
+    successors::register(handlers);
+    transfer::register(handlers);
+    tree::register(handlers);
+    trust::register(handlers);
+    upload::register(handlers);
+    vote::register(handlers);
+    vote_flow::register(handlers);
 }

@@ -26,7 +26,7 @@ use crate::{
         },
     },
     config::door::HttpListen,
-    control::{server::Session, socket_path},
+    control::socket_path,
     dns::Access,
     http::{
         Asked, Audience, Health, Http, Serving, StatusProvider,
@@ -44,7 +44,7 @@ use crate::{
 
 /// Answers a request for the console with a session of the daemon, at a time. `None` if the console has no such path.
 pub(crate) type ConsoleHook =
-    fn(Box<dyn Session>, &Asked<'_>, Timestamp) -> Option<Response<Full<Bytes>>>;
+    fn(NodeSession, &Asked<'_>, Timestamp) -> Option<Response<Full<Bytes>>>;
 
 /// The node and the daemon that the HTTP server reports on.
 struct StatusSource {
@@ -143,7 +143,7 @@ impl StatusProvider for StatusSource {
 
     fn console(&self, request: &Asked<'_>) -> Option<Response<Full<Bytes>>> {
         let session = NodeSession::new(self.node.clone(), Some(self.daemon.clone()));
-        (self.console)(Box::new(session), request, self.node.timestamp())
+        (self.console)(session, request, self.node.timestamp())
     }
 }
 

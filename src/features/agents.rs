@@ -22,7 +22,7 @@ use crate::{
 pub mod api;
 pub mod asked;
 pub mod attachment;
-pub(crate) mod calls;
+pub mod calls;
 pub mod card;
 pub(crate) mod cli;
 #[warn(missing_docs)]

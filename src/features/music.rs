@@ -15,7 +15,7 @@
 
 pub(crate) mod album;
 pub mod api;
-pub(crate) mod calls;
+pub mod calls;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub mod client;

@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use super::{Node, sentence};
 use crate::{
     api::{
-        copied_home::{CopiedHomeRequest, CopiedHomeStage},
+        copied_home::{CopiedHomeAnswer, CopiedHomeStage},
         request::Failure,
     },
     key::PublicKey,
@@ -103,7 +103,7 @@ impl Node {
     /// If there is no such question, or the disk fails.
     pub(crate) fn apply_copy_answer(
         &self,
-        request: CopiedHomeRequest,
+        answer: CopiedHomeAnswer,
     ) -> Result<Option<CopiedHomeStage>, Failure> {
         use CopiedHomeStage::*;
 
@@ -114,16 +114,16 @@ impl Node {
             ));
         };
 
-        origin.stage = match (request, stage) {
-            (CopiedHomeRequest::OldMachineGone, Unanswered)
-            | (CopiedHomeRequest::Listed, Unlisted) => None,
-            (CopiedHomeRequest::OldMachineGone, _) => {
+        origin.stage = match (answer, stage) {
+            (CopiedHomeAnswer::OldMachineGone, Unanswered)
+            | (CopiedHomeAnswer::Listed, Unlisted) => None,
+            (CopiedHomeAnswer::OldMachineGone, _) => {
                 return Err(Failure::refused(
                     "you have already answered that the old machine stays in use\n\
                      Finish that first. If the old machine is gone since, remove it from your machines as lost",
                 ));
             }
-            (CopiedHomeRequest::OldMachineStays, Unanswered | AwaitsRestart) => {
+            (CopiedHomeAnswer::OldMachineStays, Unanswered | AwaitsRestart) => {
                 origin.original = Some(origin.node.clone());
                 Some(AwaitsRestart)
             }

@@ -7,18 +7,15 @@ use std::fmt::{self, Display, Formatter};
 use super::shell_word::shell_quote;
 use crate::{
     api::{
-        excerpt::PageExcerpt,
-        inbox::{self, PageInbox},
+        inbox,
+        inbox::PageInbox,
         light::LightCopyReport,
         page::{
-            ForkChoiceResult, FreshnessReason, JoinProgress, PageAnswer, PageCondition,
-            PageCopyState, PageDamage, PageDetails, PageFreshness, PageRow,
+            ForkChoiceResult, FreshnessReason, JoinProgress, PageCondition, PageCopyState,
+            PageDamage, PageDetails, PageFreshness, PageRow,
         },
         problem::FetchProgress,
-        report::{
-            Carried, Chosen, FieldReport, PageReport, PageSummary, Rival, Superseded, Verified,
-            Waiting, peers::Joining, replacement::ReplacementComparison,
-        },
+        report::{Chosen, PageReport, PageSummary, Rival, Superseded, Waiting, peers::Joining},
         status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
     limits::TOO_LARGE_MESSAGE,
@@ -27,72 +24,7 @@ use crate::{
     util::plural::to_strings,
 };
 
-/// Each method returns the report of one variant, with its sentences.
-impl PageAnswer {
-    pub(crate) fn into_page(self) -> Option<PageReport> {
-        let PageAnswer::Details(details) = self else { return None };
-        Some(details.described())
-    }
-
-    pub(crate) fn into_excerpt(self) -> Option<Box<PageExcerpt>> {
-        let PageAnswer::Excerpt(excerpt, details) = self else { return None };
-        let freshness = details.as_ref().map(|details| details.freshness.clone());
-        let page = details.map(|details| details.described());
-        Some(Box::new(PageExcerpt { page, freshness, ..*excerpt }))
-    }
-
-    pub(crate) fn into_committed(self) -> Option<PageSummary> {
-        let PageAnswer::Committed(row) = self else { return None };
-        Some(row.into_summary())
-    }
-
-    pub(crate) fn into_import_report(self) -> Option<Carried> {
-        let PageAnswer::Carried(mut carried, condition) = self else { return None };
-        condition.fill_summary_text(&mut carried.page);
-        Some(*carried)
-    }
-
-    pub(crate) fn into_fork_choice(self) -> Option<Chosen> {
-        let PageAnswer::Chosen(chosen) = self else { return None };
-        Some(chosen.described())
-    }
-
-    pub(crate) fn into_attestations(self) -> Option<FieldReport> {
-        let PageAnswer::Attestations(report, freshness) = self else { return None };
-        Some(FieldReport { freshness: freshness.to_string(), ..*report })
-    }
-
-    pub(crate) fn into_verified(self) -> Option<Verified> {
-        let PageAnswer::Verified { report, cut, fork } = self else { return None };
-        let cut = cut.map(|cut| cut.to_string());
-        let forked = fork.map(|fork| fork.to_string());
-        Some(Verified { cut, forked, ..*report })
-    }
-
-    pub(crate) fn into_joining(self) -> Option<Joining> {
-        let PageAnswer::Joining(progress) = self else { return None };
-        Some(progress.into_report())
-    }
-
-    pub(crate) fn into_comparison(self) -> Option<ReplacementComparison> {
-        let PageAnswer::Compared(comparison, fetch) = self else { return None };
-        let fetch = fetch.map(JoinProgress::into_report);
-        Some(ReplacementComparison { fetch, ..*comparison })
-    }
-
-    pub(crate) fn into_light_copies(self) -> Option<Vec<LightCopyReport>> {
-        let PageAnswer::LightCopies(copies) = self else { return None };
-        Some(copies.into_iter().map(add_staleness_text).collect())
-    }
-
-    /// The earlier choice, and a note about the copy that the node has now.
-    pub(crate) fn into_copy_choice(self) -> Option<(Option<bool>, String)> {
-        let PageAnswer::CopyChosen { before, copy } = self else { return None };
-        Some((before, copy.map_or_default(|copy| copy.to_string())))
-    }
-}
-
-fn add_staleness_text(
+pub(crate) fn add_staleness_text(
     (mut report, stale): (LightCopyReport, Option<Staleness>),
 ) -> LightCopyReport {
     report.light.stale = stale.map(|reason| reason.to_string());
@@ -100,7 +32,7 @@ fn add_staleness_text(
 }
 
 impl PageCondition {
-    fn fill_summary_text(&self, summary: &mut PageSummary) {
+    pub(crate) fn fill_summary_text(&self, summary: &mut PageSummary) {
         summary.damaged = self.damage.as_ref().map(PageDamage::to_string);
         summary.awaited = self.describe_awaited_seal();
     }
@@ -138,7 +70,7 @@ impl ForkChoiceResult {
 }
 
 impl JoinProgress {
-    fn into_report(self) -> Joining {
+    pub(crate) fn into_report(self) -> Joining {
         Joining { state: self.state().into(), words: self.to_string() }
     }
 }

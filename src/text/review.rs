@@ -10,7 +10,8 @@ use crate::{
     api::{
         change::{ChangeContent, ChangeDetails, ChangeDiff, ChangeTense},
         review::{
-            FinalChange, LentVote, MissingApprovals, Timeline, VoteSummary, Voter, VoterGroup,
+            FinalChange, LentVote, MissingApprovals, ReviewPayload, Timeline, TimelinePayload,
+            VoteSummary, Voter, VoterGroup,
         },
         sentence::{ChangeReview, RichText, SentencePart},
     },
@@ -120,6 +121,24 @@ impl ChangeReview {
         lines.extend(parts.iter().map(|part| words!["* ", part.clone()].line(reader)));
         lines.extend(self.description.notes.iter().map(|note| note.line(reader)));
         lines
+    }
+}
+
+impl ReviewPayload {
+    pub(crate) fn described(self) -> Vec<ChangeReview> {
+        match self {
+            ReviewPayload::Data(changes) => ChangeReview::all(changes),
+            ReviewPayload::Sentences(reviews) => reviews,
+        }
+    }
+}
+
+impl TimelinePayload {
+    pub(crate) fn described(self) -> Timeline<ChangeReview> {
+        match self {
+            TimelinePayload::Data(timeline) => timeline.described(),
+            TimelinePayload::Sentences(timeline) => timeline,
+        }
     }
 }
 

@@ -1,11 +1,13 @@
 //! Compares the versions of djdns programs.
 
-/// Compares two versions by their numbers.
-pub(crate) fn is_older(version: &str, than: &str) -> bool {
+use std::cmp::Ordering;
+
+/// Compares two versions by their major and minor numbers.
+pub(crate) fn compare_minor_versions(version: &str, other: &str) -> Ordering {
     let numbers = |version: &str| -> Vec<u64> {
-        version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
+        version.split('.').take(2).map_while(|part| part.parse().ok()).collect()
     };
-    numbers(version) < numbers(than)
+    numbers(version).cmp(&numbers(other))
 }
 
 #[cfg(test)]
@@ -14,7 +16,8 @@ mod tests {
 
     #[test]
     fn versions_are_compared_by_their_numbers() {
-        assert!(is_older("0.5.0", "0.5.1") && is_older("0.9.0", "0.10.0"));
-        assert!(!is_older("0.5.0", "0.5.0") && !is_older("1.0.0-rc.1", "0.5.0"));
+        assert!(compare_minor_versions("0.9.0", "0.10.0").is_lt());
+        assert!(compare_minor_versions("0.10.0", "0.10.1").is_eq());
+        assert!(compare_minor_versions("1.0.0-rc.1", "0.10.0").is_gt());
     }
 }

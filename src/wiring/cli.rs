@@ -15,7 +15,7 @@ use crate::{
         hooks::CliHooks,
     },
     client::{Client, Result, status::UserStatus},
-    daemon::ports::Port53Conflicts,
+    daemon::{DaemonSlot, ports::Port53Conflicts},
     features::{agents, gateway, music, services, sites, system, updates},
     hooks::Features,
     mcp::tools::{Tool, ToolHooks},
@@ -76,11 +76,12 @@ impl CliHooks for Features {
 
     fn serve_for_service(
         node: &Arc<Node>,
+        daemon: DaemonSlot,
         dns: &[SocketAddr],
         dir: PathBuf,
     ) -> io::Result<Box<dyn Any>> {
         let file = dir.join(system::daemon::SUFFIX_LIST_FILE);
-        Ok(Box::new(system::daemon::SuffixListPublisher::start(node.clone(), dns, file)?))
+        Ok(Box::new(system::daemon::SuffixListPublisher::start(node.clone(), daemon, dns, file)?))
     }
 
     fn status_rows(status: &UserStatus) -> Vec<(&'static str, String)> {

@@ -1,14 +1,13 @@
-//! The requests of features, and their parts of reports and reviews.
+//! The calls of features, and their parts of reports and reviews.
 
 use crate::{
     api::{
         carry_over::{PageBoundItem, PageReplacement},
         change::{ChangeDetails, EntryChange, OperationsSummary},
-        internal::{InternalAnswer, InternalRequest},
         problem::{Problem, Remedy, RestoreStep},
         proposal::Proposal,
         report::running::ContentStats,
-        request::{Answer, Failure, Request},
+        request::Failure,
         timeline::ProposedEntry,
         trace::WebTarget,
     },
@@ -18,76 +17,31 @@ use crate::{
             Api,
             carry_over::CarryOverHooks,
             grants::{GrantHooks, GrantSearch},
-            hooks::{EarlierChange, FeatureSession, HandlerHooks, ReviewHooks},
-            session::require_daemon,
+            hooks::{EarlierChange, HandlerHooks, ReviewHooks},
+            registry::Handlers,
         },
     },
     features::{agents, gateway, music, services, sites, updates},
     governance::Governance,
     hooks::Features,
-    node::{Node, Progress},
+    node::Node,
     page::name::Name,
 };
 
 impl HandlerHooks for Features {
     type SessionState = music::handlers::import::ImportSession;
 
-    fn is_uploading(session: &FeatureSession) -> bool {
-        session.state.is_unfinished()
+    fn is_uploading(session: &Self::SessionState) -> bool {
+        session.is_unfinished()
     }
 
-    fn handle(
-        api: Api<'_>,
-        session: &mut FeatureSession,
-        request: Request,
-        progress: Progress,
-    ) -> Result<Answer, Failure> {
-        Ok(match request {
-            Request::Agent(request) => {
-                agents::handlers::fetch_pages_for_request(api, &request)?;
-                let mut answer = agents::handlers::handle(api.node, session.user, request)?;
-                agents::handlers::add_descriptions(api, &mut answer);
-                Answer::Agent(answer)
-            }
-            Request::Internal(InternalRequest::Agents(request)) => {
-                Answer::Internal(InternalAnswer::Agents(agents::handlers::settings::handle(
-                    api.node,
-                    session.user,
-                    request,
-                )?))
-            }
-            Request::Internal(InternalRequest::Copies(request)) => Answer::Internal(
-                InternalAnswer::Copies(music::handlers::copies::handle(api, request)?),
-            ),
-            Request::Content(request) => Answer::Content(music::handlers::handle(
-                api,
-                &mut session.state,
-                request,
-                progress,
-            )?),
-            Request::Gateway { name } => {
-                Answer::Gateway(gateway::handlers::report_gateway_address(api, name.as_ref())?)
-            }
-            Request::Https(request) => {
-                let https = require_daemon(api)?.https();
-                Answer::Https(https.map_or_default(|https| https.handle(api.node, request)))
-            }
-            Request::GatewayScope => Answer::GatewayScope(api.node.gateway_scope()),
-            Request::PublicGateway => {
-                Answer::PublicGateway(gateway::handlers::public::report_public_gateway(api))
-            }
-            Request::Secret(request) => Answer::Secret(updates::handlers::handle(api, request)?),
-            Request::Service(request) => {
-                Answer::Services(services::handlers::handle(api, request, &mut session.takeover)?)
-            }
-            Request::Site(request) => Answer::Site(sites::handlers::handle(api, request)?),
-            Request::WebNames => Answer::WebNames(gateway::handlers::list_web_links(api)),
-            _ => {
-                return Err(Failure::refused(
-                    "this version of djdns has no handler for the request",
-                ));
-            }
-        })
+    fn register_handlers(handlers: &mut Handlers) {
+        agents::handlers::register(handlers);
+        gateway::handlers::register(handlers);
+        music::handlers::register(handlers);
+        services::handlers::register(handlers);
+        sites::handlers::register(handlers);
+        updates::handlers::register(handlers);
     }
 
     fn problems(api: Api<'_>) -> Vec<Problem> {

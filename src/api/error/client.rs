@@ -4,7 +4,7 @@ use std::{fmt::Display, io, path::PathBuf};
 
 use super::successor::SuccessorError;
 use crate::{
-    api::request::{Failure, FailureKind, UnexpectedAnswer},
+    api::request::{Failure, FailureKind},
     id::Id,
 };
 
@@ -219,11 +219,5 @@ impl From<SuccessorError> for ClientError {
 impl From<Failure> for ClientError {
     fn from(failure: Failure) -> ClientError {
         ClientError::Failed(failure)
-    }
-}
-
-impl From<UnexpectedAnswer> for ClientError {
-    fn from(_: UnexpectedAnswer) -> ClientError {
-        ClientError::UnexpectedResponse
     }
 }

@@ -11,6 +11,14 @@ pub(crate) enum DaemonError {
     NotRunning,
     /// The connection ended before the reply.
     ConnectionLost { cause: String },
+    /// The daemon has a later minor version than this program.
+    NewerDaemon { version: String },
+    /// The daemon cannot read a client's message.
+    UnknownRequest,
+    /// The arguments or the reply of a call cannot be read.
+    UnreadableMessage { cause: String },
+    /// A response does not fit its request.
+    UnexpectedResponse,
     /// A call to the disk has not returned for this long.
     DiskHangs { waited: Duration },
     /// A file belongs to another user, and root has dropped its privileges.
@@ -23,7 +31,11 @@ impl From<DaemonError> for Failure {
     fn from(error: DaemonError) -> Failure {
         use DaemonError::*;
         match error {
-            DeniedAsRoot => Failure::refused(error),
+            DeniedAsRoot
+            | NewerDaemon { .. }
+            | UnknownRequest
+            | UnreadableMessage { .. }
+            | UnexpectedResponse => Failure::refused(error),
             FileNotLost { .. } => Failure::not_found(error),
             NotRunning | ConnectionLost { .. } | DiskHangs { .. } => Failure::unreachable(error),
         }

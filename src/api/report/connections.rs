@@ -7,7 +7,7 @@ use crate::key::PublicKey;
 /// Participants that are named for one node (choice: fits into a table cell).
 const NAMES_PER_NODE_MAX: usize = 3;
 
-/// The answer to [`Request::Connections`](crate::api::request::Request::Connections).
+/// Whose node each peer is, whether it is relayed, and whether this node can be reached.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ConnectionsReport {
     pub reachability: ReachabilityReport,

@@ -1,7 +1,5 @@
 //! `djdns status --check`, for monitors and containers.
 
-use std::net::SocketAddr;
-
 use crate::{
     cli::{context::CommandContext, output},
     client::{ClientError, Result},
@@ -11,9 +9,7 @@ use crate::{
 
 /// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.
 pub(super) fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<()> {
-    let report = context.status_of_any_version()?;
-    let addresses: Vec<SocketAddr> =
-        report.dns.iter().filter_map(|address| address.parse().ok()).collect();
+    let addresses = context.greet_daemon()?.dns;
 
     let mut answered = Vec::new();
     for (address, result) in probe::query_all(&addresses) {
@@ -27,7 +23,7 @@ pub(super) fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<(
     if answered.is_empty() {
         return Err(ClientError::refused(format!(
             "the daemon does not answer DNS\nThis machine has none of its addresses: {}",
-            report.dns.join(", ")
+            join_displayed(&addresses, ", ")
         )));
     }
 

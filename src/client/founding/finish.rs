@@ -177,7 +177,9 @@ impl Client {
 
     /// Approves the rest of the batch that has admitted this key, if the earlier members' votes no longer suffice for it (G4).
     pub(crate) fn approve_fellow_newcomers(&mut self, page: &str, key: &SecretKey) -> Result<()> {
-        let Some(batch) = self.call(calls::newcomers::batch_to_approve(page, key.public()))? else {
+        let Some(batch) =
+            self.call(calls::FindBatchToApprove { page: page.to_owned(), newcomer: key.public() })?
+        else {
             return Ok(());
         };
 
@@ -192,7 +194,7 @@ impl Client {
     /// The recent admissions and removals of these keys. An admission that has just arrived is finished first, so that its
     /// notice asks for nothing.
     pub(crate) fn membership_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
-        let news = self.call(calls::membership_news(keys.to_vec()))?;
+        let news = self.call(calls::ListMembershipNews { keys: keys.to_vec() })?;
 
         let is_unfinished = news
             .iter()
@@ -204,6 +206,6 @@ impl Client {
 
         self.finish_admissions();
         let _ = self.finish_replacements_with(None);
-        self.call(calls::membership_news(keys.to_vec()))
+        self.call(calls::ListMembershipNews { keys: keys.to_vec() })
     }
 }

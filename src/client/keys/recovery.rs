@@ -54,7 +54,7 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
 
 /// The stored pages without the demonstration.
 fn list_non_demo_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
-    let pages = client.call(calls::pages())?;
+    let pages = client.call(calls::ListPages)?;
     Ok(pages.into_iter().filter(|page| !page.demonstration).collect())
 }
 

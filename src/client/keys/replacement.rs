@@ -20,6 +20,7 @@ use crate::{
     api::{
         change::{ChangeContent, OperationEffect},
         report::Kept,
+        review::ReviewPayload,
     },
     client::{
         Change, Choice, Client, ClientError, HostOptions, Result, pages::lookup,
@@ -260,7 +261,13 @@ impl Client {
             let presence =
                 signing::fetch_draft_unchecked(self, &page, new, Vec::new(), 0)?.presence;
             let joined_by = presence.map_or_default(|own| own.joined_by);
-            for change in self.call(calls::changes(&page, joined_by))? {
+            let reviews = self.call(calls::ReviewChanges {
+                page: page.clone(),
+                ids: joined_by,
+                viewers: Vec::new(),
+            })?;
+            let ReviewPayload::Data(changes) = reviews else { continue };
+            for change in changes {
                 if matches!(change.content, ChangeContent::Operations(all) if all.listed.iter().any(replaces))
                 {
                     return Ok(true);

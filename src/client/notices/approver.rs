@@ -104,13 +104,15 @@ impl AutoApprover {
         client: &mut Client,
         takes_turns: bool,
     ) -> Result<Duration> {
-        if let Some(successor) = client.call(carry_over::neighbors(self.page))?.successor {
+        if let Some(successor) =
+            client.call(carry_over::FindNeighbors { page: self.page })?.successor
+        {
             self.page = successor.id;
             self.name = successor.name;
         }
 
         let UndecidedOwnerPetitions { petitions, registry, moderators, receives_requests } =
-            client.call(owners::undecided(self.page))?;
+            client.call(owners::ListUndecidedRequests { page: self.page })?;
         if !receives_requests && !std::mem::replace(&mut self.has_warned_of_hosting, true) {
             client.warn(OwnerNote::NoRequestsArrive { page: self.name.clone() });
         }
@@ -121,7 +123,7 @@ impl AutoApprover {
         self.handled = ids;
 
         // Read second, so that a handover which is withdrawn meanwhile is in one of the two lists.
-        let withdrawn = client.call(owners::withdrawn_handovers(self.page))?;
+        let withdrawn = client.call(owners::ListWithdrawnHandovers { page: self.page })?;
         let handovers = verify_requests(&self.page, withdrawn.petitions);
         if requests.is_empty() && handovers.is_empty() {
             return Ok(Duration::MAX);
@@ -181,12 +183,13 @@ impl AutoApprover {
         client: &mut Client,
         requests: &[VerifiedRequest],
     ) -> Result<Option<OwnerRegistry>> {
-        let Some(old) = client.call(carry_over::neighbors(self.page))?.predecessor else {
+        let Some(old) = client.call(carry_over::FindNeighbors { page: self.page })?.predecessor
+        else {
             return Ok(None);
         };
 
         let names = requests.iter().flat_map(VerifiedRequest::names).cloned().collect();
-        client.call(owners::registry(old, names)).map(Some)
+        client.call(owners::ReadOwnerRegistry { page: old, names }).map(Some)
     }
 
     fn defer_to_moderator(&mut self, client: &Client, request: Id, reason: ManualReviewReason) {

@@ -117,7 +117,9 @@ impl<'c> NoticeWatcher<'c> {
         let mut timeout = Duration::MAX;
         let mut failures = 0_u32;
         loop {
-            let count = self.client.call_daemon(calls::await_change(known, to_millis(timeout)));
+            let count = self
+                .client
+                .call_daemon(calls::AwaitChange { known, milliseconds: to_millis(timeout) });
             if self.login.is_some() && !self.client.watches_at_login() {
                 return Ok(());
             }
@@ -229,20 +231,22 @@ impl<'c> NoticeWatcher<'c> {
         if keys.is_empty() && self.login.is_some() && self.settings == NoticeSettings::default() {
             return Ok((keys, successors));
         }
-        let mut clubs = self.client.call(calls::news(keys.clone()))?;
+        let mut clubs = self.client.call(calls::ListNews { keys: keys.clone() })?;
         clubs.extend(successors);
         clubs.extend(self.client.name_decision_news(&keys)?);
         clubs.extend(self.client.vote_loan_news(&keys)?);
         if !keys.is_empty() {
             clubs.extend(self.client.objection_news(&keys));
-            let outvoted = self.client.call_if_possible(calls::outvoted_objections(keys.clone()));
+            let outvoted =
+                self.client.call_if_possible(calls::ListOutvotedObjections { keys: keys.clone() });
             clubs.extend(outvoted.unwrap_or_default());
             clubs.extend(self.client.membership_news(&keys)?);
             clubs.extend(self.client.renewal_news()?);
         }
         if let Some(club) = club {
             let id = self.client.resolve_page_id(club)?;
-            let successor = self.client.call(calls::carry_over::neighbors(id))?.successor;
+            let successor =
+                self.client.call(calls::carry_over::FindNeighbors { page: id })?.successor;
             let id = successor.map_or(id, |successor| successor.id);
             clubs.retain(|news| news.page_id == id);
         }

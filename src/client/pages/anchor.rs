@@ -144,7 +144,11 @@ impl NewAnchor<'_> {
         let ReplacementComparison { current, source, .. } = comparison;
         let joining = if comparison.needs_consent {
             self.get_consent(client, &comparison)?;
-            client.call(calls::replace(self.name.clone(), self.page, current))?;
+            client.call(calls::ReplacePage {
+                name: self.name.clone(),
+                page: self.page,
+                current,
+            })?;
             comparison.fetch
         } else {
             self.send_trust_request(client)?
@@ -170,7 +174,7 @@ impl NewAnchor<'_> {
     ) -> Result<Option<ReplacementComparison>> {
         let mut last_progress = None;
         loop {
-            let call = calls::compare(self.name.clone(), self.page);
+            let call = calls::ComparePage { name: self.name.clone(), page: self.page };
             let comparison = client.call(call)?;
             let fetch = comparison.as_ref().and_then(|comparison| comparison.fetch.clone());
             let progress = fetch.filter(|fetch| fetch.state() == JoinState::Fetching);
@@ -223,7 +227,7 @@ impl NewAnchor<'_> {
         };
         if comparison.is_temporary && missing.is_none() {
             // If this fails, the daemon removes the page later.
-            let _ = client.call(calls::forget(&self.page.to_string(), false));
+            let _ = client.call(calls::ForgetPage { page: self.page.to_string(), untrust: false });
         }
         let current = comparison.current;
         Err(error.map_no_consent(|message| ClientError::WouldReplacePage { current, message }))
@@ -273,6 +277,6 @@ impl NewAnchor<'_> {
     }
 
     fn send_trust_request(&self, client: &mut Client) -> Result<Option<Joining>> {
-        client.call(calls::trust(self.name.clone(), self.page))
+        client.call(calls::TrustPage { name: self.name.clone(), page: self.page })
     }
 }

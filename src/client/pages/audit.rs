@@ -69,7 +69,7 @@ impl Client {
         let mut rows: Vec<AuditRow> = Vec::new();
         loop {
             let after = rows.last().map_or(0, |row| row.number);
-            let (part, more) = self.call(calls::audit(page, after))?;
+            let (part, more) = self.call(calls::ReadAuditLog { page: page.to_owned(), after })?;
             rows.extend(part);
             if !more {
                 return Ok(AuditLog { rows });

@@ -44,14 +44,15 @@ impl Client {
 
     /// [`Client::carry_over`] for pages as the user names them.
     pub(crate) fn carry_over_by_name(&mut self, old: &str, new: &str) -> Result<CarryOverReport> {
-        let carried = self.call(calls::carry_over::carry(old, new))?;
+        let carried =
+            self.call(calls::carry_over::CarryOver { old: old.to_owned(), new: new.to_owned() })?;
         self.migrate_notice_settings(&carried.pages)?;
         Ok(carried)
     }
 
     /// Carries everything over if a page that the user has just trusted is a renewal of the page before it.
     pub(super) fn carry_over_if_renewed(&mut self, old: Id, new: Id) {
-        let carried = self.call(calls::carry_over::carry_if_renewed(old, new));
+        let carried = self.call(calls::carry_over::CarryOverIfRenewed { old, new });
         self.report_carried_over(carried);
     }
 
@@ -71,7 +72,7 @@ impl Client {
 
     /// The settings from which a member's first presence on a page starts: her name and her machines on its predecessor.
     pub(crate) fn inherited_presence(&mut self, page: Id, member: PublicKey) -> Result<Presence> {
-        let earlier = self.call(calls::carry_over::earlier_presence(page, member))?;
+        let earlier = self.call(calls::carry_over::FindEarlierPresence { page, member })?;
         Ok(earlier.map_or_else(|| Presence::new(member.raw(), 0), |earlier| earlier.settings))
     }
 
@@ -99,7 +100,8 @@ impl Client {
     pub(super) fn reuse_sealing_machine(&mut self, new: Id, key: &SecretKey) -> Result<bool> {
         let deadline = clock::monotonic_now() + SEALER_TIMEOUT;
         let sealer = loop {
-            let earlier = self.call(calls::carry_over::earlier_presence(new, key.public()))?;
+            let earlier = self
+                .call(calls::carry_over::FindEarlierPresence { page: new, member: key.public() })?;
             let Some(sealer) = earlier.and_then(|earlier| earlier.sealer) else { return Ok(false) };
             if sealer.has_page || !sealer.is_connected || clock::monotonic_now() >= deadline {
                 break sealer;

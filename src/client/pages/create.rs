@@ -120,7 +120,9 @@ impl Client {
 
         let page = Page::from_summary(page)?;
         if name.is_root() {
-            let public = self.call(calls::tree::root_names(page.id, None))?.public;
+            let public = self
+                .call(calls::tree::ListUnservedRootNames { root: page.id, agrees: None })?
+                .public;
             if !public.is_empty() {
                 self.warn_with_remedy(root_names::warn_unserved_for_readers(&public));
             }

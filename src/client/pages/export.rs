@@ -5,9 +5,11 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use crate::{
-    api::{error::note::ActionNote, report::AnswerRow, request::PageSelector},
+    api::{
+        error::note::ActionNote, page::PageEntriesChunk, report::AnswerRow, request::PageSelector,
+    },
     client::{Client, ClientError, Page, Result},
-    control::calls::{self, PageEntriesChunk},
+    control::calls,
     governance::{covered::is_covered, seal::SealRecord},
     id::Kind,
     page::{
@@ -113,7 +115,7 @@ impl ExportSource {
         client: &mut Client,
         after: Option<Owner>,
     ) -> Result<(PageEntriesChunk, bool)> {
-        client.call(calls::contents(&self.page, self.height, after))
+        client.call(calls::ReadContents { page: self.page.clone(), height: self.height, after })
     }
 }
 
@@ -304,10 +306,12 @@ fn export_bundle(
     let mut from = Some(0);
     let mut has_short_forms = false;
     while let Some(start) = from {
-        let (records, next) = client.call(match format {
-            ExportFormat::Snapshot => calls::snapshot(page, start),
-            _ => calls::bundle(page, start),
-        })?;
+        let (records, next) = match format {
+            ExportFormat::Snapshot => {
+                client.call(calls::ExportSnapshot { page: page.to_owned(), from: start })?
+            }
+            _ => client.call(calls::ExportBundle { page: page.to_owned(), from: start })?,
+        };
         for (kind, record) in &records {
             has_short_forms = has_short_forms || is_short_form(*kind, &record.0);
             writer.record(*kind, &record.0, &mut bytes).map_err(ClientError::refused)?;

@@ -47,7 +47,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine and `page` is not a whole id.
     pub fn keep_history(&mut self, page: &str, is_whole: Option<bool>) -> Result<bool> {
-        self.call(calls::keep_history(page, is_whole))
+        self.call(calls::KeepHistory { page: page.to_owned(), is_whole })
     }
 
     /// Changes how a page is updated, and returns the settings. Default options change nothing.
@@ -80,13 +80,13 @@ impl Client {
         let announce = announce.filter(|_| !announces_last);
         let change =
             WishChange { pace, bytes_max: max_size, bytes_per_second_max: max_rate, announce };
-        let mut report = self.call(calls::follow(page, change))?;
+        let mut report = self.call(calls::FollowPage { page: page.to_owned(), change })?;
         if light == Some(false) {
             copy = Some(self.set_light_copy(page, false)?);
         }
         if announces_last {
             let change = WishChange { announce: Some(true), ..WishChange::default() };
-            report = self.call(calls::follow(page, change))?;
+            report = self.call(calls::FollowPage { page: page.to_owned(), change })?;
         }
         Ok((report, copy))
     }

@@ -38,7 +38,7 @@ pub struct ForgottenPage {
 impl Client {
     /// Removes a page without checking whether it is the only copy.
     pub(crate) fn forget_page_unchecked(&mut self, page: &str, untrust: bool) -> Result<Forgotten> {
-        self.call(calls::forget(page, untrust))
+        self.call(calls::ForgetPage { page: page.to_owned(), untrust })
     }
 
     /// Deletes a page from this machine. A page that is still trusted is fetched again.

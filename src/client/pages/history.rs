@@ -161,6 +161,6 @@ impl Client {
         page: &str,
         of: HistoryQuery,
     ) -> Result<HistoryRows> {
-        self.call(calls::history_part(page, of))
+        self.call(calls::ReadHistory { page: page.to_owned(), query: of })
     }
 }

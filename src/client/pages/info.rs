@@ -161,12 +161,12 @@ pub(crate) fn convert_roster(roster: Vec<Participant>) -> Result<Vec<Member>> {
 impl Client {
     /// A page with all its members.
     pub(crate) fn page_info(&mut self, page: &str) -> Result<PageInfo> {
-        PageInfo::from_report(self.call(calls::page(page))?)
+        PageInfo::from_report(self.call(calls::ReadPage { page: page.to_owned() })?)
     }
 
     /// The row of a page in lists.
     pub(crate) fn page_summary(&mut self, page: &str) -> Result<PageSummary> {
-        Ok(self.call(calls::page(page))?.summary)
+        Ok(self.call(calls::ReadPage { page: page.to_owned() })?.summary)
     }
 
     /// The id of the page that a name or the beginning of an id selects.

@@ -85,7 +85,7 @@ impl Client {
     }
 
     pub(crate) fn verify_with_report(&mut self, page: &str, full: bool) -> Result<Verified> {
-        self.call(calls::verify(page, full))
+        self.call(calls::VerifyPage { page: page.to_owned(), full })
     }
 
     /// The seals that snapshots have skipped. A daemon before 0.7 reports only where the last snapshot ends.
@@ -94,7 +94,9 @@ impl Client {
             return Vec::new();
         }
 
-        match self.call_if_possible(calls::trust::holes(&verified.page_id)) {
+        match self
+            .call_if_possible(calls::trust::ListHistoryGaps { page: verified.page_id.clone() })
+        {
             Some(holes) => holes.iter().map(HistoryGap::heights).collect(),
             None => Vec::from([RangeInclusive::new(1, verified.held_from)]),
         }
@@ -125,7 +127,7 @@ impl Client {
     }
 
     pub(crate) fn attestations_report(&mut self, page: &str) -> Result<FieldReport> {
-        self.call(calls::attestations(page))
+        self.call(calls::ReadAttestations { page: page.to_owned() })
     }
 
     /// Decides between two histories of a forked page. `seal` is at least six digits of the id of the seal to keep.
@@ -143,6 +145,6 @@ impl Client {
     }
 
     pub(crate) fn choose_fork_with_report(&mut self, page: &str, seal: &str) -> Result<Chosen> {
-        self.call(calls::choose_seal(page, seal))
+        self.call(calls::ChooseSeal { page: page.to_owned(), seal: seal.to_owned() })
     }
 }

@@ -55,7 +55,7 @@ impl Client {
 
     /// The line of an invitation, and whether it has an address of this node. Announces nothing.
     pub(crate) fn invitation_line(&mut self, page: &str) -> Result<(String, bool)> {
-        self.call(calls::invite(page))
+        self.call(calls::CreateInvitation { page: page.to_owned() })
     }
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn build_invitation(client: &mut Client, page: &PageSummary) -> Resul
     let id = field::parse_id(&page.page_id)?;
     dht_entry::permit_dht(client, Some(id), true);
     let (line, has_address) = client.invitation_line(&page.page_id)?;
-    if let Some(Some(problem)) = client.call_if_possible(calls::transfer::cut_off()) {
+    if let Some(Some(problem)) = client.call_if_possible(calls::transfer::FindIsolation) {
         client.warn(format!("for now this invitation works only on this network\n{problem}"));
     }
     if !has_address {

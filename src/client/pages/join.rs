@@ -248,7 +248,7 @@ impl Client {
         let Invitation { name, page, .. } = &invitation;
         check_name(name)?;
         self.require_daemon()?;
-        let pages = self.call(calls::pages())?;
+        let pages = self.call(calls::ListPages)?;
         if pages.iter().any(|stored| stored.page_id == page.to_string()) {
             return Ok(None);
         }
@@ -295,9 +295,9 @@ impl Client {
         let petition = Petition::sign(&page, &asking, &key).map_err(ClientError::refused)?;
         let signed = Rdata(petition.bytes().into());
         if is_here {
-            self.call(calls::send_petition(signed))?;
+            self.call(calls::SendPetition { petition: signed })?;
         } else {
-            self.call(calls::send_petition_on_arrival(signed))?;
+            self.call(calls::SendPetitionOnArrival { petition: signed })?;
         }
 
         // By this key, the daemon knows when to fetch the whole history (N18).
@@ -336,11 +336,11 @@ fn start_inviter_search(client: &mut Client, invitation: &Invitation, line: &str
     }
     let web = WebAddress::find_in_text(line).map_or_default(|address| address.to_invitation_word());
     let line = format!("{invitation} {} {web}", ConnectionHints::find_in_text(line));
-    if client.call(calls::accept_invitation(line))? {
+    if client.call(calls::AcceptInvitation { line })? {
         return Ok(true);
     }
     let Some(beacon) = &invitation.beacon else { return Ok(false) };
-    let connected = client.call(calls::connect(Code::Long(beacon.clone()).to_string()));
+    let connected = client.call(calls::ConnectPeer { to: Code::Long(beacon.clone()).to_string() });
     // The wait for the page reports a refusal of this machine.
     if let Err(error) = &connected
         && client.find_send_denied_problem().is_none()

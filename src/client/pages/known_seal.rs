@@ -6,7 +6,7 @@ use crate::{
     control::calls::trust,
     governance::known_seal::{KnownSeal, KnownSealAgreement},
     id::Id,
-    text::trust::{OLDER_DAEMON_MESSAGE, warn_before_history_switch},
+    text::trust::warn_before_history_switch,
 };
 
 /// Makes the node prove a page from a known seal. Call it before the page is trusted or fetched.
@@ -20,13 +20,7 @@ pub(crate) fn require_known_seal(
     known: KnownSeal,
     replaces: bool,
 ) -> Result<()> {
-    let offered = match client.call(trust::offer(&page.to_string(), known)) {
-        Err(ClientError::OlderDaemon) => {
-            client.warn(OLDER_DAEMON_MESSAGE);
-            return Ok(());
-        }
-        result => result?,
-    };
+    let offered = client.call(trust::OfferKnownSeal { page: page.to_string(), known })?;
     let Some(copy) = offered else { return Ok(()) };
 
     match copy.agreement {
@@ -56,7 +50,7 @@ fn switch_with_consent(
             .map_no_consent(|message| ClientError::WouldReplacePage { current: copy.page, message })
     })?;
 
-    client.call(trust::switch(copy.page, known))?;
+    client.call(trust::SwitchHistory { page: copy.page, known })?;
     client.show_note("the stored history contradicted the known seal, and was removed");
     Ok(())
 }
@@ -71,18 +65,20 @@ pub(crate) fn choose_history(
     known: KnownSeal,
     has_consent: bool,
 ) -> Result<Option<KnownSealComparison>> {
-    let Some(copy) = client.call(trust::offer(page, known))? else { return Ok(None) };
+    let Some(copy) = client.call(trust::OfferKnownSeal { page: page.to_owned(), known })? else {
+        return Ok(None);
+    };
     if copy.agreement == KnownSealAgreement::Contradicts {
         let risk =
             Risk::new(warn_before_history_switch(&copy), "Replace the history on this machine?");
         client.require_consent(&risk, has_consent)?;
     }
 
-    client.call(trust::switch(copy.page, known))?;
+    client.call(trust::SwitchHistory { page: copy.page, known })?;
     Ok(Some(copy))
 }
 
 /// The known seal that this machine names. `None` before the first seal, and with a daemon before 0.7.
 pub(crate) fn fetch_own_known_seal(client: &mut Client, page: &str) -> Option<KnownSeal> {
-    client.call_if_possible(trust::known_seal(page)).flatten()
+    client.call_if_possible(trust::ReadKnownSeal { page: page.to_owned() }).flatten()
 }

@@ -58,7 +58,7 @@ impl Client {
         &mut self,
         page: Option<&str>,
     ) -> Result<Vec<LightCopyReport>> {
-        let reports = self.call(calls::light_copies(page))?;
+        let reports = self.call(calls::ListLightCopies { page: page.map(str::to_owned) })?;
         if !reports.is_empty() {
             self.send_own_keys_to_node();
         }
@@ -74,7 +74,7 @@ impl Client {
             return;
         }
 
-        if let Err(error) = self.call(calls::report_own_keys(keys)) {
+        if let Err(error) = self.call(calls::ReportOwnKeys { keys }) {
             tracing::debug!(%error, "the node has not stored the user's keys");
         }
     }
@@ -91,14 +91,14 @@ impl Client {
     ) -> Result<TrustedPage> {
         self.allow_creating_data_dir();
         check_name(name)?;
-        let (before, words) = self.call(calls::choose_light_copy(name.clone(), page))?;
+        let (before, words) = self.call(calls::ChooseLightCopy { name: name.clone(), page })?;
         if !words.is_empty() {
             self.show_note(words);
         }
         let trusted = self.trust_page(name, page, replace);
         if trusted.is_err() {
             // The first error is the one to report.
-            let _ = self.call(calls::restore_copy_choice(page, before));
+            let _ = self.call(calls::RestoreCopyChoice { page, is_light: before });
         }
         trusted
     }
@@ -112,6 +112,6 @@ impl Client {
                 "{page} stays whole: you are a participant, and voting needs the whole page"
             )));
         }
-        self.call(calls::change_copy(page, is_light))
+        self.call(calls::ChangeCopy { page: page.to_owned(), is_light })
     }
 }

@@ -55,7 +55,7 @@ pub(crate) fn find_by_name(client: &mut Client, name: &Name) -> Result<Id> {
 /// # Errors
 /// The node's refusal.
 pub(crate) fn list_all_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
-    client.call(calls::pages())
+    client.call(calls::ListPages)
 }
 
 /// The pages for everyday lists: without replaced pages, and without successors that the user has not chosen.
@@ -70,12 +70,12 @@ pub(crate) fn list_current_pages(client: &mut Client) -> Result<Vec<PageSummary>
 
 /// The ids of the pages that [`list_current_pages`] leaves out.
 pub(crate) fn list_hidden_page_ids(client: &mut Client) -> Result<Vec<String>> {
-    Ok(client.call(calls::successors::unlisted())?.iter().map(Id::to_string).collect())
+    Ok(client.call(calls::successors::ListNonCurrentPages)?.iter().map(Id::to_string).collect())
 }
 
 /// [`list_all_pages`] with the condition of each page.
 pub(crate) fn list_page_rows(client: &mut Client) -> Result<Vec<PageRow>> {
-    client.call(calls::page_rows())
+    client.call(calls::ListPageRows)
 }
 
 fn match_id_prefix(pages: &[PageSummary], digits: &str) -> Result<PageMatch> {

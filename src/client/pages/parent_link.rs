@@ -55,7 +55,8 @@ impl Client {
         page: &str,
         key: Option<&str>,
     ) -> Result<LinkSubmission> {
-        let newer_link = self.call_if_possible(calls::trust::newer_link(page)).flatten();
+        let newer_link =
+            self.call_if_possible(calls::trust::BuildNewerLink { page: page.to_owned() }).flatten();
         let mut succession = self.fetch_succession(page, SuccessorDetailLevel::Summary)?;
         if let Some((parent, link)) = newer_link.filter(|_| succession.switched_to.is_none()) {
             return self.request_newer_known_seal(&parent.to_string(), link, key);
@@ -75,7 +76,8 @@ impl Client {
         };
 
         // The parent has followed the renewal, and its new link has no seal.
-        let newer_link = self.call_if_possible(calls::trust::newer_link(&id.to_string())).flatten();
+        let newer_link =
+            self.call_if_possible(calls::trust::BuildNewerLink { page: id.to_string() }).flatten();
         if let Some((parent, link)) = newer_link {
             return self.request_newer_known_seal(&parent.to_string(), link, key);
         }
@@ -106,7 +108,8 @@ impl Client {
             return;
         }
 
-        for (parent, link) in self.call_if_possible(calls::trust::due_links()).unwrap_or_default() {
+        for (parent, link) in self.call_if_possible(calls::trust::ListDueLinks).unwrap_or_default()
+        {
             let name = link.name.clone();
             if let Err(error) = self.refresh_link_seal(&parent.to_string(), link, asks) {
                 tracing::debug!(%error, %name, "a newer known seal was not requested");
@@ -144,7 +147,7 @@ impl Client {
     /// Keeps [`Client::refresh_weak_link_seals`] from asking for the seal of this link again.
     fn record_seal_requested(&mut self, link: &PageLink) {
         if let Some(known) = KnownSeal::in_link(&link.beacons) {
-            self.call_if_possible(calls::trust::note_asked(link.page, known));
+            self.call_if_possible(calls::trust::MarkSealRequested { page: link.page, known });
         }
     }
 
@@ -244,7 +247,7 @@ impl Client {
     fn find_parent_of_successor(&mut self, new: &SuccessorToLink<'_>) -> Result<ParentPage> {
         let mut found = self.find_parent_page(new.name)?;
         if found == ParentPage::None && new.name == new.old_name {
-            found = self.call(calls::links::watched_parent(new.old))?;
+            found = self.call(calls::links::FindWatchedParent { page: new.old })?;
         }
         let Some(above) = new.name.parent().filter(|_| found == ParentPage::None) else {
             return Ok(found);

@@ -18,7 +18,7 @@ impl Client {
     /// The trusted pages with a successor, without the pages in which the user takes part.
     pub(crate) fn successor_news_for_reader(&mut self) -> Result<Vec<SuccessorNews>> {
         let keys = self.readable_keys();
-        self.call(calls::successors::reader_news(keys))
+        self.call(calls::successors::ListSuccessorNews { keys })
     }
 
     /// The same news as notices. Each strongest successor gets one notice as a split, and one notice as an offer.
@@ -35,7 +35,7 @@ impl Client {
             Some(ClubNews { page, page_id, items: vec![item] })
         };
 
-        let all = self.call(calls::successors::reader_news(keys.to_vec()))?;
+        let all = self.call(calls::successors::ListSuccessorNews { keys: keys.to_vec() })?;
         Ok(all.into_iter().filter_map(club).collect())
     }
 

@@ -85,7 +85,7 @@ impl Client {
 
         if consent.is_err() {
             // The refusal is the more useful error.
-            let _ = self.call(calls::forget(&page.to_string(), false));
+            let _ = self.call(calls::ForgetPage { page: page.to_string(), untrust: false });
         }
         consent
     }

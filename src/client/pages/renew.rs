@@ -108,9 +108,10 @@ impl Client {
         let mut renewed = stage::upload_and_found(self, Rdata(genesis.encode().into()), entries)?;
 
         // Every member gets the same advice, and two equal pages would wait for each other's members.
-        if let Some(equal) =
-            self.call(calls::successors::equal(page, field::parse_id(&renewed.page_id)?))?
-        {
+        if let Some(equal) = self.call(calls::successors::FindEqualSuccessor {
+            page,
+            renewal: field::parse_id(&renewed.page_id)?,
+        })? {
             self.forget_page_unchecked(&renewed.page_id, false)?;
             self.show_note("another member has founded the same renewal, so you join that page");
             renewed = self.page_summary(&equal.to_string())?;
@@ -132,8 +133,10 @@ impl Client {
 
     /// Whether a seal is overdue, or the page lacks the votes of silent members. False if the daemon is too old to tell.
     fn has_stopped(&mut self, id: Id) -> bool {
-        self.call(calls::successors::is_seal_overdue(id)).unwrap_or(false)
-            || self.call_if_possible(calls::successors::is_locked_by_silence(id)).unwrap_or(false)
+        self.call(calls::successors::IsSealOverdue { page: id }).unwrap_or(false)
+            || self
+                .call_if_possible(calls::successors::IsLockedBySilence { page: id })
+                .unwrap_or(false)
     }
 
     /// Also leaves out the members who cannot sign or have stopped voting. The user is never among them.
@@ -147,7 +150,8 @@ impl Client {
     ) -> Result<()> {
         let old = self.page_info(page)?;
         let id = old.id;
-        let Some(mut inactive) = self.call(calls::successors::inactive_members(id))? else {
+        let Some(mut inactive) = self.call(calls::successors::ListInactiveMembers { page: id })?
+        else {
             return Err(ClientError::refused(
                 "this machine cannot tell yet which members are active, so nothing was changed\n\
                  Try again while it is online with the machines of most members, or once it has run on seven days",
@@ -167,7 +171,7 @@ impl Client {
 
     /// Whether absences have locked a page for so long that its members are told to renew it.
     fn is_renewal_advised(&mut self, page: Id) -> Result<bool> {
-        let standings = self.call(calls::vote_flow::standings(Vec::new()))?;
+        let standings = self.call(calls::vote_flow::ListLoanSummaries { keys: Vec::new() })?;
         let standing = standings.into_iter().find(|standing| standing.page_id == page);
         let warning = standing.and_then(|standing| standing.lock);
 
@@ -229,7 +233,8 @@ impl Client {
         options: &RenewOptions,
     ) -> Result<()> {
         // An older daemon lacks this call, so its restart is offered before any page is founded.
-        let heard = self.call(calls::successors::last_heard(page, options.without.clone()))?;
+        let heard =
+            self.call(calls::successors::ListLastHeard { page, members: options.without.clone() })?;
         if heard.is_empty() {
             return Ok(());
         }
@@ -280,7 +285,7 @@ impl Client {
             return Ok(());
         }
 
-        let mut able = BTreeSet::from_iter(self.call(calls::successors::able_members(page))?);
+        let mut able = BTreeSet::from_iter(self.call(calls::successors::ListAbleMembers { page })?);
         able.extend(self.readable_keys());
 
         let powers = || remaining.iter().map(|(_, power)| *power);

@@ -77,7 +77,7 @@ impl Client {
 
     /// The changes of a replaced page that its successor lacks.
     pub(crate) fn missed_changes(&mut self, old: Id) -> Result<TruncatedList<RecordDifference>> {
-        self.call(calls::successors::missed_changes(old))
+        self.call(calls::successors::ListMissedChanges { page: old })
     }
 
     /// Proposes these changes on the successor. A change of a link needs a proposal of its own, and is left with a warning.
@@ -114,12 +114,12 @@ impl Client {
 
     /// Stops offering the present changes of a replaced page.
     pub(crate) fn dismiss_missed_changes(&mut self, old: Id) -> Result<()> {
-        self.call(calls::successors::dismiss_changes(old))
+        self.call(calls::successors::DismissMissedChanges { page: old })
     }
 
     /// Stops offering a successor on this machine. The other members are not told.
     pub(crate) fn decline_successor(&mut self, old: Id, successor: Id) -> Result<()> {
-        self.call(calls::successors::decline(old, successor))
+        self.call(calls::successors::DeclineSuccessor { page: old, successor })
     }
 }
 

@@ -22,7 +22,7 @@ pub(crate) fn upload_and_import(
     send_in_chunks(said, |(_, bytes)| bytes.0.len() + 7, &mut |said| {
         upload_chunk(client, None, Vec::new(), said)
     })?;
-    client.call(calls::import_staged())
+    client.call(calls::ImportStagedPage)
 }
 
 /// Sends a new page, whose genesis has no state root yet, and has the node found it.
@@ -35,7 +35,7 @@ pub(crate) fn upload_and_found(
     entries: impl IntoIterator<Item = Rdata>,
 ) -> Result<PageSummary> {
     upload_contents(client, genesis, entries)?;
-    client.call(calls::found_staged())
+    client.call(calls::FoundStagedPage)
 }
 
 fn upload_contents(
@@ -55,7 +55,7 @@ fn upload_chunk(
     entries: Vec<Rdata>,
     said: Vec<(u8, Rdata)>,
 ) -> Result<()> {
-    client.call(calls::stage(genesis, entries, said))
+    client.call(calls::StagePage { genesis, entries, said })
 }
 
 /// Sends items in parts of at most [`CONTROL_PART_BYTES`]; a larger item is a part of its own.

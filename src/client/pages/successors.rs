@@ -49,7 +49,7 @@ impl Client {
         detail: SuccessorDetailLevel,
     ) -> Result<Succession> {
         let keys = self.readable_keys();
-        self.call(calls::successors::show(page, keys, detail))
+        self.call(calls::successors::ReadSuccession { page: page.to_owned(), keys, detail })
     }
 
     /// The user's pages that have successors.
@@ -58,7 +58,7 @@ impl Client {
         detail: SuccessorDetailLevel,
     ) -> Result<Vec<Succession>> {
         let keys = self.readable_keys();
-        self.call(calls::successors::list(keys, detail))
+        self.call(calls::successors::ListSuccessions { keys, detail })
     }
 
     /// The page that the user has left for a page. [`Client::fetch_succession`] does not find it once the new page has successors too.
@@ -81,7 +81,7 @@ impl Client {
     /// # Errors
     /// If it has not arrived after some seconds.
     pub(crate) fn fetch_successor(&mut self, old: Id, successor: Id) -> Result<()> {
-        if self.call(calls::successors::fetch(old, successor))? {
+        if self.call(calls::successors::FetchSuccessor { page: old, successor })? {
             return Ok(());
         }
 
@@ -223,7 +223,7 @@ impl Client {
         name: &Name,
         key: Option<&SecretKey>,
     ) -> Result<()> {
-        self.call(calls::successors::switch(old, Some(new)))?;
+        self.call(calls::successors::SwitchToSuccessor { page: old, successor: Some(new) })?;
         self.warn_of_name_takeover(name);
         dht_entry::permit_dht(self, Some(new), key.is_some());
         self.carry_over_and_report(old, new);
@@ -288,7 +288,7 @@ impl Client {
         if has_endorsed && let Some(key) = self.unlock_switch_key(old, &succession.own_keys, key)? {
             self.endorse_successor(old, None, &key)?;
         }
-        self.call(calls::successors::switch(old, None))?;
+        self.call(calls::successors::SwitchToSuccessor { page: old, successor: None })?;
         if let Some(new) = succession.switched_to {
             self.carry_over_and_report(new, old);
         }

@@ -154,7 +154,7 @@ impl Client {
     /// # Errors
     /// If the data directory does not exist or cannot be opened.
     pub fn pages(&mut self) -> Result<Vec<Page>> {
-        self.call(calls::pages())?.into_iter().map(Page::from_summary).collect()
+        self.call(calls::ListPages)?.into_iter().map(Page::from_summary).collect()
     }
 
     /// Returns a page with its participants. `page` is the page's name, or at least six digits of its id.
@@ -167,7 +167,7 @@ impl Client {
 
     /// A part of a page, whose size does not depend on the size of the page.
     pub(crate) fn fetch_page_excerpt(&mut self, of: ExcerptQuery) -> Result<Box<PageExcerpt>> {
-        self.call(calls::excerpt(of))
+        self.call(calls::ReadExcerpt { query: of })
     }
 
     /// The row of a page that was just founded, which no peer follows yet.

@@ -91,14 +91,16 @@ impl Client {
 
     /// Asks whether a newly trusted root page may give its private reverse names. With `replace` the user has agreed already.
     pub(crate) fn offer_reverse_names(&mut self, root: Id, replace: bool) -> Result<()> {
-        let offered = self.call(calls::tree::root_names(root, replace.then_some(true)))?.offered;
+        let offered = self
+            .call(calls::tree::ListUnservedRootNames { root, agrees: replace.then_some(true) })?
+            .offered;
         if offered.is_empty() {
             return Ok(());
         }
 
         if self.may_ask(QuestionKind::Dialogue) {
             let agrees = self.confirm(&root_names::reverse_names_prompt(&offered))?;
-            self.call(calls::tree::root_names(root, Some(agrees)))?;
+            self.call(calls::tree::ListUnservedRootNames { root, agrees: Some(agrees) })?;
         } else {
             self.warn_with_remedy(root_names::describe_offered_reverse_names(&offered));
         }
@@ -107,7 +109,7 @@ impl Client {
 
     /// Sets whether the trusted root page gives its private reverse names.
     pub(crate) fn set_reverse_names(&mut self, page: &str, agrees: bool) -> Result<()> {
-        let anchors = self.call(calls::status())?.anchors;
+        let anchors = self.call(calls::ReadStatus)?.anchors;
         let root = anchors
             .iter()
             .find(|(name, id)| name.is_root() && (page == "." || id.has_hex_prefix(page)));
@@ -116,7 +118,8 @@ impl Client {
                 "`{page}` is not the trusted root page\nOnly that page can give reverse names. Its name is `.`"
             )));
         };
-        self.call(calls::tree::root_names(*root, Some(agrees))).map(drop)
+        self.call(calls::tree::ListUnservedRootNames { root: *root, agrees: Some(agrees) })
+            .map(drop)
     }
 
     /// Warns if the page that is now trusted for a name takes over public or special names.
@@ -133,7 +136,7 @@ impl Client {
         if name.is_root() {
             return Ok(false);
         }
-        let status = self.call(calls::status())?;
+        let status = self.call(calls::ReadStatus)?;
         Ok(status
             .anchors
             .iter()

@@ -1,7 +1,7 @@
 //! Lists the hierarchy of pages, and follows all pages below a name (N14).
 
 use crate::{
-    api::tree::{PageHierarchy, PageStorageState, TreeRequest, TreeRow},
+    api::tree::{PageHierarchy, PageStorageState, TreeRow},
     client::{Client, Result},
     control::calls::tree,
     text::tree::describe_omitted_pages,
@@ -10,7 +10,7 @@ use crate::{
 impl Client {
     /// The trusted pages with the pages below them, and the followed trees.
     pub(crate) fn fetch_page_hierarchy(&mut self) -> Result<PageHierarchy> {
-        self.call(tree::tree(TreeRequest::List))
+        self.call(tree::ListHierarchy)
     }
 
     /// Says how many linked pages a list over all pages leaves out, if there are any.
@@ -39,13 +39,11 @@ impl Client {
         max_size: Option<u64>,
     ) -> Result<PageHierarchy> {
         let bytes_max = max_size.map(|bytes| if bytes == 0 { u64::MAX } else { bytes });
-        let request = TreeRequest::Follow { page: page.to_owned(), bytes_max };
-        self.call(tree::tree(request))
+        self.call(tree::FollowTree { page: page.to_owned(), bytes_max })
     }
 
     /// Stops following the tree at a page.
     pub(crate) fn unfollow_tree(&mut self, page: &str) -> Result<PageHierarchy> {
-        let request = TreeRequest::Unfollow { page: page.to_owned() };
-        self.call(tree::tree(request))
+        self.call(tree::UnfollowTree { page: page.to_owned() })
     }
 }

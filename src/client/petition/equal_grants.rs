@@ -20,7 +20,9 @@ pub(crate) fn approve_duplicate_proposals(client: &mut Client) {
     }
 
     let voters = keys.iter().map(SecretKey::public).collect();
-    for grant in client.call_if_possible(calls::plan::equal_grants(voters)).unwrap_or_default() {
+    for grant in
+        client.call_if_possible(calls::plan::ListEqualGrants { voters }).unwrap_or_default()
+    {
         let Some(key) = keys.iter().find(|key| key.public() == grant.voter) else { continue };
 
         // She may have taken her approval back on another machine.
@@ -42,7 +44,7 @@ fn approve_duplicate(
     let mut draft = signing::fetch_draft_unchecked(client, &page, &grant.voter, Vec::new(), 0)?;
 
     // The sync may have brought further votes.
-    if !client.call(calls::plan::equal_grants(vec![grant.voter]))?.contains(grant) {
+    if !client.call(calls::plan::ListEqualGrants { voters: vec![grant.voter] })?.contains(grant) {
         return Ok(());
     }
 

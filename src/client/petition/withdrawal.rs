@@ -54,7 +54,7 @@ impl Client {
                 Refusal::sign(&request.page_id, &body, key).map_err(ClientError::refused)?;
             withdrawals.push(Rdata(signed.bytes().into()));
         }
-        let request = self.call(calls::withdraw_request(withdrawals))?;
+        let request = self.call(calls::WithdrawRequest { withdrawals })?;
 
         if request.origin == PetitionOrigin::Sent && !self.daemon_runs()? {
             self.warn("the page's hosts learn of the withdrawal only when the daemon runs");

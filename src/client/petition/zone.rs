@@ -119,7 +119,10 @@ fn check_rejections(
     key: &SecretKey,
     wanted: &[RequestedEntry],
 ) -> Result<()> {
-    let registry = client.call(calls::owners::registry(plan.page.id, requested_names(wanted)))?;
+    let registry = client.call(calls::owners::ReadOwnerRegistry {
+        page: plan.page.id,
+        names: requested_names(wanted),
+    })?;
 
     for RequestedEntry { owner, sets, .. } in wanted {
         let Some(proposal) = registry.find_defeated_grant(owner, sets, &key.public()) else {

@@ -57,7 +57,7 @@ impl Client {
             return Ok(Vec::new());
         }
         let authors = rows.iter().map(|row| (row.page.to_string(), row.presence.participant));
-        let drafts = self.call(calls::drafts(authors.collect()))?;
+        let drafts = self.call(calls::PrepareDrafts { authors: authors.collect() })?;
 
         let mut locked = Vec::new();
         for (row, draft) in rows.into_iter().zip(drafts) {

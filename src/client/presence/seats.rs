@@ -109,14 +109,14 @@ impl Client {
         lender: PublicKey,
         delegate: PublicKey,
     ) -> Result<SeatLoanPreview> {
-        self.call(calls::seats::preview(page, lender, delegate))
+        self.call(calls::seats::PreviewSeatLoan { page: page.to_owned(), lender, delegate })
     }
 
     /// Where the seats of a page are, with the user's loans.
     pub(crate) fn seat_overview(&mut self, page: &str) -> Result<SeatOverview> {
         let (keys, _) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         let own = keys.iter().map(|key| key.file.public()).collect();
-        self.call(calls::seats::overview(page, own))
+        self.call(calls::seats::ListSeats { page: page.to_owned(), own })
     }
 
     /// The user's seats that need attention. This sends no request for a user who has lent no seat and lost no machine.
@@ -146,12 +146,12 @@ impl Client {
         member: PublicKey,
         lends_to: Option<&[(PublicKey, u16)]>,
     ) -> Result<Option<Box<DepartureForecast>>> {
-        self.call(calls::seats::departure(
-            page,
-            vec![member],
-            lends_to.map(<[_]>::to_vec),
-            DepartureKind::Members,
-        ))
+        self.call(calls::seats::PreviewDeparture {
+            page: page.to_owned(),
+            members: vec![member],
+            lends_to: lends_to.map(<[_]>::to_vec),
+            loss: DepartureKind::Members,
+        })
     }
 
     /// The preview of a member's new key, or without a member of this machine's end. Errors are left to the action.
@@ -161,8 +161,14 @@ impl Client {
         member: Option<PublicKey>,
     ) -> Option<String> {
         let loss = if member.is_some() { DepartureKind::Keys } else { DepartureKind::Machine };
-        let departure =
-            self.call(calls::seats::departure(page, Vec::from_iter(member), None, loss)).ok()??;
+        let departure = self
+            .call(calls::seats::PreviewDeparture {
+                page: page.to_owned(),
+                members: Vec::from_iter(member),
+                lends_to: None,
+                loss,
+            })
+            .ok()??;
         // A daemon of version 0.5 knows only departures.
         if departure.loss != loss {
             return None;
@@ -208,12 +214,12 @@ impl Client {
         let member = match leaver {
             LeavingMember::Several(members) => {
                 return client
-                    .call(calls::seats::departure(
-                        page,
-                        members.to_vec(),
-                        None,
-                        DepartureKind::Members,
-                    ))
+                    .call(calls::seats::PreviewDeparture {
+                        page: page.to_owned(),
+                        members: members.to_vec(),
+                        lends_to: None,
+                        loss: DepartureKind::Members,
+                    })
                     .ok()?;
             }
             LeavingMember::Member(name) => client.find_member_by_name(page, name).ok()?,
@@ -233,7 +239,11 @@ impl Client {
 
     /// Warns a delegate if seats are lent to a node that she has just given up.
     pub(crate) fn warn_of_borrowed_seats(&mut self, page: &str, node: PublicKey, is_lost: bool) {
-        let Ok(overview) = self.call(calls::seats::overview(page, Vec::new())) else { return };
+        let Ok(overview) =
+            self.call(calls::seats::ListSeats { page: page.to_owned(), own: Vec::new() })
+        else {
+            return;
+        };
 
         let seats = overview.lenders.iter().filter(|(_, signer)| *signer == node.raw()).count();
         if seats > 0 {

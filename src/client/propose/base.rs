@@ -28,7 +28,8 @@ pub(super) fn seal_if_base_is_old(
         return Ok(false);
     }
 
-    let next = client.call(calls::plan::next_seal(draft.page, key.public()))?;
+    let next =
+        client.call(calls::plan::AssessNextSeal { page: draft.page, author: key.public() })?;
     let needs_time = track == Track::Two || !next.decides_alone;
     if !(next.renews_base && next.is_near && needs_time) {
         return Ok(false);
@@ -44,7 +45,8 @@ pub(super) fn seal_to_free_slots(
     key: &SecretKey,
     draft: &Draft,
 ) -> Result<()> {
-    let next = client.call(calls::plan::next_seal(draft.page, key.public()))?;
+    let next =
+        client.call(calls::plan::AssessNextSeal { page: draft.page, author: key.public() })?;
     if next.frees_slots && !trigger_seal(client, key, draft, &next)? {
         client.show_hint(
             "the next seal frees the slots of your withdrawn changes. Propose the rest then",

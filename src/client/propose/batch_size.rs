@@ -46,21 +46,28 @@ impl Client {
         let is_other = |member: &PublicKey| own.iter().all(|key| key.file.public() != *member);
 
         // This answer needs no key.
-        let first_vanished = self.call(calls::seats::vanished(page, None))?;
+        let first_vanished =
+            self.call(calls::seats::ListVanishedMembers { page: page.to_owned(), author: None })?;
         if !first_vanished.iter().any(is_other) {
             self.warn_if_awaiting_news(page)?;
             return Ok(None);
         }
 
         let author = participant::identity(self, page, key)?;
-        let mut vanished = self.call(calls::seats::vanished(page, Some(author)))?;
+        let mut vanished = self.call(calls::seats::ListVanishedMembers {
+            page: page.to_owned(),
+            author: Some(author),
+        })?;
         let has_approved_some = first_vanished.iter().any(|member| !vanished.contains(member));
         vanished.retain(|member| is_other(member) && !spared.contains(member));
 
         // Another member's removals get her vote, so that her own removals build on them and are no rivals.
         let removals =
             vanished.iter().map(|key| roster_fingerprint(RosterChange::Remove(key.raw())));
-        let found = self.call(calls::open_already(page, removals.collect()))?;
+        let found = self.call(calls::FindEqualOperations {
+            page: page.to_owned(),
+            changes: removals.collect(),
+        })?;
         let mut members = Vec::new();
         let mut new = Vec::new();
         for (member, operation) in vanished.into_iter().zip(found.operations) {
@@ -85,7 +92,7 @@ impl Client {
 
     /// A node that has just started takes no member for vanished, so "none" may not be its last word.
     fn warn_if_awaiting_news(&mut self, page: &str) -> Result<()> {
-        let Some(status) = self.call_if_possible(calls::status()) else { return Ok(()) };
+        let Some(status) = self.call_if_possible(calls::ReadStatus) else { return Ok(()) };
 
         for problem in &status.problems {
             if let Some(InternalProblem::AwaitingNews { page: name }) = problem.as_internal()
@@ -122,7 +129,9 @@ impl Client {
         let withdrawn =
             draft.occupied.iter().find(|(state, _)| state == ProposalState::Withdrawn.as_str());
         if let Some((_, withdrawn)) = withdrawn
-            && self.call(calls::plan::next_seal(draft.page, *author))?.frees_slots
+            && self
+                .call(calls::plan::AssessNextSeal { page: draft.page, author: *author })?
+                .frees_slots
         {
             room = (draft.slots.len() + withdrawn.saturating_sub(open)).saturating_sub(1).max(room);
         }

@@ -224,7 +224,7 @@ fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
     if let (_, Some(edit)) = Edit::split_from_message(petition.asking()) {
         return Ok(edit);
     }
-    let call = calls::requested_edit(petition.page(), petition.id());
+    let call = calls::FindRequestedEdit { page: petition.page(), petition: petition.id() };
     client.call(call)?.map_err(ClientError::refused)
 }
 
@@ -236,7 +236,7 @@ fn submit_requests(
     requests: &[VerifiedRequest],
 ) -> Result<SubmittedRequests> {
     let names: Vec<Owner> = requests.iter().flat_map(VerifiedRequest::names).cloned().collect();
-    let registry = client.call(calls::owners::registry(page, names))?;
+    let registry = client.call(calls::owners::ReadOwnerRegistry { page, names })?;
     let mut plan = plan::plan_batch(&registry, requests, usize::MAX);
     let key = &proposer.key;
     let wanted = plan.changes.len();
@@ -297,7 +297,7 @@ pub(crate) fn withdraw_outdated_proposals(
     kept: &[Id],
 ) -> Result<()> {
     let author = key.public();
-    let mut outdated = client.call(calls::plan::outdated_grants(page, author))?;
+    let mut outdated = client.call(calls::plan::ListOutdatedGrants { page, author })?;
     outdated.retain(|operation| !kept.contains(operation));
     if outdated.is_empty() {
         return Ok(());

@@ -170,7 +170,10 @@ impl Proposer {
         check_batch_size(changes.len())?;
 
         let fingerprints = changes.iter().map(|member| roster_fingerprint(member.change.clone()));
-        let mut open = client.call(calls::open_already(&self.page, fingerprints.collect()))?;
+        let mut open = client.call(calls::FindEqualOperations {
+            page: self.page.clone(),
+            changes: fingerprints.collect(),
+        })?;
         if self.is_independent {
             open.operations.fill(None);
             open.batch = None;
@@ -235,12 +238,12 @@ impl Proposer {
             )));
         }
 
-        let mut parent = client.call(calls::people::roster_parent(
-            draft.page,
-            author.raw(),
-            first.change.clone(),
-            self.is_independent,
-        ))?;
+        let mut parent = client.call(calls::people::ChooseRosterParent {
+            page: draft.page,
+            author: author.raw(),
+            change: first.change.clone(),
+            is_independent: self.is_independent,
+        })?;
         let mut statements = Vec::new();
         for (member, slot) in changes.iter().zip(&draft.slots) {
             let change = Change::SetRoster(SetRoster { parent, change: member.change.clone() });

@@ -118,7 +118,7 @@ impl EditPlan {
         name: &Name,
         options: &ProposeOptions,
     ) -> Result<(EditPlan, Owner)> {
-        let page = client.call(calls::plan::page_of(name.clone()))?;
+        let page = client.call(calls::plan::LocateName { name: name.clone() })?;
         let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
         Ok((EditPlan::choose_submission_method(client, page, options)?, owner))
     }
@@ -129,7 +129,7 @@ impl EditPlan {
         page: &str,
         options: &ProposeOptions,
     ) -> Result<EditPlan> {
-        let page = client.call(calls::plan::page(page, None))?;
+        let page = client.call(calls::plan::LocatePage { page: page.to_owned(), key: None })?;
         if page.is_claimed && options.no_vote {
             return Err(ClientError::refused(
                 "nothing was changed, because a claimed name has no votes to wait for\nLeave out --no-vote to change it at once",
@@ -145,7 +145,8 @@ impl EditPlan {
         key: &SecretKey,
         options: &ProposeOptions,
     ) -> Result<EditPlan> {
-        let page = client.call(calls::plan::page(page, Some(key.public())))?;
+        let page = client
+            .call(calls::plan::LocatePage { page: page.to_owned(), key: Some(key.public()) })?;
         let way = if page.takes_part {
             SubmissionMethod::Proposal(key.clone())
         } else {
@@ -179,7 +180,7 @@ impl EditPlan {
         page: &str,
         author: Option<PublicKey>,
     ) -> Result<EditPlan> {
-        let page = client.call(calls::plan::page(page, author))?;
+        let page = client.call(calls::plan::LocatePage { page: page.to_owned(), key: author })?;
         Ok(EditPlan::new(page, &ProposeOptions::default(), SubmissionMethod::DryRun(author)))
     }
 
@@ -237,7 +238,7 @@ impl EditPlan {
     /// The names with open changes that the author approves, sorted.
     pub(crate) fn names_with_open_changes(&self, client: &mut Client) -> Result<Vec<Owner>> {
         match self.author() {
-            Some(author) => client.call(calls::plan::open_names(self.page.id, author)),
+            Some(author) => client.call(calls::plan::ListOpenNames { page: self.page.id, author }),
             None => Ok(Vec::new()),
         }
     }
@@ -250,11 +251,11 @@ impl EditPlan {
     ) -> Result<Vec<EntryDraft>> {
         let mut drafts = Vec::with_capacity(owners.len());
         for part in owners.chunks(NAMES_PER_DRAFT_MAX) {
-            drafts.extend(client.call(calls::plan::entries(
-                self.page.id,
-                self.author(),
-                part.to_vec(),
-            ))?);
+            drafts.extend(client.call(calls::plan::DraftEntries {
+                page: self.page.id,
+                author: self.author(),
+                owners: part.to_vec(),
+            })?);
         }
         Ok(drafts)
     }
@@ -356,11 +357,11 @@ impl EditPlan {
         let mut hidden = Vec::new();
         for part in owners.chunks(NAMES_PER_DRAFT_MAX) {
             let page = self.page.name.clone();
-            hidden.extend(client.call(calls::plan::hidden_names(
-                self.page.id,
-                page,
-                part.to_vec(),
-            ))?);
+            hidden.extend(client.call(calls::plan::SelectHiddenNames {
+                page: self.page.id,
+                origin: page,
+                owners: part.to_vec(),
+            })?);
         }
         hidden.order();
         Ok(hidden)
@@ -476,7 +477,7 @@ impl EditPlan {
         }
 
         batch.groups = changes.len();
-        batch.proposals = client.call(calls::plan::write(self.page.id, changes))?;
+        batch.proposals = client.call(calls::plan::WriteEntries { page: self.page.id, changes })?;
         if form == SingleOrBatch::Batch {
             let names = format_count(batch.groups, "name");
             client.show_note_of_kind(
@@ -500,7 +501,7 @@ pub(crate) fn records_with_open_changes(
     name: &Name,
     options: &ProposeOptions,
 ) -> Result<EntryRecordSets> {
-    let page = client.call(calls::plan::page_of(name.clone()))?;
+    let page = client.call(calls::plan::LocateName { name: name.clone() })?;
     let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
 
     let plan = EditPlan::dry_run(client, &page.selector, options)?;
@@ -509,5 +510,7 @@ pub(crate) fn records_with_open_changes(
 
 /// Whether this machine changes a page with its name key.
 pub(crate) fn is_claimed_page(client: &mut Client, page: &str) -> bool {
-    client.call(calls::plan::page(page, None)).is_ok_and(|page| page.is_claimed)
+    client
+        .call(calls::plan::LocatePage { page: page.to_owned(), key: None })
+        .is_ok_and(|page| page.is_claimed)
 }

@@ -167,7 +167,10 @@ impl Proposer {
                 owners.to_vec(),
                 0,
             )?)?;
-            let equal = client.call(calls::open_already(&self.page, vec![fingerprint(&change)]))?;
+            let equal = client.call(calls::FindEqualOperations {
+                page: self.page.clone(),
+                changes: vec![fingerprint(&change)],
+            })?;
             if let [Some(id)] = equal.operations[..] {
                 let approval = self.approval.as_deref();
                 open_already::approve_equal_proposal(
@@ -189,12 +192,12 @@ impl Proposer {
                 signing::fetch_participant_draft(client, &self.page, &author, owners.to_vec(), 1)?;
             let mut change = build(&draft)?;
             if let Change::SetRoster(set) = &mut change {
-                let call = people::roster_parent(
-                    draft.page,
-                    author.raw(),
-                    set.change.clone(),
-                    self.is_independent,
-                );
+                let call = people::ChooseRosterParent {
+                    page: draft.page,
+                    author: author.raw(),
+                    change: set.change.clone(),
+                    is_independent: self.is_independent,
+                };
                 set.parent = client.call(call)?;
             }
 

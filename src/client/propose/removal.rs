@@ -29,7 +29,7 @@ impl Client {
                 names: NAMES_PER_REQUEST,
                 ..ExcerptQuery::only(page, ExcerptSubject::Overview)
             };
-            let rows = self.call(calls::excerpt(of))?.names;
+            let rows = self.call(calls::ReadExcerpt { query: of })?.names;
             below.extend(
                 rows.into_iter().map(|row| row.owner).take_while(|other| is_below(other, name)),
             );

@@ -229,7 +229,11 @@ impl RenamePlan<'_> {
 
         let mut sources = Vec::new();
         let mut targets = Vec::new();
-        let call = calls::plan::references_to_move(page.id, self.plan.author(), moved.clone());
+        let call = calls::plan::ListReferencesToMove {
+            page: page.id,
+            author: self.plan.author(),
+            targets: moved.clone(),
+        };
         for (reference, is_foreign) in client.call(call)? {
             if is_foreign && !is_in_move(&reference.source) {
                 let found = Box::new((page.name.clone(), reference));

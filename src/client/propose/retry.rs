@@ -88,7 +88,7 @@ impl Client {
         if authors.is_empty() {
             return Ok(Vec::new());
         }
-        self.call(people::setbacks(authors))
+        self.call(people::ListSetbacks { authors })
     }
 
     /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.
@@ -102,7 +102,9 @@ impl Client {
         let page = failed.page.to_string();
         let settled = BTreeSet::from_iter(&failed.parts.settled);
         let mut parts = Vec::new();
-        for change in self.call(people::proposed_changes(failed.page, failed.change.id))? {
+        for change in
+            self.call(people::ListProposedChanges { page: failed.page, id: failed.change.id })?
+        {
             let is_settled =
                 matches!(&change, ProposedChange::Entry(entry) if settled.contains(&entry.owner));
             parts.push((change, !is_settled));
@@ -111,7 +113,7 @@ impl Client {
 
         let name = match &changes[..] {
             [ProposedChange::Roster(RosterChange::Add(_) | RosterChange::Replace(_))] => {
-                self.call(people::newcomer_name(failed.page, failed.change.id))?
+                self.call(people::FindNewcomerName { page: failed.page, id: failed.change.id })?
             }
             _ => None,
         };
@@ -143,7 +145,11 @@ impl Client {
                 // A daemon before 0.9 knows no additions.
                 let author =
                     PublicKey::admit(failed.change.author).map_err(ClientError::refused)?;
-                let call = calls::plan::added_types(failed.page, author, failed.change.id);
+                let call = calls::plan::ListAddedTypes {
+                    page: failed.page,
+                    author,
+                    proposal: failed.change.id,
+                };
                 let added_types = self.call_if_possible(call).unwrap_or_default();
                 return retry_name_changes(self, &proposer, &changes, &added_types, yes);
             }

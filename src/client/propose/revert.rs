@@ -175,7 +175,9 @@ impl RevertPlan {
 
 /// The whole effect of an operation or a batch.
 fn fetch_applied_changes(client: &mut Client, page: &str, prefix: &str) -> Result<AppliedChanges> {
-    let mut part = |after| client.call(calls::effect(page, prefix, after));
+    let mut part = |after| {
+        client.call(calls::ReadEffect { page: page.to_owned(), prefix: prefix.to_owned(), after })
+    };
     let mut effect = part(0)?;
     while let Some(after) = effect.next {
         let more = part(after)?;

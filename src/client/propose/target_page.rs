@@ -22,7 +22,7 @@ impl Client {
             if name.labels().count() != 1 {
                 return None;
             }
-            if let Ok(page) = self.call(calls::plan::page_of(name.clone()))
+            if let Ok(page) = self.call(calls::plan::LocateName { name: name.clone() })
                 && !demo::is_root(&page.id)
                 && (!page.name.is_root() || !self.is_new_top_level_name(name))
             {
@@ -41,7 +41,7 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<(PageToChange, Owner)> {
         let name = self.qualify_with_club(name);
-        let page = self.call(calls::plan::page_of(name.clone()))?;
+        let page = self.call(calls::plan::LocateName { name: name.clone() })?;
         if demo::is_root(&page.id) && options.key.is_none() {
             return Err(ClientError::not_found(explain_name_outside_pages(&name)));
         }
@@ -115,6 +115,8 @@ impl Client {
 
     /// The page that has exactly this name.
     fn find_page_at(&mut self, name: &Name) -> Option<PageToChange> {
-        self.call(calls::plan::page_of(name.clone())).ok().filter(|page| page.name == *name)
+        self.call(calls::plan::LocateName { name: name.clone() })
+            .ok()
+            .filter(|page| page.name == *name)
     }
 }

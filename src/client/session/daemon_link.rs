@@ -7,11 +7,10 @@
 use std::time::Duration;
 
 use crate::{
-    api::request::{Answer, Failure, Request},
+    api::failure::Failure,
     clock,
-    control::client::Client as Connection,
+    control::{call::Call, client::Client as Connection, greeting::Greeting},
     time::Tick,
-    util::version::is_older,
 };
 
 /// The pause after which a connection is tested before it is used (choice: shorter than a restart of the daemon).
@@ -19,32 +18,29 @@ const TESTED_AFTER: Duration = Duration::from_secs(1);
 
 pub(super) struct DaemonLink {
     connection: Connection,
-    /// The daemon's version. `None` before the greeting.
-    version: Option<String>,
+    greeting: Option<Greeting>,
     used_at: Tick,
 }
 
 impl DaemonLink {
     pub(crate) fn new(connection: Connection) -> DaemonLink {
-        DaemonLink { connection, version: None, used_at: clock::monotonic_now() }
+        DaemonLink { connection, greeting: None, used_at: clock::monotonic_now() }
     }
 
     pub(crate) fn into_connection(self) -> Connection {
         self.connection
     }
 
-    /// Exchanges the versions, unless that is done. Returns false if the daemon closes the connection instead.
-    pub(crate) fn greet_once(&mut self) -> Result<bool, Failure> {
-        if self.version.is_none() {
-            self.version = self.connection.exchange_versions()?;
-            self.used_at = clock::monotonic_now();
+    /// The daemon's greeting, which is requested once.
+    pub(crate) fn greet_once(&mut self) -> Result<&Greeting, Failure> {
+        match &mut self.greeting {
+            Some(greeting) => Ok(greeting),
+            missing => {
+                let greeting = self.connection.greet()?;
+                self.used_at = clock::monotonic_now();
+                Ok(missing.insert(greeting))
+            }
         }
-        Ok(self.version.is_some())
-    }
-
-    /// Whether the daemon was not restarted since an update.
-    pub(crate) fn is_older(&self) -> bool {
-        self.version.as_deref().is_some_and(|version| is_older(version, env!("CARGO_PKG_VERSION")))
     }
 
     /// Whether the daemon will read the next request. Asks it after a pause.
@@ -57,22 +53,21 @@ impl DaemonLink {
         }
 
         // A connection without a greeting has carried nothing, so a new connection is as good.
-        let is_open =
-            self.version.is_some() && matches!(self.connection.exchange_versions(), Ok(Some(_)));
+        let is_open = self.greeting.is_some() && self.connection.greet().is_ok();
         if is_open {
             self.used_at = now;
         }
         is_open
     }
 
-    pub(crate) fn ask(
+    pub(crate) fn call<C: Call>(
         &mut self,
-        request: &Request,
+        call: &C,
         progress: &mut dyn FnMut(&str, u64, u64),
-    ) -> Result<Answer, Failure> {
-        let answer = self.connection.ask(request, progress);
+    ) -> Result<C::Reply, Failure> {
+        let reply = self.connection.call(call, progress);
         self.used_at = clock::monotonic_now();
-        answer
+        reply
     }
 }
 
@@ -81,30 +76,15 @@ mod tests {
     use std::thread;
 
     use super::*;
-    use crate::{
-        api::internal::{InternalAnswer, InternalRequest},
-        control::{Reply, read_message, socket_path, write_message},
-        os::control_socket,
-    };
+    use crate::control::{calls, fake_daemon};
 
-    /// A link to a daemon that responds to so many greetings. It closes the connection then, or at any other request.
-    fn greeted_link(greetings: usize) -> (DaemonLink, thread::JoinHandle<()>) {
+    /// A link to a daemon that responds to so many greetings.
+    fn greeted_link(greetings: usize) -> (DaemonLink, thread::JoinHandle<usize>) {
         let dir = tempfile::tempdir().unwrap();
-        let listener = control_socket::bind(&socket_path(dir.path())).unwrap();
-        let daemon = thread::spawn(move || {
-            let mut stream = control_socket::accept(&listener).unwrap();
-            for _ in 0..greetings {
-                let request = read_message(&mut stream).unwrap();
-                let Some(Request::Internal(InternalRequest::Hello { version })) = request else {
-                    return;
-                };
-                let hello = Answer::Internal(InternalAnswer::Hello { version });
-                write_message(&mut stream, &Reply::Done(Box::new(Ok(hello)))).unwrap();
-            }
-        });
+        let daemon = fake_daemon::start(dir.path(), env!("CARGO_PKG_VERSION"), greetings);
 
         let mut link = DaemonLink::new(Connection::connect(dir.path()).unwrap().unwrap());
-        assert_eq!(link.greet_once(), Ok(true));
+        link.greet_once().unwrap();
         (link, daemon)
     }
 
@@ -121,7 +101,7 @@ mod tests {
     #[test]
     fn a_request_without_an_answer_ends_the_link() {
         let (mut link, _daemon) = greeted_link(2);
-        assert!(link.ask(&Request::Commit, &mut |_, _, _| {}).is_err());
+        assert!(link.call(&calls::FlushCache, &mut |_, _, _| {}).is_err());
         assert!(!link.is_usable(link.used_at));
     }
 }

@@ -6,14 +6,14 @@ use hyper::{Response, body::Bytes};
 use crate::{
     client::{Client, signing::KeyNames},
     console::{Console, FormFields, response},
-    control::server::Session,
+    daemon::handlers::session::NodeSession,
     http::Asked,
     time::Timestamp,
 };
 
 /// The page or file at a path, made with a session of the daemon. `None` if the console has none.
 pub(crate) fn serve_path(
-    session: Box<dyn Session>,
+    session: NodeSession,
     asked: &Asked<'_>,
     now: Timestamp,
 ) -> Option<Response<Full<Bytes>>> {

@@ -1,26 +1,19 @@
-//! The calls for the list of grants.
+//! The calls about the rights that people and machines hold.
 
 use crate::{
-    api::{
-        grants::{
-            GrantFilter, GrantList, MemberGrants, MemberGrantsAnswer, MemberGrantsRequest,
-            RemovedMemberGrants,
-        },
-        internal::{InternalAnswer, InternalRequest},
-    },
-    control::calls::declare_calls,
+    api::grants::{GrantFilter, GrantList, MemberGrants, RemovedMemberGrants},
+    control::call::declare_calls,
     id::Id,
     key::PublicKey,
 };
 
 declare_calls! {
-    internal;
-    list(of: GrantFilter) -> GrantList = InternalRequest::Grants(of), InternalAnswer::Grants(grants) => grants;
-    holdings(page: &str, member: PublicKey) -> MemberGrants
-        = InternalRequest::MemberGrants(MemberGrantsRequest::Holdings { page: page.into(), member }),
-        InternalAnswer::MemberGrants(MemberGrantsAnswer::Holdings(holdings)) => holdings;
-    left(page: &str) -> Vec<RemovedMemberGrants> = InternalRequest::MemberGrants(MemberGrantsRequest::Left { page: page.into() }),
-        InternalAnswer::MemberGrants(MemberGrantsAnswer::Left(left)) => left;
-    ended_proposals(page: Id, proposals: Vec<Id>) -> Vec<Id> = InternalRequest::MemberGrants(MemberGrantsRequest::Ended { page, proposals }),
-        InternalAnswer::MemberGrants(MemberGrantsAnswer::Ended(ended)) => ended;
+    /// What people and machines hold.
+    ListGrants { filter: GrantFilter } -> GrantList;
+    /// What a present or former member holds in the page and below it, and the other members' listings of her machines.
+    ListMemberGrants { page: String, member: PublicKey } -> MemberGrants;
+    /// What the members who were removed lately still hold.
+    ListRemovedMemberGrants { page: String } -> Vec<RemovedMemberGrants>;
+    /// Which of these proposals are no longer open.
+    SelectEndedProposals { page: Id, proposals: Vec<Id> } -> Vec<Id>;
 }

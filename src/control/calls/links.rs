@@ -2,31 +2,24 @@
 
 use crate::{
     api::{
-        internal::{InternalAnswer, InternalRequest},
-        links::{
-            CheckedLink, NewLink, ParentPage,
-            request::{LinksAnswer, LinksRequest},
-        },
+        links::{CheckedLink, NewLink, ParentPage},
         news::ClubNews,
     },
-    control::calls::declare_calls,
+    control::call::declare_calls,
     id::Id,
     key::PublicKey,
     page::name::Name,
 };
 
 declare_calls! {
-    internal;
-    parent(name: Name) -> ParentPage
-        = InternalRequest::Links(LinksRequest::Parent { name }), InternalAnswer::Links(LinksAnswer::Parent(parent)) => parent;
-    watched_parent(page: Id) -> ParentPage
-        = InternalRequest::Links(LinksRequest::WatchedParent { page }), InternalAnswer::Links(LinksAnswer::Parent(parent)) => parent;
-    beacons(parent: &str, page: Id, invitation: Option<String>) -> Vec<String>
-        = InternalRequest::Links(LinksRequest::Beacons { parent: parent.into(), page, invitation }),
-        InternalAnswer::Links(LinksAnswer::Beacons(all)) => all;
-    check(parent: &str, links: Vec<NewLink>) -> Vec<CheckedLink>
-        = InternalRequest::Links(LinksRequest::Check { parent: parent.into(), links }),
-        InternalAnswer::Links(LinksAnswer::Checked(all)) => all;
-    news(keys: Vec<PublicKey>) -> Vec<ClubNews>
-        = InternalRequest::Links(LinksRequest::News { keys }), InternalAnswer::Links(LinksAnswer::News(all)) => all;
+    /// Fetches the trusted pages above a name, and finds the page that can link it.
+    FindParent { name: Name } -> ParentPage;
+    /// The trusted parent of a stored page, or else the parent that another member has reported (N15).
+    FindWatchedParent { page: Id } -> ParentPage;
+    /// The beacons for a new link. With an invitation, the node also connects to the inviting node.
+    ListLinkBeacons { parent: String, page: Id, invitation: Option<String> } -> Vec<String>;
+    /// Checks links, and waits some seconds for peers that have their pages.
+    CheckLinks { parent: String, links: Vec<NewLink> } -> Vec<CheckedLink>;
+    /// What other pages have lately decided about the pages and names of these keys. Without keys, about all own pages.
+    ListNameNews { keys: Vec<PublicKey> } -> Vec<ClubNews>;
 }

@@ -1,14 +1,8 @@
 //! The calls of a change of names.
 
 use crate::{
-    api::{
-        internal::{InternalAnswer, InternalRequest},
-        plan::{
-            DuplicateProposal, EntryDraft, NextSealEffects, PageToChange, PlanAnswer, PlanRequest,
-            RetainedOperation,
-        },
-    },
-    control::calls::declare_calls,
+    api::plan::{DuplicateProposal, EntryDraft, NextSealEffects, PageToChange, RetainedOperation},
+    control::call::declare_calls,
     id::Id,
     key::PublicKey,
     page::{
@@ -21,40 +15,34 @@ use crate::{
 };
 
 declare_calls! {
-    internal;
-    page(page: &str, key: Option<PublicKey>) -> PageToChange
-        = InternalRequest::Plan(PlanRequest::Page(page.into(), key)), InternalAnswer::Plan(PlanAnswer::Place(place)) => place;
-    page_of(name: Name) -> PageToChange
-        = InternalRequest::Plan(PlanRequest::PageOf(name)), InternalAnswer::Plan(PlanAnswer::Place(place)) => place;
-    open_names(page: Id, author: PublicKey) -> Vec<Owner>
-        = InternalRequest::Plan(PlanRequest::OpenNames(page, author)), InternalAnswer::Plan(PlanAnswer::Names(names)) => names;
-    entries(page: Id, author: Option<PublicKey>, owners: Vec<Owner>) -> Vec<EntryDraft>
-        = InternalRequest::Plan(PlanRequest::Entries(page, author, owners)), InternalAnswer::Plan(PlanAnswer::Entries(all)) => all;
-    rows_to_replace(page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id>) -> Vec<Id>
-        = InternalRequest::Plan(PlanRequest::RowsToReplace { page, author, replaced, moved }),
-        InternalAnswer::Plan(PlanAnswer::Ids(rows)) => rows;
-    rest_of_batches(page: Id, author: PublicKey, replaced: Vec<Id>) -> Vec<RetainedOperation>
-        = InternalRequest::Plan(PlanRequest::RestOfBatches { page, author, replaced }),
-        InternalAnswer::Plan(PlanAnswer::Rest(rest)) => rest;
-    open_rename(page: Id, author: PublicKey, owner: Owner) -> Option<OpenRename>
-        = InternalRequest::Plan(PlanRequest::OpenRename { page, author, owner }),
-        InternalAnswer::Plan(PlanAnswer::OpenRename(rename)) => rename;
-    outdated_grants(page: Id, author: PublicKey) -> Vec<Id>
-        = InternalRequest::Plan(PlanRequest::OutdatedGrants(page, author)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
-    equal_grants(voters: Vec<PublicKey>) -> Vec<DuplicateProposal>
-        = InternalRequest::Plan(PlanRequest::EqualGrants(voters)), InternalAnswer::Plan(PlanAnswer::EqualGrants(grants)) => grants;
-    added_types(page: Id, author: PublicKey, proposal: Id) -> Vec<RecordType>
-        = InternalRequest::Plan(PlanRequest::AddedTypes { page, author, proposal }),
-        InternalAnswer::Plan(PlanAnswer::AddedTypes(types)) => types;
-    next_seal(page: Id, author: PublicKey) -> NextSealEffects
-        = InternalRequest::Plan(PlanRequest::NextSeal(page, author)), InternalAnswer::Plan(PlanAnswer::NextSeal(next)) => next;
-    references(page: Id, targets: Vec<Owner>) -> Vec<NameReference>
-        = InternalRequest::Plan(PlanRequest::References(page, targets)), InternalAnswer::Plan(PlanAnswer::References(found)) => found;
-    references_to_move(page: Id, author: Option<PublicKey>, targets: Vec<Owner>) -> Vec<(NameReference, bool)>
-        = InternalRequest::Plan(PlanRequest::ReferencesToMove(page, author, targets)),
-        InternalAnswer::Plan(PlanAnswer::ReferencesToMove(found)) => found;
-    hidden_names(page: Id, origin: Name, owners: Vec<Owner>) -> Vec<Owner>
-        = InternalRequest::Plan(PlanRequest::HiddenNames { page, origin, owners }), InternalAnswer::Plan(PlanAnswer::Names(names)) => names;
-    write(page: Id, changes: Vec<(Owner, EntryDelta)>) -> Vec<Id>
-        = InternalRequest::Plan(PlanRequest::Write(page, changes)), InternalAnswer::Plan(PlanAnswer::Ids(operations)) => operations;
+    /// The page that a command names, and whether this key is its participant.
+    LocatePage { page: String, key: Option<PublicKey> } -> PageToChange;
+    /// The page that answers for a name.
+    LocateName { name: Name } -> PageToChange;
+    /// The names of a page with open changes that their author approves.
+    ListOpenNames { page: Id, author: PublicKey } -> Vec<Owner>;
+    /// These entries of a page, with the open changes of this author.
+    DraftEntries { page: Id, author: Option<PublicKey>, owners: Vec<Owner> } -> Vec<EntryDraft>;
+    /// See `Governance::replacement_ballot_rows`.
+    ListRowsToReplace { page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id> } -> Vec<Id>;
+    /// The other operations that this author wants of the batches with these operations.
+    ListRestOfBatches { page: Id, author: PublicKey, replaced: Vec<Id> } -> Vec<RetainedOperation>;
+    /// The open rename of this author that has this old or new name.
+    FindOpenRename { page: Id, author: PublicKey, owner: Owner } -> Option<OpenRename>;
+    /// The open operations by which this author has granted requests that later requests have replaced.
+    ListOutdatedGrants { page: Id, author: PublicKey } -> Vec<Id>;
+    /// The proposals of other participants that equal the grants of these voters.
+    ListEqualGrants { voters: Vec<PublicKey> } -> Vec<DuplicateProposal>;
+    /// The types whose first records this author has added by an operation or a batch, and not set.
+    ListAddedTypes { page: Id, author: PublicKey, proposal: Id } -> Vec<RecordType>;
+    /// What the next seal of a page would do for an author.
+    AssessNextSeal { page: Id, author: PublicKey } -> NextSealEffects;
+    /// The served records of a page that point to these names.
+    ListReferences { page: Id, targets: Vec<Owner> } -> Vec<NameReference>;
+    /// The same in a page of any size, each with whether its record belongs to another person than this author.
+    ListReferencesToMove { page: Id, author: Option<PublicKey>, targets: Vec<Owner> } -> Vec<(NameReference, bool)>;
+    /// The names among these for which a linked page or the public DNS answers.
+    SelectHiddenNames { page: Id, origin: Name, owners: Vec<Owner> } -> Vec<Owner>;
+    /// Changes entries with the page's name key (U2). Replies with the operations.
+    WriteEntries { page: Id, changes: Vec<(Owner, EntryDelta)> } -> Vec<Id>;
 }

@@ -1,67 +1,46 @@
-//! The calls about the successors of pages.
+//! The calls about the successors of pages (G16).
 
 use crate::{
     api::{
-        internal::{InternalAnswer, InternalRequest},
-        successors::{
-            RecordDifference, Succession, SuccessorAnswer, SuccessorDetailLevel, SuccessorRequest,
-            TruncatedList,
-        },
+        reader_news::SuccessorNews,
+        successors::{RecordDifference, Succession, SuccessorDetailLevel, TruncatedList},
     },
-    control::calls::declare_calls,
+    control::call::declare_calls,
     id::Id,
     key::PublicKey,
     time::Timestamp,
 };
 
 declare_calls! {
-    internal;
-    show(page: &str, keys: Vec<PublicKey>, detail: SuccessorDetailLevel) -> Succession
-        = InternalRequest::Successors(SuccessorRequest::Show { page: page.into(), keys, detail }),
-        InternalAnswer::Successors(SuccessorAnswer::Successions(mut all)) => all.pop()?;
-    list(keys: Vec<PublicKey>, detail: SuccessorDetailLevel) -> Vec<Succession>
-        = InternalRequest::Successors(SuccessorRequest::List { keys, detail }),
-        InternalAnswer::Successors(SuccessorAnswer::Successions(all)) => all;
-    unlisted() -> Vec<Id>
-        = InternalRequest::Successors(SuccessorRequest::Unlisted),
-        InternalAnswer::Successors(SuccessorAnswer::Unlisted(pages)) => pages;
-    reader_news(keys: Vec<PublicKey>) -> Vec<crate::api::reader_news::SuccessorNews>
-        = InternalRequest::Successors(SuccessorRequest::ReaderNews { keys }),
-        InternalAnswer::Successors(SuccessorAnswer::ReaderNews(all)) => all;
-    able_members(page: Id) -> Vec<PublicKey>
-        = InternalRequest::Successors(SuccessorRequest::AbleMembers { page }),
-        InternalAnswer::Successors(SuccessorAnswer::AbleMembers(members)) => members;
-    /// Replies whether the successor is stored now.
-    fetch(page: Id, successor: Id) -> bool
-        = InternalRequest::Successors(SuccessorRequest::Fetch { page, successor }),
-        InternalAnswer::Successors(SuccessorAnswer::Fetched(is_stored)) => is_stored;
-    switch(page: Id, successor: Option<Id>) -> ()
-        = InternalRequest::Successors(SuccessorRequest::Switch { page, successor }),
-        InternalAnswer::Successors(SuccessorAnswer::Done) => ();
-    decline(page: Id, successor: Id) -> ()
-        = InternalRequest::Successors(SuccessorRequest::Decline { page, successor }),
-        InternalAnswer::Successors(SuccessorAnswer::Done) => ();
-    missed_changes(page: Id) -> TruncatedList<RecordDifference>
-        = InternalRequest::Successors(SuccessorRequest::MissedChanges { page }),
-        InternalAnswer::Successors(SuccessorAnswer::MissedChanges(changes)) => changes;
-    dismiss_changes(page: Id) -> ()
-        = InternalRequest::Successors(SuccessorRequest::DismissChanges { page }),
-        InternalAnswer::Successors(SuccessorAnswer::Done) => ();
-    last_heard(page: Id, members: Vec<PublicKey>) -> Vec<Option<Timestamp>>
-        = InternalRequest::Successors(SuccessorRequest::LastHeard { page, members }),
-        InternalAnswer::Successors(SuccessorAnswer::LastHeard(times)) => times;
-    /// Replies whether the next seal of a page is so late that the page may be renewed.
-    is_seal_overdue(page: Id) -> bool
-        = InternalRequest::Successors(SuccessorRequest::IsSealOverdue { page }),
-        InternalAnswer::Successors(SuccessorAnswer::IsSealOverdue(is_overdue)) => is_overdue;
-    is_locked_by_silence(page: Id) -> bool
-        = InternalRequest::Successors(SuccessorRequest::IsLockedBySilence { page }),
-        InternalAnswer::Successors(SuccessorAnswer::IsLockedBySilence(is_locked)) => is_locked;
-    /// Replies `None` until the daemon has listened for the page's nodes.
-    inactive_members(page: Id) -> Option<Vec<PublicKey>>
-        = InternalRequest::Successors(SuccessorRequest::InactiveMembers { page }),
-        InternalAnswer::Successors(SuccessorAnswer::InactiveMembers(members)) => members;
-    equal(page: Id, renewal: Id) -> Option<Id>
-        = InternalRequest::Successors(SuccessorRequest::Equal { page, renewal }),
-        InternalAnswer::Successors(SuccessorAnswer::Equal(successor)) => successor;
+    /// The successors of one page. For a page without successors that this machine has switched to, the old page is meant.
+    ReadSuccession { page: String, keys: Vec<PublicKey>, detail: SuccessorDetailLevel } -> Succession;
+    /// The pages that the user chose and that have successors.
+    ListSuccessions { keys: Vec<PublicKey>, detail: SuccessorDetailLevel } -> Vec<Succession>;
+    /// The pages that everyday lists leave out: replaced pages, and successors that the user has not chosen.
+    ListNonCurrentPages -> Vec<Id>;
+    /// The trusted pages with a successor that a reader is told of. Pages in which one of the keys takes part are left out.
+    ListSuccessorNews { keys: Vec<PublicKey> } -> Vec<SuccessorNews>;
+    /// The members who are likely to sign for a successor of the page.
+    ListAbleMembers { page: Id } -> Vec<PublicKey>;
+    /// Fetches a successor without trusting it, and waits some seconds for it. Replies whether it is stored now.
+    FetchSuccessor { page: Id, successor: Id } -> bool;
+    /// Trusts a stored successor for its name, and records that it replaces the page. `None` returns to the page.
+    SwitchToSuccessor { page: Id, successor: Option<Id> } -> ();
+    /// Stops offering a successor.
+    DeclineSuccessor { page: Id, successor: Id } -> ();
+    /// The changes of a page that are offered again on the successor that this machine has switched to.
+    ListMissedChanges { page: Id } -> TruncatedList<RecordDifference>;
+    /// Stops offering these changes, until the page changes again.
+    DismissMissedChanges { page: Id } -> ();
+    /// When these members were last heard.
+    ListLastHeard { page: Id, members: Vec<PublicKey> } -> Vec<Option<Timestamp>>;
+    /// Whether the next seal of a page is so late that the page may be renewed.
+    IsSealOverdue { page: Id } -> bool;
+    /// Whether the members can no longer be changed, because some have stopped voting.
+    IsLockedBySilence { page: Id } -> bool;
+    /// The members on whom a successor cannot rely, because they cannot sign or have stopped voting. `None` until the daemon has
+    /// listened for the page's nodes.
+    ListInactiveMembers { page: Id } -> Option<Vec<PublicKey>>;
+    /// The endorsed successor that equals a stored renewal.
+    FindEqualSuccessor { page: Id, renewal: Id } -> Option<Id>;
 }

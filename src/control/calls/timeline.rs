@@ -3,36 +3,28 @@
 use crate::{
     api::{
         change::{ChangeDetails, UndoneWork},
-        internal::{InternalAnswer, InternalRequest},
         timeline::{
             EventCards, LastChange, ProposalCard, ProposalPlace, ProposedEntry, SeenHeight,
-            TimelineAnswer, TimelineRequest, UnseenChanges,
+            UnseenChanges,
         },
     },
-    control::calls::declare_calls,
+    control::call::declare_calls,
     id::Id,
     key::PublicKey,
     page::name::Owner,
 };
 
 declare_calls! {
-    internal;
-    last_change(page: Id, owner: Owner) -> Option<Box<LastChange<ChangeDetails>>>
-        = InternalRequest::Timeline(TimelineRequest::LastChange(page, owner)),
-        InternalAnswer::Timeline(TimelineAnswer::LastChange(change)) => change;
-    find(page: Option<&str>, digits: String) -> ProposalPlace
-        = InternalRequest::Timeline(TimelineRequest::Find { page: page.map(str::to_owned), digits }),
-        InternalAnswer::Timeline(TimelineAnswer::Found(place)) => place;
-    card(page: Id, id: Id) -> Box<ProposalCard>
-        = InternalRequest::Timeline(TimelineRequest::Card { page, id }),
-        InternalAnswer::Timeline(TimelineAnswer::Card(card)) => card;
-    events(page: &str, events: Vec<Id>) -> EventCards
-        = InternalRequest::Timeline(TimelineRequest::Events(page.into(), events)),
-        InternalAnswer::Timeline(TimelineAnswer::Events(cards)) => cards;
-    unseen(keys: Vec<PublicKey>, seen: Vec<SeenHeight>, count: usize) -> Vec<UnseenChanges<ChangeDetails>>
-        = InternalRequest::Timeline(TimelineRequest::Unseen { keys, seen, count }),
-        InternalAnswer::Timeline(TimelineAnswer::Unseen(pages)) => pages;
-    undone(page: Id, author: Option<PublicKey>, entries: Vec<ProposedEntry>) -> Vec<UndoneWork>
-        = InternalRequest::Timeline(TimelineRequest::Undone { page, author, entries }),
-        InternalAnswer::Timeline(TimelineAnswer::Undone(work)) => work;
+    /// The final change to which a name of a page owes its records, or its absence. `None` if it is as the page was founded.
+    FindLastChange { page: Id, owner: Owner } -> Option<Box<LastChange<ChangeDetails>>>;
+    /// The proposal whose id begins with these digits, in one page or by default in the user's pages.
+    LocateProposal { page: Option<String>, digits: String } -> ProposalPlace;
+    /// One proposal with its votes, in any state.
+    ReadProposalCard { page: Id, id: Id } -> Box<ProposalCard>;
+    /// The proposals that these events of a page's history are about. The events come newest first.
+    ReadEventCards { page: String, events: Vec<Id> } -> EventCards;
+    /// The final changes that these keys have not seen, up to about `count` for each page.
+    ListUnseenChanges { keys: Vec<PublicKey>, seen: Vec<SeenHeight>, count: usize } -> Vec<UnseenChanges<ChangeDetails>>;
+    /// The work of other people that a file or a folder of this author would undo.
+    FindUndoneWork { page: Id, author: Option<PublicKey>, entries: Vec<ProposedEntry> } -> Vec<UndoneWork>;
 }

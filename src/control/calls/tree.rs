@@ -1,17 +1,18 @@
 //! The calls about the hierarchy of pages (N14).
 
 use crate::{
-    api::{
-        internal::{InternalAnswer, InternalRequest},
-        tree::{PageHierarchy, TreeRequest, UnservedRootNames},
-    },
-    control::calls::declare_calls,
+    api::tree::{PageHierarchy, UnservedRootNames},
+    control::call::declare_calls,
     id::Id,
 };
 
 declare_calls! {
-    internal;
-    tree(request: TreeRequest) -> PageHierarchy = InternalRequest::Tree(request), InternalAnswer::Tree(hierarchy) => hierarchy;
-    root_names(root: Id, agrees: Option<bool>) -> UnservedRootNames
-        = InternalRequest::RootNames(root, agrees), InternalAnswer::RootNames(names) => names;
+    /// The trusted pages with the pages below them, and the followed trees.
+    ListHierarchy -> PageHierarchy;
+    /// Keeps every page below a page. `None` keeps the size limit, or sets the default.
+    FollowTree { page: String, bytes_max: Option<u64> } -> PageHierarchy;
+    /// Stops following the tree at a page.
+    UnfollowTree { page: String } -> PageHierarchy;
+    /// The unserved entries of a root page, after the user's answer about its reverse names is stored.
+    ListUnservedRootNames { root: Id, agrees: Option<bool> } -> UnservedRootNames;
 }

@@ -2,29 +2,27 @@
 
 use crate::{
     api::{
-        internal::{InternalAnswer, InternalRequest},
         links::NewLink,
-        trust::{HistoryGap, KnownSealComparison, TrustAnswer, TrustRequest},
+        trust::{HistoryGap, KnownSealComparison},
     },
-    control::calls::declare_calls,
+    control::call::declare_calls,
     governance::known_seal::KnownSeal,
     id::Id,
 };
 
 declare_calls! {
-    internal;
-    known_seal(page: &str) -> Option<KnownSeal>
-        = InternalRequest::Trust(TrustRequest::KnownSeal(page.into())), InternalAnswer::Trust(TrustAnswer::KnownSeal(known)) => known;
-    offer(page: &str, known: KnownSeal) -> Option<KnownSealComparison>
-        = InternalRequest::Trust(TrustRequest::Offer(page.into(), known)), InternalAnswer::Trust(TrustAnswer::Offered(copy)) => copy;
-    switch(page: Id, known: KnownSeal) -> ()
-        = InternalRequest::Trust(TrustRequest::Switch(page, known)), InternalAnswer::Trust(TrustAnswer::Switched) => ();
-    holes(page: &str) -> Vec<HistoryGap>
-        = InternalRequest::Trust(TrustRequest::Holes(page.into())), InternalAnswer::Trust(TrustAnswer::Holes(holes)) => holes;
-    newer_link(page: &str) -> Option<(Id, NewLink)>
-        = InternalRequest::Trust(TrustRequest::NewerLink(page.into())), InternalAnswer::Trust(TrustAnswer::NewerLink(link)) => link;
-    due_links() -> Vec<(Id, NewLink)>
-        = InternalRequest::Trust(TrustRequest::DueLinks), InternalAnswer::Trust(TrustAnswer::DueLinks(links)) => links;
-    note_asked(page: Id, known: KnownSeal) -> ()
-        = InternalRequest::Trust(TrustRequest::NoteAsked(page, known)), InternalAnswer::Trust(TrustAnswer::Noted) => ();
+    /// The known seal that this machine names for a page.
+    ReadKnownSeal { page: String } -> Option<KnownSeal>;
+    /// Sets the known seal of a missing page, or compares a stored copy with the seal. It changes no stored copy.
+    OfferKnownSeal { page: String, known: KnownSeal } -> Option<KnownSealComparison>;
+    /// Replaces the stored copy by the history of a seal that a peer has proved.
+    SwitchHistory { page: Id, known: KnownSeal } -> ();
+    /// The parts of a page's history that are not stored.
+    ListHistoryGaps { page: String } -> Vec<HistoryGap>;
+    /// The parent's id, and its link to a page with the page's present known seal, if the link has another seal.
+    BuildNewerLink { page: String } -> Option<(Id, NewLink)>;
+    /// The links of hosted pages for which a newer known seal is to be requested now, each with its parent.
+    ListDueLinks -> Vec<(Id, NewLink)>;
+    /// Notes that a seal needs no further request for the link to this page.
+    MarkSealRequested { page: Id, known: KnownSeal } -> ();
 }

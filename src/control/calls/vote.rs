@@ -3,25 +3,22 @@
 use crate::{
     api::{
         error::submit::SubmitError,
-        internal::{InternalAnswer, InternalRequest},
-        vote::{BallotDraft, NotVotableReason, TallyReport, TallyRequest, VoteAnswer, VoteRequest},
+        vote::{BallotDraft, NotVotableReason, TallyReport, TallyRequest},
     },
-    control::calls::declare_calls,
+    control::call::declare_calls,
     key::RawKey,
     page::entry::Rdata,
 };
 
 declare_calls! {
-    internal;
-    prepare(page: &str, voter: RawKey, prefixes: Vec<String>) -> Result<Box<BallotDraft>, NotVotableReason>
-        = InternalRequest::Vote(VoteRequest::Prepare { page: page.into(), voter, prefixes }),
-        InternalAnswer::Vote(VoteAnswer::Prepared(draft)) => draft;
-    cast(ballots: Vec<Rdata>, report: TallyRequest) -> Result<Box<TallyReport>, Box<SubmitError>>
-        = InternalRequest::Vote(VoteRequest::Cast { ballots, report }), InternalAnswer::Vote(VoteAnswer::Cast(report)) => report;
-    tally(request: TallyRequest) -> Box<TallyReport>
-        = InternalRequest::Vote(VoteRequest::Tally(request)), InternalAnswer::Vote(VoteAnswer::Tally(report)) => report;
-    count_awaited(page: &str) -> usize
-        = InternalRequest::Vote(VoteRequest::CountAwaited(page.into())), InternalAnswer::Vote(VoteAnswer::Awaited(count)) => count;
-    count_open(page: Option<String>) -> usize
-        = InternalRequest::Vote(VoteRequest::CountOpen(page)), InternalAnswer::Vote(VoteAnswer::Awaited(count)) => count;
+    /// Finds the proposals and batches whose ids begin with these digits, and drafts the voter's ballot.
+    PrepareBallot { page: String, voter: RawKey, prefixes: Vec<String> } -> Result<Box<BallotDraft>, NotVotableReason>;
+    /// Submits signed ballots, and then reports.
+    CastBallots { ballots: Vec<Rdata>, report: TallyRequest } -> Result<Box<TallyReport>, Box<SubmitError>>;
+    /// Reports on further targets of a large vote.
+    ReadTally { request: TallyRequest } -> Box<TallyReport>;
+    /// Counts the proposals of a page that wait for votes. A batch counts once.
+    CountAwaitedProposals { page: String } -> usize;
+    /// Counts the open proposals of a page, or of the user's pages. A batch counts once.
+    CountOpenProposals { page: Option<String> } -> usize;
 }

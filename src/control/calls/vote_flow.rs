@@ -1,19 +1,14 @@
 //! The calls about lent votes and long absences.
 
 use crate::{
-    api::{
-        internal::{InternalAnswer, InternalRequest},
-        vote_flow::{LoanSummary, VoteDistribution, VoteFlowAnswer, VoteFlowRequest},
-    },
-    control::calls::declare_calls,
+    api::vote_flow::{LoanSummary, VoteDistribution},
+    control::call::declare_calls,
     key::PublicKey,
 };
 
 declare_calls! {
-    internal;
-    standings(keys: Vec<PublicKey>) -> Vec<LoanSummary>
-        = InternalRequest::VoteFlow(VoteFlowRequest::Standings(keys)), InternalAnswer::VoteFlow(VoteFlowAnswer::Standings(all)) => all;
-    carriers(page: &str) -> VoteDistribution
-        = InternalRequest::VoteFlow(VoteFlowRequest::Carriers(page.to_owned())),
-        InternalAnswer::VoteFlow(VoteFlowAnswer::Carriers(carriers)) => *carriers;
+    /// What these keys have to know about their pages. Without keys, the warnings for all members.
+    ListLoanSummaries { keys: Vec<PublicKey> } -> Vec<LoanSummary>;
+    /// Who carries the votes of a page.
+    ListDelegates { page: String } -> VoteDistribution;
 }

@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use super::DaemonHandle;
 use crate::{
-    api::public_names::{PortalError, PortalMode, PortalRequest},
+    api::public_names::{PortalChange, PortalError, PortalMode},
     clock,
     dns::{Forward, forward::PortalUnavailable},
     limits::{PORTAL_CHECK_INTERVAL, PORTAL_DURATION_MAX},
@@ -21,14 +21,14 @@ use crate::{
 const PORTAL_ENDED_MESSAGE: &str = "portal mode has ended";
 
 impl DaemonHandle {
-    /// Handles the request of a client of the control socket. Returns portal mode if it is on afterwards.
-    pub(crate) fn handle_portal_request(
+    /// Turns portal mode on or off. Returns the mode if it is on afterwards.
+    pub(crate) fn change_portal_mode(
         &self,
-        request: PortalRequest,
+        change: PortalChange,
     ) -> Result<Option<PortalMode>, PortalError> {
-        match request {
-            PortalRequest::Start(duration) => self.start_portal(duration)?,
-            PortalRequest::End => {
+        match change {
+            PortalChange::Start(duration) => self.start_portal(duration)?,
+            PortalChange::End => {
                 if self.forward.end_portal_mode_if(|_| true) {
                     tracing::info!("{PORTAL_ENDED_MESSAGE}");
                     self.find_loops();

@@ -13,7 +13,7 @@ use crate::{
         request::Failure,
     },
     beacon::{Beacon, Short, beacons_at, beacons_of, beacons_of_node},
-    daemon::{attached, handle::DaemonHandle},
+    daemon::handle::DaemonHandle,
     governance::Governance,
     limits::{BEACON_LIFE, BEACON_REMINDED},
     node::{Node, select},
@@ -90,10 +90,4 @@ pub(crate) fn find_problems(node: &Node) -> Vec<Problem> {
         }
     }
     problems
-}
-
-#[doc(hidden)]
-#[deprecated(note = "use `djdns::client`")]
-pub fn report(node: &Node, port: u16, letters: usize) -> Result<BeaconReport, Failure> {
-    attached::api_for_node(node).beacon_report(port, letters)
 }

@@ -2,18 +2,18 @@
 //!
 //! Every step can be repeated, and the successor is noted last. So a call that was interrupted is completed by the next call.
 
-use super::{Api, grants, light, survey::NodeSurvey};
+use super::{Api, grants, light, registry::Handlers, survey::NodeSurvey};
 use crate::{
     api::{
         carry_over::{
-            CarryOverAnswer, CarryOverLeftovers, CarryOverReport, CarryOverRequest, PageBoundItem,
-            PageReplacement, PredecessorAndSuccessor, PredecessorPresence, SealingMachine,
+            CarryOverLeftovers, CarryOverReport, PageBoundItem, PageReplacement,
+            PredecessorAndSuccessor, PredecessorPresence, SealingMachine,
         },
         grants::GrantPage,
-        light::LightCopyRequest,
         problem::{InternalProblem, InternalRemedy, Problem},
         request::Failure,
     },
+    control::calls::carry_over as calls,
     demo,
     governance::{Governance, machines::MachineList, presence::Presence},
     hooks::Features,
@@ -32,41 +32,26 @@ pub(crate) trait CarryOverHooks {
     fn carry_over(api: Api<'_>, pages: &PageReplacement) -> Result<(), Failure>;
 }
 
-pub(super) fn handle(
-    api: Api<'_>,
-    request: CarryOverRequest,
-    progress: Progress,
-) -> Result<CarryOverAnswer, Failure> {
-    let node = api.node;
-
-    Ok(match request {
-        CarryOverRequest::Carry { old, new } => {
-            let carried = move_to_successor(
-                api,
-                node.select_stored_page(&old)?,
-                node.select_stored_page(&new)?,
-                progress,
-            )?;
-            CarryOverAnswer::Carried(Some(Box::new(carried)))
-        }
-        CarryOverRequest::CarryIfRenewed { old, new } => {
-            let is_meant = node.is_renewal(&old, &new) && !demo::is_demo_page(&old);
-            let carried =
-                if is_meant { Some(move_to_successor(api, old, new, progress)?) } else { None };
-            CarryOverAnswer::Carried(carried.map(Box::new))
-        }
-        CarryOverRequest::Neighbors { page } => {
-            CarryOverAnswer::Neighbors(PredecessorAndSuccessor {
-                predecessor: node.migrated_from(&page).map(|(old, _)| old.page().id()),
-                successor: node
-                    .active_migration_target(&page)
-                    .and_then(|new| find_page_label(node, new)),
-            })
-        }
-        CarryOverRequest::EarlierPresence { page, member } => CarryOverAnswer::EarlierPresence(
-            find_predecessor_presence(api, &page, &member).map(Box::new),
-        ),
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::CarryOver { old, new }| {
+        let old = cx.node.select_stored_page(&old)?;
+        let new = cx.node.select_stored_page(&new)?;
+        move_to_successor(cx.api, old, new, cx.progress)
+    });
+    handlers.add(|cx, calls::CarryOverIfRenewed { old, new }| {
+        let is_meant = cx.node.is_renewal(&old, &new) && !demo::is_demo_page(&old);
+        is_meant.then(|| move_to_successor(cx.api, old, new, cx.progress)).transpose()
+    });
+    handlers.add(|cx, calls::FindNeighbors { page }| {
+        let successor = cx.node.active_migration_target(&page);
+        Ok(PredecessorAndSuccessor {
+            predecessor: cx.node.migrated_from(&page).map(|(old, _)| old.page().id()),
+            successor: successor.and_then(|new| find_page_label(cx.node, new)),
+        })
+    });
+    handlers.add(|cx, calls::FindEarlierPresence { page, member }| {
+        Ok(find_predecessor_presence(cx.api, &page, &member))
+    });
 }
 
 fn move_to_successor(
@@ -144,8 +129,7 @@ fn copy_settings(
     let chosen = node.copy_choice(&old.id).filter(|choice| *choice != CopyChoice::ForRequests);
     if let (Some(is_light), None) = (chosen.map(CopyChoice::is_light), node.copy_choice(&new.id)) {
         // A page that is needed whole here stays whole.
-        let request = LightCopyRequest::Follow { page: new.id.to_string(), is_light };
-        has_copied |= light::handle(api, request, progress).is_ok();
+        has_copied |= light::change_copy(api, &new.id.to_string(), is_light, progress).is_ok();
     }
     Ok(has_copied)
 }

@@ -1,12 +1,9 @@
 //! Reads a bounded part of a page, in a time that hardly grows with it.
 
-use super::{Api, history, keys};
+use super::{keys, registry::Handlers};
 use crate::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject, NameRow, PageExcerpt, RecordRow},
-        page::PageAnswer,
-        request::{Answer, Failure},
-    },
+    api::excerpt::{ExcerptQuery, ExcerptSubject, NameRow, PageExcerpt, RecordRow},
+    control::calls::ReadExcerpt,
     governance::{Governance, Ratified},
     node::Node,
     page::{
@@ -25,32 +22,26 @@ const LISTED_SIGNERS_MAX: usize = 8;
 /// Records of one name and type that are listed (choice: more than the console's table shows).
 const LISTED_RECORDS_MAX: usize = 8;
 
-/// The requested part of a page.
-///
-/// # Errors
-/// [`Failure`] when the history cannot be read.
-pub(crate) fn read_excerpt(
-    api: Api<'_>,
-    page: &Governance,
-    of: &ExcerptQuery,
-) -> Result<Answer, Failure> {
-    let node = api.node;
-    let mut excerpt = PageExcerpt::default();
-    let mut details = None;
-    match &of.subject {
-        ExcerptSubject::Overview => {
-            if of.names > 0 {
-                (excerpt.names, excerpt.more) = list_names(page, of);
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, ReadExcerpt { query }| {
+        let page = cx.api.select_or_fetch_page(&query.page)?;
+        let mut excerpt = Box::<PageExcerpt>::default();
+        match query.subject {
+            ExcerptSubject::Overview => {
+                if query.names > 0 {
+                    (excerpt.names, excerpt.more) = list_names(&page, &query);
+                }
+                (excerpt.sealed_by, excerpt.sealed_by_count) = list_seal_signers(cx.node, &page);
+                let details = cx.api.page_details(&page, query.participants);
+                excerpt.freshness = Some(details.freshness.clone());
+                excerpt.page = Some(details.described());
             }
-            (excerpt.sealed_by, excerpt.sealed_by_count) = list_seal_signers(node, page);
-            details = Some(Box::new(api.page_details(page, of.participants)));
+            ExcerptSubject::People => {
+                excerpt.people = Some(keys::list_key_names_on_page(cx.node, &page))
+            }
         }
-        ExcerptSubject::History(part) => {
-            return history::read_history_part(node, page, part).map(Answer::HistoryRows);
-        }
-        ExcerptSubject::People => excerpt.people = Some(keys::list_key_names_on_page(node, page)),
-    }
-    Ok(PageAnswer::Excerpt(Box::new(excerpt), details).into())
+        Ok(excerpt)
+    });
 }
 
 /// The first names after a given name, and the number of remaining names.

@@ -1,33 +1,36 @@
 //! Handles requests about the stored files.
 
-use super::{Api, after_restore};
-use crate::{
-    api::{
-        files::{FilesReport, FilesRequest},
-        request::Failure,
-    },
-    node::sentence,
-    store::files::OLD_MACHINE,
-};
+use super::{Api, after_restore, registry::Handlers};
+use crate::{api::files::FilesReport, control::calls, node::sentence, store::files::OLD_MACHINE};
 
-pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport, Failure> {
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::CheckFiles| {
+        cx.node.check_files();
+        Ok(report_files(cx.api))
+    });
+    handlers.add(|cx, calls::ResetFile { name }| {
+        cx.node.check_files();
+        cx.node.reset_lost_file(&name)?;
+        Ok(report_files(cx.api))
+    });
+    handlers.add(|cx, calls::MarkUnconfirmed { names }| {
+        cx.node.check_files();
+        cx.node.mark_files_unconfirmed(&names)
+    });
+    handlers.add(|cx, calls::ListUnconfirmed| Ok(cx.node.list_unconfirmed()));
+    handlers.add(|cx, calls::ReopenAccess { confirmed }| {
+        cx.node.check_files();
+        cx.node.confirm_access(&confirmed)
+    });
+    handlers.add(|cx, calls::DismissRestore| {
+        cx.node.check_files();
+        cx.node.store.save(OLD_MACHINE, &[]).map_err(sentence)?;
+        Ok(report_files(cx.api))
+    });
+}
+
+fn report_files(api: Api<'_>) -> FilesReport {
     let node = api.node;
-    if !matches!(request, FilesRequest::ListUnconfirmed) {
-        node.check_files();
-    }
-    match request {
-        FilesRequest::ListUnconfirmed => {
-            return Ok(FilesReport {
-                unconfirmed: node.list_unconfirmed(),
-                ..FilesReport::default()
-            });
-        }
-        FilesRequest::Check => {}
-        FilesRequest::Reset { name } => node.reset_lost_file(&name)?,
-        FilesRequest::MarkUnconfirmed { names } => node.mark_files_unconfirmed(&names)?,
-        FilesRequest::Reopen(confirmed) => node.confirm_access(&confirmed)?,
-        FilesRequest::Dismiss => node.store.save(OLD_MACHINE, &[]).map_err(sentence)?,
-    }
     let mut steps = Vec::from_iter(after_restore::find_unconfirmed_access(node));
     let lost = node.store.lost_files().into_iter().map(|lost| (lost.file, lost.fingerprint));
     let mut wanted: Vec<_> = lost.collect();
@@ -42,5 +45,5 @@ pub(super) fn handle(api: Api<'_>, request: FilesRequest) -> Result<FilesReport,
     let wanted = wanted.into_iter().map(|(file, hash)| (file.name.to_owned(), hash)).collect();
     let [troubles, steps] =
         [node.file_problems(), steps].map(|list| list.iter().map(ToString::to_string).collect());
-    Ok(FilesReport { troubles, wanted, steps, unconfirmed: node.list_unconfirmed() })
+    FilesReport { troubles, wanted, steps, unconfirmed: node.list_unconfirmed() }
 }

@@ -5,15 +5,16 @@
 
 use std::collections::BTreeSet;
 
-use super::audit_log;
+use super::{audit_log, registry::Handlers};
 use crate::{
     api::{
         change::{EntryChange, OperationSubject},
         excerpt::{HistoryCursor, HistoryQuery},
         history::{HistoryRow, HistoryRowContents, HistoryRows},
-        report::history::{AuditRow, Decided, Event, RowKind},
-        request::{Answer, Failure},
+        report::history::{AuditRow, Decided, RowKind},
+        request::Failure,
     },
+    control::calls::{ReadAuditLog, ReadHistory},
     governance::{Governance, forks::Decision},
     id::Id,
     key::PublicKey,
@@ -24,44 +25,13 @@ use crate::{
     util::{collect::CollectTree as _, plural::to_strings},
 };
 
-/// The history of a page, newest first.
-///
-/// # Errors
-/// [`Failure`] when the log cannot be read.
-pub(crate) fn read_full_history(node: &Node, page: &Governance) -> Result<Vec<Event>, Failure> {
-    let id = page.page().id();
-    let rows = audit_log::read_all_rows(node, &id)?;
-    let contradicting = node.double_voters(&id);
-    Ok(rows
-        .into_iter()
-        .rev()
-        .map(|row| add_row_details(row, &contradicting, None).into())
-        .collect())
-}
-
-/// A part of the history, oldest first, with the records that each operation removes and adds.
-///
-/// # Errors
-/// [`Failure`] when the log cannot be read.
-pub(crate) fn read_history_with_diffs(
-    node: &Node,
-    page: &Governance,
-    after: usize,
-) -> Result<Answer, Failure> {
-    let id = page.page().id();
-    let versions = EntryVersionLog::read(node, page.page())?;
-    let contradicting = node.double_voters(&id);
-    let mut rows = audit_log::read_all_rows(node, &id)?.into_iter().skip(after).peekable();
-    let mut events = Vec::new();
-    let mut bytes = 0;
-    while bytes < CONTROL_PART_BYTES
-        && let Some(row) = rows.next()
-    {
-        let row = add_row_details(row, &contradicting, Some(&versions));
-        bytes += estimate_row_bytes(&row);
-        events.push(row.into());
-    }
-    Ok(Answer::HistoryDiff { events, more: rows.peek().is_some() })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, ReadHistory { page, query }| {
+        read_history_part(cx.node, &cx.api.select_or_fetch_page(&page)?, &query)
+    });
+    handlers.add(|cx, ReadAuditLog { page, after }| {
+        read_audit_rows(cx.node, &cx.api.select_or_fetch_page(&page)?, after)
+    });
 }
 
 /// A part of the history, newest first. Reads only that part of the log.
@@ -188,7 +158,7 @@ pub(crate) fn read_audit_rows(
     node: &Node,
     page: &Governance,
     after: u64,
-) -> Result<Answer, Failure> {
+) -> Result<(Vec<AuditRow>, bool), Failure> {
     let mut rows: Vec<AuditRow> = Vec::new();
     for (number, row) in (1..).zip(audit_log::read_all_rows(node, &page.page().id())?) {
         let by = to_strings(row.signers());
@@ -209,7 +179,7 @@ pub(crate) fn read_audit_rows(
     rows.retain(|row| row.number > after);
     let more = rows.len() > AUDIT_ROWS_MAX;
     rows.truncate(AUDIT_ROWS_MAX);
-    Ok(Answer::Audit { rows, more })
+    Ok((rows, more))
 }
 
 /// Converts a decision about a fork for reports.

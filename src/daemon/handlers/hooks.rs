@@ -1,22 +1,19 @@
-//! What requests and reports need from features.
+//! What calls and reports need from features.
 
-use super::Api;
+use super::{Api, registry::Handlers};
 use crate::{
     api::{
         change::{ChangeDetails, EntryChange, OperationsSummary},
         problem::{Problem, Remedy, RestoreStep},
         proposal::Proposal,
         report::running::ContentStats,
-        request::{Answer, Failure, Request},
         timeline::ProposedEntry,
         trace::WebTarget,
     },
-    control::server::Takeover,
     governance::Governance,
-    hooks::Features,
     id::Id,
     key::PublicKey,
-    node::{Node, Progress},
+    node::Node,
     page::{entry::RecordSet, name::Name},
 };
 
@@ -25,16 +22,11 @@ pub(crate) trait HandlerHooks {
     /// The state that features keep for one client.
     type SessionState: Default;
 
-    /// Handles a request that the core does not handle.
-    fn handle(
-        api: Api<'_>,
-        session: &mut FeatureSession,
-        request: Request,
-        progress: Progress,
-    ) -> Result<Answer, Failure>;
+    /// Adds the handlers of the features' calls.
+    fn register_handlers(handlers: &mut Handlers);
 
     /// Whether the client has begun to send files, and has not finished.
-    fn is_uploading(session: &FeatureSession) -> bool;
+    fn is_uploading(session: &Self::SessionState) -> bool;
 
     /// The problems of the features, for `djdns status`, `/health` and the console.
     fn problems(api: Api<'_>) -> Vec<Problem>;
@@ -53,21 +45,6 @@ pub(crate) trait HandlerHooks {
 
     /// Adds the numbers of the features.
     fn complete_stats(node: &Node, stats: &mut ContentStats);
-}
-
-/// The part of a client's session that features use.
-pub(crate) struct FeatureSession {
-    /// The user of the client, by number.
-    pub user: u32,
-    /// The pipe that the last request has opened.
-    pub takeover: Option<Takeover>,
-    pub state: <Features as HandlerHooks>::SessionState,
-}
-
-impl FeatureSession {
-    pub(crate) fn new(user: u32) -> FeatureSession {
-        FeatureSession { user, takeover: None, state: Default::default() }
-    }
 }
 
 /// A change of a name that has taken effect.

@@ -1,26 +1,34 @@
 //! Makes and accepts invitations, and permits entering the public DHT (D3, D8).
 
-use super::Api;
+use super::{Api, registry::Handlers};
 use crate::{
-    api::request::{Answer, Failure, PageSelector},
+    api::request::Failure,
     beacon::{Invitation, hints::ConnectionHints, web_address::WebAddress},
+    control::calls,
     id::Id,
     limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
     node::{dht_memory::PublicDhtPermission, known_seals},
 };
 
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers
+        .add(|cx, calls::EnterDht { page, is_shared }| permit_public_dht(cx.api, page, is_shared));
+    handlers.add(|cx, calls::CreateInvitation { page }| create_invitation(cx.api, &page));
+    handlers.add(|cx, calls::AcceptInvitation { line }| accept_invitation(cx.api, &line));
+}
+
 /// Notes that the user has done something that concerns other machines. Demonstration pages concern none.
 ///
 /// With `is_shared`, the page is announced unless the user has said otherwise, so that other members' invitations lead here.
-pub(crate) fn permit_public_dht(
+fn permit_public_dht(
     api: Api<'_>,
     page: Option<Id>,
     is_shared: bool,
-) -> Result<Answer, Failure> {
+) -> Result<(Option<String>, bool), Failure> {
     let node = api.node;
     let held = page.and_then(|page| node.page(&page));
     if held.is_some_and(|held| held.page().is_demonstration()) {
-        return Ok(Answer::EnteredDht { notice: None, is_joined: false });
+        return Ok((None, false));
     }
     if let Some(page) = page.filter(|_| is_shared) {
         node.announce_by_default(&page)?;
@@ -29,18 +37,18 @@ pub(crate) fn permit_public_dht(
         node.update_dht_memory(|own| {
             own.permission = own.permission.max(PublicDhtPermission::Given);
         })?;
-        return Ok(Answer::EnteredDht { notice: None, is_joined: false });
+        return Ok((None, false));
     };
     let notice = peers.permit_public_dht()?.map(str::to_owned);
     if is_shared {
         peers.expect_callers();
     }
-    Ok(Answer::EnteredDht { notice, is_joined: peers.is_in_dht() })
+    Ok((notice, peers.is_in_dht()))
 }
 
 /// The line that invites to a page.
-pub(crate) fn create_invitation(api: Api<'_>, page: &PageSelector) -> Result<Answer, Failure> {
-    let held = api.node.select(page)?;
+fn create_invitation(api: Api<'_>, page: &str) -> Result<(String, bool), Failure> {
+    let held = api.select_or_fetch_page(page)?;
     let hints = api.peers().map_or_default(|peers| peers.invitation_hints(&held.page().id()));
     let long = api.beacon_report(PEERS_PORT, PRESENCE_BEACON_BYTES_MAX)?.long;
     let beacon = long.and_then(|long| match long.parse() {
@@ -58,17 +66,17 @@ pub(crate) fn create_invitation(api: Api<'_>, page: &PageSelector) -> Result<Ans
     if let Some(address) = api.peers().and_then(|peers| peers.web_address_for(&held)) {
         line = format!("{line} {}", address.to_invitation_word());
     }
-    Ok(Answer::Invitation { line, has_address })
+    Ok((line, has_address))
 }
 
 /// Begins to meet the node that made an invitation.
-pub(crate) fn accept_invitation(api: Api<'_>, line: &str) -> Result<Answer, Failure> {
+fn accept_invitation(api: Api<'_>, line: &str) -> Result<bool, Failure> {
     let invitation: Invitation = line.parse().map_err(Failure::refused)?;
     // Participants need the whole page.
     if api.node.light_choice(&invitation.page) == Some(true) {
         api.node.set_light_choice(&invitation.page, None)?;
     }
-    let Some(peers) = api.peers() else { return Ok(Answer::Accepted { is_searching: false }) };
+    let Some(peers) = api.peers() else { return Ok(false) };
 
     let mut is_searching =
         peers.accept_invitation(&invitation, ConnectionHints::find_in_text(line));
@@ -76,5 +84,5 @@ pub(crate) fn accept_invitation(api: Api<'_>, line: &str) -> Result<Answer, Fail
         peers.add_invited_address(address);
         is_searching = true;
     }
-    Ok(Answer::Accepted { is_searching })
+    Ok(is_searching)
 }

@@ -1,16 +1,18 @@
 //! Reports light copies, and changes pages between light and whole (N12).
 
-use super::{Api, survey::NodeSurvey};
+use super::{Api, registry::Handlers, survey::NodeSurvey};
 use crate::{
     api::{
+        draft::PageSelector,
         error::page::{FullCopyReason, PageError},
-        light::{LightCopyAnswer, LightCopyDetails, LightCopyReport, LightCopyRequest},
+        light::{LightCopyDetails, LightCopyReport},
         lookup::{LinkProofResult, LookupPathPage},
-        page::{PageAnswer, PageCopyState},
+        page::PageCopyState,
         problem::{Problem, ProblemKind, Remedy, StaleReason},
         report::{PageSummary, peers::JoinState},
-        request::{Answer, Failure},
+        request::Failure,
     },
+    control::calls,
     dns::Lacking,
     governance::Governance,
     id::Id,
@@ -18,52 +20,52 @@ use crate::{
     node::{Progress, follow_policy},
     page::{Page, entry::Entry, name::Name},
     sync::light_copy::{LightCopy, Staleness},
+    text::report::add_staleness_text,
 };
 
-pub(super) fn handle(
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListLightCopies { page }| {
+        let copies = match page {
+            Some(page) => Vec::from_iter(cx.node.select_light_copy(&page)),
+            None => cx.node.light_copies(),
+        };
+        Ok(copies.iter().map(|copy| add_staleness_text(report_light_copy(cx.api, copy))).collect())
+    });
+    handlers.add(|cx, calls::ReportOwnKeys { keys }| cx.node.add_own_keys(&keys));
+    handlers.add(|cx, calls::ChooseLightCopy { name, page }| {
+        check_light_copy_allowed(cx.api, Some(&name))?;
+        let before = cx.node.light_choice(&page);
+        if cx.node.page(&page).is_some() {
+            return Ok((before, PageCopyState::AlreadyWhole(name).to_string()));
+        }
+        store_light_choice(cx.api, &page)?;
+        Ok((before, String::new()))
+    });
+    handlers.add(|cx, calls::RestoreCopyChoice { page, is_light }| {
+        cx.node.set_light_choice(&page, is_light)?;
+        cx.node.on_page_choice_changed(&page);
+        Ok(())
+    });
+    handlers.add(|cx, calls::ChangeCopy { page, is_light }| {
+        cx.api.fetch_linked_pages(&page)?;
+        Ok(change_copy(cx.api, &page, is_light, cx.progress)?.to_string())
+    });
+}
+
+/// Changes a page to a light copy, or to the whole page.
+pub(super) fn change_copy(
     api: Api<'_>,
-    request: LightCopyRequest,
+    page: &PageSelector,
+    is_light: bool,
     progress: Progress,
-) -> Result<Answer, Failure> {
-    let (id, copy) = match request {
-        LightCopyRequest::Report { page } => {
-            let all = page.map_or_else(
-                || api.node.light_copies(),
-                |page| Vec::from_iter(api.node.select_light_copy(&page)),
-            );
-            let copies = all.iter().map(|copy| report_light_copy(api, copy)).collect();
-            return Ok(PageAnswer::LightCopies(copies).into());
-        }
-        LightCopyRequest::BeforeJoin { name, page } => {
-            check_light_copy_allowed(api, Some(&name))?;
-            let before = api.node.light_choice(&page);
-            let copy = api.node.page(&page).map(|_| PageCopyState::AlreadyWhole(name));
-            if copy.is_none() {
-                store_light_choice(api, &page)?;
-            }
-            return Ok(PageAnswer::CopyChosen { before, copy }.into());
-        }
-        LightCopyRequest::OwnKeys { keys } => {
-            return api
-                .node
-                .add_own_keys(&keys)
-                .map(|()| Answer::Light(LightCopyAnswer::KeysStored));
-        }
-        LightCopyRequest::Restore { page, is_light } => {
-            api.node.set_light_choice(&page, is_light)?;
-            (page, None)
-        }
-        LightCopyRequest::Follow { page, is_light } => {
-            let (id, name) = follow_policy::resolve_page_selector(api.node, &page)?;
-            let copy = match is_light {
-                true => convert_to_light_copy(api, &id, name.as_ref())?,
-                false => convert_to_full_copy(api, &id, name, progress)?,
-            };
-            (id, Some(copy))
-        }
+) -> Result<PageCopyState, Failure> {
+    let (id, name) = follow_policy::resolve_page_selector(api.node, page)?;
+    let copy = match is_light {
+        true => convert_to_light_copy(api, &id, name.as_ref())?,
+        false => convert_to_full_copy(api, &id, name, progress)?,
     };
     api.node.on_page_choice_changed(&id);
-    Ok(PageAnswer::CopyChosen { before: api.node.light_choice(&id), copy }.into())
+    Ok(copy)
 }
 
 fn check_light_copy_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {

@@ -17,10 +17,7 @@ use crate::{
         reader_news::{MemberActivity, SuccessorCandidate, SuccessorNews, SuccessorSupport},
         request::Failure,
         shares::PowerShares,
-        successors::{
-            StoredSuccessor, Succession, Successor, SuccessorAnswer, SuccessorRequest,
-            TruncatedList,
-        },
+        successors::{StoredSuccessor, Succession, Successor, TruncatedList},
     },
     governance::{seal::quorum, successors::EndorsedPage},
     id::Id,
@@ -28,58 +25,32 @@ use crate::{
     sync::{endorsements::EndorsementReport, light_copy::LightCopy},
 };
 
-/// `None` unless the request is about a light copy.
-pub(super) fn handle(
-    api: Api<'_>,
-    request: &SuccessorRequest,
-) -> Result<Option<SuccessorAnswer>, Failure> {
-    let node = api.node;
-    let copy = match request {
-        SuccessorRequest::Show { page, .. } => {
-            node.select_light_copy(page).filter(|_| node.select(page).is_err())
-        }
-        SuccessorRequest::Fetch { page, .. }
-        | SuccessorRequest::Switch { page, .. }
-        | SuccessorRequest::Decline { page, .. } => node.light_copy(page),
-        _ => None,
-    };
-    let Some(copy) = copy else { return Ok(None) };
+/// The successors of a light copy's page, after a request for their endorsements.
+pub(super) fn fetch_succession(api: Api<'_>, copy: &LightCopy) -> Succession {
+    if let Some(peers) = api.peers() {
+        peers.fetch_endorsements(copy.id());
+    }
+    report_succession(api.node, copy)
+}
 
-    let id = copy.id();
-    let genesis =
-        |successor: &Id| node.endorsement_report(&id)?.successor_genesis(successor).cloned();
-    Ok(match request {
-        SuccessorRequest::Show { .. } => {
-            if let Some(peers) = api.peers() {
-                peers.fetch_endorsements(id);
-            }
-            Some(SuccessorAnswer::Successions(vec![report_succession(node, &copy)]))
-        }
-        SuccessorRequest::Fetch { successor, .. } => {
-            if let Some(genesis) = genesis(successor) {
-                petitions::light::fetch_page_for_request(
-                    api,
-                    genesis.raw().name.clone(),
-                    *successor,
-                )?;
-            }
-            Some(SuccessorAnswer::Fetched(stored_name(node, successor).is_some()))
-        }
-        SuccessorRequest::Switch { successor: Some(successor), .. } => {
-            let unknown = || PageError::Unknown { selector: successor.to_string() };
-            node.switch_light_copy(&copy, &genesis(successor).ok_or_else(unknown)?)?;
-            Some(SuccessorAnswer::Done)
-        }
-        SuccessorRequest::Decline { successor, .. } => {
-            let endorsed =
-                node.endorsement_report(&id).map(|report| report.endorsed_successors(&id));
-            let endorsed =
-                endorsed.into_iter().flatten().find(|endorsed| endorsed.page == *successor);
-            node.decline_successor(id, *successor, endorsed.map_or(0, |endorsed| endorsed.power))?;
-            Some(SuccessorAnswer::Done)
-        }
-        _ => None,
-    })
+/// Returns whether the successor is stored now.
+pub(super) fn fetch_successor(api: Api<'_>, page: Id, successor: Id) -> Result<bool, Failure> {
+    let report = api.node.endorsement_report(&page);
+    if let Some(genesis) = report.as_ref().and_then(|report| report.successor_genesis(&successor)) {
+        petitions::light::fetch_page_for_request(api, genesis.raw().name.clone(), successor)?;
+    }
+    Ok(stored_name(api.node, &successor).is_some())
+}
+
+pub(super) fn switch_to_successor(
+    node: &Node,
+    copy: &LightCopy,
+    successor: Id,
+) -> Result<(), Failure> {
+    let report = node.endorsement_report(&copy.id());
+    let genesis = report.as_ref().and_then(|report| report.successor_genesis(&successor));
+    let genesis = genesis.ok_or_else(|| PageError::Unknown { selector: successor.to_string() })?;
+    node.switch_light_copy(copy, genesis)
 }
 
 /// The news for the reader of a light copy. `None` if she is not told.

@@ -2,16 +2,7 @@
 
 use super::Api;
 use crate::{
-    api::{
-        decisions::ProposalRequest,
-        error::page::PageError,
-        internal::InternalRequest,
-        light::LightCopyRequest,
-        names::ClaimedNameRequest,
-        report::machines::MachinesQuery,
-        request::{Failure, Request},
-        review::ReviewRequest,
-    },
+    api::{error::page::PageError, request::Failure},
     demo,
     dns::{Answer, Lacking, View, query_name::QueryName},
     governance::Governance,
@@ -23,7 +14,7 @@ use crate::{
 };
 
 impl Api<'_> {
-    /// The page that a feature's request names. It is fetched if a link leads to it.
+    /// The page that a call names. It is fetched if a link leads to it.
     pub(crate) fn select_or_fetch_page(self, selector: &str) -> Result<Governance, Failure> {
         self.fetch_linked_pages(selector)?;
         self.node.select(&selector.to_owned())
@@ -69,43 +60,4 @@ fn find_next_missing_link(view: &View, name: &Name) -> Option<Lacking> {
 
     let lacking = Answer::look_up(view, &QueryName::from(name), RecordType::SOA).lacking?;
     Some(lacking).filter(|lacking| name.is_at_or_below(&lacking.name))
-}
-
-/// The page that a request needs. Requests that remove or repair a stored page need none.
-pub(super) fn page_needed_by(request: &Request) -> Option<&str> {
-    use Request::*;
-    match request {
-        Page { page }
-        | History { page }
-        | HistoryDiff { page, .. }
-        | Audit { page, .. }
-        | Verify { page, .. }
-        | Contents { page, .. }
-        | ContentsAt { page, .. }
-        | Bundle { page, .. }
-        | Snapshot { page, .. }
-        | Draft { page, .. }
-        | Effect { page, .. }
-        | Follow { page, .. }
-        | KeepHistory { page, .. }
-        | Field { page }
-        | Invite { page }
-        | Admissions { page }
-        | Undo { page: Some(page), .. }
-        | Machines(MachinesQuery::Page(page))
-        | Name(ClaimedNameRequest::Claim { parent: Some(page), .. })
-        | Light(LightCopyRequest::Follow { page, .. })
-        | Internal(InternalRequest::Review(
-            ReviewRequest::Describe { page, .. } | ReviewRequest::Timeline { page, .. },
-        ))
-        | Decisions(
-            ProposalRequest::List { page, .. }
-            | ProposalRequest::Find { page, .. }
-            | ProposalRequest::Batch { page, .. }
-            | ProposalRequest::Petitions { page, .. }
-            | ProposalRequest::DraftRequest { page, .. },
-        ) => Some(page),
-        Excerpt(excerpt) => Some(&excerpt.page),
-        _ => None,
-    }
 }

@@ -3,18 +3,15 @@
 use super::{
     Api,
     link_checks::{check_links, look_up_linked_pages, proposed_link},
-    name_news, resolve,
+    name_news,
+    registry::Handlers,
+    resolve,
 };
 use crate::{
-    api::{
-        links::{
-            ParentPage,
-            request::{LinksAnswer, LinksRequest},
-        },
-        request::Failure,
-    },
+    api::{links::ParentPage, request::Failure},
     beacon::{Invitation, beacons_among, hints::ConnectionHints, split_into_link_strings},
     clock,
+    control::calls::links as calls,
     dns::query_name::QueryName,
     governance::{Governance, known_seal::KnownSeal, statement::Statement},
     id::Id,
@@ -29,33 +26,26 @@ use crate::{
 /// The nodes that a new link names (choice: they are only a first hint, and every reader of the parent stores them).
 const LINK_HOSTS_MAX: usize = 3;
 
-pub(super) fn handle(
-    api: Api<'_>,
-    request: LinksRequest,
-    progress: Progress,
-) -> Result<LinksAnswer, Failure> {
-    Ok(match request {
-        LinksRequest::Parent { name } => LinksAnswer::Parent(fetch_parent(api, &name, progress)),
-        LinksRequest::WatchedParent { page } => {
-            let parent =
-                api.node.page(&page).map(|page| api.node.trusted_or_reported_parent(page.page()));
-            LinksAnswer::Parent(parent.unwrap_or(ParentPage::None))
-        }
-        LinksRequest::Beacons { parent, page, invitation } => {
-            let fresh = build_link_strings(api, page, invitation.as_deref())?;
-            let parent = api.node.select(&parent).ok();
-            let proposed = parent.and_then(|parent| proposed_beacons(&parent, page));
-            let proposed =
-                proposed.filter(|texts| !has_unproven_known_seal(api, page, texts, &fresh));
-            LinksAnswer::Beacons(proposed.unwrap_or(fresh))
-        }
-        LinksRequest::News { keys } => LinksAnswer::News(name_news::collect_news(api.node, &keys)?),
-        LinksRequest::Check { parent, links } => {
-            let parent = api.node.select(&parent).ok();
-            look_up_linked_pages(api, &links, LookupPurpose::Signing);
-            LinksAnswer::Checked(check_links(api, parent.as_ref(), links))
-        }
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::FindParent { name }| Ok(fetch_parent(cx.api, &name, cx.progress)));
+    handlers.add(|cx, calls::FindWatchedParent { page }| {
+        let page = cx.node.page(&page);
+        Ok(page.map_or(ParentPage::None, |page| cx.node.trusted_or_reported_parent(page.page())))
+    });
+    handlers.add(|cx, calls::ListLinkBeacons { parent, page, invitation }| {
+        let fresh = build_link_strings(cx.api, page, invitation.as_deref())?;
+        let parent = cx.node.select(&parent).ok();
+        let proposed = parent.and_then(|parent| proposed_beacons(&parent, page));
+        let proposed =
+            proposed.filter(|texts| !has_unproven_known_seal(cx.api, page, texts, &fresh));
+        Ok(proposed.unwrap_or(fresh))
+    });
+    handlers.add(|cx, calls::CheckLinks { parent, links }| {
+        let parent = cx.node.select(&parent).ok();
+        look_up_linked_pages(cx.api, &links, LookupPurpose::Signing);
+        Ok(check_links(cx.api, parent.as_ref(), links))
+    });
+    handlers.add(|cx, calls::ListNameNews { keys }| name_news::collect_news(cx.node, &keys));
 }
 
 fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> ParentPage {

@@ -2,40 +2,35 @@
 
 use std::collections::BTreeMap;
 
-use super::{Api, grants, survey::NodeSurvey};
+use super::{Api, grants, registry::Handlers, survey::NodeSurvey};
 use crate::{
     api::{
         grants::{
             AccessGrant, GrantFilter, GrantList, GrantProblem, GrantedRight, LEFTOVER_GRANTS_DAYS,
-            MemberGrants, MemberGrantsAnswer, MemberGrantsRequest, RemovedMemberGrants,
-            RevocationMethod, SEARCHED_PAGE_SIZE_MAX,
+            MemberGrants, RemovedMemberGrants, RevocationMethod, SEARCHED_PAGE_SIZE_MAX,
         },
         problem::{InternalProblem, InternalRemedy, Problem},
-        request::Failure,
     },
+    control::calls::grants as calls,
     governance::{Governance, presence::Presence},
     key::{PublicKey, RawKey},
     node::state::FormerMember,
 };
 
-pub(super) fn handle(
-    api: Api<'_>,
-    request: MemberGrantsRequest,
-) -> Result<MemberGrantsAnswer, Failure> {
-    Ok(match request {
-        MemberGrantsRequest::Holdings { page, member } => {
-            MemberGrantsAnswer::Holdings(find_holdings(api, &api.node.select(&page)?, member))
-        }
-        MemberGrantsRequest::Ended { page, mut proposals } => {
-            // A page that is missing may come back, as during a repair.
-            let page = api.node.page(&page);
-            proposals.retain(|id| page.as_ref().is_some_and(|page| page.proposal(id).is_none()));
-            MemberGrantsAnswer::Ended(proposals)
-        }
-        MemberGrantsRequest::Left { page } => {
-            MemberGrantsAnswer::Left(list_removed_members_grants(api, &api.node.select(&page)?))
-        }
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListGrants { filter }| Ok(grants::list_grants(cx.api, &filter)));
+    handlers.add(|cx, calls::ListMemberGrants { page, member }| {
+        Ok(find_holdings(cx.api, &cx.node.select(&page)?, member))
+    });
+    handlers.add(|cx, calls::ListRemovedMemberGrants { page }| {
+        Ok(list_removed_members_grants(cx.api, &cx.node.select(&page)?))
+    });
+    handlers.add(|cx, calls::SelectEndedProposals { page, mut proposals }| {
+        // A page that is missing may come back, as during a repair.
+        let page = cx.node.page(&page);
+        proposals.retain(|id| page.as_ref().is_some_and(|page| page.proposal(id).is_none()));
+        Ok(proposals)
+    });
 }
 
 /// What members would still hold after their removal.

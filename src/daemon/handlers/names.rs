@@ -1,21 +1,22 @@
 //! The responses to `djdns name`, and what the status says about names and addresses (U1).
 
-use super::Api;
+use super::{Api, registry::Handlers};
 use crate::{
     api::{
         error::claim::ClaimError,
-        names::{ClaimReport, ClaimState, ClaimedNameRequest, FollowedName, Scope},
+        names::{ClaimReport, ClaimState, FollowedName, Scope},
         problem::{NameProblem, Problem, ProblemKind, Remedy},
-        request::{Answer, Failure, PageSelector},
+        request::{Failure, PageSelector},
     },
+    control::calls,
     daemon::follower::collect_address_evidence,
     governance::{Governance, State},
     hooks::Features,
     id::Id,
     limits::OPEN_OPERATIONS_DEFAULT,
     node::{
-        Node,
-        addresses::{self, OutdatedName},
+        Node, addresses,
+        addresses::OutdatedName,
         follower,
         hooks::NodeHooks,
         name_keys::{NameKey, sealing_node},
@@ -31,24 +32,22 @@ use crate::{
     text::shell_word::quote_page_name,
 };
 
-/// Handles a request. The response lists the claimed names that it concerns.
-pub(super) fn handle(api: Api<'_>, request: ClaimedNameRequest) -> Result<Answer, Failure> {
-    let node = api.node;
-    Ok(Answer::Claims(match request {
-        ClaimedNameRequest::Claim { name, parent } => {
-            vec![claim_name(node, &name, parent.as_ref())?]
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ClaimName { name, parent }| {
+        if let Some(parent) = &parent {
+            cx.api.fetch_linked_pages(parent)?;
         }
-        ClaimedNameRequest::Release { name } => vec![release_name(node, &name)?],
-        ClaimedNameRequest::Follow { name, scope } => {
-            vec![set_address_following(api, &name, scope)?]
-        }
-        ClaimedNameRequest::List => {
-            let mut all: Vec<_> =
-                node.name_keys()?.iter().map(|key| report_claim(node, key)).collect();
-            all.sort_by_cached_key(|claim| claim.name.to_string());
-            all
-        }
-    }))
+        claim_name(cx.node, &name, parent.as_ref())
+    });
+    handlers.add(|cx, calls::ListClaims| {
+        let mut all: Vec<_> =
+            cx.node.name_keys()?.iter().map(|key| report_claim(cx.node, key)).collect();
+        all.sort_by_cached_key(|claim| claim.name.to_string());
+        Ok(all)
+    });
+    handlers.add(|cx, calls::ReleaseName { name }| release_name(cx.node, &name));
+    handlers
+        .add(|cx, calls::FollowName { name, scope }| set_address_following(cx.api, &name, scope));
 }
 
 fn claim_name(

@@ -12,6 +12,7 @@ use super::{
     people::own_proposals,
     petitions,
     quorum::{NodeAttendance, SeatAvailability},
+    registry::Handlers,
     survey,
 };
 use crate::{
@@ -21,6 +22,7 @@ use crate::{
         proposal::ProposalState,
         request::Failure,
     },
+    control::calls,
     governance::{
         Governance, Proposal, State,
         agenda::{self, AgendaItem},
@@ -50,6 +52,25 @@ const ITEMS_MAX: usize = 1000;
 const BATCHES_MAX: usize = 64;
 /// The most members whose missing machines are named (choice: one line).
 const OFFLINE_MEMBERS_MAX: usize = 4;
+
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::AwaitChange { known, milliseconds }| {
+        Ok(await_change(cx.node, known, milliseconds))
+    });
+    handlers.add(|cx, calls::ListNews { keys }| collect_news(cx.api, &keys));
+    handlers.add(|cx, calls::ListMembershipNews { keys }| {
+        Ok(super::membership_news::collect_news(cx.node, &keys))
+    });
+    handlers.add(|cx, calls::ListObjections { keys }| {
+        Ok(super::objections::collect_news(cx.node, &keys))
+    });
+    handlers.add(|cx, calls::ListOutvotedObjections { keys }| {
+        super::objections::collect_outvoted(cx.node, &keys)
+    });
+    handlers.add(|cx, calls::ListOverriddenVotes { keys }| {
+        Ok(super::overridden_votes::collect_news(cx.node, &keys))
+    });
+}
 
 /// Waits until the count of changes differs from `known`, and returns the count.
 pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -> u64 {

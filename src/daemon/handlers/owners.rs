@@ -2,11 +2,10 @@
 
 use std::collections::HashSet;
 
+use super::registry::Handlers;
 use crate::{
-    api::{
-        owners::{OwnersAnswer, OwnersRequest, UndecidedOwnerPetitions},
-        request::Failure,
-    },
+    api::{owners::UndecidedOwnerPetitions, request::Failure},
+    control::calls::owners as calls,
     governance::{
         Governance, State,
         owners::{OwnerRegistry, direct, nearest_owner_key, nearest_record, owned_name_for_record},
@@ -18,29 +17,23 @@ use crate::{
     id::Id,
     node::{
         Node,
-        petitions::{
-            hosts,
-            inbox::{self, objections},
-            requested,
-        },
+        petitions::{hosts, inbox, inbox::objections, requested},
     },
     page::{entry::Rdata, name::Owner},
     time::Timestamp,
 };
 
-pub(super) fn handle(node: &Node, request: OwnersRequest) -> Result<OwnersAnswer, Failure> {
-    Ok(match request {
-        OwnersRequest::Registry { page, names } => {
-            let page = node.select(&page.to_string())?;
-            OwnersAnswer::Registry(Box::new(build_registry(node, &page, &names)))
-        }
-        OwnersRequest::Undecided { page } => OwnersAnswer::Undecided(Box::new(
-            list_undecided_requests(node, &node.select(&page.to_string())?)?,
-        )),
-        OwnersRequest::Companions { page, operations } => OwnersAnswer::Companions(
-            direct::find_owner_record_changes(&node.select(&page)?, &operations),
-        ),
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ReadOwnerRegistry { page, names }| {
+        Ok(build_registry(cx.node, &cx.node.select(&page.to_string())?, &names))
+    });
+    handlers.add(|cx, calls::ListUndecidedRequests { page }| {
+        list_undecided_requests(cx.node, &cx.node.select(&page.to_string())?)
+    });
+    handlers.add(|cx, calls::FindOwnerRecordChanges { page, operations }| {
+        Ok(direct::find_owner_record_changes(&cx.node.select(&page)?, &operations))
+    });
+    handlers.add(|cx, calls::ListWithdrawnHandovers { page }| withdrawn_handovers(cx.node, &page));
 }
 
 /// The registry around these names. The grant of a replaced request is no longer offered to voters, so it is not alive.
@@ -83,7 +76,7 @@ fn list_undecided_requests(
 }
 
 /// The requests to part with a name that the owner's key has withdrawn, and that no later request has outdated.
-pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer, Failure> {
+fn withdrawn_handovers(node: &Node, page: &Id) -> Result<UndecidedOwnerPetitions, Failure> {
     let page = node.select(&page.to_string())?;
     let now = node.timestamp();
 
@@ -107,7 +100,7 @@ pub(super) fn withdrawn_handovers(node: &Node, page: &Id) -> Result<OwnersAnswer
         .filter(|parts| parts.iter().any(is_handover) && parts.iter().any(is_withdrawn))
         .flatten()
         .collect();
-    Ok(OwnersAnswer::Undecided(Box::new(prepare_rule_input(node, &page, &rows))))
+    Ok(prepare_rule_input(node, &page, &rows))
 }
 
 /// These petitions, with what the rule needs to know of the page.

@@ -5,37 +5,22 @@ pub(super) mod own_proposals;
 mod redo;
 mod reported;
 
-use super::{Api, newcomers};
-use crate::{
-    api::{
-        people::{PeopleAnswer, PeopleRequest},
-        request::Failure,
-    },
-    key::{PublicKey, RawKey},
-};
+use super::{newcomers, registry::Handlers, review::admit_keys};
+use crate::{api::request::Failure, control::calls::people as calls, key::PublicKey};
 
-pub(super) fn handle(api: Api<'_>, request: PeopleRequest) -> Result<PeopleAnswer, Failure> {
-    let key = |key: RawKey| PublicKey::admit(key).map_err(Failure::refused);
-    Ok(match request {
-        PeopleRequest::Setbacks { authors } => {
-            let authors = authors.into_iter().map(key).collect::<Result<Vec<_>, _>>()?;
-            PeopleAnswer::Setbacks(own_proposals::list_setbacks(api, &authors)?)
-        }
-        PeopleRequest::RosterParent { page, author, change, is_independent } => {
-            let page = api.node.select(&page.to_string())?;
-            PeopleAnswer::RosterParent(page.choose_roster_parent(
-                &key(author)?,
-                &change,
-                is_independent,
-            ))
-        }
-        PeopleRequest::Changes { page, id } => PeopleAnswer::Changes(redo::list_changes_to_redo(
-            api.node,
-            &api.node.select(&page.to_string())?,
-            id,
-        )?),
-        PeopleRequest::NewcomerName { page, id } => {
-            PeopleAnswer::NewcomerName(newcomers::find_name_in_log(api.node, &page, &id))
-        }
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListSetbacks { authors }| {
+        own_proposals::list_setbacks(cx.api, &admit_keys(authors)?)
+    });
+    handlers.add(|cx, calls::ChooseRosterParent { page, author, change, is_independent }| {
+        let page = cx.node.select(&page.to_string())?;
+        let author = PublicKey::admit(author).map_err(Failure::refused)?;
+        Ok(page.choose_roster_parent(&author, &change, is_independent))
+    });
+    handlers.add(|cx, calls::ListProposedChanges { page, id }| {
+        redo::list_changes_to_redo(cx.node, &cx.node.select(&page.to_string())?, id)
+    });
+    handlers.add(|cx, calls::FindNewcomerName { page, id }| {
+        Ok(newcomers::find_name_in_log(cx.node, &page, &id))
+    });
 }

@@ -16,26 +16,26 @@ use super::{
 use crate::{
     api::{
         change::{EntryChange, OperationSubject},
-        decisions::ProposalAnswer,
         error::proposal::ProposalError,
         inbox::{Inbox, PageInbox},
         petition::{
             HostResponse, Petition as Reported, PetitionList, PetitionOrigin, PetitionPurpose,
-            PetitionState, RequestDraft, RequestPart,
+            PetitionState, RequestDraft, RequestPart, SignedPetition,
         },
         proposal::ProposalState,
         request::Failure,
     },
     governance::{
-        Governance, State,
-        agenda::{self, AgendaItem},
+        Governance, State, agenda,
+        agenda::AgendaItem,
         history::Outcome,
         owners::nearest_record,
         petition::{
             Petition, Refusal,
             edit::Edit,
             inbox::{Fate, Row, Source},
-            request::{self, PetitionGroup, PetitionText},
+            request,
+            request::{PetitionGroup, PetitionText},
         },
         seal::quorum,
     },
@@ -46,12 +46,10 @@ use crate::{
         Node,
         petitions::{
             addressee::TargetPage,
-            decided,
-            hosts::{self, is_elsewhere, other_hosts},
-            inbox::{
-                self,
-                objections::{self, is_outdated_grant},
-            },
+            decided, hosts,
+            hosts::{is_elsewhere, other_hosts},
+            inbox,
+            inbox::{objections, objections::is_outdated_grant},
             outbox, requested, taken_up,
         },
     },
@@ -64,9 +62,6 @@ use crate::{
     text::change::diff::all_diff_lines,
     time::Timestamp,
 };
-
-#[doc(hidden)]
-pub use crate::compat::paths::petitions::*;
 
 /// What a person needs to sign a request to a page, which may be a light copy.
 pub(crate) fn prepare_request_draft(
@@ -113,7 +108,7 @@ pub(crate) fn submit_petition(
     node: &Node,
     petition: &Rdata,
     now: Timestamp,
-) -> Result<ProposalAnswer, Failure> {
+) -> Result<SignedPetition, Failure> {
     if let Ok(petition) = Petition::admit(&petition.0)
         && let Some(TargetPage::Light(copy)) = TargetPage::find(node, &petition.page())
     {
@@ -143,7 +138,7 @@ pub(crate) fn queue_in_outbox(
     page: &Governance,
     petition: &Petition,
     now: Timestamp,
-) -> Result<ProposalAnswer, Failure> {
+) -> Result<SignedPetition, Failure> {
     outbox::enqueue_petition(node, petition, now)?;
     report_outbox_petition(node, &TargetPage::Whole(Box::new(page.clone())), petition, now)
 }
@@ -153,7 +148,7 @@ pub(crate) fn find_by_prefix(
     node: &Node,
     prefix: &str,
     now: Timestamp,
-) -> Result<ProposalAnswer, Failure> {
+) -> Result<SignedPetition, Failure> {
     let mut found = Vec::new();
     for page in node.pages() {
         let rows = inbox::find_by_prefix(node, &page.page().id(), prefix)?;
@@ -171,20 +166,17 @@ pub(crate) fn find_by_prefix(
         (1, Some(only)) => Ok(only),
         (_, None) => Err(ProposalError::NoPetition { prefix: prefix.to_owned() }.into()),
         (count, Some(last)) => {
-            let ids: Vec<String> =
-                found.iter().chain([&last]).take(5).filter_map(petition_id).collect();
+            let ids: Vec<String> = found
+                .iter()
+                .chain([&last])
+                .take(5)
+                .map(|(petition, _)| petition.id.to_string())
+                .collect();
             Err(Failure::refused(format!(
                 "`{prefix}` matches {count} requests, including {}: give more digits",
                 ids.join(", ")
             )))
         }
-    }
-}
-
-fn petition_id(answer: &ProposalAnswer) -> Option<String> {
-    match answer {
-        ProposalAnswer::Petition(petition, _) => Some(petition.id.to_string()),
-        _ => None,
     }
 }
 
@@ -194,7 +186,7 @@ pub(crate) fn find_sent_by_prefix(
     page: &Governance,
     prefix: &str,
     now: Timestamp,
-) -> Result<Vec<ProposalAnswer>, Failure> {
+) -> Result<Vec<SignedPetition>, Failure> {
     let rows = exclude_inbox_petitions(
         node,
         outbox::find_and_poll_soon(node, &page.page().id(), prefix)?,
@@ -271,7 +263,7 @@ pub(crate) fn decline_petition(
     node: &Node,
     refusal: &Rdata,
     now: Timestamp,
-) -> Result<ProposalAnswer, Failure> {
+) -> Result<SignedPetition, Failure> {
     let (page, row) = inbox::record_refusal(node, &refusal.0, now)?;
     report_inbox_petition(node, &page, &row.petition, now)
 }
@@ -280,7 +272,7 @@ pub(crate) fn decline_petition(
 pub(crate) fn withdraw_request(
     node: &Node,
     withdrawals: &[Rdata],
-) -> Result<ProposalAnswer, Failure> {
+) -> Result<SignedPetition, Failure> {
     let now = node.timestamp();
     let mut last = None;
 
@@ -383,7 +375,7 @@ fn report_inbox_petition(
     page: &Governance,
     petition: &Petition,
     now: Timestamp,
-) -> Result<ProposalAnswer, Failure> {
+) -> Result<SignedPetition, Failure> {
     let request = inbox::find_request(node, page, &petition.id(), now)?;
     let report = report_inbox_request(
         node,
@@ -391,7 +383,7 @@ fn report_inbox_petition(
         &request.ok_or_else(|| petition_gone_error(petition))?,
         now,
     )?;
-    Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
+    Ok((report, Rdata(petition.bytes().into())))
 }
 
 /// The same for a petition in an outbox.
@@ -400,14 +392,14 @@ fn report_outbox_petition(
     page: &TargetPage,
     petition: &Petition,
     now: Timestamp,
-) -> Result<ProposalAnswer, Failure> {
+) -> Result<SignedPetition, Failure> {
     let request =
         outbox::find_request(node, petition)?.ok_or_else(|| petition_gone_error(petition))?;
     let report = match page {
         TargetPage::Whole(page) => report_sent_request(page, &request, now),
         TargetPage::Light(copy) => light::report_sent_request(copy, &request, now),
     };
-    Ok(ProposalAnswer::Petition(Box::new(report), Rdata(petition.bytes().into())))
+    Ok((report, Rdata(petition.bytes().into())))
 }
 
 fn petition_gone_error(petition: &Petition) -> ProposalError {

@@ -13,13 +13,10 @@ mod equal_grants;
 mod next_seal;
 mod renames;
 
-use super::{Api, references::NameReferences};
+use super::{Api, references::NameReferences, registry::Handlers};
 use crate::{
-    api::{
-        error::plan::PlanError,
-        plan::{PageToChange, PlanAnswer, PlanRequest},
-        request::Failure,
-    },
+    api::{error::plan::PlanError, plan::PageToChange, request::Failure},
+    control::calls::plan as calls,
     governance::{
         Governance, State, agenda,
         operation::Register,
@@ -41,75 +38,67 @@ use crate::{
     },
 };
 
-pub(super) fn handle(api: Api<'_>, request: PlanRequest) -> Result<PlanAnswer, Failure> {
-    let node = api.node;
-    Ok(match request {
-        PlanRequest::Page(selector, key) => {
-            PlanAnswer::Place(locate_named_page(api, selector, key)?)
-        }
-        PlanRequest::PageOf(name) => {
-            api.fetch_linked_pages(&name.to_string())?;
-            let (page, _) = find_page_and_owner(node, &name)?;
-            PlanAnswer::Place(describe_target_page(
-                api,
-                &page,
-                node.name_selector(page.page()),
-                None,
-            ))
-        }
-        PlanRequest::OpenNames(page, author) => PlanAnswer::Names(
-            entries::names_with_open_changes(&require_stored_page(node, &page)?, &author),
-        ),
-        PlanRequest::Entries(page, author, owners) => {
-            let page = require_stored_page(node, &page)?;
-            let stranded = agenda::stranded_operations(&page);
-            let draft = |owner| entries::draft_entry(&page, &stranded, author, owner);
-            PlanAnswer::Entries(owners.iter().map(draft).collect())
-        }
-        PlanRequest::RestOfBatches { page, author, replaced } => {
-            PlanAnswer::Rest(entries::find_remaining_batch_parts(
-                &require_stored_page(node, &page)?,
-                &author,
-                &replaced,
-            ))
-        }
-        PlanRequest::OpenRename { page, author, owner } => PlanAnswer::OpenRename(
-            renames::find_open_rename(&require_stored_page(node, &page)?, &author, &owner),
-        ),
-        PlanRequest::RowsToReplace { page, author, replaced, moved } => PlanAnswer::Ids(
-            require_stored_page(node, &page)?.replacement_ballot_rows(&author, &replaced, &moved),
-        ),
-        PlanRequest::OutdatedGrants(page, author) => {
-            PlanAnswer::Ids(outdated_grants(node, &require_stored_page(node, &page)?, &author))
-        }
-        PlanRequest::EqualGrants(voters) => {
-            PlanAnswer::EqualGrants(equal_grants::list_owed_votes(node, &voters))
-        }
-        PlanRequest::AddedTypes { page, author, proposal } => {
-            PlanAnswer::AddedTypes(entries::find_types_added_by(node, &page, &author, proposal))
-        }
-        PlanRequest::NextSeal(page, author) => PlanAnswer::NextSeal(next_seal::assess_next_seal(
-            api,
-            &require_stored_page(node, &page)?,
-            &author,
-        )),
-        PlanRequest::References(page, targets) => {
-            let references = NameReferences::from_page(&require_stored_page(node, &page)?);
-            let found = targets.iter().flat_map(|target| references.find_by_target(target));
-            PlanAnswer::References(found.cloned().collect())
-        }
-        PlanRequest::ReferencesToMove(page, author, targets) => PlanAnswer::ReferencesToMove(
-            list_references_to_move(&require_stored_page(node, &page)?, author, &targets),
-        ),
-        PlanRequest::HiddenNames { page, origin, mut owners } => {
-            let page = node.page(&page);
-            owners.retain(|owner| is_hidden(node, page.as_ref(), &origin, owner));
-            PlanAnswer::Names(owners)
-        }
-        PlanRequest::Write(page, changes) => {
-            PlanAnswer::Ids(write_with_name_key(node, &page, &changes)?)
-        }
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::LocatePage { page, key }| locate_named_page(cx.api, page, key));
+    handlers.add(|cx, calls::LocateName { name }| {
+        cx.api.fetch_linked_pages(&name.to_string())?;
+        let (page, _) = find_page_and_owner(cx.node, &name)?;
+        Ok(describe_target_page(cx.api, &page, cx.node.name_selector(page.page()), None))
+    });
+    handlers.add(|cx, calls::DraftEntries { page, author, owners }| {
+        let page = require_stored_page(cx.node, &page)?;
+        let stranded = agenda::stranded_operations(&page);
+        Ok(owners
+            .iter()
+            .map(|owner| entries::draft_entry(&page, &stranded, author, owner))
+            .collect())
+    });
+    handlers.add(|cx, calls::AssessNextSeal { page, author }| {
+        Ok(next_seal::assess_next_seal(cx.api, &require_stored_page(cx.node, &page)?, &author))
+    });
+    handlers.add(|cx, calls::ListReferences { page, targets }| {
+        let references = NameReferences::from_page(&require_stored_page(cx.node, &page)?);
+        Ok(targets.iter().flat_map(|target| references.find_by_target(target)).cloned().collect())
+    });
+    handlers.add(|cx, calls::ListReferencesToMove { page, author, targets }| {
+        Ok(list_references_to_move(&require_stored_page(cx.node, &page)?, author, &targets))
+    });
+    handlers.add(|cx, calls::SelectHiddenNames { page, origin, mut owners }| {
+        let page = cx.node.page(&page);
+        owners.retain(|owner| is_hidden(cx.node, page.as_ref(), &origin, owner));
+        Ok(owners)
+    });
+    handlers.add(|cx, calls::WriteEntries { page, changes }| {
+        write_with_name_key(cx.node, &page, &changes)
+    });
+
+    register_open_change_calls(handlers);
+}
+
+/// The calls about the changes that an author has open already.
+fn register_open_change_calls(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListOpenNames { page, author }| {
+        Ok(entries::names_with_open_changes(&require_stored_page(cx.node, &page)?, &author))
+    });
+    handlers.add(|cx, calls::ListRestOfBatches { page, author, replaced }| {
+        let page = require_stored_page(cx.node, &page)?;
+        Ok(entries::find_remaining_batch_parts(&page, &author, &replaced))
+    });
+    handlers.add(|cx, calls::FindOpenRename { page, author, owner }| {
+        Ok(renames::find_open_rename(&require_stored_page(cx.node, &page)?, &author, &owner))
+    });
+    handlers.add(|cx, calls::ListRowsToReplace { page, author, replaced, moved }| {
+        Ok(require_stored_page(cx.node, &page)?.replacement_ballot_rows(&author, &replaced, &moved))
+    });
+    handlers.add(|cx, calls::ListOutdatedGrants { page, author }| {
+        Ok(outdated_grants(cx.node, &require_stored_page(cx.node, &page)?, &author))
+    });
+    handlers.add(|cx, calls::ListEqualGrants { voters }| {
+        Ok(equal_grants::list_owed_votes(cx.node, &voters))
+    });
+    handlers.add(|cx, calls::ListAddedTypes { page, author, proposal }| {
+        Ok(entries::find_types_added_by(cx.node, &page, &author, proposal))
+    });
 }
 
 fn require_stored_page(node: &Node, page: &Id) -> Result<Governance, Failure> {

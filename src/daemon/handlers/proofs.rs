@@ -2,18 +2,16 @@
 
 use std::time::Duration;
 
-use super::{Api, link_requests, link_seals, survey::NodeSurvey};
+use super::{Api, link_requests, link_seals, registry::Handlers, survey::NodeSurvey};
 use crate::{
     api::{
         error::claim::ClaimError,
         problem::{InternalProblem, Problem},
         request::{Failure, PageSelector},
-        trust::{
-            HistoryGapCause, KnownSealComparison, TrustAnswer, TrustFault, TrustProblem,
-            TrustRequest,
-        },
+        trust::{HistoryGapCause, KnownSealComparison, TrustFault, TrustProblem},
     },
     clock,
+    control::calls::trust as calls,
     dns::Lacking,
     governance::{
         Governance,
@@ -36,36 +34,26 @@ use crate::{
 /// The pause between two comparisons while a person waits (choice: the inviting node may still be connecting).
 const COMPARISON_PAUSE: Duration = Duration::from_millis(500);
 
-pub(super) fn handle(
-    api: Api<'_>,
-    request: TrustRequest,
-    progress: Progress,
-) -> Result<TrustAnswer, Failure> {
-    let node = api.node;
-    Ok(match request {
-        TrustRequest::KnownSeal(page) => TrustAnswer::KnownSeal(known_seals::advertised_seal(
-            node,
-            &node.select(&page)?.page().id(),
-        )),
-        TrustRequest::Offer(page, known) => {
-            TrustAnswer::Offered(offer_known_seal(api, &page, known, progress)?)
-        }
-        TrustRequest::Switch(page, known) => {
-            switch_to_known_history(api, page, known, progress)?;
-            TrustAnswer::Switched
-        }
-        TrustRequest::Holes(page) => {
-            TrustAnswer::Holes(LogHoles::read(node, &node.select(&page)?.page().id())?.list)
-        }
-        TrustRequest::NewerLink(page) => TrustAnswer::NewerLink(
-            link_seals::build_link_with_newer_seal(node, &node.select(&page)?),
-        ),
-        TrustRequest::DueLinks => TrustAnswer::DueLinks(link_requests::list_due_links(node)?),
-        TrustRequest::NoteAsked(page, known) => {
-            link_requests::record_requested_seal(node, &page, known)?;
-            TrustAnswer::Noted
-        }
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ReadKnownSeal { page }| {
+        Ok(known_seals::advertised_seal(cx.node, &cx.node.select(&page)?.page().id()))
+    });
+    handlers.add(|cx, calls::OfferKnownSeal { page, known }| {
+        offer_known_seal(cx.api, &page, known, cx.progress)
+    });
+    handlers.add(|cx, calls::SwitchHistory { page, known }| {
+        switch_to_known_history(cx.api, page, known, cx.progress)
+    });
+    handlers.add(|cx, calls::ListHistoryGaps { page }| {
+        Ok(LogHoles::read(cx.node, &cx.node.select(&page)?.page().id())?.list)
+    });
+    handlers.add(|cx, calls::BuildNewerLink { page }| {
+        Ok(link_seals::build_link_with_newer_seal(cx.node, &cx.node.select(&page)?))
+    });
+    handlers.add(|cx, calls::ListDueLinks| link_requests::list_due_links(cx.node));
+    handlers.add(|cx, calls::MarkSealRequested { page, known }| {
+        link_requests::record_requested_seal(cx.node, &page, known)
+    });
 }
 
 fn offer_known_seal(

@@ -1,60 +1,120 @@
 //! Handles the requests about proposals, petitions and the inbox.
 
-use super::{Api, hooks::ReviewHooks, petitions, proposal_list};
+use super::{
+    Api, admissions, effect, hooks::ReviewHooks, link_checks, open_already, petitions,
+    proposal_list, registry::Handlers, statements, undo,
+};
 use crate::{
     api::{
         change::OperationSubject,
-        decisions::{ProposalAnswer, ProposalRequest},
         inbox::Inbox,
         proposal::{Proposal, ProposalList, all_proposals_mut},
-        request::{Failure, PageSelector},
+        request::Failure,
     },
+    control::calls,
     governance::Governance,
     hooks::Features,
     id::Id,
+    node::petitions::{early, inbox},
     text::change::diff,
 };
 
-pub(super) fn handle(api: Api<'_>, request: ProposalRequest) -> Result<ProposalAnswer, Failure> {
-    let node = api.node;
-    let now = api.node.timestamp();
-    let listed = |page: PageSelector,
-                  list: &dyn Fn(&Governance) -> Result<ProposalList, Failure>| {
-        let page = node.select(&page)?;
-        add_change_details(api, &page, list(&page)?)
-    };
-    Ok(match request {
-        ProposalRequest::List { page, all, after } => {
-            ProposalAnswer::List(listed(page, &|page| {
-                Ok(proposal_list::list_proposals(api, page, all, after))
-            })?)
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListProposals { page, all, after }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        add_change_details(cx.api, &page, proposal_list::list_proposals(cx.api, &page, all, after))
+    });
+    handlers.add(|cx, calls::FindProposal { page, prefix }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        let found = proposal_list::find_proposal_by_prefix(cx.api, &page, &prefix)?;
+        add_change_details(cx.api, &page, found)
+    });
+    handlers.add(|cx, calls::FindBatch { page, prefix }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        let found = proposal_list::find_full_batch_by_prefix(cx.api, &page, &prefix)?;
+        add_change_details(cx.api, &page, found)
+    });
+    handlers.add(|cx, calls::ReadInbox { key }| {
+        Ok(add_site_files(cx.api, cx.api.list_inbox(key, cx.node.timestamp())?))
+    });
+    handlers.add(|cx, calls::ReadEffect { page, prefix, after }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        effect::report_effect(cx.node, &page, &prefix, after, cx.progress)
+    });
+    handlers.add(|cx, calls::PlanLatestUndo { page, authors }| {
+        if let Some(page) = &page {
+            cx.api.fetch_linked_pages(page)?;
         }
-        ProposalRequest::Find { page, prefix } => ProposalAnswer::Found(listed(page, &|page| {
-            proposal_list::find_proposal_by_prefix(api, page, &prefix)
-        })?),
-        ProposalRequest::Batch { page, prefix } => ProposalAnswer::Found(listed(page, &|page| {
-            proposal_list::find_full_batch_by_prefix(api, page, &prefix)
-        })?),
-        ProposalRequest::Inbox { key } => {
-            ProposalAnswer::Inbox(add_site_files(api, api.list_inbox(key, now)?))
-        }
-        ProposalRequest::Ask { petition } => petitions::submit_petition(node, &petition, now)?,
-        ProposalRequest::Refuse { refusal } => petitions::decline_petition(node, &refusal, now)?,
-        ProposalRequest::Petition { prefix } => petitions::find_by_prefix(node, &prefix, now)?,
-        ProposalRequest::Petitions { page, all } => {
-            let page = node.select(&page)?;
-            let mut list = petitions::list_for_page(node, &page, all, now)?;
-            super::link_checks::check_requested_links(api, &page, &mut list.petitions);
-            ProposalAnswer::Petitions(list)
-        }
-        ProposalRequest::DraftRequest { page, author, owners } => ProposalAnswer::RequestDraft(
-            petitions::prepare_request_draft(api, &page, author, &owners)?,
-        ),
-        ProposalRequest::FetchForRequest { name, page } => {
-            ProposalAnswer::Fetched(petitions::light::fetch_page_for_request(api, name, page)?)
-        }
-        ProposalRequest::OwnPetitions => ProposalAnswer::Petitions(petitions::list_own(node, now)?),
-    })
+        undo::find_latest_undoable(cx.api, page.as_deref(), &authors, cx.progress)
+    });
+    handlers.add(|cx, calls::PlanUndo { page, id }| {
+        undo::by_id(cx.api, &cx.node.select(&page.to_string())?, id, cx.progress)
+    });
+    handlers.add(|cx, calls::FindEqualOperations { page, changes }| {
+        Ok(open_already::find_equal_open_operations(&cx.node.select(&page)?, &changes))
+    });
+    handlers.add(|cx, calls::ListAdmissions { page }| {
+        Ok(admissions::list_open_admissions(&cx.api.select_or_fetch_page(&page)?))
+    });
+    handlers.add(|cx, calls::FindBatchToApprove { page, newcomer }| {
+        Ok(cx.api.select_or_fetch_page(&page)?.batch_to_approve(&newcomer))
+    });
+
+    register_statement_calls(handlers);
+    register_petition_calls(handlers);
+}
+
+fn register_statement_calls(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::PrepareDraft { page, author, owners, slots }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        statements::prepare_draft(cx.node, &page, author, &owners, slots)
+    });
+    handlers.add(|cx, calls::PrepareDrafts { authors }| {
+        Ok(statements::prepare_drafts(cx.api, authors))
+    });
+    handlers.add(|cx, calls::SubmitStatements { statements: signed }| {
+        let verified = statements::verify_statements(cx.node, &signed)?;
+        Ok(cx.node.try_submit(&verified)?.map_err(Box::new))
+    });
+    handlers.add(|cx, calls::TakeUpPetition { petition, statements: signed }| {
+        let verified = statements::verify_statements(cx.node, &signed)?;
+        let result = inbox::try_propose_petition(cx.node, &petition, &verified, cx.node.now())?;
+        Ok(result.map_err(Box::new))
+    });
+}
+
+fn register_petition_calls(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::PrepareRequestDraft { page, author, owners }| {
+        cx.api.fetch_linked_pages(&page)?;
+        petitions::prepare_request_draft(cx.api, &page, author, &owners)
+    });
+    handlers.add(|cx, calls::FetchForRequest { name, page }| {
+        petitions::light::fetch_page_for_request(cx.api, name, page)
+    });
+    handlers.add(|cx, calls::SendPetition { petition }| {
+        Ok(petitions::submit_petition(cx.node, &petition, cx.node.timestamp())?.0)
+    });
+    handlers.add(|cx, calls::SendPetitionOnArrival { petition }| {
+        early::store_join_request(cx.node, &petition.0)
+    });
+    handlers.add(|cx, calls::RefusePetition { refusal }| {
+        Ok(petitions::decline_petition(cx.node, &refusal, cx.node.timestamp())?.0)
+    });
+    handlers.add(|cx, calls::WithdrawRequest { withdrawals }| {
+        Ok(petitions::withdraw_request(cx.node, &withdrawals)?.0)
+    });
+    handlers.add(|cx, calls::FindPetition { prefix }| {
+        petitions::find_by_prefix(cx.node, &prefix, cx.node.timestamp())
+    });
+    handlers.add(|cx, calls::ListPetitions { page, all }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        let mut list = petitions::list_for_page(cx.node, &page, all, cx.node.timestamp())?;
+        link_checks::check_requested_links(cx.api, &page, &mut list.petitions);
+        Ok(list)
+    });
+    handlers.add(|cx, calls::ListOwnPetitions| {
+        Ok(petitions::list_own(cx.node, cx.node.timestamp())?.petitions)
+    });
 }
 
 /// Completes a list with the records that ended proposals replaced, and with the files of sites.

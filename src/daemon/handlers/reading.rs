@@ -1,7 +1,7 @@
 //! Reads the contents of a page in parts.
 
 use crate::{
-    api::request::{Answer, PageSelector},
+    api::{page::PageEntriesChunk, request::PageSelector},
     governance::{Governance, Ratified},
     limits::CONTROL_PART_BYTES,
     page::{
@@ -52,7 +52,7 @@ impl PageContentsCursor {
     }
 
     /// The next part.
-    pub(crate) fn read_next_part(&mut self) -> Answer {
+    pub(crate) fn read_next_part(&mut self) -> PageEntriesChunk {
         let mut entries = Vec::new();
         let mut refused = Vec::new();
         let mut bytes = 0;
@@ -72,10 +72,7 @@ impl PageContentsCursor {
             entries.push((owner.clone(), sets));
             self.next += 1;
         }
-        let name = self.name.clone();
-        let serial = self.serial;
-        let more = !self.is_done();
-        Answer::Contents { name, serial, entries, refused, more }
+        PageEntriesChunk { name: self.name.clone(), serial: self.serial, entries, refused }
     }
 
     /// Whether there is no further part.

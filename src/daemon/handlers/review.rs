@@ -34,6 +34,7 @@ use super::{
     petitions,
     quorum::NodeAttendance,
     references::NameReferences,
+    registry::Handlers,
 };
 use crate::{
     api::{
@@ -42,13 +43,14 @@ use crate::{
             VoterWarning, WithdrawalKind,
         },
         links::{CheckedLink, KnownSealChange, LinkCheck, NewLink},
-        request::{Answer, ChangeReviewAnswer, Failure},
-        review::{ReplacedKey, ReviewAnswer, ReviewRequest},
+        request::Failure,
+        review::{ReplacedKey, ReviewPayload, TimelinePayload},
         sentence::ChangeReview,
     },
+    control::calls,
     governance::{
-        Governance, Proposal, State,
-        agenda::{self, AgendaItem},
+        Governance, Proposal, State, agenda,
+        agenda::AgendaItem,
         ballot::{Ballot, Choice},
         history::Outcome,
         operation,
@@ -71,29 +73,65 @@ use crate::{
 };
 use power::PowerHistogram;
 
-/// Responds with data, or with sentences if the data does not fit into a message. Sentences have a bounded size.
-pub(super) fn respond(api: Api<'_>, request: ReviewRequest) -> Result<Answer, Failure> {
-    let changes = collect_changes(api, request)?;
-    if fits_message(&changes) {
-        return Ok(Answer::Changes(changes));
-    }
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ReviewChanges { page, ids, viewers }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        Ok(pack_reviews(describe_changes(cx.api, &page, ids, &admit_keys(viewers)?)?))
+    });
+    handlers.add(|cx, calls::ReviewBatch { page, batch, from, count }| {
+        let page = cx.node.select(&page)?;
+        let mut describer = ChangeDescriber::new(cx.api, &page);
+        let statement = describer.find_statement(&batch);
+        let ids = statement.as_ref().and_then(Statement::as_batch).map(|batch| &batch.operations);
+        let ids = ids.ok_or_else(|| Failure::not_found("this page has no such batch"))?;
 
-    Ok(Answer::Review(match changes {
-        ReviewAnswer::Reviews(changes) => ReviewAnswer::Reviews(ChangeReview::all(changes)),
-        ReviewAnswer::Members { reviews, total } => {
-            ReviewAnswer::Members { reviews: ChangeReview::all(reviews), total }
-        }
-        ReviewAnswer::Timeline(timeline) => ReviewAnswer::Timeline(timeline.described()),
-        changes => return Ok(Answer::Changes(changes)),
-    }))
+        let part: Vec<Id> = ids.iter().skip(from).take(count.min(REVIEWS_MAX)).copied().collect();
+        Ok((pack_reviews(describer.describe_all(&part, &[])?), ids.len()))
+    });
+    handlers.add(|cx, calls::CountWaiting { viewers }| {
+        count_waiting_items(cx.api, &admit_keys(viewers)?)
+    });
+    handlers.add(|cx, calls::ListVotedProposals { viewers }| {
+        past::list_voted_proposals(cx.api, &admit_keys(viewers)?)
+    });
+    handlers.add(|cx, calls::ReadTimeline { page, below, count, is_recent }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        let timeline = past::build_timeline(cx.api, &page, below, count, is_recent)?;
+        Ok(match fits_message(&timeline) {
+            true => TimelinePayload::Data(timeline),
+            false => TimelinePayload::Sentences(timeline.described()),
+        })
+    });
+    handlers.add(|cx, calls::FindRequestedEdit { page, petition }| {
+        let page = cx.node.select(&page.to_string())?;
+        let row = inbox::find_by_prefix(cx.node, &page.page().id(), &petition.to_string())?.pop();
+        let row = row.ok_or_else(|| Failure::not_found("this node has no such request"))?;
+
+        let edit = requested::find_requested_edit(cx.node, &page, &row);
+        Ok(edit.ok_or_else(|| requested::ambiguous_petition_error(&row).message))
+    });
+
+    timeline::register(handlers);
 }
 
-pub(super) fn fits_message(data: &impl Serialize) -> bool {
+pub(super) fn admit_keys(keys: Vec<RawKey>) -> Result<Vec<PublicKey>, Failure> {
+    keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
+}
+
+/// Sentences replace data that does not fit into a message, because they have a bounded size.
+pub(super) fn pack_reviews(changes: Vec<ChangeDetails>) -> ReviewPayload {
+    match fits_message(&changes) {
+        true => ReviewPayload::Data(changes),
+        false => ReviewPayload::Sentences(ChangeReview::all(changes)),
+    }
+}
+
+fn fits_message(data: &impl Serialize) -> bool {
     rmp_serde::to_vec_named(data).is_ok_and(|bytes| bytes.len() < CONTROL_MESSAGE_BYTES_MAX / 2)
 }
 
 /// Describes operations, batches, ballots and petitions. Unknown ids are left out.
-pub(super) fn describe_changes(
+pub(crate) fn describe_changes(
     api: Api<'_>,
     page: &Governance,
     mut ids: Vec<Id>,
@@ -101,53 +139,6 @@ pub(super) fn describe_changes(
 ) -> Result<Vec<ChangeDetails>, Failure> {
     ids.truncate(REVIEWS_MAX);
     ChangeDescriber::new(api, page).describe_with_details(&ids, viewers)
-}
-
-/// The data for a request.
-pub(crate) fn collect_changes(
-    api: Api<'_>,
-    request: ReviewRequest,
-) -> Result<ChangeReviewAnswer, Failure> {
-    let keys = |keys: Vec<RawKey>| -> Result<Vec<PublicKey>, Failure> {
-        keys.into_iter().map(|key| PublicKey::admit(key).map_err(Failure::refused)).collect()
-    };
-    Ok(match request {
-        ReviewRequest::Describe { page, ids, viewers } => {
-            let page = api.node.select(&page)?;
-            ReviewAnswer::Reviews(describe_changes(api, &page, ids, &keys(viewers)?)?)
-        }
-        ReviewRequest::Members { page, batch, from, count } => {
-            let page = api.node.select(&page)?;
-            let mut reviewer = ChangeDescriber::new(api, &page);
-            let statement = reviewer.find_statement(&batch);
-            let ids =
-                statement.as_ref().and_then(Statement::as_batch).map(|batch| &batch.operations);
-            let ids = ids.ok_or_else(|| Failure::not_found("this page has no such batch"))?;
-            let part: Vec<Id> =
-                ids.iter().skip(from).take(count.min(REVIEWS_MAX)).copied().collect();
-            ReviewAnswer::Members { reviews: reviewer.describe_all(&part, &[])?, total: ids.len() }
-        }
-        ReviewRequest::Waiting { viewers } => {
-            ReviewAnswer::Waiting(count_waiting_items(api, &keys(viewers)?)?)
-        }
-        ReviewRequest::Voted { viewers } => {
-            ReviewAnswer::Voted(past::list_voted_proposals(api, &keys(viewers)?)?)
-        }
-        ReviewRequest::Timeline { page, below, count, is_recent } => {
-            let page = api.node.select(&page)?;
-            ReviewAnswer::Timeline(past::build_timeline(api, &page, below, count, is_recent)?)
-        }
-        ReviewRequest::Requested { page, petition } => {
-            let page = api.node.select(&page.to_string())?;
-            let row =
-                inbox::find_by_prefix(api.node, &page.page().id(), &petition.to_string())?.pop();
-            let row = row.ok_or_else(|| Failure::not_found("this node has no such request"))?;
-            let edit = requested::find_requested_edit(api.node, &page, &row);
-            ReviewAnswer::Requested(
-                edit.ok_or_else(|| requested::ambiguous_petition_error(&row).message),
-            )
-        }
-    })
 }
 
 /// The current pages in which one of these keys takes part, each with its participating keys.

@@ -8,17 +8,18 @@ use super::{
     Api,
     grants::presence_of,
     quorum::{NodeAttendance, SeatAvailability, find_unsealed_signing_node},
+    registry::Handlers,
     survey::NodeSurvey,
 };
 use crate::{
     api::{
         problem::{InternalProblem, Problem},
-        request::Failure,
         seats::{
-            NodePower, OwnSeatLoan, SeatAnswer, SeatLoanObstacle, SeatLoanPreview, SeatLoanProblem,
-            SeatOverview, SeatProblem, SeatRequest,
+            NodePower, OwnSeatLoan, SeatLoanObstacle, SeatLoanPreview, SeatLoanProblem,
+            SeatOverview, SeatProblem,
         },
     },
+    control::calls::seats as calls,
     governance::{
         Governance,
         lent_seats::{NodeSeats, SeatRow, SingleNodeRisk},
@@ -36,34 +37,24 @@ const SMALL_CLUB_MAX: usize = 3;
 /// The most nodes that are named in one list (choice: more than can hold over 30 % each).
 const NODES_NAMED_MAX: usize = 4;
 
-pub(super) fn handle(api: Api<'_>, request: SeatRequest) -> Result<SeatAnswer, Failure> {
-    Ok(match request {
-        SeatRequest::Preview { page, lender, delegate } => SeatAnswer::Preview(Box::new(
-            preview_seat_loan(api, &api.select_or_fetch_page(&page)?, lender, delegate),
-        )),
-        SeatRequest::Overview { page, own } => SeatAnswer::Overview(Box::new(build_overview(
-            api,
-            &api.select_or_fetch_page(&page)?,
-            &own,
-        ))),
-        SeatRequest::Departure { page, members, lends_to, loss } => {
-            let page = api.select_or_fetch_page(&page)?;
-            let members = members.into_iter().collect_tree();
-            SeatAnswer::Departure(departure::preview_departure(
-                api,
-                &page,
-                members,
-                lends_to.as_deref(),
-                loss,
-            ))
-        }
-        SeatRequest::AcceptForkRisk { page } => SeatAnswer::ForkRiskAccepted(
-            api.node.accept_fork_risk(&api.select_or_fetch_page(&page)?.page().id())?,
-        ),
-        SeatRequest::Vanished { page, author } => SeatAnswer::Vanished(
-            departure::list_gone_members(api, &api.select_or_fetch_page(&page)?, author),
-        ),
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::PreviewSeatLoan { page, lender, delegate }| {
+        Ok(preview_seat_loan(cx.api, &cx.api.select_or_fetch_page(&page)?, lender, delegate))
+    });
+    handlers.add(|cx, calls::ListSeats { page, own }| {
+        Ok(build_overview(cx.api, &cx.api.select_or_fetch_page(&page)?, &own))
+    });
+    handlers.add(|cx, calls::PreviewDeparture { page, members, lends_to, loss }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        let members = members.into_iter().collect_tree();
+        Ok(departure::preview_departure(cx.api, &page, members, lends_to.as_deref(), loss))
+    });
+    handlers.add(|cx, calls::AcceptForkRisk { page }| {
+        cx.node.accept_fork_risk(&cx.api.select_or_fetch_page(&page)?.page().id())
+    });
+    handlers.add(|cx, calls::ListVanishedMembers { page, author }| {
+        Ok(departure::list_gone_members(cx.api, &cx.api.select_or_fetch_page(&page)?, author))
+    });
 }
 
 /// The problems that concern all members of a page.

@@ -9,17 +9,21 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
-use super::{Api, quorum::NodeAttendance, silent_voters};
+use super::{
+    Api, light_successors, quorum::NodeAttendance, reader_news, registry::Handlers, silent_voters,
+    stops,
+};
 use crate::{
     api::{
         error::page::PageError,
         request::Failure,
         shares::PowerShares,
         successors::{
-            StoredSuccessor, Succession, Successor, SuccessorAnswer, SuccessorComparison,
-            SuccessorDetailLevel, SuccessorRequest, TruncatedList,
+            StoredSuccessor, Succession, Successor, SuccessorComparison, SuccessorDetailLevel,
+            TruncatedList,
         },
     },
+    control::calls::successors as calls,
     governance::{
         Governance, machines::MachineList, seal::quorum, statement::Statement,
         successors::EndorsedPage,
@@ -39,96 +43,95 @@ const ALL_ITEMS_MAX: usize = 1000;
 /// The most pages in a list (choice: far more than a person is in).
 const PAGES_MAX: usize = 32;
 
-pub(super) fn handle(api: Api<'_>, request: SuccessorRequest) -> Result<SuccessorAnswer, Failure> {
-    if let Some(answer) = super::light_successors::handle(api, &request)? {
-        return Ok(answer);
-    }
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ReadSuccession { page: selector, keys, detail }| {
+        let page = cx.node.select(&selector);
+        if page.is_err()
+            && let Some(copy) = cx.node.select_light_copy(&selector)
+        {
+            return Ok(light_successors::fetch_succession(cx.api, &copy));
+        }
+        Ok(report_succession(cx.api, &resolve_predecessor(cx.node, page?), &keys, detail))
+    });
+    handlers.add(|cx, calls::ListSuccessions { keys, detail }| {
+        Ok(list_successions(cx.api, &keys, detail))
+    });
+    handlers.add(|cx, calls::ListNonCurrentPages| Ok(list_non_current_pages(cx.node)));
+    handlers.add(|cx, calls::ListSuccessorNews { keys }| {
+        Ok(reader_news::list_successor_news(cx.api, &keys))
+    });
+    handlers.add(|cx, calls::FindEqualSuccessor { page, renewal }| {
+        let page = require_stored_page(cx.node, page)?;
+        Ok(find_equal_successor(cx.node, &page, &require_stored_page(cx.node, renewal)?))
+    });
 
-    let node = api.node;
-    match request {
-        SuccessorRequest::ReaderNews { keys } => {
-            return Ok(SuccessorAnswer::ReaderNews(super::reader_news::list_successor_news(
-                api, &keys,
-            )));
+    register_renewal_checks(handlers);
+    register_choices(handlers);
+}
+
+/// The calls by which a client decides whether a page may be renewed, and with whom.
+fn register_renewal_checks(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListAbleMembers { page }| {
+        let old = require_stored_page(cx.node, page)?;
+        let active = recently_active_members(cx.api, &old).into_iter();
+        Ok(active.filter(|key| signs_with_own_node(&old, key)).collect())
+    });
+    handlers.add(|cx, calls::ListLastHeard { page, members }| {
+        let page = require_stored_page(cx.node, page)?;
+        let attendance = NodeAttendance::collect(cx.api);
+        Ok(members.iter().map(|member| attendance.member_last_seen(&page, member)).collect())
+    });
+    handlers.add(|cx, calls::IsSealOverdue { page }| {
+        Ok(stops::is_seal_overdue(cx.node, &require_stored_page(cx.node, page)?))
+    });
+    handlers.add(|cx, calls::IsLockedBySilence { page }| {
+        let turnout = silent_voters::turnout(cx.node, &require_stored_page(cx.node, page)?);
+        Ok(turnout.is_some_and(|turnout| turnout.is_locked))
+    });
+    handlers.add(|cx, calls::ListInactiveMembers { page }| {
+        Ok(inactive_members(cx.api, &require_stored_page(cx.node, page)?))
+    });
+}
+
+/// The calls by which a user takes or declines a successor.
+fn register_choices(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::FetchSuccessor { page, successor }| {
+        if cx.node.light_copy(&page).is_some() {
+            return light_successors::fetch_successor(cx.api, page, successor);
         }
-        SuccessorRequest::Show { page, keys, detail } => {
-            let page = resolve_predecessor(node, node.select(&page)?);
-            return Ok(SuccessorAnswer::Successions(vec![report_succession(
-                api, &page, &keys, detail,
-            )]));
+        let old = require_stored_page(cx.node, page)?;
+        let fetch =
+            || cx.api.peers().is_some_and(|peers| peers.fetch_successor(old.page(), successor));
+        Ok(cx.node.page(&successor).is_some() || fetch())
+    });
+    handlers.add(|cx, calls::SwitchToSuccessor { page, successor }| {
+        let Some(successor) = successor else {
+            return cx.node.switch_back_to_old_page(require_stored_page(cx.node, page)?.page());
+        };
+        if let Some(copy) = cx.node.light_copy(&page) {
+            return light_successors::switch_to_successor(cx.node, &copy, successor);
         }
-        SuccessorRequest::List { keys, detail } => {
-            return Ok(SuccessorAnswer::Successions(list_successions(api, &keys, detail)));
-        }
-        SuccessorRequest::Unlisted => {
-            return Ok(SuccessorAnswer::Unlisted(list_non_current_pages(node)));
-        }
-        SuccessorRequest::AbleMembers { page } => {
-            let old = require_stored_page(node, page)?;
-            let able = recently_active_members(api, &old)
-                .into_iter()
-                .filter(|key| signs_with_own_node(&old, key));
-            return Ok(SuccessorAnswer::AbleMembers(able.collect()));
-        }
-        SuccessorRequest::LastHeard { page, members } => {
-            let page = require_stored_page(node, page)?;
-            let attendance = NodeAttendance::collect(api);
-            let times = members.iter().map(|member| attendance.member_last_seen(&page, member));
-            return Ok(SuccessorAnswer::LastHeard(times.collect()));
-        }
-        SuccessorRequest::Equal { page, renewal } => {
-            return Ok(SuccessorAnswer::Equal(find_equal_successor(
-                node,
-                &require_stored_page(node, page)?,
-                &require_stored_page(node, renewal)?,
-            )));
-        }
-        SuccessorRequest::IsSealOverdue { page } => {
-            let is_overdue = super::stops::is_seal_overdue(node, &require_stored_page(node, page)?);
-            return Ok(SuccessorAnswer::IsSealOverdue(is_overdue));
-        }
-        SuccessorRequest::IsLockedBySilence { page } => {
-            let turnout = silent_voters::turnout(node, &require_stored_page(node, page)?);
-            let is_locked = turnout.is_some_and(|turnout| turnout.is_locked);
-            return Ok(SuccessorAnswer::IsLockedBySilence(is_locked));
-        }
-        SuccessorRequest::InactiveMembers { page } => {
-            let members = inactive_members(api, &require_stored_page(node, page)?);
-            return Ok(SuccessorAnswer::InactiveMembers(members));
-        }
-        SuccessorRequest::Fetch { page, successor } => {
-            let old = require_stored_page(node, page)?;
-            let fetch =
-                || api.peers().is_some_and(|peers| peers.fetch_successor(old.page(), successor));
-            return Ok(SuccessorAnswer::Fetched(node.page(&successor).is_some() || fetch()));
-        }
-        SuccessorRequest::MissedChanges { page } => {
-            let changes = node.missed_changes(&require_stored_page(node, page)?, ALL_ITEMS_MAX);
-            return Ok(SuccessorAnswer::MissedChanges(
-                changes.unwrap_or_else(|| TruncatedList::new([], 0)),
-            ));
-        }
-        SuccessorRequest::Switch { page, successor: Some(successor) } => {
-            node.switch_to_successor(
-                require_stored_page(node, page)?.page(),
-                require_stored_page(node, successor)?.page(),
-            )?;
-        }
-        SuccessorRequest::Switch { page, successor: None } => {
-            node.switch_back_to_old_page(require_stored_page(node, page)?.page())?;
-        }
-        SuccessorRequest::Decline { page, successor } => {
-            let endorsed = require_stored_page(node, page)?
-                .endorsed_successors()
-                .into_iter()
-                .find(|endorsed| endorsed.page == successor);
-            node.decline_successor(page, successor, endorsed.map_or(0, |endorsed| endorsed.power))?;
-        }
-        SuccessorRequest::DismissChanges { page } => {
-            node.dismiss_missed_changes(&require_stored_page(node, page)?)?;
-        }
-    }
-    Ok(SuccessorAnswer::Done)
+        let old = require_stored_page(cx.node, page)?;
+        cx.node.switch_to_successor(old.page(), require_stored_page(cx.node, successor)?.page())
+    });
+    handlers.add(|cx, calls::DeclineSuccessor { page, successor }| {
+        let endorsed = match cx.node.light_copy(&page) {
+            Some(_) => cx
+                .node
+                .endorsement_report(&page)
+                .map_or_default(|report| report.endorsed_successors(&page)),
+            None => require_stored_page(cx.node, page)?.endorsed_successors(),
+        };
+        let endorsed = endorsed.iter().find(|endorsed| endorsed.page == successor);
+        cx.node.decline_successor(page, successor, endorsed.map_or(0, |endorsed| endorsed.power))
+    });
+    handlers.add(|cx, calls::ListMissedChanges { page }| {
+        let changes = cx.node.missed_changes(&require_stored_page(cx.node, page)?, ALL_ITEMS_MAX);
+        Ok(changes.unwrap_or_else(|| TruncatedList::new([], 0)))
+    });
+    handlers.add(|cx, calls::DismissMissedChanges { page }| {
+        cx.node.dismiss_missed_changes(&require_stored_page(cx.node, page)?)
+    });
 }
 
 /// Identifies the name, records, roster and parameters with which a page was founded.

@@ -1,11 +1,9 @@
 //! Reports whether statements can leave this machine, and serves the export and import of trees and incremental bundles.
 
+use super::registry::Handlers;
 use crate::{
-    api::{
-        request::Failure,
-        transfer::{PageTransferAnswer, PageTransferRequest},
-        tree::PageStorageState,
-    },
+    api::tree::PageStorageState,
+    control::calls::transfer as calls,
     daemon::handlers::Api,
     id::Id,
     node::{known_seals, links::scan_linked_pages, visit},
@@ -17,61 +15,50 @@ use crate::{
 /// The attestations of one page in a file (choice: they fit in one message).
 const ATTESTATIONS_MAX: usize = 1024;
 
-pub(super) fn handle(
-    api: Api<'_>,
-    request: PageTransferRequest,
-) -> Result<PageTransferAnswer, Failure> {
-    let node = api.node;
-    Ok(match request {
-        PageTransferRequest::CutOff => {
-            PageTransferAnswer::CutOff(api.peers().and_then(PeersService::isolation_problem))
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::FindIsolation| {
+        Ok(cx.api.peers().and_then(PeersService::isolation_problem))
+    });
+    handlers.add(|cx, calls::ListHostAddresses| {
+        Ok(cx.api.peers().map(PeersService::addresses_for_presence))
+    });
+    handlers.add(|cx, calls::IsUnsent { page }| Ok(has_unsent_statements(cx.api, page)));
+    handlers.add(|cx, calls::ReadBranch { page }| {
+        let mut links = Vec::new();
+        for link in scan_linked_pages(&cx.node.select(&page.to_string())?) {
+            links.push((link.page, cx.node.linked_page_storage(&link) == PageStorageState::Whole));
         }
-        PageTransferRequest::HostAddresses => {
-            PageTransferAnswer::HostAddresses(api.peers().map(PeersService::addresses_for_presence))
-        }
-        PageTransferRequest::IsUnsent(id) => {
-            PageTransferAnswer::IsUnsent(has_unsent_statements(api, id))
-        }
-        PageTransferRequest::Branch(id) => {
-            let mut links = Vec::new();
-            for link in scan_linked_pages(&node.select(&id.to_string())?) {
-                links.push((link.page, node.linked_page_storage(&link) == PageStorageState::Whole));
-            }
 
-            let mut attestations = Vec::new();
-            for statement in node.field(&id).statements().keys().take(ATTESTATIONS_MAX) {
-                attestations.extend(node.stored(&id, statement).map(|bytes| Rdata(bytes.into())));
-            }
-            PageTransferAnswer::Branch(links, attestations)
+        let mut attestations = Vec::new();
+        for statement in cx.node.field(&page).statements().keys().take(ATTESTATIONS_MAX) {
+            attestations.extend(cx.node.stored(&page, statement).map(|bytes| Rdata(bytes.into())));
         }
-        PageTransferRequest::UnprovedSubpages { parent, as_snapshots } => {
-            let mut links = scan_linked_pages(&node.select(&parent.to_string())?);
-            links.retain(|link| {
-                !known_seals::export_proves_link(node, &parent, &link.page, as_snapshots)
-            });
-            PageTransferAnswer::UnprovedSubpages(links.into_iter().map(|link| link.name).collect())
-        }
-        PageTransferRequest::FollowsLink(id) => PageTransferAnswer::FollowsLink(
-            node.is_history_decided_by_link(&node.lock_state(), &id),
-        ),
-        PageTransferRequest::NoteInTree(id) => {
-            node.record_imported_with_tree(&id)?;
-            PageTransferAnswer::Added
-        }
-        PageTransferRequest::AddAttestations(id, signed) => {
-            // They are verified like a peer's attestations. Without them the page is only stale.
-            node.admit(&id, &node.key(), signed.into_iter().map(|bytes| bytes.0.into()).collect());
-            PageTransferAnswer::Added
-        }
-        PageTransferRequest::ExportIncrement(page, since) => {
-            let (file, report) =
-                visit::export_increment(node, node.select(&page)?.page().id(), since)?;
-            PageTransferAnswer::Exported(Rdata(file.into()), Box::new(report))
-        }
-        PageTransferRequest::ImportIncrement(file) => {
-            PageTransferAnswer::Imported(Box::new(visit::import_increment(node, &file.0)?))
-        }
-    })
+        Ok((links, attestations))
+    });
+    handlers.add(|cx, calls::ListUnprovedSubpages { parent, as_snapshots }| {
+        let mut links = scan_linked_pages(&cx.node.select(&parent.to_string())?);
+        links.retain(|link| {
+            !known_seals::export_proves_link(cx.node, &parent, &link.page, as_snapshots)
+        });
+        Ok(links.into_iter().map(|link| link.name).collect())
+    });
+    handlers.add(|cx, calls::IsDecidedByLink { page }| {
+        Ok(cx.node.is_history_decided_by_link(&cx.node.lock_state(), &page))
+    });
+    handlers
+        .add(|cx, calls::MarkImportedWithTree { page }| cx.node.record_imported_with_tree(&page));
+    handlers.add(|cx, calls::AddAttestations { page, signed }| {
+        // They are verified like a peer's attestations. Without them the page is only stale.
+        let signed = signed.into_iter().map(|bytes| bytes.0.into()).collect();
+        cx.node.admit(&page, &cx.node.key(), signed);
+        Ok(())
+    });
+    handlers.add(|cx, calls::ExportIncrement { page, since }| {
+        let page = cx.node.select(&page)?.page().id();
+        let (file, report) = visit::export_increment(cx.node, page, since)?;
+        Ok((Rdata(file.into()), report))
+    });
+    handlers.add(|cx, calls::ImportIncrement { file }| visit::import_increment(cx.node, &file.0));
 }
 
 /// Whether the new statements of a page wait on this machine, although it has other machines.

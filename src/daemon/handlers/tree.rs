@@ -1,17 +1,19 @@
 //! Lists the hierarchy of pages, and sets which trees are followed (N14).
 
-use super::{Api, attestations};
+use super::{Api, attestations, registry::Handlers};
 use crate::{
     api::{
         error::page::PageError,
         problem::{InternalProblem, Problem},
         request::Failure,
-        tree::{PageHierarchy, PageStorageState, TreeRequest, TreeRow},
+        tree::{PageHierarchy, PageStorageState, TreeRow},
     },
+    control::calls::tree as calls,
     limits::{LEFT_OUT_SUBPAGES_NAMED, TREE_DEFAULT_BYTES, TREE_LINKS_MAX},
     node::{
         Node, follow_policy, pages_towards,
         retention::trees::{TreePlan, selection::PageSubtree},
+        root_names,
     },
     page::name::Name,
     time::Timestamp,
@@ -28,25 +30,29 @@ pub(super) fn left_out_subpages(node: &Node) -> Vec<Problem> {
     problems
 }
 
-pub(super) fn handle(api: Api<'_>, request: TreeRequest) -> Result<PageHierarchy, Failure> {
-    let limits = api.node.tree_limits();
-    match request {
-        TreeRequest::List => Ok(list_hierarchy(api)),
-        TreeRequest::Follow { page, bytes_max } => {
-            let name = tree_name(api, &page)?;
-            let bytes_max = bytes_max.or(limits.get(&name).copied()).unwrap_or(TREE_DEFAULT_BYTES);
-            set_tree_size_limit(api, &name, Some(bytes_max))
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListHierarchy| Ok(list_hierarchy(cx.api)));
+    handlers.add(|cx, calls::FollowTree { page, bytes_max }| {
+        let name = tree_name(cx.api, &page)?;
+        let bytes_max = bytes_max.or(cx.node.tree_limits().get(&name).copied());
+        set_tree_size_limit(cx.api, &name, Some(bytes_max.unwrap_or(TREE_DEFAULT_BYTES)))
+    });
+    handlers.add(|cx, calls::UnfollowTree { page }| {
+        // The page of a followed name may be gone.
+        let limits = cx.node.tree_limits();
+        let followed = Name::parse(&page).ok().filter(|name| limits.contains_key(name));
+        let name = followed.map_or_else(|| tree_name(cx.api, &page), Ok)?;
+        if !limits.contains_key(&name) {
+            return Err(PageError::TreeNotFollowed { name }.into());
         }
-        TreeRequest::Unfollow { page } => {
-            // The page of a followed name may be gone.
-            let followed = Name::parse(&page).ok().filter(|name| limits.contains_key(name));
-            let name = followed.map_or_else(|| tree_name(api, &page), Ok)?;
-            if !limits.contains_key(&name) {
-                return Err(PageError::TreeNotFollowed { name }.into());
-            }
-            set_tree_size_limit(api, &name, None)
+        set_tree_size_limit(cx.api, &name, None)
+    });
+    handlers.add(|cx, calls::ListUnservedRootNames { root, agrees }| {
+        if let Some(agrees) = agrees {
+            root_names::set_reverse_name_consent(cx.node, root, agrees)?;
         }
-    }
+        Ok(root_names::find_unserved_entries(cx.node, root))
+    });
 }
 
 /// The followed trees that would not resolve whole without a network.

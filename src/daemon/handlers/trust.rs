@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::{Api, resolve};
+use super::{Api, registry::Handlers, resolve};
 use crate::{
     api::{
         error::page::PageError,
-        page::{JoinProgress, PageAnswer},
+        page::JoinProgress,
         problem::FetchProgress,
         report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
-        request::{Answer, Failure},
+        request::Failure,
     },
+    control::calls,
     daemon::handle::DaemonHandle,
     dns::{Lacking, query_name::QueryName},
     governance::{
@@ -29,13 +30,25 @@ use crate::{
 /// Keys that a comparison lists as signers, and as participants without a signature (choice: a line or two).
 const LISTED_KEYS_MAX: usize = 12;
 
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::TrustPage { name, page }| {
+        Ok(trust_and_fetch_page(cx.api, name, page, cx.progress)?.map(JoinProgress::into_report))
+    });
+    handlers.add(|cx, calls::ComparePage { name, page }| {
+        compare_with_current_page(cx.api, &name, page, cx.progress)
+    });
+    handlers.add(|cx, calls::ReplacePage { name, page, current }| {
+        replace_trust_anchor(cx.api, &name, page, current)
+    });
+}
+
 /// Trusts a page, and fetches it if it is missing.
-pub(crate) fn trust_and_fetch_page(
+fn trust_and_fetch_page(
     api: Api<'_>,
     name: Name,
     page: Id,
     progress: Progress,
-) -> Result<Answer, Failure> {
+) -> Result<Option<JoinProgress>, Failure> {
     let node = api.node;
     node.make_anchor_permanent(&name, page)?;
 
@@ -43,48 +56,46 @@ pub(crate) fn trust_and_fetch_page(
         node.set_anchor(&name, Some(page))?;
         let cause = "this machine fetches no pages now, so a file has to bring the page".to_owned();
         let progress = FetchProgress::Failed { cause, is_retried: false };
-        return Ok(PageAnswer::Joining(JoinProgress::Wanted { progress, unreached: None }).into());
+        return Ok(Some(JoinProgress::Wanted { progress, unreached: None }));
     }
     let Some(peers) = peers_to_fetch_from(api, &name, &page)? else {
-        return node.join(&name, &page).map(|()| Answer::Joined);
+        return node.join(&name, &page).map(|()| None);
     };
     let before = node.set_anchor(&name, Some(page))?;
     let joining = peers.join(&Lacking { page, name: name.clone() }, progress);
-    joining.map(|progress| PageAnswer::Joining(progress).into()).map_err(|why| {
-        match node.set_anchor(&name, before) {
-            Ok(_) => Failure::refused(format!("{page} is not trusted: {why}")),
-            Err(failure) => Failure::refused(format!(
-                "{page} cannot be fetched: {why}\n\
+    joining.map(Some).map_err(|why| match node.set_anchor(&name, before) {
+        Ok(_) => Failure::refused(format!("{page} is not trusted: {why}")),
+        Err(failure) => Failure::refused(format!(
+            "{page} cannot be fetched: {why}\n\
              It stays trusted for {name}, because the trust could not be withdrawn: {failure}"
-            )),
-        }
+        )),
     })
 }
 
 /// Compares a page with the page that its name comes from, and fetches both if they are missing. Changes no anchor.
 ///
-/// Responds with no comparison if the page would replace no other page.
-pub(crate) fn compare_with_current_page(
+/// Returns `None` if the page would replace no other page.
+fn compare_with_current_page(
     api: Api<'_>,
     name: &Name,
     page: Id,
     progress: Progress,
-) -> Result<Answer, Failure> {
+) -> Result<Option<ReplacementComparison>, Failure> {
     let node = api.node;
     let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
     let needs_consent = |current: &Id| !node.hides_only_demonstration(current, name);
     if awaits_file_import(api, &page) && !other_source().is_some_and(|(id, _)| needs_consent(&id)) {
-        return Ok(Answer::Compared(None));
+        return Ok(None);
     }
 
     let peers = peers_to_fetch_from(api, name, &page)?;
     if other_source().is_some_and(|(id, _)| node.page(&id).is_none() && needs_consent(&id)) {
         resolve::fetch_missing_pages(api, &QueryName::from(name), RecordType::SOA);
     }
-    let Some((current, source)) = other_source() else { return Ok(Answer::Compared(None)) };
+    let Some((current, source)) = other_source() else { return Ok(None) };
     let needs_consent = needs_consent(&current);
     if !needs_consent && matches!(source, NameSource::Records | NameSource::Unknown) {
-        return Ok(Answer::Compared(None));
+        return Ok(None);
     }
     let lacking = Lacking { page, name: name.clone() };
     let fetch = peers.filter(|_| needs_consent).map(|all| all.fetch_candidate(&lacking, progress));
@@ -105,11 +116,11 @@ pub(crate) fn compare_with_current_page(
         current,
         source,
         needs_consent,
-        fetch: None,
+        fetch: fetch.map(JoinProgress::into_report),
         is_temporary,
         rosters,
     };
-    Ok(PageAnswer::Compared(Box::new(comparison), fetch).into())
+    Ok(Some(comparison))
 }
 
 /// Trusts a page in place of `current`, to which the user has agreed. A missing page is fetched later.

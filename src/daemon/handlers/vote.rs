@@ -18,60 +18,54 @@ mod coverage;
 use self::coverage::VoteCoverage;
 use super::{
     Api, keys, machines, petitions, problems, proposal_list, proposals,
+    registry::Handlers,
     review::{self, past},
     statements,
     survey::NodeSurvey,
 };
 use crate::{
     api::{
-        decisions::ProposalAnswer,
-        proposal::{self, Proposal, ProposalList, ProposalState},
+        proposal,
+        proposal::{Proposal, ProposalList, ProposalState},
         report::machines::MachinesQuery,
         request::{Failure, FailureKind},
-        sentence::ChangeReview,
         vote::{
-            BallotDraft, NameScope, NotVotableReason, ReviewPayload, TallyOverview, TallyReport,
-            TallyRequest, VoteAnswer, VoteRequest,
+            BallotDraft, NameScope, NotVotableReason, TallyOverview, TallyReport, TallyRequest,
         },
     },
+    control::calls::vote as calls,
     governance::{Governance, agenda, owners::direct},
     key::RawKey,
     limits::BALLOT_ROWS_MAX,
 };
 
-pub(super) fn handle(api: Api<'_>, request: VoteRequest) -> Result<VoteAnswer, Failure> {
-    Ok(match request {
-        VoteRequest::Prepare { page, voter, prefixes } => VoteAnswer::Prepared(prepare_ballot(
-            api,
-            &api.select_or_fetch_page(&page)?,
-            voter,
-            &prefixes,
-        )?),
-        VoteRequest::Cast { ballots, report } => {
-            let ballots = statements::verify_statements(api.node, &ballots)?;
-            match api.node.try_submit(&ballots)? {
-                Ok(()) => {
-                    let mut tally = report_tally(api, report)?;
-                    tally.is_unsent = ballots.first().is_some_and(|ballot| {
-                        super::transfer::has_unsent_statements(api, ballot.page())
-                    });
-                    VoteAnswer::Cast(Ok(tally))
-                }
-                Err(error) => VoteAnswer::Cast(Err(Box::new(error))),
-            }
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::PrepareBallot { page, voter, prefixes }| {
+        prepare_ballot(cx.api, &cx.api.select_or_fetch_page(&page)?, voter, &prefixes)
+    });
+    handlers.add(|cx, calls::CastBallots { ballots, report }| {
+        let ballots = statements::verify_statements(cx.node, &ballots)?;
+        if let Err(error) = cx.node.try_submit(&ballots)? {
+            return Ok(Err(Box::new(error)));
         }
-        VoteRequest::Tally(request) => VoteAnswer::Tally(report_tally(api, request)?),
-        VoteRequest::CountAwaited(page) => {
-            VoteAnswer::Awaited(problems::proposals_awaiting_votes(&api.node.select(&page)?).len())
-        }
-        VoteRequest::CountOpen(page) => {
-            let pages = match page {
-                Some(page) => vec![api.node.select(&page)?],
-                None => NodeSurvey::collect(api).own,
-            };
-            VoteAnswer::Awaited(pages.iter().map(|page| agenda::list_items(page).len()).sum())
-        }
-    })
+
+        let mut tally = report_tally(cx.api, report)?;
+        tally.is_unsent = ballots
+            .first()
+            .is_some_and(|ballot| super::transfer::has_unsent_statements(cx.api, ballot.page()));
+        Ok(Ok(tally))
+    });
+    handlers.add(|cx, calls::ReadTally { request }| report_tally(cx.api, request));
+    handlers.add(|cx, calls::CountAwaitedProposals { page }| {
+        Ok(problems::proposals_awaiting_votes(&cx.node.select(&page)?).len())
+    });
+    handlers.add(|cx, calls::CountOpenProposals { page }| {
+        let pages = match page {
+            Some(page) => vec![cx.node.select(&page)?],
+            None => NodeSurvey::collect(cx.api).own,
+        };
+        Ok(pages.iter().map(|page| agenda::list_items(page).len()).sum())
+    });
 }
 
 fn prepare_ballot(
@@ -154,10 +148,8 @@ fn forgotten(api: Api<'_>, page: &Governance, prefix: &str) -> Option<NotVotable
 
 /// The petition that a voter has taken for a proposal.
 fn find_mistaken_petition(api: Api<'_>, prefix: &str) -> Option<NotVotableReason> {
-    match petitions::find_by_prefix(api.node, prefix, api.node.timestamp()) {
-        Ok(ProposalAnswer::Petition(petition, _)) => Some(NotVotableReason::Petition(petition)),
-        _ => None,
-    }
+    let (petition, _) = petitions::find_by_prefix(api.node, prefix, api.node.timestamp()).ok()?;
+    Some(NotVotableReason::Petition(Box::new(petition)))
 }
 
 fn report_tally(api: Api<'_>, request: TallyRequest) -> Result<Box<TallyReport>, Failure> {
@@ -201,12 +193,7 @@ fn build_overview(
     };
 
     let ids = proposal::vote_target_ids(&list.batches, &list.proposals).collect();
-    let changes = review::describe_changes(api, page, ids, &[])?;
-    let reviews = if review::fits_message(&changes) {
-        ReviewPayload::Data(changes)
-    } else {
-        ReviewPayload::Sentences(ChangeReview::all(changes))
-    };
+    let reviews = review::pack_reviews(review::describe_changes(api, page, ids, &[])?);
 
     let mut machines = None;
     if proposal::any_awaits_seal(&list.batches, &list.proposals) {

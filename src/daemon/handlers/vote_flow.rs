@@ -8,16 +8,14 @@ use std::{
 
 use super::{
     Api, absences::Absences, problems::proposals_awaiting_votes, quorum::NodeAttendance,
-    silent_voters, survey,
+    registry::Handlers, silent_voters, survey,
 };
 use crate::{
-    api::{
-        request::Failure,
-        vote_flow::{
-            DelegatedVotes, IncomingLoan, LoanFault, LoanSummary, OutgoingLoan, VoteDistribution,
-            VoteFlowAnswer, VoteFlowRequest, VoteHolder,
-        },
+    api::vote_flow::{
+        DelegatedVotes, IncomingLoan, LoanFault, LoanSummary, OutgoingLoan, VoteDistribution,
+        VoteHolder,
     },
+    control::calls::vote_flow as calls,
     governance::{Governance, Proposal},
     key::{PublicKey, RawKey},
     limits::{
@@ -31,17 +29,13 @@ use crate::{
 /// The pages that are searched (choice: a person is in a few clubs).
 const PAGES_MAX: usize = 32;
 
-pub(super) fn handle(api: Api<'_>, request: VoteFlowRequest) -> Result<VoteFlowAnswer, Failure> {
-    Ok(match request {
-        VoteFlowRequest::Standings(keys) => {
-            VoteFlowAnswer::Standings(list_loan_summaries(api, &keys))
-        }
-        VoteFlowRequest::Carriers(page) => {
-            let page = api.node.select(&page)?;
-            let flows = PageFlows::new(&page, &NodeAttendance::collect(api), api.node.timestamp());
-            VoteFlowAnswer::Carriers(Box::new(flows.list_delegates()))
-        }
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListLoanSummaries { keys }| Ok(list_loan_summaries(cx.api, &keys)));
+    handlers.add(|cx, calls::ListDelegates { page }| {
+        let page = cx.node.select(&page)?;
+        let flows = PageFlows::new(&page, &NodeAttendance::collect(cx.api), cx.node.timestamp());
+        Ok(flows.list_delegates())
+    });
 }
 
 /// The pages with a loan by or to one of the keys, or with a warning.

@@ -1,14 +1,9 @@
-//! Requests about agents, and their answers: plain data with stable field names.
-
-pub(crate) mod internal;
+//! Reports about agents, their messages and their tasks.
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Attachment,
-    policy::{Policy, PolicyChange},
-};
-use crate::{id::Id, key::RawKey, page::name::Name};
+use super::{Attachment, policy::Policy};
+use crate::{key::RawKey, page::name::Name};
 
 /// The values of [`Delivery::state`].
 pub(crate) const DELIVERY_STATE_DELIVERED: &str = "delivered";
@@ -53,68 +48,6 @@ pub(crate) enum AgentNote<'a> {
     RequestListing { page: &'a str, name: &'a str, strings: Vec<String> },
 }
 
-/// A request about agents.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum AgentRequest {
-    /// The change applies to the default policy.
-    New(NewAgent, PolicyChange),
-    /// The agents of this node.
-    List,
-    Remove {
-        name: String,
-    },
-    /// Agents that pages here list: those with this capability, or all.
-    Find {
-        capability: Option<String>,
-    },
-    /// Sends a text. Without `from`, the user's only agent without a program sends it, which is made if there is none.
-    Send {
-        from: Option<String>,
-        to: String,
-        text: String,
-    },
-    /// Whether a message has been delivered.
-    Delivery {
-        id: Id,
-    },
-    /// The texts that an agent of this user got, or all of them: those that were not read, or `all`.
-    Inbox {
-        agent: Option<String>,
-        all: bool,
-    },
-    /// Removes the texts that were read.
-    Clear {
-        agent: Option<String>,
-    },
-    Ask(NewTask),
-    /// All tasks, of this user and for the user's agents.
-    Tasks,
-    /// Removes those that have ended.
-    ClearTasks,
-    /// The task of this user whose id begins with these digits.
-    Task {
-        prefix: String,
-    },
-    /// Ends a task of this user, or one for the user's agents.
-    Cancel {
-        prefix: String,
-    },
-    /// The longest input that an agent for this task may take, so that a longer input is not copied first.
-    InputLimit {
-        to: Option<String>,
-        capability: String,
-    },
-    /// The policy of an agent with a program, after a change.
-    Policy {
-        name: String,
-        change: Option<PolicyChange>,
-    },
-    /// `status` has named the agents that a migration has closed.
-    ClosingsReported,
-    /// The known facts about these senders of messages and tasks.
-    Senders(Vec<RawKey>),
-}
-
 /// A new agent.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct NewAgent {
@@ -150,25 +83,6 @@ pub struct NewTask {
     pub input: Attachment,
     /// Seconds until the result is of no use.
     pub within: u64,
-}
-
-/// The answer to a request about agents.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum AgentAnswer {
-    Agent(Box<AgentReport>),
-    Agents(Vec<AgentReport>),
-    Offers(Vec<Offer>),
-    Delivery(Delivery),
-    Inbox(AgentInbox),
-    Cleared(usize),
-    Task(Box<TaskReport>),
-    Tasks(Vec<TaskReport>),
-    Done,
-    /// In bytes.
-    InputLimit(u64),
-    Policy(PolicyReport),
-    /// In the order of the request.
-    Senders(Vec<SenderReport>),
 }
 
 /// The permissions of an agent's tasks.

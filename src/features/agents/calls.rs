@@ -1,50 +1,45 @@
 //! The calls about agents, their messages and their tasks.
 
 use super::{api::*, policy::PolicyChange};
-use crate::{
-    api::{
-        internal::{InternalAnswer, InternalRequest},
-        request::{Answer, Request},
-    },
-    control::calls::declare_calls,
-    features::agents::api::internal::{InternalAgentAnswer, InternalAgentRequest},
-    id::Id,
-    key::RawKey,
-};
+use crate::{control::call::declare_calls, id::Id, key::RawKey};
 
 declare_calls! {
-    within Request::Agent, Answer::Agent;
-    create(new: NewAgent, policy: PolicyChange) -> AgentReport = AgentRequest::New(new, policy), AgentAnswer::Agent(agent) => *agent;
-    policy(name: String, change: Option<PolicyChange>) -> PolicyReport
-        = AgentRequest::Policy { name, change }, AgentAnswer::Policy(report) => report;
-    mark_closings_reported() -> () = AgentRequest::ClosingsReported, AgentAnswer::Done => ();
-    list() -> Vec<AgentReport> = AgentRequest::List, AgentAnswer::Agents(agents) => agents;
-    remove(name: &str) -> () = AgentRequest::Remove { name: name.into() }, AgentAnswer::Done => ();
-    find(capability: Option<&str>) -> Vec<Offer>
-        = AgentRequest::Find { capability: capability.map(str::to_owned) }, AgentAnswer::Offers(offers) => offers;
-    senders(keys: Vec<RawKey>) -> Vec<SenderReport> = AgentRequest::Senders(keys), AgentAnswer::Senders(senders) => senders;
-    send(from: Option<String>, to: &str, text: &str) -> Delivery
-        = AgentRequest::Send { from, to: to.into(), text: text.into() }, AgentAnswer::Delivery(delivery) => delivery;
-    delivery(id: Id) -> Delivery = AgentRequest::Delivery { id }, AgentAnswer::Delivery(delivery) => delivery;
-    messages(agent: Option<&str>, all: bool) -> AgentInbox
-        = AgentRequest::Inbox { agent: agent.map(str::to_owned), all }, AgentAnswer::Inbox(inbox) => inbox;
-    clear_messages(agent: Option<&str>) -> usize
-        = AgentRequest::Clear { agent: agent.map(str::to_owned) }, AgentAnswer::Cleared(count) => count;
-    input_limit(to: Option<&str>, capability: &str) -> u64
-        = AgentRequest::InputLimit { to: to.map(str::to_owned), capability: capability.into() },
-        AgentAnswer::InputLimit(bytes) => bytes;
-    start_task(new: NewTask) -> TaskReport = AgentRequest::Ask(new), AgentAnswer::Task(task) => *task;
-    task(prefix: &str) -> TaskReport = AgentRequest::Task { prefix: prefix.into() }, AgentAnswer::Task(task) => *task;
-    cancel_task(prefix: &str) -> TaskReport = AgentRequest::Cancel { prefix: prefix.into() }, AgentAnswer::Task(task) => *task;
-    tasks() -> Vec<TaskReport> = AgentRequest::Tasks, AgentAnswer::Tasks(tasks) => tasks;
-    clear_tasks() -> usize = AgentRequest::ClearTasks, AgentAnswer::Cleared(count) => count;
-}
+    /// Creates an agent. The change applies to the default policy.
+    CreateAgent { new: NewAgent, policy: PolicyChange } -> AgentReport;
+    /// Reports the settings of an agent, after replacing them by `new`.
+    ConfigureAgent { name: String, new: Option<Box<NewAgent>> } -> Box<NewAgent>;
+    /// Reports the policy of an agent with a program, after a change.
+    ChangeAgentPolicy { name: String, change: Option<PolicyChange> } -> PolicyReport;
+    /// Notes that `status` has named the agents that a migration has closed.
+    MarkClosingsReported -> ();
+    /// The user's agents on this node.
+    ListAgents -> Vec<AgentReport>;
+    /// Deletes an agent of the user.
+    RemoveAgent { name: String } -> ();
+    /// The agents that stored pages list: all, or only the agents with this capability.
+    FindAgents { capability: Option<String> } -> Vec<Offer>;
+    /// The known facts about these senders of messages and tasks, in the same order.
+    DescribeSenders { keys: Vec<RawKey> } -> Vec<SenderReport>;
 
-declare_calls! {
-    internal;
-    settings(name: String, new: Option<Box<NewAgent>>) -> Box<NewAgent> = InternalRequest::Agents(InternalAgentRequest::Settings { name, new }),
-        InternalAnswer::Agents(InternalAgentAnswer::Settings(settings)) => settings;
-    messages_within(agent: Option<String>, all: bool, bytes_max: usize) -> AgentInbox
-        = InternalRequest::Agents(InternalAgentRequest::Inbox { agent, all, bytes_max }),
-        InternalAnswer::Agents(InternalAgentAnswer::Inbox(inbox)) => inbox;
+    /// Sends a text. Without `from`, the user's only agent without a program sends it, which is made if there is none.
+    SendMessage { from: Option<String>, to: String, text: String } -> Delivery;
+    /// Whether a message has been delivered.
+    ReadDelivery { id: Id } -> Delivery;
+    /// The unread texts of one agent of the user, or of all. `all` includes read texts. Texts beyond `bytes_max` stay unread.
+    ReadMessages { agent: Option<String>, all: bool, bytes_max: usize } -> AgentInbox;
+    /// Removes the texts that were read. Replies with their number.
+    ClearMessages { agent: Option<String> } -> usize;
+
+    /// The bytes of the longest input that an agent for this task may take, so that a longer input is not copied first.
+    ReadInputLimit { to: Option<String>, capability: String } -> u64;
+    /// Gives a task to an agent.
+    StartTask { task: NewTask } -> TaskReport;
+    /// The user's task whose id begins with these digits.
+    FindTask { prefix: String } -> TaskReport;
+    /// Ends a task of the user, or a task for the user's agents.
+    CancelTask { prefix: String } -> TaskReport;
+    /// All tasks of the user, and for the user's agents.
+    ListTasks -> Vec<TaskReport>;
+    /// Removes the tasks that have ended. Replies with their number.
+    ClearTasks -> usize;
 }

@@ -147,7 +147,7 @@ impl Client {
             Some(program) => self.resolve_permission_change(program.permissions.to_change())?,
             None => PolicyChange::default(),
         };
-        agent_from_report(self.call(super::calls::create(new, policy))?)
+        agent_from_report(self.call(super::calls::CreateAgent { new, policy })?)
     }
 
     /// Returns the agents of this node.
@@ -155,7 +155,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn agents(&mut self) -> Result<Vec<Agent>> {
-        self.call(super::calls::list())?.into_iter().map(agent_from_report).collect()
+        self.call(super::calls::ListAgents)?.into_iter().map(agent_from_report).collect()
     }
 
     /// Returns the agents that stored pages list: all, or only agents with this capability.
@@ -163,7 +163,10 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn find_agents(&mut self, capability: Option<&str>) -> Result<Vec<AgentOffer>> {
-        self.call(super::calls::find(capability))?.into_iter().map(offer_from_report).collect()
+        self.call(super::calls::FindAgents { capability: capability.map(str::to_owned) })?
+            .into_iter()
+            .map(offer_from_report)
+            .collect()
     }
 
     /// Deletes an agent with its key, messages and tasks. Asks the user first, unless `is_confirmed`.
@@ -183,7 +186,7 @@ impl Client {
 
         let mut listed = self.find_agents(None)?;
         listed.retain(|offer| Some(offer.key) == key);
-        self.call(super::calls::remove(name))?;
+        self.call(super::calls::RemoveAgent { name: name.to_owned() })?;
         Ok(listed)
     }
 }

@@ -6,12 +6,13 @@ use super::{
     Agents, Asked, Attempt, Body, Capability, Job, Outgoing, OwnAgent, Received, Recipient,
     TaskState,
     api::{
-        AgentAnswer, AgentError, AgentInbox, AgentReport, AgentRequest, DELIVERY_STATE_DELIVERED,
-        DELIVERY_STATE_PENDING, DELIVERY_STATE_STORED, Delivery, Letter, NewAgent, NewProgram,
-        NewTask, Offer, PolicyReport, TASK_STATE_FETCHING, TaskReport,
+        AgentError, AgentInbox, AgentReport, DELIVERY_STATE_DELIVERED, DELIVERY_STATE_PENDING,
+        DELIVERY_STATE_STORED, Delivery, Letter, NewAgent, NewProgram, NewTask, Offer,
+        PolicyReport, TASK_STATE_FETCHING, TaskReport,
     },
     asked::Task,
     attachment::PLAIN_BYTES_MAX,
+    calls,
     daemon::launch::find_program_folder,
     limits::{JOB_BYTES_MIN, JOB_OUTPUT},
     node::ListedAgent,
@@ -20,7 +21,7 @@ use super::{
 };
 use crate::{
     api::request::Failure,
-    daemon::handlers::Api,
+    daemon::handlers::{Api, registry::Handlers},
     governance::Governance,
     id::Id,
     key::{PublicKey, RawKey},
@@ -73,76 +74,81 @@ impl From<AgentError> for Failure {
     }
 }
 
-/// Answers a request of this user.
-///
-/// # Errors
-/// A [`Failure`] with a sentence for the user.
-pub(crate) fn handle(
-    node: &Node,
-    user: u32,
-    request: AgentRequest,
-) -> Result<AgentAnswer, Failure> {
-    let user = RequestingUser(user);
-    Ok(match request {
-        AgentRequest::New(new, policy) => {
-            AgentAnswer::Agent(Box::new(create_agent(node, user, new, policy)?))
+pub(crate) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::CreateAgent { new, policy }| {
+        if let Some(page) = &new.page {
+            cx.api.fetch_linked_pages(page)?;
         }
-        AgentRequest::Policy { name, change } => {
-            AgentAnswer::Policy(get_or_change_policy(node, user, &name, change)?)
-        }
-        AgentRequest::ClosingsReported => {
-            node.with_agents(Agents::mark_closings_reported)?;
-            AgentAnswer::Done
-        }
-        AgentRequest::Senders(senders) => {
-            AgentAnswer::Senders(policy::report_senders(node, &senders)?)
-        }
-        AgentRequest::List => AgentAnswer::Agents(list_own_agents(node, user)?),
-        AgentRequest::Remove { name } => {
-            let now = node.now();
-            update_agents(node, |agents| {
-                find_owned_agent(agents, user, &name)?;
-                agents.remove(&name, now).map_err(Failure::refused)
-            })?;
-            AgentAnswer::Done
-        }
-        AgentRequest::Find { capability } => {
-            AgentAnswer::Offers(find_offers(node, capability.as_deref())?)
-        }
-        AgentRequest::Send { from, to, text } => {
-            let from = find_or_create_sender(node, user, from.as_deref())?;
-            let to = resolve_recipient(node, &to)?;
-            let id = Id::hash(&[&node.random()]);
-            let now = node.now();
-            let body = Body::Text(text);
-            update_agents(node, |agents| {
-                agents.send(&from, to, body, None, id, now).map_err(Failure::refused)
-            })?;
-            AgentAnswer::Delivery(look_up_delivery(node, &id)?)
-        }
-        AgentRequest::Delivery { id } => AgentAnswer::Delivery(look_up_delivery(node, &id)?),
-        AgentRequest::Inbox { agent, all } => {
-            AgentAnswer::Inbox(read_inbox(node, user, agent.as_deref(), all, usize::MAX)?)
-        }
-        AgentRequest::Clear { agent } => {
-            let own = select_own_agents(node, user, agent.as_deref())?;
-            let clear =
-                |agents: &mut Agents| own.iter().map(|agent| agents.clear_read(agent)).sum();
-            AgentAnswer::Cleared(node.with_agents(clear)?)
-        }
-        AgentRequest::Ask(task) => AgentAnswer::Task(Box::new(start_task(node, user, task)?)),
-        AgentRequest::Tasks => AgentAnswer::Tasks(list_tasks(node, user)?),
-        AgentRequest::Task { prefix } => {
-            AgentAnswer::Task(Box::new(find_task_by_id_prefix(node, user, &prefix)?.1))
-        }
-        AgentRequest::ClearTasks => AgentAnswer::Cleared(clear_ended_tasks(node, user)?),
-        AgentRequest::Cancel { prefix } => {
-            AgentAnswer::Task(Box::new(cancel_task(node, user, &prefix)?))
-        }
-        AgentRequest::InputLimit { to, capability } => {
-            AgentAnswer::InputLimit(input_bytes_max(node, to.as_deref(), &capability)?)
-        }
-    })
+        create_agent(cx.node, RequestingUser(cx.session.user), new, policy)
+    });
+    handlers.add(|cx, calls::ChangeAgentPolicy { name, change }| {
+        get_or_change_policy(cx.node, RequestingUser(cx.session.user), &name, change)
+    });
+    handlers
+        .add(|cx, calls::MarkClosingsReported| cx.node.with_agents(Agents::mark_closings_reported));
+    handlers.add(|cx, calls::ListAgents| list_own_agents(cx.node, RequestingUser(cx.session.user)));
+    handlers.add(|cx, calls::RemoveAgent { name }| {
+        let now = cx.node.now();
+        update_agents(cx.node, |agents| {
+            find_owned_agent(agents, RequestingUser(cx.session.user), &name)?;
+            agents.remove(&name, now).map_err(Failure::refused)
+        })?;
+        Ok(())
+    });
+    handlers.add(|cx, calls::FindAgents { capability }| {
+        let mut offers = find_offers(cx.node, capability.as_deref())?;
+        add_descriptions(cx.api, &mut offers);
+        Ok(offers)
+    });
+    handlers.add(|cx, calls::DescribeSenders { keys }| policy::report_senders(cx.node, &keys));
+
+    settings::register(handlers);
+    register_message_calls(handlers);
+    register_task_calls(handlers);
+}
+
+fn register_message_calls(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::SendMessage { from, to, text }| {
+        fetch_pages_of_recipient(cx.api, Some(&to))?;
+        let from =
+            find_or_create_sender(cx.node, RequestingUser(cx.session.user), from.as_deref())?;
+        let to = resolve_recipient(cx.node, &to)?;
+
+        let id = Id::hash(&[&cx.node.random()]);
+        let now = cx.node.now();
+        update_agents(cx.node, |agents| {
+            agents.send(&from, to, Body::Text(text), None, id, now).map_err(Failure::refused)
+        })?;
+        look_up_delivery(cx.node, &id)
+    });
+    handlers.add(|cx, calls::ReadDelivery { id }| look_up_delivery(cx.node, &id));
+    handlers.add(|cx, calls::ReadMessages { agent, all, bytes_max }| {
+        read_inbox(cx.node, RequestingUser(cx.session.user), agent.as_deref(), all, bytes_max)
+    });
+    handlers.add(|cx, calls::ClearMessages { agent }| {
+        let own = select_own_agents(cx.node, RequestingUser(cx.session.user), agent.as_deref())?;
+        cx.node.with_agents(|agents| own.iter().map(|agent| agents.clear_read(agent)).sum())
+    });
+}
+
+fn register_task_calls(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ReadInputLimit { to, capability }| {
+        fetch_pages_of_recipient(cx.api, to.as_deref())?;
+        input_bytes_max(cx.node, to.as_deref(), &capability)
+    });
+    handlers.add(|cx, calls::StartTask { task }| {
+        fetch_pages_of_recipient(cx.api, task.to.as_deref())?;
+        start_task(cx.node, RequestingUser(cx.session.user), task)
+    });
+    handlers.add(|cx, calls::FindTask { prefix }| {
+        Ok(find_task_by_id_prefix(cx.node, RequestingUser(cx.session.user), &prefix)?.1)
+    });
+    handlers.add(|cx, calls::CancelTask { prefix }| {
+        cancel_task(cx.node, RequestingUser(cx.session.user), &prefix)
+    });
+    handlers.add(|cx, calls::ListTasks| list_tasks(cx.node, RequestingUser(cx.session.user)));
+    handlers
+        .add(|cx, calls::ClearTasks| clear_ended_tasks(cx.node, RequestingUser(cx.session.user)));
 }
 
 /// Changes the agents, unless `call` fails.
@@ -167,8 +173,8 @@ fn find_owned_agent<'a>(
 }
 
 /// Asks the nodes of the found agents for their descriptions. A page lists none, and a stored card may be old.
-pub(crate) fn add_descriptions(api: Api<'_>, answer: &mut AgentAnswer) {
-    let (AgentAnswer::Offers(offers), Some(peers)) = (answer, api.peers()) else { return };
+fn add_descriptions(api: Api<'_>, offers: &mut [Offer]) {
+    let Some(peers) = api.peers() else { return };
     let found: std::collections::BTreeSet<String> =
         offers.iter().filter(|offer| !offer.is_own).map(|offer| offer.agent.clone()).collect_tree();
     let listed = api.node.agents_in_pages();
@@ -184,17 +190,8 @@ pub(crate) fn add_descriptions(api: Api<'_>, answer: &mut AgentAnswer) {
     }
 }
 
-/// Fetches the linked pages on the way to the page or agent that a request names.
-pub(crate) fn fetch_pages_for_request(api: Api<'_>, request: &AgentRequest) -> Result<(), Failure> {
-    let name = match request {
-        AgentRequest::New(new, _) => {
-            return new.page.as_deref().map_or(Ok(()), |page| api.fetch_linked_pages(page));
-        }
-        AgentRequest::Send { to, .. } => Some(to),
-        AgentRequest::Ask(NewTask { to, .. }) | AgentRequest::InputLimit { to, .. } => to.as_ref(),
-        _ => None,
-    };
-
+/// Fetches the linked pages on the way to the agent that a call names.
+fn fetch_pages_of_recipient(api: Api<'_>, name: Option<&str>) -> Result<(), Failure> {
     // A name without a dot is a key, or an agent of this node.
     name.filter(|name| name.contains('.')).map_or(Ok(()), |name| api.fetch_linked_pages(name))
 }

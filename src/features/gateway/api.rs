@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 pub(crate) mod https;
 pub(crate) mod public;
 
-/// The answer to [`Request::Gateway`](super::request::Request::Gateway).
+/// Where the web gateway listens.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GatewayReport {
     /// The address at which `NAME.localhost` is served. `None` if it is off.
     pub(crate) address: Option<SocketAddr>,
 }
 
-/// A site or a service, in the answer to [`Request::WebNames`](super::request::Request::WebNames).
+/// A site or a service of a stored page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WebLink {
     /// The whole name, without the final dot.

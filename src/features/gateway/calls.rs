@@ -1,21 +1,22 @@
 //! The calls about the web gateway.
 
-use super::api::{
-    GatewayReport, WebLink,
-    https::{HttpsReport, HttpsRequest},
-    public::PublicGatewayReport,
+use super::{
+    api::{GatewayReport, WebLink, https::HttpsReport, public::PublicGatewayReport},
+    pass::GatewayScope,
 };
-use crate::{
-    api::request::{Answer, Request},
-    control::calls::declare_calls,
-    page::name::Name,
-};
+use crate::{control::call::declare_calls, page::name::Name};
 
 declare_calls! {
-    gateway(name: Option<Name>) -> GatewayReport = Request::Gateway { name }, Answer::Gateway(report) => report;
-    web_names() -> Vec<WebLink> = Request::WebNames, Answer::WebNames(links) => links;
-    public_gateway() -> Option<Box<PublicGatewayReport>> = Request::PublicGateway, Answer::PublicGateway(report) => report;
-    scope() -> Option<super::pass::GatewayScope> = Request::GatewayScope, Answer::GatewayScope(scope) => scope;
-    https() -> HttpsReport = Request::Https(HttpsRequest::Report), Answer::Https(report) => report;
-    reload_https() -> HttpsReport = Request::Https(HttpsRequest::Reload), Answer::Https(report) => report;
+    /// The address of the web gateway. Fails if it has nothing to show for `name`.
+    LocateGateway { name: Option<Name> } -> GatewayReport;
+    /// The sites and services of the stored pages.
+    ListWebLinks -> Vec<WebLink>;
+    /// The settings and the state of the public gateway (W6).
+    ReadPublicGateway -> Option<Box<PublicGatewayReport>>;
+    /// The domain and the pages of the public gateway.
+    ReadGatewayScope -> Option<GatewayScope>;
+    /// The state of the gateway's ports 80 and 443 (W3).
+    ReadHttps -> HttpsReport;
+    /// Reads the files of `djdns system https` again, and requests the ports if they are missing.
+    ReloadHttps -> HttpsReport;
 }

@@ -26,8 +26,9 @@ impl Client {
     /// [`ClientError::NoDaemon`], if the name leads to no site or service, or if the daemon runs with `--web off`.
     pub fn web_url(&mut self, name: &Name) -> Result<String> {
         let is_introduction = name.to_host() == "djdns";
-        let report =
-            self.call_daemon(super::calls::gateway((!is_introduction).then(|| name.clone())))?;
+        let report = self.call_daemon(super::calls::LocateGateway {
+            name: (!is_introduction).then(|| name.clone()),
+        })?;
         let address = report.address.ok_or_else(|| ClientError::refused(OpenNameError::NoPort))?;
         if is_introduction {
             return Ok(host::introduction_url(address.port()));
@@ -41,7 +42,7 @@ impl Client {
 
     /// The sites and services of all pages.
     pub(crate) fn web_links(&mut self) -> Result<Vec<WebLink>> {
-        self.call(super::calls::web_names())
+        self.call(super::calls::ListWebLinks)
     }
 
     /// The daemon's report on https, if it has one.
@@ -49,16 +50,16 @@ impl Client {
         if !self.daemon_runs()? {
             return Ok(None);
         }
-        Ok(Some(self.call(super::calls::https())?).filter(|https| https.address.is_some()))
+        Ok(Some(self.call(super::calls::ReadHttps)?).filter(|https| https.address.is_some()))
     }
 
     /// Whether the daemon is set up to serve names by https, even if it lacks the ports.
     pub(crate) fn has_https(&mut self) -> Result<bool> {
-        Ok(!self.call_daemon(super::calls::https())?.labels.is_empty())
+        Ok(!self.call_daemon(super::calls::ReadHttps)?.labels.is_empty())
     }
 
     /// The address of the gateway's own port, if a daemon runs and has one.
     pub(crate) fn gateway_address(&mut self) -> Result<Option<SocketAddr>> {
-        Ok(self.call(super::calls::gateway(None))?.address)
+        Ok(self.call(super::calls::LocateGateway { name: None })?.address)
     }
 }

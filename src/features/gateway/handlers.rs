@@ -6,6 +6,8 @@ pub(super) mod votes;
 
 use super::{
     api::{GatewayReport, WebLink},
+    calls,
+    daemon::https::HttpsServer,
     notice::OpenNameError,
 };
 use crate::{
@@ -13,7 +15,7 @@ use crate::{
         request::Failure,
         trace::{WebTarget, WebTargetKind},
     },
-    daemon::handlers::Api,
+    daemon::handlers::{Api, registry::Handlers},
     features::{
         services::{self, ServiceTarget},
         sites::{self, SitePart},
@@ -21,6 +23,21 @@ use crate::{
     },
     page::name::Name,
 };
+
+pub(crate) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::LocateGateway { name }| report_gateway_address(cx.api, name.as_ref()));
+    handlers.add(|cx, calls::ListWebLinks| Ok(list_web_links(cx.api)));
+    handlers.add(|cx, calls::ReadPublicGateway| Ok(public::report_public_gateway(cx.api)));
+    handlers.add(|cx, calls::ReadGatewayScope| Ok(cx.node.gateway_scope()));
+    handlers.add(|cx, calls::ReadHttps| {
+        Ok(cx.api.require_daemon()?.https().map_or_default(HttpsServer::report))
+    });
+    handlers.add(|cx, calls::ReloadHttps| {
+        let Some(https) = cx.api.require_daemon()?.https() else { return Ok(Default::default()) };
+        https.reload(cx.node);
+        Ok(https.report())
+    });
+}
 
 /// Fails if the gateway has nothing to show for `name`. A missing page is fetched when the browser asks.
 pub(crate) fn report_gateway_address(

@@ -1,4 +1,4 @@
-//! Requests about content, and their answers: plain data with stable field names.
+//! Reports about stored content.
 
 pub(crate) mod copies;
 mod error;
@@ -13,72 +13,8 @@ use super::details::TrackPosition;
 
 use crate::{
     id::Id,
-    key::RawKey,
-    page::{
-        entry::{Rdata, RecordSet},
-        name::Owner,
-    },
+    page::{entry::RecordSet, name::Owner},
 };
-
-/// A request about content.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ContentRequest {
-    /// The albums of a page, or of all.
-    Albums { page: Option<String> },
-    /// Begins to add a file on this connection.
-    Add,
-    /// Its next bytes.
-    Part(Rdata),
-    /// Its end.
-    Finish,
-    /// Fetches a content from peers, and reports the progress.
-    Fetch { content: Id, pin: bool },
-    /// Bytes of a content from a place on, at most to the end of its piece. None: the disk has changed them, and the next
-    /// fetch gets them again.
-    Read { content: Id, at: u64 },
-    /// Reads a content again, and compares it with its hash.
-    Verify { content: Id },
-    /// Removes a content.
-    Forget { content: Id },
-    /// Keeps a content when space is needed, or no longer.
-    Pin { content: Id, pin: bool },
-    /// Keeps copies of a page's content: so many on all nodes, and so many bytes here. 0 copies end it.
-    Keep { page: String, copies: usize, bytes_max: u64 },
-    /// How players sign in.
-    Player,
-    /// Adds many files on this connection.
-    Import(ImportRequest),
-    /// As `Albums`, with numbers, artists and genres.
-    AlbumDetails { page: Option<String> },
-    /// The entries after a name whose music open proposals would change. Proposals that `user` has rejected are left out.
-    Proposed { page: String, user: RawKey, after: Option<Owner> },
-}
-
-/// A step of adding many files. The counts reveal that files were lost with an earlier connection.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ImportRequest {
-    /// Bytes of a file. Files are numbered from 0. The last part is answered with the file's hashes, before the file is
-    /// on disk.
-    Part { file: u64, is_first: bool, is_last: bool, bytes: Rdata },
-    /// Returns when all files, of which there are so many, survive a crash.
-    Commit { files: u64 },
-}
-
-/// The answer to a request about content.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ContentAnswer {
-    Albums(Albums),
-    Stored(Stored),
-    Fetched(Fetched),
-    Bytes(Rdata),
-    /// Whether the bytes are right.
-    Verified(bool),
-    Player(Player),
-    Done,
-    /// The details of each album, in the same order.
-    AlbumDetails(Albums, Vec<AlbumDetails>),
-    Proposed(ProposedMusic),
-}
 
 /// Albums in order, and how much space content takes.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,15 +1,11 @@
 //! The calls about stored content: music, and the attachments of tasks.
 
 use super::api::{
-    copies::{CopiesAnswer, CopiesRequest, ForgetResult, KeepResult, LastCopyPolicy},
+    copies::{ForgetResult, KeepResult, LastCopyPolicy},
     *,
 };
 use crate::{
-    api::{
-        internal::{InternalAnswer, InternalRequest},
-        request::{Answer, Request},
-    },
-    control::calls::declare_calls,
+    control::call::declare_calls,
     id::Id,
     key::RawKey,
     page::{
@@ -19,34 +15,38 @@ use crate::{
 };
 
 declare_calls! {
-    within Request::Content, Answer::Content;
-    albums(page: Option<&str>) -> (Albums, Vec<AlbumDetails>)
-        = ContentRequest::AlbumDetails { page: page.map(str::to_owned) },
-        ContentAnswer::AlbumDetails(albums, details) => (albums, details);
-    proposed(page: &str, user: RawKey, after: Option<Owner>) -> ProposedMusic
-        = ContentRequest::Proposed { page: page.into(), user, after }, ContentAnswer::Proposed(part) => part;
-    player() -> Player = ContentRequest::Player, ContentAnswer::Player(player) => player;
-    begin_file() -> () = ContentRequest::Add, ContentAnswer::Done => ();
-    append(bytes: Rdata) -> () = ContentRequest::Part(bytes), ContentAnswer::Done => ();
-    finish_file() -> Stored = ContentRequest::Finish, ContentAnswer::Stored(stored) => stored;
-    /// Replies with the file's hashes after its last part.
-    import_part(file: u64, is_first: bool, is_last: bool, bytes: Rdata) -> Option<Stored>
-        = ContentRequest::Import(ImportRequest::Part { file, is_first, is_last, bytes }),
-        ContentAnswer::Done => None, ContentAnswer::Stored(stored) => Some(stored);
-    commit_import(files: u64) -> () = ContentRequest::Import(ImportRequest::Commit { files }), ContentAnswer::Done => ();
-    fetch(content: Id) -> Fetched = ContentRequest::Fetch { content, pin: false }, ContentAnswer::Fetched(fetched) => fetched;
-    read(content: Id, at: u64) -> Rdata = ContentRequest::Read { content, at }, ContentAnswer::Bytes(bytes) => bytes;
-    verify(content: Id) -> bool = ContentRequest::Verify { content }, ContentAnswer::Verified(is_correct) => is_correct;
-    pin(content: Id, pin: bool) -> () = ContentRequest::Pin { content, pin }, ContentAnswer::Done => ();
-}
+    /// The albums of a page or of all pages, and the details of each in the same order.
+    ListAlbums { page: Option<String> } -> (Albums, Vec<AlbumDetails>);
+    /// The entries after a name whose music open proposals would change. Proposals that `user` has rejected are left out.
+    ListProposedMusic { page: String, user: RawKey, after: Option<Owner> } -> ProposedMusic;
+    /// How players sign in.
+    ReadPlayerLogin -> Player;
 
-declare_calls! {
-    internal;
-    forget_all(contents: Vec<Id>, last: LastCopyPolicy) -> ForgetResult = InternalRequest::Copies(CopiesRequest::Forget { contents, last }),
-        InternalAnswer::Copies(CopiesAnswer::Forgotten(forgotten)) => forgotten;
-    choose_copies(page: &str, copies: Option<usize>, bytes_max: Option<u64>, last: LastCopyPolicy) -> KeepResult
-        = InternalRequest::Copies(CopiesRequest::Keep { page: page.into(), copies, bytes_max, last }),
-        InternalAnswer::Copies(CopiesAnswer::Kept(result)) => result;
-    missing() -> Vec<(Name, usize)> = InternalRequest::Copies(CopiesRequest::Missing),
-        InternalAnswer::Copies(CopiesAnswer::Missing(pages)) => pages;
+    /// Begins to add a file on this connection.
+    BeginFile -> ();
+    /// Its next bytes.
+    AppendToFile { bytes: Rdata } -> ();
+    /// Its end.
+    FinishFile -> Stored;
+    /// Bytes of one of many files, which are numbered from 0. The numbers reveal that files were lost with an earlier connection.
+    /// The reply to a file's last part has its hashes, before the file is on disk.
+    ImportFilePart { file: u64, is_first: bool, is_last: bool, bytes: Rdata } -> Option<Stored>;
+    /// Replies when all files, of which there are so many, survive a crash.
+    CommitImport { files: u64 } -> ();
+
+    /// Fetches a content from peers, and reports the progress.
+    FetchContent { content: Id } -> Fetched;
+    /// Bytes of a content from a place on, at most to the end of its piece. Empty if the disk has changed them. The next fetch
+    /// then gets them again.
+    ReadContent { content: Id, at: u64 } -> Rdata;
+    /// Reads a content again. Replies whether it has its hash.
+    VerifyContent { content: Id } -> bool;
+    /// Keeps a content when space is needed, or no longer.
+    PinContent { content: Id, pin: bool } -> ();
+    /// Removes contents, and takes no copies of them until the user fetches them again.
+    ForgetContents { contents: Vec<Id>, last: LastCopyPolicy } -> ForgetResult;
+    /// Chooses what this node keeps of a page, and deletes the copies beyond that. An omitted value stays as it was chosen.
+    ChooseCopies { page: String, copies: Option<usize>, bytes_max: Option<u64>, last: LastCopyPolicy } -> KeepResult;
+    /// The pages with tracks that no known machine keeps, each with the number of these tracks.
+    ListMissingMusic -> Vec<(Name, usize)>;
 }

@@ -21,11 +21,7 @@ use std::{collections::BTreeSet, net::SocketAddr};
 pub use add::AddOptions;
 pub use catalog::{Album, Catalog, Selection, Track, TrackState};
 
-use crate::{
-    client::{Client, ClientError, Result},
-    control::calls::TypedCall,
-    id::Id,
-};
+use crate::client::{Client, ClientError, Result};
 
 /// The result of downloading a track.
 #[derive(Clone, Debug)]
@@ -65,7 +61,7 @@ impl Client {
     /// # Errors
     /// If no peer delivers it, or it does not fit.
     pub fn fetch_track(&mut self, track: &Track) -> Result<Download> {
-        let fetched = self.call(super::calls::fetch(track.hash))?;
+        let fetched = self.call(super::calls::FetchContent { content: track.hash })?;
         Ok(Download { size: fetched.size, faulty_peers: fetched.liars })
     }
 
@@ -83,7 +79,7 @@ impl Client {
         let mut at = 0;
         let mut was_damaged = false;
         while at < download.size {
-            let bytes = self.call(super::calls::read(track.hash, at))?;
+            let bytes = self.call(super::calls::ReadContent { content: track.hash, at })?;
             if bytes.0.is_empty() {
                 if was_damaged {
                     let title = &track.title;
@@ -120,7 +116,9 @@ impl Client {
         let mut damaged = BTreeSet::new();
         for track in tracks {
             // A damaged file is set aside, and another album may list it too.
-            if !damaged.contains(&track.hash) && self.call(super::calls::verify(track.hash))? {
+            if !damaged.contains(&track.hash)
+                && self.call(super::calls::VerifyContent { content: track.hash })?
+            {
                 verification.correct.push(track);
             } else {
                 damaged.insert(track.hash);
@@ -135,21 +133,14 @@ impl Client {
     /// # Errors
     /// As [`Client::find_music`], or if it is not on this machine.
     pub fn pin_music(&mut self, name: &str, pin: bool) -> Result<Vec<Track>> {
-        self.call_for_each_stored_track(name, |content| super::calls::pin(content, pin))
-    }
-
-    /// Sends a call for each named track that is on this machine.
-    fn call_for_each_stored_track(
-        &mut self,
-        name: &str,
-        call: impl Fn(Id) -> TypedCall<()>,
-    ) -> Result<Vec<Track>> {
         let mut tracks = self.find_music(name)?.tracks;
         tracks.retain(|track| track.state != TrackState::Absent);
         if tracks.is_empty() {
             return Err(not_stored_error(name));
         }
-        tracks.iter().try_for_each(|track| self.call(call(track.hash)))?;
+        tracks.iter().try_for_each(|track| {
+            self.call(super::calls::PinContent { content: track.hash, pin })
+        })?;
         Ok(tracks)
     }
 
@@ -158,7 +149,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn music_player(&mut self) -> Result<PlayerLogin> {
-        let report = self.call(super::calls::player())?;
+        let report = self.call(super::calls::ReadPlayerLogin)?;
         let address = report.address.as_deref().and_then(|address| address.parse().ok());
         Ok(PlayerLogin { address, user: report.user, password: report.password })
     }

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use super::{
     api::{
-        AlbumDetails, AlbumRow, Albums, ContentAnswer, ContentRequest, Fetched, MusicError,
-        MusicProblem, Player, Stored, TrackRow, Unlisted, copies::LastCopyPolicy,
+        AlbumDetails, AlbumRow, Albums, Fetched, MusicError, MusicProblem, Player, TrackRow,
+        Unlisted,
     },
+    calls,
     http::subsonic::USER,
     library::{AlbumRelease, Listed, is_audio},
 };
@@ -16,16 +17,18 @@ use crate::{
         report::peers::PEERS_OFF_MESSAGE,
         request::Failure,
     },
-    daemon::{handle::DaemonHandle, handlers::Api},
+    daemon::{
+        handle::DaemonHandle,
+        handlers::{Api, registry::Handlers},
+    },
     id::Id,
     limits::{CONTENT_PIECE_BYTES, CONTENT_SOURCE_PATIENCE},
     node::{Node, Progress},
     page::{entry::Rdata, rdata::Track},
     peers::{PeersService, content::download::DownloadError},
-    store::content::{ContentError, Pin},
+    store::content::Pin,
     util::collect::CollectTree as _,
 };
-use import::ImportSession;
 
 pub(crate) mod albums;
 pub(crate) mod copies;
@@ -33,125 +36,55 @@ pub(crate) mod grants;
 pub(crate) mod import;
 pub(crate) mod review;
 
-/// Answers a request. `importing` has the files that the client is adding.
-///
-/// # Errors
-/// A [`Failure`] with a sentence for the user.
-pub(crate) fn handle(
-    api: Api<'_>,
-    importing: &mut ImportSession,
-    request: ContentRequest,
-    progress: Progress,
-) -> Result<ContentAnswer, Failure> {
-    let node = api.node;
-    let store = node.content()?;
-    let now = node.now();
-    Ok(match request {
-        ContentRequest::Albums { page } => ContentAnswer::Albums(list_albums(api, page)?.0),
-        ContentRequest::AlbumDetails { page } => {
-            let (albums, details) = list_albums(api, page)?;
-            ContentAnswer::AlbumDetails(albums, details)
-        }
-        ContentRequest::Proposed { page, user, after } => {
-            let page = api.select_or_fetch_page(&page)?;
-            ContentAnswer::Proposed(albums::list_proposed_entries(
-                &page,
-                store,
-                &user,
-                after.as_ref(),
-            ))
-        }
-        ContentRequest::Add => {
-            importing.incoming = Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
-            ContentAnswer::Done
-        }
-        ContentRequest::Part(bytes) => {
-            let file = importing.incoming.as_mut().ok_or_else(no_file_error)?;
-            if let Err(error) = file.write(&bytes.0) {
-                importing.incoming = None;
-                return Err(Failure::refused(error));
-            }
-            ContentAnswer::Done
-        }
-        ContentRequest::Finish => {
-            let file = importing.incoming.take().ok_or_else(no_file_error)?;
-            let stored = store.finish(file, now).map_err(Failure::refused)?;
-            let size = stored.tree.size();
-            let root = stored.tree.root();
-            ContentAnswer::Stored(Stored { content: stored.content, size, root })
-        }
-        ContentRequest::Import(request) => {
-            node.restore_disk_reserve();
-            importing.handle(node, request)?
-        }
-        ContentRequest::Fetch { content, pin } => {
-            let pin = if pin { Pin::Person } else { Pin::None };
-            if let Some(held) = store.get(&content) {
-                if pin == Pin::Person {
-                    store.pin(&content, pin).map_err(Failure::refused)?;
-                }
-                copies::undo_forget(api, &held.tree.root());
-                let size = held.tree.size();
-                let liars = Vec::new();
-                return Ok(ContentAnswer::Fetched(Fetched { size, liars }));
-            }
-            let track = find_listed_content(node, &content)?.track;
-            let peers = require_peers(api)?;
-            let fetched = fetch_content(peers, &track, pin, progress)?;
-            copies::undo_forget(api, &track.root);
-            // A player may have begun the download.
-            if pin == Pin::Person {
-                store.pin(&content, pin).map_err(Failure::refused)?;
-            }
-            ContentAnswer::Fetched(fetched)
-        }
-        ContentRequest::Read { content, at } => {
-            let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
-            let bytes = store.proved_piece(&content, piece, now).map_err(Failure::refused)?;
-            let bytes = bytes.unwrap_or_default();
-            let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
-            ContentAnswer::Bytes(Rdata(bytes[from..].into()))
-        }
-        ContentRequest::Verify { content } => {
-            let size = store.get(&content).map_or(0, |held| held.tree.size());
-            let mut on_progress = |done| progress("reading", done, size);
-            let is_right = store.verify(&content, &mut on_progress).map_err(Failure::refused)?;
-            if !is_right {
-                store.demote(&content).map_err(Failure::refused)?;
-                copies::schedule_copy_check(api);
-            }
-            ContentAnswer::Verified(is_right)
-        }
-        ContentRequest::Forget { content } => {
-            let is_coming = api.peers().is_some_and(|peers| peers.transfer(&content).is_some());
-            let is_stored = store.get(&content).is_some() || store.unfinished(&content).is_some();
-            if !is_stored && !is_coming && store.pin_before_damage(&content).is_none() {
-                return Err(Failure::refused(ContentError::Absent(content)));
-            }
-            copies::forget_contents(api, &[content])?;
-            ContentAnswer::Done
-        }
-        ContentRequest::Pin { content, pin } => {
-            let pin = if pin { Pin::Person } else { Pin::None };
-            store.pin(&content, pin).map_err(Failure::refused)?;
-            ContentAnswer::Done
-        }
-        ContentRequest::Keep { page, copies, bytes_max } => {
-            copies::configure_copies(
-                api,
-                &page,
-                Some(copies),
-                Some(bytes_max),
-                LastCopyPolicy::Leave,
-            )?;
-            ContentAnswer::Done
-        }
-        ContentRequest::Player => ContentAnswer::Player(Player {
-            address: api.daemon.and_then(DaemonHandle::content).map(|at| at.to_string()),
+pub(crate) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListAlbums { page }| list_albums(cx.api, page));
+    handlers.add(|cx, calls::ListProposedMusic { page, user, after }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        Ok(albums::list_proposed_entries(&page, cx.node.content()?, &user, after.as_ref()))
+    });
+    handlers.add(|cx, calls::ReadPlayerLogin| {
+        Ok(Player {
+            address: cx.api.daemon.and_then(DaemonHandle::content).map(|at| at.to_string()),
             user: USER.to_owned(),
-            password: node.player_password()?,
-        }),
-    })
+            password: cx.node.player_password()?,
+        })
+    });
+    handlers.add(|cx, calls::FetchContent { content }| {
+        if let Some(held) = cx.node.content()?.get(&content) {
+            copies::undo_forget(cx.api, &held.tree.root());
+            return Ok(Fetched { size: held.tree.size(), liars: Vec::new() });
+        }
+
+        let track = find_listed_content(cx.node, &content)?.track;
+        let fetched = fetch_content(require_peers(cx.api)?, &track, Pin::None, cx.progress)?;
+        copies::undo_forget(cx.api, &track.root);
+        Ok(fetched)
+    });
+    handlers.add(|cx, calls::ReadContent { content, at }| {
+        let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
+        let bytes = cx.node.content()?.proved_piece(&content, piece, cx.node.now());
+        let bytes = bytes.map_err(Failure::refused)?.unwrap_or_default();
+        let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
+        Ok(Rdata(bytes[from..].into()))
+    });
+    handlers.add(|cx, calls::VerifyContent { content }| {
+        let store = cx.node.content()?;
+        let size = store.get(&content).map_or(0, |held| held.tree.size());
+        let mut on_progress = |done| (cx.progress)("reading", done, size);
+        let is_right = store.verify(&content, &mut on_progress).map_err(Failure::refused)?;
+        if !is_right {
+            store.demote(&content).map_err(Failure::refused)?;
+            copies::schedule_copy_check(cx.api);
+        }
+        Ok(is_right)
+    });
+    handlers.add(|cx, calls::PinContent { content, pin }| {
+        let pin = if pin { Pin::Person } else { Pin::None };
+        cx.node.content()?.pin(&content, pin).map_err(Failure::refused)
+    });
+
+    import::register(handlers);
+    copies::register(handlers);
 }
 
 /// The albums of a page, or of all pages.
@@ -189,12 +122,6 @@ pub(crate) fn move_copies_to_successor(api: Api<'_>, old: &Id, new: &Id) -> Resu
 
     copies::schedule_copy_check(api);
     Ok(())
-}
-
-fn no_file_error() -> Failure {
-    Failure::refused(
-        "the connection to the daemon was interrupted while a file was being stored\nRun the command again",
-    )
 }
 
 fn require_peers(api: Api<'_>) -> Result<&PeersService, Failure> {

@@ -1,4 +1,4 @@
-//! Requests about shared services, and the messages of a pipe (W4).
+//! Reports about shared services, and the messages of a pipe (W4).
 
 use std::net::SocketAddr;
 
@@ -10,11 +10,8 @@ use super::{
     visit::{ServiceFault, Visit},
 };
 use crate::{
-    key::{PublicKey, RawKey},
-    os::{
-        interfaces,
-        tcp_owner::{self, ListenerId},
-    },
+    key::RawKey,
+    os::{interfaces, tcp_owner, tcp_owner::ListenerId},
     page::name::Name,
 };
 
@@ -93,29 +90,6 @@ pub(crate) fn reject_djdns_port(share: &Share) -> Result<(), ShareError> {
     }
     Ok(())
 }
-
-/// A request about services.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum ServiceRequest {
-    /// [`ServiceRequest::Prepare`] for a plain share, as version 0.3 has it.
-    Check { name: Name, port: u16, is_public: bool },
-    /// Shares a service, in place of an earlier share of that name. `proposer` has proposed the name, and `visit` is the result of
-    /// [`ServiceRequest::Prepare`].
-    Share { share: Share, proposer: Option<PublicKey>, visit: Option<Visit> },
-    /// Ends a share and its open streams. The answer has the removed share.
-    Unshare { name: Name },
-    /// All shares.
-    List,
-    /// Opens a stream to the service of a name. After the answer, the connection carries [`PipeMessage`]s.
-    Pipe { name: Name },
-    /// Checks that a service can be shared, fills in its page and its pin, and tries it. Changes nothing.
-    Prepare(Share),
-    /// Tries one share, or all shares, as a visitor would.
-    Try { name: Option<Name> },
-}
-
-impl ServiceRequest {}
 
 /// A share, and whether visitors can use it.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,24 +1,20 @@
 //! The calls about shared services.
 
-use super::{
-    api::{ServiceRequest, ShareReport},
-    share::Share,
-    visit::Visit,
-};
-use crate::{
-    api::request::{Answer, Request},
-    control::calls::declare_calls,
-    key::PublicKey,
-    page::name::Name,
-};
+use super::{api::ShareReport, share::Share, visit::Visit};
+use crate::{control::call::declare_calls, key::PublicKey, page::name::Name};
 
 declare_calls! {
-    within Request::Service, Answer::Services;
-    prepare(share: Share) -> ShareReport = ServiceRequest::Prepare(share), mut shares => shares.pop()?;
-    share(share: Share, proposer: Option<PublicKey>, visit: Option<Visit>) -> ShareReport
-        = ServiceRequest::Share { share, proposer, visit }, mut shares => shares.pop()?;
-    unshare(name: Name) -> ShareReport = ServiceRequest::Unshare { name }, mut shares => shares.pop()?;
-    list() -> Vec<ShareReport> = ServiceRequest::List, shares => shares;
-    try_shares(name: Option<Name>) -> Vec<ShareReport> = ServiceRequest::Try { name }, shares => shares;
-    pipe(name: Name) -> () = ServiceRequest::Pipe { name }, _ => ();
+    /// Checks that a service can be shared, fills in its page and its pin, and tries it. Changes nothing.
+    PrepareShare { share: Share } -> ShareReport;
+    /// Shares a service, in place of an earlier share of that name. `proposer` has proposed the name, and `visit` is the result of
+    /// [`PrepareShare`].
+    StartShare { share: Share, proposer: Option<PublicKey>, visit: Option<Visit> } -> ShareReport;
+    /// Ends a share and its open streams. Replies with the removed share.
+    EndShare { name: Name } -> ShareReport;
+    /// All shares.
+    ListShares -> Vec<ShareReport>;
+    /// Tries one share, or all shares, as a visitor would.
+    TryShares { name: Option<Name> } -> Vec<ShareReport>;
+    /// Opens a stream to the service of a name. After the reply, the connection carries [`PipeMessage`](super::api::PipeMessage)s.
+    OpenPipe { name: Name } -> ();
 }

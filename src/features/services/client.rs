@@ -144,12 +144,12 @@ impl Client {
         propose: Option<&ProposeOptions>,
         yes: bool,
     ) -> Result<ShareChange> {
-        let mut checked = self.call(super::calls::prepare(share))?;
+        let mut checked = self.call(super::calls::PrepareShare { share })?;
         if checked.visit == Some(Visit::Fails(ServiceFault::SkipsLogin)) {
             let risk = Risk::new(describe_skipped_login(&checked.share), "Share it anyway?");
             self.require_consent(&risk, yes)?;
             let share = Share { allows_skipped_login: true, ..checked.share };
-            checked = self.call(super::calls::prepare(share))?;
+            checked = self.call(super::calls::PrepareShare { share })?;
         }
 
         let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
@@ -170,7 +170,11 @@ impl Client {
             proposer = plan.author();
         }
         let name = checked.share.name.clone();
-        let shared = self.call(super::calls::share(checked.share, proposer, checked.visit));
+        let shared = self.call(super::calls::StartShare {
+            share: checked.share,
+            proposer,
+            visit: checked.visit,
+        });
         let shared = shared.inspect_err(|_| {
             if proposal.is_some() {
                 self.show_note(describe_name_without_share(&name));
@@ -185,7 +189,7 @@ impl Client {
     /// # Errors
     /// If nothing is shared under the name.
     pub fn unshare(&mut self, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
-        let removed = self.call(super::calls::unshare(name.clone()))?;
+        let removed = self.call(super::calls::EndShare { name: name.clone() })?;
         let mut proposal = None;
         if let Some(options) = options.propose_options()
             && (removed.is_named || will_name_lead_here(self, &removed, options))
@@ -211,11 +215,11 @@ impl Client {
 
     /// Stops admitting a gateway to a service, and keeps its other options.
     pub(crate) fn revoke_gateway(&mut self, name: &Name, gateway: &PublicKey) -> Result<()> {
-        let shares = self.call(super::calls::list())?.into_iter().map(|report| report.share);
+        let shares = self.call(super::calls::ListShares)?.into_iter().map(|report| report.share);
 
         for mut share in shares.filter(|share| share.name == *name) {
             share.gateways.retain(|admitted| admitted.node != *gateway);
-            self.call(super::calls::share(share, None, None))?;
+            self.call(super::calls::StartShare { share, proposer: None, visit: None })?;
         }
         Ok(())
     }
@@ -225,7 +229,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn shared_services(&mut self) -> Result<Vec<SharedService>> {
-        self.call(super::calls::list())?.into_iter().map(SharedService::from_report).collect()
+        self.call(super::calls::ListShares)?.into_iter().map(SharedService::from_report).collect()
     }
 
     /// Tries the service of a name, or all services of this machine, as a visitor would. That takes up to 30 seconds.
@@ -233,7 +237,7 @@ impl Client {
     /// # Errors
     /// If nothing is shared under the name.
     pub fn try_services(&mut self, name: Option<&Name>) -> Result<Vec<SharedService>> {
-        let tried = self.call(super::calls::try_shares(name.cloned()))?;
+        let tried = self.call(super::calls::TryShares { name: name.cloned() })?;
         tried.into_iter().map(SharedService::from_report).collect()
     }
 
@@ -243,7 +247,7 @@ impl Client {
     /// If no daemon runs, the name is no service, or the service cannot be reached or does not admit this node.
     pub fn pipe(&mut self, name: &Name) -> Result<(PipeReader, PipeWriter)> {
         self.require_daemon()?;
-        self.call(super::calls::pipe(name.clone()))?;
+        self.call(super::calls::OpenPipe { name: name.clone() })?;
         let connection = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
         let ends =
             PipeEnd::new(connection.into_stream()).and_then(|end| Ok((end.try_clone()?, end)));

@@ -8,7 +8,8 @@ pub(crate) mod trials;
 use self::shares::{is_removal_proposed, last_fault, look_up_name, report_share};
 use super::{
     ServiceTarget,
-    api::{ServiceRequest, ShareError, ShareReport, reject_djdns_port},
+    api::{ShareError, ShareReport, reject_djdns_port},
+    calls,
     limits::{SERVICE_GATEWAYS_MAX, SERVICE_ORIGINS_MAX},
     peers::connector::ShareConnector,
     share::Share,
@@ -19,69 +20,54 @@ use crate::{
         request::Failure,
     },
     clock,
-    control::server::Takeover,
-    daemon::handlers::{Api, resolve},
+    daemon::handlers::{Api, registry::Handlers, resolve},
     features::web::{WebDestination, WebLookupResult, WebName},
     node::select,
     page::{name::Name, record::RecordType},
 };
 
-/// Handles a request. A pipe leaves its work in `takeover`.
-pub(crate) fn handle(
-    api: Api<'_>,
-    request: ServiceRequest,
-    takeover: &mut Option<Takeover>,
-) -> Result<Vec<ShareReport>, Failure> {
-    let node = api.node;
-    if let ServiceRequest::Check { name, .. } | ServiceRequest::Prepare(Share { name, .. }) =
-        &request
-    {
-        // `check` reports a page that does not arrive, with its own exit code.
-        let _ = api.fetch_linked_pages(&name.to_string());
-    }
+pub(crate) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::PrepareShare { share }| {
+        // `validate_share` reports a page that does not arrive, with its own exit code.
+        let _ = cx.api.fetch_linked_pages(&share.name.to_string());
+        let share = validate_share(cx.api, share)?;
 
-    let shares = match request {
-        ServiceRequest::Check { name, port, is_public } => {
-            vec![validate_share(api, Share { is_public, ..Share::of_port(name, port) })?]
+        let connector = ShareConnector::new(cx.node);
+        let pinning = trials::check_url_and_pin_key(cx.node, &connector, share);
+        let share = trials::block_on(cx.api, Box::pin(pinning))??;
+        let visit =
+            trials::block_on(cx.api, Box::pin(trials::try_share(cx.node, &connector, &share)))?;
+        Ok(ShareReport { visit, ..report_share(cx.node, share) })
+    });
+    handlers.add(|cx, calls::StartShare { share, proposer, visit }| {
+        if validate_share(cx.api, share.clone())? != share {
+            return Err(ShareError::Moved(share.name).into());
         }
-        ServiceRequest::Prepare(share) => {
-            let share = validate_share(api, share)?;
-            let connector = ShareConnector::new(node);
-            let share = trials::block_on(
-                api,
-                Box::pin(trials::check_url_and_pin_key(node, &connector, share)),
-            )??;
-            let visit =
-                trials::block_on(api, Box::pin(trials::try_share(node, &connector, &share)))?;
-            return Ok(vec![ShareReport { visit, ..report_share(node, share) }]);
+
+        let services = cx.node.shared_services();
+        let previous = services.set_share(cx.node, &share.name, Some(share.clone()), proposer)?;
+        cx.node.confirm_repeated_share(previous.as_ref(), &share)?;
+        if let Some(visit) = visit {
+            services.record_visit(&share, visit, clock::monotonic_now());
         }
-        ServiceRequest::Try { name } => return try_shares(api, name),
-        ServiceRequest::Share { share, proposer, visit } => {
-            if validate_share(api, share.clone())? != share {
-                return Err(ShareError::Moved(share.name).into());
-            }
-            let services = node.shared_services();
-            let previous = services.set_share(node, &share.name, Some(share.clone()), proposer)?;
-            node.confirm_repeated_share(previous.as_ref(), &share)?;
-            if let Some(visit) = visit {
-                services.record_visit(&share, visit, clock::monotonic_now());
-            }
-            let visit = services.visits.for_share(&share);
-            return Ok(vec![ShareReport { visit, ..report_share(node, share) }]);
-        }
-        ServiceRequest::Unshare { name } => {
-            let removed = node.shared_services().set_share(node, &name, None, None)?;
-            vec![removed.ok_or(ShareError::NotShared(name))?]
-        }
-        ServiceRequest::List => node.shared_services().list(),
-        ServiceRequest::Pipe { name } => {
-            let daemon = api.daemon.ok_or_else(|| Failure::unreachable("no daemon runs"))?;
-            *takeover =
-                Some(super::daemon::open_pipe(node, daemon, &resolve_service(api, &name)?)?);
-            Vec::new()
-        }
-    };
-    Ok(shares.into_iter().map(|share| report_share(node, share)).collect())
+        let visit = services.visits.for_share(&share);
+        Ok(ShareReport { visit, ..report_share(cx.node, share) })
+    });
+    handlers.add(|cx, calls::EndShare { name }| {
+        let removed = cx.node.shared_services().set_share(cx.node, &name, None, None)?;
+        Ok(report_share(cx.node, removed.ok_or(ShareError::NotShared(name))?))
+    });
+    handlers.add(|cx, calls::ListShares| {
+        let shares = cx.node.shared_services().list().into_iter();
+        Ok(shares.map(|share| report_share(cx.node, share)).collect())
+    });
+    handlers.add(|cx, calls::TryShares { name }| try_shares(cx.api, name));
+    handlers.add(|cx, calls::OpenPipe { name }| {
+        let daemon = cx.api.require_daemon()?;
+        let service = resolve_service(cx.api, &name)?;
+        cx.session.takeover = Some(super::daemon::open_pipe(cx.node, daemon, &service)?);
+        Ok(())
+    });
 }
 
 fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Failure> {

@@ -1,4 +1,4 @@
-//! Requests about sites, and their responses: plain data with stable field names (W1).
+//! Reports about sites (W1).
 
 pub(crate) mod error;
 mod problem;
@@ -9,45 +9,9 @@ pub use self::problem::MissingPart;
 use super::SiteRefusal;
 use crate::{
     id::Id,
-    page::{
-        entry::{Rdata, RecordSet},
-        name::{Name, Owner},
-        rdata::SiteRecord,
-    },
+    page::{entry::RecordSet, name::Owner, rdata::SiteRecord},
     time::Timestamp,
 };
-
-/// A request about sites.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SiteRequest {
-    /// The page and the records of a name.
-    Locate(Name),
-    /// Begins to store a version for a name. `record` is the data of its SITE record.
-    Begin { page: Id, owner: Owner, record: Rdata, manifest: Rdata },
-    /// A part that was reported missing.
-    Part(Rdata),
-    /// Sets or deletes the SITE record of a claimed name, without a vote (U1).
-    Set { name: Name, record: Option<Rdata> },
-    /// The served and the proposed sites.
-    List,
-    /// The kept versions of a name's site.
-    Versions(Name),
-    /// A part of the version `site`. With `fetch`, a missing part is requested from peers.
-    Read { site: Id, root: Id, size: u32, fetch: bool },
-}
-
-/// The response to a request about sites.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum SiteAnswer {
-    Located(SiteLocation),
-    /// The roots of the parts that the node needs.
-    Missing(Vec<Id>),
-    Stored,
-    List(SitesReport),
-    Versions(Vec<SiteVersion>),
-    /// `None` if the part is missing.
-    Read(Option<Rdata>),
-}
 
 /// A version of a site that can be copied.
 #[derive(Clone, Debug, Serialize, Deserialize)]

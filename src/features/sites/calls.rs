@@ -1,9 +1,8 @@
 //! The calls about sites.
 
-use super::api::{SiteAnswer, SiteLocation, SiteRequest, SiteVersion, SitesReport};
+use super::api::{SiteLocation, SiteVersion, SitesReport};
 use crate::{
-    api::request::{Answer, Request},
-    control::calls::declare_calls,
+    control::call::declare_calls,
     id::Id,
     page::{
         entry::Rdata,
@@ -12,14 +11,17 @@ use crate::{
 };
 
 declare_calls! {
-    within Request::Site, Answer::Site;
-    list() -> SitesReport = SiteRequest::List, SiteAnswer::List(sites) => sites;
-    versions(name: Name) -> Vec<SiteVersion> = SiteRequest::Versions(name), SiteAnswer::Versions(versions) => versions;
-    read_part(site: Id, root: Id, size: u32, fetch: bool) -> Option<Rdata>
-        = SiteRequest::Read { site, root, size, fetch }, SiteAnswer::Read(bytes) => bytes;
-    locate(name: Name) -> SiteLocation = SiteRequest::Locate(name), SiteAnswer::Located(place) => place;
-    /// Replies with the roots of the parts that the node needs.
-    begin_version(page: Id, owner: Owner, record: Rdata, manifest: Rdata) -> Vec<Id>
-        = SiteRequest::Begin { page, owner, record, manifest }, SiteAnswer::Missing(roots) => roots;
-    store_part(bytes: Rdata) -> () = SiteRequest::Part(bytes), SiteAnswer::Stored => ();
+    /// The served and the proposed sites.
+    ListSites -> SitesReport;
+    /// The kept versions of a name's site.
+    ListSiteVersions { name: Name } -> Vec<SiteVersion>;
+    /// A part of the version `site`, or `None` if it is missing. With `fetch`, a missing part is requested from peers.
+    ReadSitePart { site: Id, root: Id, size: u32, fetch: bool } -> Option<Rdata>;
+    /// The page and the records of a name.
+    LocateSite { name: Name } -> SiteLocation;
+    /// Begins to store a version for a name. `record` is the data of its SITE record. Replies with the roots of the parts that the
+    /// node needs.
+    BeginSiteVersion { page: Id, owner: Owner, record: Rdata, manifest: Rdata } -> Vec<Id>;
+    /// Stores a part that the node needs.
+    StoreSitePart { bytes: Rdata } -> ();
 }

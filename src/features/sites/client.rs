@@ -270,12 +270,12 @@ impl Client {
 
     /// The sites with the state of their copies, as `site list --json` prints them.
     pub(crate) fn sites_report(&mut self) -> Result<SitesReport> {
-        self.call(super::calls::list())
+        self.call(super::calls::ListSites)
     }
 
     /// The page that is authoritative for a name, and the name's records.
     pub(crate) fn locate_site(&mut self, name: &Name) -> Result<SiteLocation> {
-        self.call(super::calls::locate(name.clone()))
+        self.call(super::calls::LocateSite { name: name.clone() })
     }
 
     /// Sends the parts that the node is missing. Returns their size.
@@ -287,7 +287,12 @@ impl Client {
     ) -> Result<u64> {
         let record = Rdata(layout.record.to_rdata().into());
         let manifest = Rdata(layout.manifest.clone().into());
-        let begin = super::calls::begin_version(place.page, place.owner.clone(), record, manifest);
+        let begin = super::calls::BeginSiteVersion {
+            page: place.page,
+            owner: place.owner.clone(),
+            record,
+            manifest,
+        };
         let missing = self.call(begin)?;
         let mut missing: HashSet<Id> = missing.into_iter().collect();
         let parts: Vec<_> =
@@ -303,7 +308,7 @@ impl Client {
             if !part.matches_bytes(&bytes) {
                 return Err(ClientError::refused(folder::file_changed_message()));
             }
-            self.call(super::calls::store_part(Rdata(bytes.into())))?;
+            self.call(super::calls::StoreSitePart { bytes: Rdata(bytes.into()) })?;
             done += u64::from(part.size);
             progress.update("storing", done, total);
         }

@@ -16,17 +16,15 @@ use tokio::time::timeout;
 
 use super::{
     SiteIndex, SitePart,
-    api::{
-        MissingPart, SiteAnswer, SiteCopyState, SiteError, SiteLocation, SiteRequest, SiteRow,
-        SitesReport,
-    },
-    built_in, changes,
+    api::{MissingPart, SiteCopyState, SiteError, SiteLocation, SiteRow, SitesReport},
+    built_in, calls, changes,
     daemon::{OpenSite, SiteManager},
     limits::{
         SITE_CHANGES_LISTED_MAX, SITE_MANIFEST_BYTES_MAX, SITE_REVIEW_REPEAT_TIMEOUT,
         SITE_REVIEW_TIMEOUT, SITE_REVIEWS_MAX, SITE_VERSIONS_MAX,
     },
-    retention::{self, ListedVersion},
+    retention,
+    retention::ListedVersion,
 };
 use crate::{
     api::{
@@ -37,67 +35,45 @@ use crate::{
     },
     daemon::{
         handle::DaemonHandle,
-        handlers::{Api, entry_version::find_records_at_version, plan::find_page_and_owner},
+        handlers::{
+            Api, entry_version::find_records_at_version, plan::find_page_and_owner,
+            registry::Handlers,
+        },
     },
     features::web::host,
     governance::{Governance, State, operation::Change},
     id::Id,
     node::Node,
     page::{
-        change::{self, ChangeKind},
+        change::ChangeKind,
         name::{Name, Owner},
         rdata::SiteRecord,
         record::RecordType,
         relations::find_occluding_type,
-        zonefile::TTL_DEFAULT,
     },
     text::change::diff,
 };
 
-/// Responds to a request.
-pub(crate) fn handle(api: Api<'_>, request: SiteRequest) -> Result<SiteAnswer, Failure> {
-    if let SiteRequest::Locate(name) | SiteRequest::Versions(name) = &request {
-        api.fetch_linked_pages(&name.to_string())?;
-    }
-
-    Ok(match request {
-        SiteRequest::Locate(name) => SiteAnswer::Located(locate_site(api.node, &name)?),
-        SiteRequest::Begin { page, owner, record, manifest } => {
-            let record = SiteRecord::from_rdata(&record.0)
-                .ok_or_else(|| Failure::refused("the SITE record is malformed"))?;
-            SiteAnswer::Missing(api.node.begin_site_version(page, owner, record, &manifest.0)?)
-        }
-        SiteRequest::Part(bytes) => {
-            api.node.add_site_part(&bytes.0)?;
-            SiteAnswer::Stored
-        }
-        // Only clients of version 0.5 send this.
-        SiteRequest::Set { name, record } => {
-            let page = locate_site(api.node, &name)?.page;
-            let mut changes = vec![change::RecordUpdate::DeleteSet(name.clone(), RecordType::SITE)];
-            changes.extend(record.map(|record| change::RecordUpdate::Add {
-                name,
-                rtype: RecordType::SITE,
-                ttl: TTL_DEFAULT,
-                rdata: record.0.into(),
-            }));
-            api.node.apply_updates(&page, changes).map_err(Failure::refused)?;
-            SiteAnswer::Stored
-        }
-        SiteRequest::List => SiteAnswer::List(report_sites(api)),
-        SiteRequest::Versions(name) => {
-            SiteAnswer::Versions(versions::list_versions(api.node, &name)?)
-        }
-        SiteRequest::Read { site, root, size, fetch } => {
-            let is_valid = (1..=SITE_MANIFEST_BYTES_MAX).contains(&(size as usize));
-            SiteAnswer::Read(versions::read_part(
-                api,
-                site,
-                SitePart { root, size },
-                fetch && is_valid,
-            ))
-        }
-    })
+pub(crate) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListSites| Ok(report_sites(cx.api)));
+    handlers.add(|cx, calls::LocateSite { name }| {
+        cx.api.fetch_linked_pages(&name.to_string())?;
+        locate_site(cx.node, &name)
+    });
+    handlers.add(|cx, calls::ListSiteVersions { name }| {
+        cx.api.fetch_linked_pages(&name.to_string())?;
+        versions::list_versions(cx.node, &name)
+    });
+    handlers.add(|cx, calls::ReadSitePart { site, root, size, fetch }| {
+        let is_valid = (1..=SITE_MANIFEST_BYTES_MAX).contains(&(size as usize));
+        Ok(versions::read_part(cx.api, site, SitePart { root, size }, fetch && is_valid))
+    });
+    handlers.add(|cx, calls::BeginSiteVersion { page, owner, record, manifest }| {
+        let record = SiteRecord::from_rdata(&record.0)
+            .ok_or_else(|| Failure::refused("the SITE record is malformed"))?;
+        cx.node.begin_site_version(page, owner, record, &manifest.0)
+    });
+    handlers.add(|cx, calls::StoreSitePart { bytes }| cx.node.add_site_part(&bytes.0));
 }
 
 /// The page that is authoritative for a name.

@@ -424,7 +424,6 @@ pub(crate) enum SystemAdvice {
 pub(crate) enum PortRedirectBlocker {
     NftMissing,
     NftRefuses { cause: String },
-    OlderDaemon,
 }
 
 /// The event that ends a pause on Linux.

@@ -38,6 +38,7 @@ use plan::{DesiredSetup, SetupPlan};
 use service::ServiceMachineState;
 use systemd::ServiceRecord;
 
+use self::probe::RunningDaemon;
 use crate::{
     api::error::restart::RestartError,
     client::{
@@ -53,6 +54,7 @@ use crate::{
     },
     os::{platform::Platform, privileges},
     page::name::Name,
+    text::problem::summarize_health,
 };
 
 /// Options of every action on the machine's nameserver.
@@ -255,23 +257,25 @@ impl Client {
             return Ok(change);
         }
 
-        let daemon = if root.is_real_machine() { probe::query_daemon_status(self) } else { None };
-        let served = daemon.as_ref().map_or(Vec::new(), |(_, domains)| domains.clone());
+        let daemon = if root.is_real_machine() { RunningDaemon::find(self) } else { None };
+        let served = daemon.as_ref().map_or(Ok(Vec::new()), RunningDaemon::list_domains)?;
         let desired = nameserver.to_desired_setup(&root, served.clone())?;
-        let domains = [served, desired.domains.clone()].concat();
-        if let Some((status, served)) = &daemon {
+        let domains = [served.clone(), desired.domains.clone()].concat();
+        if let Some(daemon) = &daemon {
             // The other server would pass for djdns at the default address.
             if nameserver.addresses.is_empty()
                 && !root.exists(record::RECORD_FILE)
-                && let Some(problem) = other_server::port_53_taken_problem(&root, status, served)
+                && let Some(problem) = other_server::port_53_taken_problem(&root, daemon, &served)
             {
                 return Err(ClientError::refused(problem));
             }
-            check_daemon_has_dns_port(nameserver, &desired, &status.dns, options)?;
+            check_daemon_has_dns_port(nameserver, &desired, &daemon.greeting.dns, options)?;
         }
         check_can_enable(&root, &desired)?;
-        if let Some((status, _)) = daemon {
-            self.show_note(format!("djdns has {} pages: {}", status.pages, status.health));
+        if let Some(daemon) = daemon {
+            let status = daemon.read_status()?;
+            let health = summarize_health(&status.problems);
+            self.show_note(format!("djdns has {} pages: {health}", status.pages));
         }
 
         let change = enable_nameserver(self, &root, desired, options.force)?;
@@ -309,9 +313,11 @@ impl Client {
         if has_service {
             return systemd::plan_enable(self, &root, nameserver, options);
         }
-        let daemon = if root.is_real_machine() { probe::query_daemon_status(self) } else { None };
-        let desired =
-            nameserver.to_desired_setup(&root, daemon.map_or_default(|(_, domains)| domains))?;
+        let daemon = if root.is_real_machine() { RunningDaemon::find(self) } else { None };
+        let desired = nameserver.to_desired_setup(
+            &root,
+            daemon.as_ref().map_or(Ok(Vec::new()), RunningDaemon::list_domains)?,
+        )?;
         let (record, mut plan) = apply::plan_enable(&root, &desired)?;
         plan.files.extend(firefox::plan_enable(&root, &desired.domains));
         let obstacle = check_can_enable(&root, &desired).err().map(|error| error.to_string());
@@ -550,7 +556,7 @@ pub(crate) fn check_no_service_for_data_dir(data_dir: &Path) -> Result<()> {
 fn check_daemon_has_dns_port(
     nameserver: &NameserverOptions,
     desired: &DesiredSetup,
-    dns: &[String],
+    dns: &[SocketAddr],
     options: &SystemOptions,
 ) -> Result<()> {
     let needs_port = nameserver.addresses.is_empty()
@@ -558,7 +564,7 @@ fn check_daemon_has_dns_port(
             .addresses
             .iter()
             .any(|address| address.port() == 53 && probe::diagnose_no_response(*address).is_some());
-    if !needs_port || dns.iter().any(|address| address.ends_with(":53")) {
+    if !needs_port || dns.iter().any(|address| address.port() == 53) {
         return Ok(());
     }
     Err(SystemError::PortNotAllowed { program: options.program().display().to_string() }.into())
@@ -640,8 +646,8 @@ fn enable_nameserver(
 
 impl SystemStatus {
     /// Whether programs of this machine ask the server at one of these addresses. `None` if that is unknown.
-    pub(crate) fn uses_nameserver_at(&self, servers: &[String]) -> Option<bool> {
-        let mut servers = servers.iter().filter_map(|server| server.parse::<SocketAddr>().ok());
+    pub(crate) fn uses_nameserver_at(&self, servers: &[SocketAddr]) -> Option<bool> {
+        let mut servers = servers.iter().copied();
         if Platform::CURRENT != Platform::Linux {
             // A socket for all addresses is reached by loopback.
             let is_routed = |server: SocketAddr| {

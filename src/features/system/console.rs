@@ -29,11 +29,11 @@ struct SetupCommandContext {
 
 /// `None` without a daemon, or if the machine's resolver is unknown.
 pub(crate) fn inspect_machine(client: &mut Client) -> Option<MachineDnsSetup> {
-    let status = client.status_of_any_version().ok()?;
+    let dns = client.greet_daemon().ok()?.dns;
     let options = SystemOptions::default();
     let system = client.system_status(&options).ok()?;
-    let asks_djdns = system.uses_nameserver_at(&status.dns)?;
-    let has_port_53 = status.dns.iter().any(|address| address.ends_with(":53"));
+    let asks_djdns = system.uses_nameserver_at(&dns)?;
+    let has_port_53 = dns.iter().any(|address| address.port() == 53);
     let (data_dir, from) = client.data_dir_with_source().ok()?;
     let labels = client.system_https_candidates(&options);
     // The administrator of Windows may be another user, who has another default.

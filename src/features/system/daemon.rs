@@ -23,7 +23,7 @@ use crate::{
         upstream::ResolverRequirements,
     },
     clock,
-    daemon::attached,
+    daemon::DaemonSlot,
     dns::{PageView, View, packed_name::PackedName},
     node::{Node, anchors::Anchors},
     os::{permissions, platform::Platform},
@@ -183,6 +183,7 @@ impl SuffixListPublisher {
     /// If this machine cannot reach any of them by loopback.
     pub(crate) fn start(
         node: Arc<Node>,
+        daemon: DaemonSlot,
         bound: &[SocketAddr],
         file: PathBuf,
     ) -> io::Result<SuffixListPublisher> {
@@ -193,7 +194,8 @@ impl SuffixListPublisher {
             )
         })?;
         let (stop, stopped) = mpsc::channel();
-        let mut writer = SuffixListWriter { node, address, file, current: None, has_failed: false };
+        let mut writer =
+            SuffixListWriter { node, daemon, address, file, current: None, has_failed: false };
         let follow = move || {
             loop {
                 let has_started = writer.update();
@@ -220,6 +222,7 @@ impl Drop for SuffixListPublisher {
 
 struct SuffixListWriter {
     node: Arc<Node>,
+    daemon: DaemonSlot,
     address: SocketAddr,
     file: PathBuf,
     /// The list in the file, and the view that it was made from.
@@ -230,7 +233,7 @@ struct SuffixListWriter {
 impl SuffixListWriter {
     /// Returns false while the daemon has not read its settings.
     fn update(&mut self) -> bool {
-        let Some(daemon) = attached::api_for_node(&self.node).daemon else { return false };
+        let Some(daemon) = self.daemon.get() else { return false };
         let Some(needs) = daemon.resolver_needs() else { return false };
 
         self.publish(needs);
@@ -336,6 +339,7 @@ mod tests {
         let file = dir.path().join("new").join(SUFFIX_LIST_FILE);
         let mut writer = SuffixListWriter {
             node: node.clone(),
+            daemon: DaemonSlot::default(),
             address,
             file: file.clone(),
             current: None,

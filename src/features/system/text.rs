@@ -290,11 +290,11 @@ impl Display for PortRedirectBlocker {
                 "To share the ports, install the package nftables and run this command again",
             ),
             PortRedirectBlocker::NftRefuses { cause } => {
-                write!(f, "Sharing the ports needs an nftables rule, which this system refuses: {cause}")
+                write!(
+                    f,
+                    "Sharing the ports needs an nftables rule, which this system refuses: {cause}"
+                )
             }
-            PortRedirectBlocker::OlderDaemon => f.write_str(
-                "To share the ports, update the daemon with `djdns serve --restart` and run this command again",
-            ),
         }
     }
 }

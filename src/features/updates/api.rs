@@ -1,4 +1,4 @@
-//! Requests and responses about the secrets for dynamic updates (U2).
+//! Reports about the secrets for dynamic updates (U2).
 
 mod error;
 
@@ -11,28 +11,6 @@ use crate::{
     id::Id,
     page::{name::Name, record::RecordType},
 };
-
-/// A request about secrets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SecretRequest {
-    /// No types: all types.
-    Create {
-        name: Name,
-        types: Vec<RecordType>,
-    },
-    List,
-    Revoke {
-        id: String,
-    },
-}
-
-/// The response to a [`SecretRequest`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SecretAnswer {
-    Created(Box<NewSecret>),
-    /// All secrets, or the revoked secret.
-    Secrets(Vec<UpdateSecret>),
-}
 
 /// The changes that the holder of a secret may make. The secret itself is returned only when it is created.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

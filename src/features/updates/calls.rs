@@ -1,17 +1,16 @@
-//! The calls about the secrets that update claimed names.
+//! The calls about the secrets that update claimed names (U2).
 
-use super::api::{NewSecret, SecretAnswer, SecretRequest, UpdateSecret};
+use super::api::{NewSecret, UpdateSecret};
 use crate::{
-    api::request::{Answer, Request},
-    control::calls::declare_calls,
+    control::call::declare_calls,
     page::{name::Name, record::RecordType},
 };
 
 declare_calls! {
-    within Request::Secret, Answer::Secret;
-    create_secret(name: Name, types: Vec<RecordType>) -> NewSecret
-        = SecretRequest::Create { name, types }, SecretAnswer::Created(secret) => *secret;
-    secrets() -> Vec<UpdateSecret> = SecretRequest::List, SecretAnswer::Secrets(secrets) => secrets;
-    revoke_secret(id: &str) -> UpdateSecret
-        = SecretRequest::Revoke { id: id.into() }, SecretAnswer::Secrets(mut secrets) => secrets.pop()?;
+    /// Creates a secret for these types of a name. Without types, it is for all types.
+    CreateSecret { name: Name, types: Vec<RecordType> } -> NewSecret;
+    /// All secrets.
+    ListSecrets -> Vec<UpdateSecret>;
+    /// Deletes a secret, and replies with it.
+    RevokeSecret { id: String } -> UpdateSecret;
 }

@@ -10,7 +10,7 @@ impl Client {
     /// # Errors
     /// If this machine has claimed neither the name nor a name above it, or updates cannot change one of the types.
     pub fn create_secret(&mut self, name: &Name, types: &[RecordType]) -> Result<NewSecret> {
-        self.call(super::calls::create_secret(name.clone(), types.to_vec()))
+        self.call(super::calls::CreateSecret { name: name.clone(), types: types.to_vec() })
     }
 
     /// The secrets of this node, in the order of their ids.
@@ -18,7 +18,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or cannot read its secrets.
     pub fn secrets(&mut self) -> Result<Vec<UpdateSecret>> {
-        self.call(super::calls::secrets())
+        self.call(super::calls::ListSecrets)
     }
 
     /// Revokes a secret. The records that were set with it stay.
@@ -26,6 +26,6 @@ impl Client {
     /// # Errors
     /// If no secret has this id.
     pub fn revoke_secret(&mut self, id: &str) -> Result<UpdateSecret> {
-        self.call(super::calls::revoke_secret(id))
+        self.call(super::calls::RevokeSecret { id: id.to_owned() })
     }
 }

@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use super::api::{NewSecret, SecretAnswer, SecretError, SecretRequest, UpdateSecret};
+use super::{
+    api::{NewSecret, SecretError, UpdateSecret},
+    calls,
+};
 use crate::{
     api::{
         grants::{GrantHolder, GrantedRight},
@@ -10,23 +13,19 @@ use crate::{
     },
     daemon::{
         handle::DaemonHandle,
-        handlers::{Api, grants::GrantSearch},
+        handlers::{Api, grants::GrantSearch, registry::Handlers},
     },
     page::{credential::Credential, name::Name, record::RecordType},
 };
 
-pub(crate) fn handle(api: Api<'_>, request: SecretRequest) -> Result<SecretAnswer, Failure> {
-    Ok(match request {
-        SecretRequest::Create { name, types } => {
-            SecretAnswer::Created(Box::new(create_secret(api, name, types)?))
-        }
-        SecretRequest::List => {
-            SecretAnswer::Secrets(api.node.credentials()?.iter().map(to_update_secret).collect())
-        }
-        SecretRequest::Revoke { id } => {
-            SecretAnswer::Secrets(vec![to_update_secret(&api.node.revoke_credential(&id)?)])
-        }
-    })
+pub(crate) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::CreateSecret { name, types }| create_secret(cx.api, name, types));
+    handlers.add(|cx, calls::ListSecrets| {
+        Ok(cx.node.credentials()?.iter().map(to_update_secret).collect())
+    });
+    handlers.add(|cx, calls::RevokeSecret { id }| {
+        Ok(to_update_secret(&cx.node.revoke_credential(&id)?))
+    });
 }
 
 /// Reports the secrets as grants. A file that cannot be read is a problem of its own.

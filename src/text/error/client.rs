@@ -6,7 +6,10 @@ use std::{
 };
 
 use crate::{
-    api::{error::client::ClientError, files::SERVICE_DATA_DIR, request::UnexpectedAnswer},
+    api::{
+        error::{client::ClientError, daemon::DaemonError},
+        files::SERVICE_DATA_DIR,
+    },
     os::systemd,
     text::problem::RESTART_COMMAND,
 };
@@ -34,7 +37,7 @@ impl Display for ClientError {
                 format!("no daemon runs for {}. Start it with `djdns serve`", data_dir.display())
             }
             OlderDaemon => format!("{OLDER_DAEMON_MESSAGE}\nTo restart it with this version: `{RESTART_COMMAND}`"),
-            UnexpectedResponse => UnexpectedAnswer.to_string(),
+            UnexpectedResponse => DaemonError::UnexpectedResponse.to_string(),
             PassphraseRequired { key } => format!("the key `{key}` needs a passphrase"),
             NameInUse { name } => format!(
                 "this machine already uses a page named {name}\n\

@@ -18,6 +18,28 @@ impl Display for DaemonError {
                 "the daemon stopped responding ({cause})\n\
                  The request may or may not have been executed. Check with `djdns status`"
             ),
+            NewerDaemon { version } => write!(
+                f,
+                "the daemon runs djdns {version}, which is newer than this program ({})\n\
+                 Nothing was changed. Use the djdns program that the daemon was started with, or update this program",
+                env!("CARGO_PKG_VERSION")
+            ),
+            UnknownRequest => write!(
+                f,
+                "the daemon runs djdns {}, and does not understand this program\n\
+                 Nothing was changed. Use the djdns program that the daemon was started with, or update this program",
+                env!("CARGO_PKG_VERSION")
+            ),
+            UnreadableMessage { cause } => write!(
+                f,
+                "this program and the daemon do not understand each other\n\
+                 Cause: {cause}\n\
+                 They may be different builds of djdns. Restart the daemon: `djdns serve --restart`"
+            ),
+            UnexpectedResponse => write!(
+                f,
+                "the daemon sent an unexpected response\nIt may be a different version of djdns. Restart it"
+            ),
             DiskHangs { waited } => write!(
                 f,
                 "the daemon's disk has not responded for {}\n\

@@ -27,7 +27,7 @@ pub(super) fn warn_of_dangling_references(
     }
 
     // The change is made already, and a daemon of 0.6 does not know this call.
-    let call = calls::plan::references(plan.page.id, targets);
+    let call = calls::plan::ListReferences { page: plan.page.id, targets };
     let mut found = client.call_if_possible(call).unwrap_or_default();
     found.retain(|reference| survives_changes(reference, plan, changes));
     found.order();

@@ -337,12 +337,12 @@ impl ProposalBuilder<'_> {
             return Ok(Vec::new());
         }
 
-        let call = calls::plan::rows_to_replace(
-            draft.page,
-            self.key.public(),
-            replaced.to_vec(),
-            moved.to_vec(),
-        );
+        let call = calls::plan::ListRowsToReplace {
+            page: draft.page,
+            author: self.key.public(),
+            replaced: replaced.to_vec(),
+            moved: moved.to_vec(),
+        };
         let ballots = signing::sign_ballots(
             draft,
             self.key,
@@ -486,7 +486,8 @@ impl ClassifiedSteps {
     fn find_equal_operations(&mut self, client: &mut Client, plan: &EditPlan) -> Result<()> {
         let all = self.new.iter().chain(self.open.iter().map(|(step, _)| step));
         let changes = all.map(|step| fingerprint(&step_to_change(step))).collect();
-        let found = client.call(calls::open_already(&plan.page.selector, changes))?;
+        let found = client
+            .call(calls::FindEqualOperations { page: plan.page.selector.clone(), changes })?;
 
         // A new batch has only her own operations. If it removes a name, it must not depend on the vote on another proposal.
         let has_new = found.operations.iter().take(self.new.len()).any(Option::is_none);
@@ -526,7 +527,11 @@ impl ClassifiedSteps {
             return Ok(());
         }
 
-        let call = calls::plan::rest_of_batches(plan.page.id, author, self.replaced.clone());
+        let call = calls::plan::ListRestOfBatches {
+            page: plan.page.id,
+            author,
+            replaced: self.replaced.clone(),
+        };
         self.rest = client.call(call)?;
         let open = BTreeSet::from_iter(self.open.iter().map(|(_, id)| *id));
         self.rest.retain(|part| !open.contains(&part.id));

@@ -17,7 +17,7 @@ pub(super) fn fetch_open_rename(
     owner: &Owner,
 ) -> Result<Option<OpenRename>> {
     let Some(author) = plan.author() else { return Ok(None) };
-    client.call(calls::plan::open_rename(plan.page.id, author, owner.clone()))
+    client.call(calls::plan::FindOpenRename { page: plan.page.id, author, owner: owner.clone() })
 }
 
 /// If the steps only take changes back, and among them half of a rename, adds the steps that take back the rest. Returns that rename.

@@ -1,19 +1,19 @@
 //! The actions that turn portal mode on and off.
 
 use crate::{
-    api::public_names::PortalRequest,
+    api::public_names::PortalChange,
     console::server::submission::{FormParseResult, FormSubmission, accept_with_action},
     limits::PORTAL_DURATION_DEFAULT,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let request = match form.get("act") {
-        "portal-on" => PortalRequest::Start(PORTAL_DURATION_DEFAULT),
-        "portal-off" => PortalRequest::End,
+        "portal-on" => PortalChange::Start(PORTAL_DURATION_DEFAULT),
+        "portal-off" => PortalChange::End,
         _ => return Ok(None),
     };
 
-    form.command.add_arguments(&["portal"]).add_flag("off", request == PortalRequest::End);
+    form.command.add_arguments(&["portal"]).add_flag("off", request == PortalChange::End);
     form.back = String::new();
     accept_with_action(move |client, _| {
         let result = match client.set_portal_mode(request)? {

@@ -17,14 +17,13 @@ use crate::{
         change::ChangeDetails,
         people::{ProposalSetback, ProposalWithSetback},
         request::Failure,
-        review::{ReviewAnswer, ReviewRequest},
     },
     daemon::handlers::{
         Api, operations::read_statement, review, superseded::read_last_choices, survey,
     },
     governance::{
-        BlockingOperation, Fault, Governance, Proposal, State,
-        agenda::{self, AgendaItem},
+        BlockingOperation, Fault, Governance, Proposal, State, agenda,
+        agenda::AgendaItem,
         ballot::Choice,
         history::{Ended, Outcome},
         operation::{Register, Track},
@@ -99,14 +98,7 @@ pub(in crate::daemon::handlers) fn list_setbacks(
         }
         let ids: BTreeSet<Id> =
             rows.iter().flat_map(|(row, ..)| row.cause.into_iter().chain([row.id])).collect_tree();
-        let request = ReviewRequest::Describe {
-            page: id.to_string(),
-            ids: ids.into_iter().collect(),
-            viewers: Vec::new(),
-        };
-        let ReviewAnswer::Reviews(changes) = review::collect_changes(api, request)? else {
-            continue;
-        };
+        let changes = review::describe_changes(api, &page, ids.into_iter().collect(), &[])?;
         let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();
         all.extend(rows.into_iter().filter_map(|(row, parts, author)| {
             let cause = row.cause.and_then(change);

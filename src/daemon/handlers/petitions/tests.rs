@@ -4,7 +4,6 @@ use std::{net::IpAddr, path::Path, sync::Arc};
 
 use super::*;
 use crate::{
-    api::request::Answer,
     governance::{
         ballot::{Ballot, Choice},
         operation::{Change, NewParticipant, Operation, RosterChange, SetRoster, accept},
@@ -85,13 +84,21 @@ fn petition(page: &Id, by: u8, words: usize) -> Petition {
     Petition::sign(page, &asking, &key(by)).unwrap()
 }
 
-fn state(answer: Result<Answer, Failure>) -> (String, String, usize) {
-    match answer.unwrap() {
-        Answer::Petition { petition, .. } => {
-            (petition.source, petition.state, petition.hosts.len())
-        }
-        other => panic!("{other:?}"),
-    }
+fn ask(node: &Node, petition: &Rdata, now: u64) -> Result<SignedPetition, Failure> {
+    submit_petition(node, petition, Timestamp(now))
+}
+
+fn one(node: &Node, prefix: &str, now: u64) -> Result<SignedPetition, Failure> {
+    find_by_prefix(node, prefix, Timestamp(now))
+}
+
+fn refuse(node: &Node, refusal: &Rdata, now: u64) -> Result<SignedPetition, Failure> {
+    decline_petition(node, refusal, Timestamp(now))
+}
+
+fn state(found: Result<SignedPetition, Failure>) -> (PetitionOrigin, PetitionState, usize) {
+    let (petition, _) = found.unwrap();
+    (petition.origin, petition.state, petition.responses.len())
 }
 
 /// Delivers what is due from one node to the other, as the network would.
@@ -121,30 +128,30 @@ fn a_petition_reaches_its_host_and_is_answered() {
     assert_eq!(hold(&mine), page);
     let asked = petition(&page, 9, 1);
     let bytes = Rdata(asked.bytes().into());
-    let sent = |state: &str, hosts| ("sent".to_owned(), state.to_owned(), hosts);
-    assert_eq!(state(ask(&mine, &bytes, NOW)), sent("on its way", 0));
+    let sent = |state, hosts| (PetitionOrigin::Sent, state, hosts);
+    assert_eq!(state(ask(&mine, &bytes, NOW)), sent(PetitionState::OnItsWay, 0));
     drop(mine);
     // The petition survives a crash.
     let mine = node(8, &disks[1].reboot(Survival::all().next().unwrap()));
     let listed = |node: &Node, all: bool| {
         let page = node.page(&page).unwrap();
-        let sources = |answer| match answer {
-            Answer::Petitions { petitions, .. } => {
-                petitions.into_iter().map(|petition| petition.source).collect::<Vec<String>>()
-            }
-            other => panic!("{other:?}"),
+        let sources = |list: PetitionList| -> Vec<PetitionOrigin> {
+            list.petitions.iter().map(|petition| petition.origin).collect()
         };
-        (sources(of(node, &page, all, NOW).unwrap()), sources(own(node, NOW).unwrap()))
+        (
+            sources(list_for_page(node, &page, all, Timestamp(NOW)).unwrap()),
+            sources(list_own(node, Timestamp(NOW)).unwrap()),
+        )
     };
-    let sent_from_here = vec!["sent".to_owned()];
+    let sent_from_here = vec![PetitionOrigin::Sent];
     assert_eq!(listed(&mine, false), (sent_from_here.clone(), sent_from_here.clone()));
     let prefix = asked.id().to_string();
     let status = |now| state(one(&mine, &prefix, now));
-    assert_eq!(status(NOW), sent("on its way", 0));
+    assert_eq!(status(NOW), sent(PetitionState::OnItsWay, 0));
     assert_eq!(carry(&mine, &host, NOW), 1);
-    assert_eq!(status(NOW), sent("waiting", 1));
+    assert_eq!(status(NOW), sent(PetitionState::Waiting, 1));
     let of_host = state(one(&host, &prefix, NOW));
-    assert_eq!(of_host, ("192.0.2.1".to_owned(), "waiting".to_owned(), 0));
+    assert_eq!(of_host, (PetitionOrigin::Peer([192, 0, 2, 1].into()), PetitionState::Waiting, 0));
     let said = Refusing {
         participant: key(1).public().raw(),
         petition: asked.id(),
@@ -154,10 +161,10 @@ fn a_petition_reaches_its_host_and_is_answered() {
     refuse(&host, &Rdata(refusal.bytes().into()), NOW).unwrap();
     let later = NOW + PETITION_FATE_INTERVAL.as_secs();
     assert_eq!(carry(&mine, &host, later), 1);
-    assert_eq!(status(later), sent("refused", 1));
+    assert_eq!(status(later), sent(PetitionState::Refused, 1));
     assert_eq!(listed(&mine, false), (vec![], sent_from_here.clone()), "it is decided");
     assert_eq!(listed(&mine, true).0, sent_from_here);
-    assert_eq!(listed(&host, true), (vec!["192.0.2.1".to_owned()], vec![]));
+    assert_eq!(listed(&host, true), (vec![PetitionOrigin::Peer([192, 0, 2, 1].into())], vec![]));
     assert_eq!((carry(&mine, &host, later + 9999), outbox::next(&mine, later)), (0, None));
 }
 
@@ -170,20 +177,17 @@ fn a_host_sends_its_petitions_to_the_others() {
     hold(&mine);
     [&host, &mine].iter().for_each(|node| name_host(node, &page, 2, 8));
     let asked = petition(&page, 9, 1);
-    let local = |state: &str, hosts| ("local".to_owned(), state.to_owned(), hosts);
+    let local = |state, hosts| (PetitionOrigin::Local, state, hosts);
     let bytes = Rdata(asked.bytes().into());
-    assert_eq!(state(ask(&mine, &bytes, NOW)), local("waiting", 0));
+    assert_eq!(state(ask(&mine, &bytes, NOW)), local(PetitionState::Waiting, 0));
     assert!(ask(&mine, &bytes, NOW).is_err(), "it is known");
     assert_eq!(carry(&mine, &host, NOW), 1);
     let status = |node: &Node, now| state(one(node, &asked.id().to_string(), now));
-    assert_eq!(status(&mine, NOW), local("waiting", 1));
-    assert_eq!(status(&host, NOW).1, "waiting");
+    assert_eq!(status(&mine, NOW), local(PetitionState::Waiting, 1));
+    assert_eq!(status(&host, NOW).1, PetitionState::Waiting);
     let waiting = |node: &Node, now| {
         let page = node.page(&page).unwrap();
-        let listed = match of(node, &page, false, now).unwrap() {
-            Answer::Petitions { petitions, .. } => petitions.len(),
-            other => panic!("{other:?}"),
-        };
+        let listed = list_for_page(node, &page, false, Timestamp(now)).unwrap().petitions.len();
         (listed, inbox::waiting(node, &page, now).unwrap())
     };
     assert_eq!(waiting(&mine, NOW), (1, 1), "it is listed once");
@@ -196,7 +200,7 @@ fn a_host_sends_its_petitions_to_the_others() {
     refuse(&host, &Rdata(refusal.bytes().into()), NOW).unwrap();
     let later = NOW + PETITION_FATE_INTERVAL.as_secs();
     assert_eq!(carry(&mine, &host, later), 1);
-    assert_eq!(status(&mine, later), local("refused", 1));
+    assert_eq!(status(&mine, later), local(PetitionState::Refused, 1));
     assert_eq!(waiting(&mine, later), (0, 0));
 }
 
@@ -295,10 +299,10 @@ fn petitions_wait_for_the_first_other_host() {
             [&host, &mine].iter().for_each(|node| name_host(node, &page, 2, 8));
         }
         let [asked, refused] = [1, 2].map(|words| petition(&page, 9, words));
-        let local = |state: &str, hosts| ("local".to_owned(), state.to_owned(), hosts);
+        let local = |state, hosts| (PetitionOrigin::Local, state, hosts);
         for petition in [&asked, &refused] {
             let bytes = Rdata(petition.bytes().into());
-            assert_eq!(state(ask(&mine, &bytes, NOW)), local("waiting", 0));
+            assert_eq!(state(ask(&mine, &bytes, NOW)), local(PetitionState::Waiting, 0));
         }
         let said = Refusing {
             participant: key(2).public().raw(),
@@ -313,8 +317,8 @@ fn petitions_wait_for_the_first_other_host() {
         [&host, &mine].iter().for_each(|node| name_host(node, &page, 1, 7));
         let status = |node: &Node, id: Id| state(one(node, &id.to_string(), NOW));
         assert_eq!(carry(&mine, &host, NOW), 1, "the other one is decided");
-        assert_eq!(status(&mine, asked.id()), local("waiting", 1));
-        assert_eq!(status(&host, asked.id()).1, "waiting");
+        assert_eq!(status(&mine, asked.id()), local(PetitionState::Waiting, 1));
+        assert_eq!(status(&host, asked.id()).1, PetitionState::Waiting);
         assert!(one(&host, &refused.id().to_string(), NOW).is_err());
     }
 }
@@ -348,12 +352,12 @@ fn a_request_that_any_node_proposed_is_taken_up() {
     let name = "zoe".to_owned();
     let asking = Joining { acceptance, name }.asking(key(9).public().raw(), NOW);
     let asked = Petition::sign(&page, &asking, &key(9)).unwrap();
-    let found = |answer: Result<Answer, Failure>| match answer.unwrap() {
-        Answer::Petition { petition, .. } => (petition.state, petition.final_from),
-        other => panic!("{other:?}"),
+    let found = |found: Result<SignedPetition, Failure>| {
+        let (petition, _) = found.unwrap();
+        (petition.state, petition.final_from.map(|time| time.0))
     };
     let bytes = Rdata(asked.bytes().into());
-    assert_eq!(found(ask(&mine, &bytes, NOW)), ("on its way".to_owned(), None));
+    assert_eq!(found(ask(&mine, &bytes, NOW)), (PetitionState::OnItsWay, None));
 
     let held = mine.page(&page).unwrap();
     let author = key(1).public().raw();
@@ -375,7 +379,7 @@ fn a_request_that_any_node_proposed_is_taken_up() {
     let seated = Statement::sign(&page, Body::Presence(seated), &key(2)).unwrap();
     mine.submit(&[operation, ballot(1), ballot(2), seated]).unwrap();
     let prefix = asked.id().to_string();
-    assert_eq!(found(one(&mine, &prefix, NOW)), ("taken up".to_owned(), Some(NOW - 9 + 60)));
+    assert_eq!(found(one(&mine, &prefix, NOW)), (PetitionState::TakenUp, Some(NOW - 9 + 60)));
 }
 
 /// G13 refuses: petitions of a peer beyond the limits of its key and address, and those to a node that

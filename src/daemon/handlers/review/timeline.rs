@@ -9,59 +9,48 @@ use crate::{
     api::{
         change::{ChangeDetails, ChangeTense},
         request::Failure,
-        timeline::{ProposedEntry, TimelineAnswer, TimelineRequest},
+        timeline::ProposedEntry,
     },
-    daemon::handlers::{Api, petition_changes},
+    control::calls::timeline as calls,
+    daemon::handlers::{petition_changes, registry::Handlers},
     governance::{
-        Governance,
-        operation::{self, Register},
-        petition::request::is_zone_file_message,
+        Governance, operation, operation::Register, petition::request::is_zone_file_message,
         statement::Statement,
     },
     id::Id,
     key::PublicKey,
 };
 
-pub(in crate::daemon::handlers) fn handle(
-    api: Api<'_>,
-    request: TimelineRequest,
-) -> Result<TimelineAnswer, Failure> {
-    Ok(match request {
-        TimelineRequest::LastChange(page, owner) => {
-            let page = api.node.select(&page.to_string())?;
-            TimelineAnswer::LastChange(
-                last_change::find_last_change(api, &page, &owner)?.map(Box::new),
-            )
-        }
-        TimelineRequest::Find { page, digits } => {
-            let page = page.map(|page| api.node.select(&page)).transpose()?;
-            TimelineAnswer::Found(proposal::find(api.node, page.as_ref(), &digits)?)
-        }
-        TimelineRequest::Card { page, id } => {
-            let page = api.node.select(&page.to_string())?;
-            TimelineAnswer::Card(Box::new(proposal::card(api, &page, id)?))
-        }
-        TimelineRequest::Events(page, ids) => TimelineAnswer::Events(events::build_proposal_cards(
-            api,
-            &api.node.select(&page)?,
-            &ids,
-        )?),
-        TimelineRequest::Unseen { keys, seen, count } => {
-            TimelineAnswer::Unseen(unseen::list_unseen_changes(api, &keys, &seen, count)?)
-        }
-        TimelineRequest::Undone { page, author, entries } => {
-            let page = api.node.select(&page.to_string())?;
-            let file = CandidateChange {
-                people: author.iter().map(PublicKey::raw).collect(),
-                is_file: true,
-                entries: entries
-                    .into_iter()
-                    .map(|entry| pair_with_served_version(&page, entry))
-                    .collect(),
-            };
-            TimelineAnswer::Undone(undoing::find_undone_work(api, &page, &[file])?.concat())
-        }
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::FindLastChange { page, owner }| {
+        let page = cx.node.select(&page.to_string())?;
+        Ok(last_change::find_last_change(cx.api, &page, &owner)?.map(Box::new))
+    });
+    handlers.add(|cx, calls::LocateProposal { page, digits }| {
+        let page = page.map(|page| cx.node.select(&page)).transpose()?;
+        proposal::find(cx.node, page.as_ref(), &digits)
+    });
+    handlers.add(|cx, calls::ReadProposalCard { page, id }| {
+        Ok(Box::new(proposal::card(cx.api, &cx.node.select(&page.to_string())?, id)?))
+    });
+    handlers.add(|cx, calls::ReadEventCards { page, events: ids }| {
+        events::build_proposal_cards(cx.api, &cx.node.select(&page)?, &ids)
+    });
+    handlers.add(|cx, calls::ListUnseenChanges { keys, seen, count }| {
+        unseen::list_unseen_changes(cx.api, &keys, &seen, count)
+    });
+    handlers.add(|cx, calls::FindUndoneWork { page, author, entries }| {
+        let page = cx.node.select(&page.to_string())?;
+        let file = CandidateChange {
+            people: author.iter().map(PublicKey::raw).collect(),
+            is_file: true,
+            entries: entries
+                .into_iter()
+                .map(|entry| pair_with_served_version(&page, entry))
+                .collect(),
+        };
+        Ok(undoing::find_undone_work(cx.api, &page, &[file])?.concat())
+    });
 }
 
 fn pair_with_served_version(page: &Governance, entry: ProposedEntry) -> (ProposedEntry, Id) {

@@ -80,19 +80,19 @@ pub(super) fn attach_input(
     input.check_size(total, limit)?;
     let key: Zeroizing<[u8; 32]> = Zeroizing::new(random::bytes());
     let mut chunks = Chunks::seal(&key);
-    client.call_daemon(music::calls::begin_file())?;
+    client.call_daemon(music::calls::BeginFile)?;
     while !part.is_empty() {
         for piece in part.chunks(CONTENT_PIECE_BYTES) {
             let sealed = chunks.push(piece).map_err(ClientError::refused)?;
-            client.call(music::calls::append(Rdata(sealed.into())))?;
+            client.call(music::calls::AppendToFile { bytes: Rdata(sealed.into()) })?;
         }
         part.clear();
         total += input.read_into(&mut part, CONTENT_PIECE_BYTES as u64)?;
         input.check_size(total, limit)?;
     }
     let last = chunks.finish().map_err(ClientError::refused)?;
-    client.call(music::calls::append(Rdata(last.into())))?;
-    let stored = client.call(music::calls::finish_file())?;
+    client.call(music::calls::AppendToFile { bytes: Rdata(last.into()) })?;
+    let stored = client.call(music::calls::FinishFile)?;
     let key = Rdata((*key).into());
     let content = stored.content;
     let size = stored.size;
@@ -102,7 +102,10 @@ pub(super) fn attach_input(
 
 /// Asks the daemon for the largest input that an agent for this task accepts.
 fn fetch_input_limit(client: &mut Client, capability: &str, to: Option<&str>) -> Result<u64> {
-    client.call(crate::features::agents::calls::input_limit(to, capability))
+    client.call(crate::features::agents::calls::ReadInputLimit {
+        to: to.map(str::to_owned),
+        capability: capability.to_owned(),
+    })
 }
 
 /// Passes the decrypted bytes of an attachment to `write`, part by part.
@@ -121,7 +124,8 @@ pub(super) fn read_decrypted(
             let mut chunks = Chunks::open(&Zeroizing::new(key));
             let mut at = 0;
             while at < sealed.size {
-                let bytes = client.call(music::calls::read(sealed.content, at))?;
+                let bytes =
+                    client.call(music::calls::ReadContent { content: sealed.content, at })?;
                 if bytes.0.is_empty() {
                     return Err(ClientError::refused(
                         "the result is damaged on disk. Submit the task again",

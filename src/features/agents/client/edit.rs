@@ -27,7 +27,7 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<(Agent, Option<Proposal>)> {
         let name = name.to_lowercase();
-        let mut settings = self.call(calls::settings(name.clone(), None))?;
+        let mut settings = self.call(calls::ConfigureAgent { name: name.clone(), new: None })?;
         settings.words = edit.description.unwrap_or(settings.words);
 
         let has_limit = edit.time.is_some() || edit.memory.or(edit.max_size).is_some();
@@ -57,7 +57,7 @@ impl Client {
             plan = page.map(|page| EditPlan::for_page(self, page, options)).transpose()?;
             settings.capabilities = edit.capabilities;
         }
-        self.call(calls::settings(name.clone(), Some(settings)))?;
+        self.call(calls::ConfigureAgent { name: name.clone(), new: Some(settings) })?;
 
         let agent = self
             .agents()?

@@ -90,7 +90,11 @@ impl Client {
         }
         let to = pasted::key(to);
         let from = from.map(str::to_owned);
-        let mut sent = Delivery::from_report(self.call(calls::send(from, &to, text))?)?;
+        let mut sent = Delivery::from_report(self.call(calls::SendMessage {
+            from,
+            to: to.clone(),
+            text: text.to_owned(),
+        })?)?;
 
         // Other nodes take copies while the recipient's node is still being called.
         let deadline = clock::monotonic_now() + MAIL_DELIVERY_TIMEOUT;
@@ -99,7 +103,7 @@ impl Client {
             && self.daemon_runs()?
         {
             clock::pause(POLL_INTERVAL);
-            sent = Delivery::from_report(self.call(calls::delivery(sent.id))?)?;
+            sent = Delivery::from_report(self.call(calls::ReadDelivery { id: sent.id })?)?;
         }
         // The node forgets the recipient of a delivered message.
         Ok(if sent.to.is_empty() { Delivery { to, ..sent } } else { sent })
@@ -110,7 +114,11 @@ impl Client {
     /// # Errors
     /// If there is no such agent.
     pub fn messages(&mut self, agent: Option<&str>, include_read: bool) -> Result<Mailbox> {
-        let report = self.call(calls::messages(agent, include_read))?;
+        let report = self.call(calls::ReadMessages {
+            agent: agent.map(str::to_owned),
+            all: include_read,
+            bytes_max: usize::MAX,
+        })?;
         self.mailbox_from_report(report)
     }
 
@@ -121,8 +129,11 @@ impl Client {
         include_read: bool,
         bytes_max: usize,
     ) -> Result<Mailbox> {
-        let report =
-            self.call(calls::messages_within(agent.map(str::to_owned), include_read, bytes_max))?;
+        let report = self.call(calls::ReadMessages {
+            agent: agent.map(str::to_owned),
+            all: include_read,
+            bytes_max,
+        })?;
         self.mailbox_from_report(report)
     }
 
@@ -145,7 +156,7 @@ impl Client {
     /// # Errors
     /// If there is no such agent.
     pub fn clear_messages(&mut self, agent: Option<&str>) -> Result<usize> {
-        self.call(calls::clear_messages(agent))
+        self.call(calls::ClearMessages { agent: agent.map(str::to_owned) })
     }
 }
 

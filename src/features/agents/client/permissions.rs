@@ -135,7 +135,7 @@ impl Client {
 
     /// Keeps `status` from naming the agents again that an update has closed.
     pub(crate) fn mark_agent_closings_reported(&mut self) -> Result<()> {
-        self.call(calls::mark_closings_reported())
+        self.call(calls::MarkClosingsReported)
     }
 
     pub(crate) fn send_policy_request(
@@ -143,7 +143,7 @@ impl Client {
         name: &str,
         change: Option<PolicyChange>,
     ) -> Result<PolicyReport> {
-        self.call(calls::policy(name.to_lowercase(), change))
+        self.call(calls::ChangeAgentPolicy { name: name.to_lowercase(), change })
     }
 
     /// The change with absolute paths, and with keys for names.
@@ -202,7 +202,8 @@ impl Client {
             return Ok(Vec::new());
         }
 
-        let reports = self.call(calls::senders(senders.iter().map(PublicKey::raw).collect()))?;
+        let reports = self
+            .call(calls::DescribeSenders { keys: senders.iter().map(PublicKey::raw).collect() })?;
         let has_people = reports.iter().any(|report| !report.people.is_empty());
         let known = has_people.then(|| signing::KeyNames::load_with_key_suffixes(self));
         let names = reports.into_iter().map(|report| {

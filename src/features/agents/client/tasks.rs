@@ -146,7 +146,7 @@ impl Client {
         let from = options.from.clone();
         let within = options.within.unwrap_or(TASK_TIME).as_secs();
         let new = NewTask { from, to, capability: capability.to_owned(), input, within };
-        task_from_report(self.call(calls::start_task(new))?)
+        task_from_report(self.call(calls::StartTask { task: new })?)
     }
 
     /// Returns the task that the user gave, by id prefix.
@@ -154,7 +154,7 @@ impl Client {
     /// # Errors
     /// If no task or several tasks have the prefix.
     pub fn task(&mut self, id: &str) -> Result<Task> {
-        task_from_report(self.call(calls::task(id))?)
+        task_from_report(self.call(calls::FindTask { prefix: id.to_owned() })?)
     }
 
     /// Waits until a task has ended. Calls `on_poll` with the task's state until then.
@@ -199,7 +199,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn tasks(&mut self) -> Result<Vec<Task>> {
-        let reports = self.call(calls::tasks())?;
+        let reports = self.call(calls::ListTasks)?;
         let mut tasks = reports.into_iter().map(task_from_report).collect::<Result<Vec<_>>>()?;
         let received = tasks.iter_mut().filter(|task| !task.is_outgoing);
         let (senders, unnamed): (Vec<PublicKey>, Vec<&mut Task>) = received
@@ -215,7 +215,7 @@ impl Client {
     /// # Errors
     /// As [`Client::task`].
     pub fn cancel_task(&mut self, id: &str) -> Result<Task> {
-        task_from_report(self.call(calls::cancel_task(id))?)
+        task_from_report(self.call(calls::CancelTask { prefix: id.to_owned() })?)
     }
 
     /// Deletes the tasks that have ended, with their results, and returns their number.
@@ -223,7 +223,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn clear_tasks(&mut self) -> Result<usize> {
-        self.call(calls::clear_tasks())
+        self.call(calls::ClearTasks)
     }
 }
 

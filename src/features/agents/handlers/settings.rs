@@ -1,39 +1,27 @@
 //! Reports and replaces the settings of an agent, which keeps its key.
 
-use super::{
-    Capability, RequestingUser, authorize_program, find_owned_agent, read_inbox, update_agents,
-};
+use super::{Capability, RequestingUser, authorize_program, find_owned_agent, update_agents};
 use crate::{
     api::request::Failure,
+    daemon::handlers::registry::Handlers,
     features::agents::{
-        api::{
-            NewAgent, NewProgram,
-            internal::{InternalAgentAnswer, InternalAgentRequest},
-        },
+        api::{NewAgent, NewProgram},
+        calls::ConfigureAgent,
         own::OwnAgent,
     },
     node::Node,
 };
 
-pub(crate) fn handle(
-    node: &Node,
-    user: u32,
-    request: InternalAgentRequest,
-) -> Result<InternalAgentAnswer, Failure> {
-    let user = RequestingUser(user);
-    Ok(match request {
-        InternalAgentRequest::Settings { name, new } => {
-            if let Some(new) = new {
-                replace_settings(node, user, &name, *new)?;
-            }
-            InternalAgentAnswer::Settings(Box::new(update_agents(node, |agents| {
-                find_owned_agent(agents, user, &name).map(report_settings)
-            })?))
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, ConfigureAgent { name, new }| {
+        let user = RequestingUser(cx.session.user);
+        if let Some(new) = new {
+            replace_settings(cx.node, user, &name, *new)?;
         }
-        InternalAgentRequest::Inbox { agent, all, bytes_max } => {
-            InternalAgentAnswer::Inbox(read_inbox(node, user, agent.as_deref(), all, bytes_max)?)
-        }
-    })
+        update_agents(cx.node, |agents| {
+            Ok(Box::new(report_settings(find_owned_agent(agents, user, &name)?)))
+        })
+    });
 }
 
 fn report_settings(agent: &OwnAgent) -> NewAgent {

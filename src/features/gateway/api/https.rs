@@ -1,16 +1,8 @@
-//! Requests about the gateway's ports 80 and 443, and the daemon's report on them (W3).
+//! The daemon's report on the gateway's ports 80 and 443 (W3).
 
 use std::net::Ipv4Addr;
 
 use serde::{Deserialize, Serialize};
-
-/// A request about https. The response is an [`HttpsReport`].
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub enum HttpsRequest {
-    Report,
-    /// Reads the files of `djdns system https` again, and requests the ports if they are missing.
-    Reload,
-}
 
 /// The daemon's listeners on the gateway's address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,7 +9,7 @@ use crate::{
     page::name::Name,
 };
 
-/// The answer to [`Request::PublicGateway`](crate::api::request::Request::PublicGateway).
+/// The settings and the state of the public gateway (W6).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PublicGatewayReport {
     pub(crate) settings: PublicSettings,

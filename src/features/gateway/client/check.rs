@@ -38,7 +38,7 @@ impl Client {
     /// # Errors
     /// If the configuration has no `[gateway]`.
     pub(crate) fn public_gateway_report(&mut self) -> Result<Box<PublicGatewayReport>> {
-        let report = self.call(calls::public_gateway())?;
+        let report = self.call(calls::ReadPublicGateway)?;
         report.ok_or_else(|| ClientError::refused(SetupError::NotConfigured))
     }
 

@@ -55,7 +55,7 @@ impl Client {
 
     /// What the daemon serves as a public gateway, if it is one.
     pub(crate) fn gateway_scope(&mut self) -> Result<Option<GatewayScope>> {
-        self.call(calls::scope())
+        self.call(calls::ReadGatewayScope)
     }
 }
 

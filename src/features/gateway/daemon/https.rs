@@ -32,7 +32,7 @@ use crate::{
     dns::View,
     features::{
         gateway::{
-            api::https::{HttpsProblem, HttpsReport, HttpsRequest},
+            api::https::{HttpsProblem, HttpsReport},
             http::{AsyncStream, Gateway, RequestRoute, Scheme, Visitor},
             limits::https::{
                 HTTPS_ACCEPT_RETRY_DELAY, HTTPS_ADDRESS_POLL_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
@@ -91,16 +91,8 @@ impl HttpsServer {
         https
     }
 
-    /// Answers a request of the control socket.
-    pub(crate) fn handle(&self, node: &Node, request: HttpsRequest) -> HttpsReport {
-        if matches!(request, HttpsRequest::Reload) {
-            self.reload(node);
-        }
-        self.report()
-    }
-
     /// Reads the settings and keys, and opens or closes the ports. Blocks.
-    fn reload(&self, node: &Node) {
+    pub(crate) fn reload(&self, node: &Node) {
         let mut state = lock(&self.state);
         let mut problems = Vec::new();
         let dir = settings::settings_dir().ok();

@@ -1,12 +1,7 @@
 //! Collects the votes that wait for a member, for the start page of the public gateway.
 
 use crate::{
-    api::{
-        news::NewsKind,
-        request::Failure,
-        review::{ReviewAnswer, ReviewRequest},
-        sentence::ChangeReview,
-    },
+    api::{news::NewsKind, request::Failure, sentence::ChangeReview},
     daemon::handlers::{Api, keys, news, review},
     features::gateway::{limits::passes::START_PAGE_VOTES_MAX, pass::PassBearer},
     id::Id,
@@ -43,12 +38,9 @@ pub(crate) fn collect_pending_votes(
         let room = START_PAGE_VOTES_MAX.saturating_sub(waiting.votes.len());
         waiting.more += ids.len().saturating_sub(room);
         ids.truncate(room);
-        let page = club.page_id.to_string();
-        let request = ReviewRequest::Describe { page, ids, viewers: Vec::new() };
-        if let ReviewAnswer::Reviews(changes) = review::collect_changes(api, request)? {
-            let reviews = ChangeReview::all(changes).into_iter();
-            waiting.votes.extend(reviews.map(|review| (club.page.clone(), review)));
-        }
+        let page = api.node.select(&club.page_id.to_string())?;
+        let reviews = ChangeReview::all(review::describe_changes(api, &page, ids, &[])?);
+        waiting.votes.extend(reviews.into_iter().map(|review| (club.page.clone(), review)));
     }
     Ok(waiting)
 }

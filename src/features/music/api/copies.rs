@@ -1,19 +1,8 @@
-//! Requests that remove or limit the music on this machine without losing a last copy unnoticed.
+//! The results of removing or limiting the music on this machine, so that no last copy is lost unnoticed.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{id::Id, page::name::Name};
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum CopiesRequest {
-    /// Removes contents, and takes no copies of them until the user fetches them again.
-    Forget { contents: Vec<Id>, last: LastCopyPolicy },
-    /// Chooses what this node keeps of a page, and deletes the copies beyond that. An omitted value stays as it was chosen.
-    Keep { page: String, copies: Option<usize>, bytes_max: Option<u64>, last: LastCopyPolicy },
-    /// The pages with tracks that no known machine keeps.
-    Missing,
-}
 
 /// What a request does if it meets a file that no peer is known to keep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,15 +13,6 @@ pub enum LastCopyPolicy {
     /// It leaves these files, and does the rest.
     Leave,
     Delete,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum CopiesAnswer {
-    Forgotten(ForgetResult),
-    Kept(KeepResult),
-    /// Each page, with the number of its tracks.
-    Missing(Vec<(Name, usize)>),
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -221,5 +221,5 @@ pub(crate) fn fetch_albums(
     client: &mut Client,
     page: Option<&str>,
 ) -> Result<(Albums, Vec<AlbumDetails>)> {
-    client.call(crate::features::music::calls::albums(page))
+    client.call(crate::features::music::calls::ListAlbums { page: page.map(str::to_owned) })
 }

@@ -40,7 +40,8 @@ impl Client {
         }
 
         let policy = if yes { LastCopyPolicy::Delete } else { LastCopyPolicy::Stop };
-        let mut forgotten = self.call(calls::forget_all(contents.clone(), policy))?;
+        let mut forgotten =
+            self.call(calls::ForgetContents { contents: contents.clone(), last: policy })?;
 
         let last = tracks.iter().filter(|track| forgotten.last.contains(&track.hash));
         let titles: Vec<String> =
@@ -48,7 +49,8 @@ impl Client {
         let titles = format_first_names(titles.iter().map(String::as_str));
         if !forgotten.last.is_empty() && !yes {
             self.confirm_last_copies(&titles)?;
-            forgotten = self.call(calls::forget_all(contents, LastCopyPolicy::Delete))?;
+            forgotten =
+                self.call(calls::ForgetContents { contents, last: LastCopyPolicy::Delete })?;
         }
 
         if let Some(page) = forgotten.kept_page {
@@ -79,18 +81,23 @@ impl Client {
         policy: LastCopyPolicy,
     ) -> Result<KeepResult> {
         let bytes_max = max_size.map(|bytes| if bytes == 0 { u64::MAX } else { bytes });
-        let result = self.call(calls::choose_copies(page, copies, bytes_max, policy))?;
+        let result = self.call(calls::ChooseCopies {
+            page: page.to_owned(),
+            copies,
+            bytes_max,
+            last: policy,
+        })?;
         if result.last > 0 && policy == LastCopyPolicy::Stop {
             self.confirm_last_copies(&format!(
                 "{} beyond the limit",
                 format_count(result.last, "file")
             ))?;
-            return self.call(calls::choose_copies(
-                page,
+            return self.call(calls::ChooseCopies {
+                page: page.to_owned(),
                 copies,
                 bytes_max,
-                LastCopyPolicy::Delete,
-            ));
+                last: LastCopyPolicy::Delete,
+            });
         }
         if result.last > 0 && policy == LastCopyPolicy::Leave {
             self.report_omission(MusicNote::LastCopiesStay { count: result.last });
@@ -101,7 +108,7 @@ impl Client {
     /// A problem for each page with tracks that no known machine keeps. The daemon cannot report these itself, because a client of
     /// 0.6 could not decode them.
     pub(crate) fn missing_music_problems(&mut self) -> Vec<Problem> {
-        let pages = self.call_if_possible(calls::missing()).unwrap_or_default().into_iter();
+        let pages = self.call_if_possible(calls::ListMissingMusic).unwrap_or_default().into_iter();
         pages.map(|(page, tracks)| Problem::from(MusicProblem::NoCopy { page, tracks })).collect()
     }
 

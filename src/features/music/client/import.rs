@@ -53,7 +53,7 @@ impl FileImporter {
     pub(crate) fn finish(self, client: &mut Client) -> Result<()> {
         match self.files {
             0 => Ok(()),
-            files => client.call(crate::features::music::calls::commit_import(files)),
+            files => client.call(crate::features::music::calls::CommitImport { files }),
         }
     }
 
@@ -109,9 +109,12 @@ impl FileImporter {
     ) -> Result<Option<Stored>> {
         let file = self.files;
         let bytes = Rdata(part.into());
-        match client
-            .call(crate::features::music::calls::import_part(file, is_first, is_last, bytes))
-        {
+        match client.call(crate::features::music::calls::ImportFilePart {
+            file,
+            is_first,
+            is_last,
+            bytes,
+        }) {
             Ok(stored) if stored.is_some() == is_last => {
                 self.files += u64::from(is_last);
                 Ok(stored)

@@ -58,8 +58,11 @@ impl ProjectedPage {
             ProjectedPage { name: contents.name, entries, open: BTreeMap::new(), free_bytes: 0 };
         loop {
             let after = listing.open.keys().next_back().cloned();
-            let part =
-                client.call(crate::features::music::calls::proposed(page, user.raw(), after))?;
+            let part = client.call(crate::features::music::calls::ListProposedMusic {
+                page: page.to_owned(),
+                user: user.raw(),
+                after,
+            })?;
             listing.free_bytes = part.free_bytes;
             for mut entry in part.entries {
                 let sets = std::mem::take(&mut entry.sets);

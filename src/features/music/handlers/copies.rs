@@ -6,14 +6,12 @@ use crate::{
     api::request::Failure,
     content::{
         claims::FileClaim,
-        replicas::{
-            Keep,
-            share::{self, ReplicaHolder},
-        },
+        replicas::{Keep, share, share::ReplicaHolder},
     },
-    daemon::handlers::Api,
+    daemon::handlers::{Api, registry::Handlers},
     features::music::{
-        api::copies::{CopiesAnswer, CopiesRequest, ForgetResult, KeepResult, LastCopyPolicy},
+        api::copies::{ForgetResult, KeepResult, LastCopyPolicy},
+        calls,
         limits::MUSIC_COPIES_DEFAULT,
     },
     id::Id,
@@ -22,16 +20,14 @@ use crate::{
     util::collect::CollectTree as _,
 };
 
-pub(crate) fn handle(api: Api<'_>, request: CopiesRequest) -> Result<CopiesAnswer, Failure> {
-    Ok(match request {
-        CopiesRequest::Forget { contents, last } => {
-            CopiesAnswer::Forgotten(forget_with_last_copy_check(api, contents, last)?)
-        }
-        CopiesRequest::Keep { page, copies, bytes_max, last } => {
-            CopiesAnswer::Kept(configure_copies(api, &page, copies, bytes_max, last)?)
-        }
-        CopiesRequest::Missing => CopiesAnswer::Missing(api.node.music_without_copy()),
-    })
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ForgetContents { contents, last }| {
+        forget_with_last_copy_check(cx.api, contents, last)
+    });
+    handlers.add(|cx, calls::ChooseCopies { page, copies, bytes_max, last }| {
+        configure_copies(cx.api, &page, copies, bytes_max, last)
+    });
+    handlers.add(|cx, calls::ListMissingMusic| Ok(cx.node.music_without_copy()));
 }
 
 /// The claims of the connected peers about these roots. A peer is a member if any of the pages names it.

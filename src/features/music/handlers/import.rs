@@ -1,8 +1,9 @@
-//! Stores the many files that a client adds in one run.
+//! Stores the files that a client adds: one file, or many files in one run.
 
 use crate::{
     api::request::Failure,
-    features::music::api::{ContentAnswer, ImportRequest, Stored},
+    daemon::handlers::registry::Handlers,
+    features::music::{api::Stored, calls},
     node::Node,
     store::content::{Incoming, StagedFileBatch},
 };
@@ -11,7 +12,7 @@ use crate::{
 #[derive(Default)]
 pub(crate) struct ImportSession {
     /// The file that is not complete yet.
-    pub incoming: Option<Incoming>,
+    incoming: Option<Incoming>,
     batch: StagedFileBatch,
     /// The complete files of this import, stored or in the batch.
     count: u64,
@@ -19,60 +20,85 @@ pub(crate) struct ImportSession {
     committed: u64,
 }
 
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::BeginFile| {
+        let file = cx.node.content()?.add(cx.node.new_log_nonce()).map_err(Failure::refused)?;
+        cx.session.features.incoming = Some(file);
+        Ok(())
+    });
+    handlers.add(|cx, calls::AppendToFile { bytes }| {
+        let mut file = cx.session.features.incoming.take().ok_or_else(no_file_error)?;
+        file.write(&bytes.0).map_err(Failure::refused)?;
+        cx.session.features.incoming = Some(file);
+        Ok(())
+    });
+    handlers.add(|cx, calls::FinishFile| {
+        let file = cx.session.features.incoming.take().ok_or_else(no_file_error)?;
+        let stored = cx.node.content()?.finish(file, cx.node.now()).map_err(Failure::refused)?;
+        Ok(Stored { content: stored.content, size: stored.tree.size(), root: stored.tree.root() })
+    });
+    handlers.add(|cx, part: calls::ImportFilePart| {
+        cx.node.restore_disk_reserve();
+        cx.session.features.run_step(|import| import.add_part(cx.node, part))
+    });
+    handlers.add(|cx, calls::CommitImport { files }| {
+        cx.node.restore_disk_reserve();
+        cx.session.features.run_step(|import| import.commit(cx.node, files))
+    });
+}
+
 impl ImportSession {
-    /// Whether a further request of the client depends on what it has sent.
+    /// Whether a further call of the client depends on what it has sent.
     pub(crate) fn is_unfinished(&self) -> bool {
         self.incoming.is_some() || self.count > self.committed
     }
 
-    /// Answers a request. After a failure the files that are not stored yet are removed.
-    ///
-    /// # Errors
-    /// A [`Failure`] with a sentence for the user.
-    pub(crate) fn handle(
+    /// Takes a step of an import. After a failure the files that are not stored yet are removed.
+    fn run_step<T>(
         &mut self,
-        node: &Node,
-        request: ImportRequest,
-    ) -> Result<ContentAnswer, Failure> {
-        self.apply_request(node, request).inspect_err(|_| *self = ImportSession::default())
+        step: impl FnOnce(&mut ImportSession) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        step(self).inspect_err(|_| *self = ImportSession::default())
     }
 
-    fn apply_request(
+    fn add_part(
         &mut self,
         node: &Node,
-        request: ImportRequest,
-    ) -> Result<ContentAnswer, Failure> {
+        part: calls::ImportFilePart,
+    ) -> Result<Option<Stored>, Failure> {
         let store = node.content()?;
-        match request {
-            ImportRequest::Part { file, is_first, is_last, bytes } => {
-                if is_first && file == 0 {
-                    *self = ImportSession::default();
-                }
-                if is_first {
-                    self.incoming =
-                        Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
-                }
-                let incoming = self.incoming.take().filter(|_| file == self.count);
-                let mut incoming = incoming.ok_or_else(interrupted_error)?;
-                incoming.write(&bytes.0).map_err(Failure::refused)?;
-                if !is_last {
-                    self.incoming = Some(incoming);
-                    return Ok(ContentAnswer::Done);
-                }
-                let staged = store.stage(&mut self.batch, incoming, node.now());
-                let staged = staged.map_err(Failure::refused)?;
-                self.count += 1;
-                let size = staged.tree.size();
-                let root = staged.tree.root();
-                Ok(ContentAnswer::Stored(Stored { content: staged.content, size, root }))
-            }
-            ImportRequest::Commit { files } if files == self.count => {
-                store.commit(&mut self.batch, node.now()).map_err(Failure::refused)?;
-                self.committed = files;
-                Ok(ContentAnswer::Done)
-            }
-            ImportRequest::Commit { .. } => Err(interrupted_error()),
+        if part.is_first && part.file == 0 {
+            *self = ImportSession::default();
         }
+        if part.is_first {
+            self.incoming = Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
+        }
+
+        let incoming = self.incoming.take().filter(|_| part.file == self.count);
+        let mut incoming = incoming.ok_or_else(interrupted_error)?;
+        incoming.write(&part.bytes.0).map_err(Failure::refused)?;
+        if !part.is_last {
+            self.incoming = Some(incoming);
+            return Ok(None);
+        }
+
+        let staged =
+            store.stage(&mut self.batch, incoming, node.now()).map_err(Failure::refused)?;
+        self.count += 1;
+        Ok(Some(Stored {
+            content: staged.content,
+            size: staged.tree.size(),
+            root: staged.tree.root(),
+        }))
+    }
+
+    fn commit(&mut self, node: &Node, files: u64) -> Result<(), Failure> {
+        if files != self.count {
+            return Err(interrupted_error());
+        }
+        node.content()?.commit(&mut self.batch, node.now()).map_err(Failure::refused)?;
+        self.committed = files;
+        Ok(())
     }
 }
 
@@ -80,5 +106,11 @@ impl ImportSession {
 fn interrupted_error() -> Failure {
     Failure::refused(
         "the connection to the daemon was interrupted while files were being stored\nRun the command again",
+    )
+}
+
+fn no_file_error() -> Failure {
+    Failure::refused(
+        "the connection to the daemon was interrupted while a file was being stored\nRun the command again",
     )
 }

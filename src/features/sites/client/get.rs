@@ -57,7 +57,7 @@ impl SiteCopyReport {
 impl Client {
     /// The versions of a site that this machine or other machines keep. The served version comes first.
     pub(crate) fn available_site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
-        self.call(calls::versions(name.clone()))
+        self.call(calls::ListSiteVersions { name: name.clone() })
     }
 
     /// [`Client::available_site_versions`], but it is an error if there is none.
@@ -223,8 +223,12 @@ impl<'c> SitePartReader<'c> {
     fn fetch_part(&mut self, part: SitePart) -> Result<Option<&[u8]>> {
         if self.last.as_ref().is_none_or(|(last, _)| *last != part) {
             let fetch = self.failures < SITE_COPY_FAILURES_MAX;
-            let bytes =
-                self.client.call(calls::read_part(self.site, part.root, part.size, fetch))?;
+            let bytes = self.client.call(calls::ReadSitePart {
+                site: self.site,
+                root: part.root,
+                size: part.size,
+                fetch,
+            })?;
             let bytes =
                 bytes.map(|bytes| bytes.0.to_vec()).filter(|bytes| part.matches_bytes(bytes));
             self.failures += usize::from(bytes.is_none());

@@ -30,12 +30,13 @@ use super::{
     files::FilesystemRoot,
     firefox::{self, policies::FIREFOX_POLICIES},
     make_command_runner, other_server, probe,
+    probe::RunningDaemon,
     record::{ChangePhase, RECORD_DIR},
     report_outcome, service, show,
     systemd::is_service_behind_other_server,
 };
 use crate::{
-    client::{Client, ClientError, Result, Risk},
+    client::{Client, ClientError, Result, Risk, session::call_daemon_at},
     clock,
     features::{
         gateway::{
@@ -216,16 +217,18 @@ impl Client {
     pub fn system_https_candidates(&self, options: &SystemOptions) -> Vec<Name> {
         let root = options.root();
         let machine = options.windows_or_macos_machine().ok().flatten();
-        let daemon = || match machine.as_ref().and_then(|machine| machine.load_record().ok()?) {
-            Some(record) => probe::query_daemon_in_data_dir(record.daemon.data_dir.as_ref()),
-            None => root.is_real_machine().then(|| probe::query_daemon_status(self))?,
+        let daemon = match machine.as_ref().and_then(|machine| machine.load_record().ok()?) {
+            Some(record) => RunningDaemon::at(record.daemon.data_dir.as_ref()),
+            None if root.is_real_machine() => RunningDaemon::find(self),
+            None => None,
         };
-        let Some((status, mut domains)) = daemon() else {
-            return Vec::new();
+        let Some(daemon) = daemon else { return Vec::new() };
+        let domains = match daemon.read_status() {
+            Ok(status) if status.is_demonstration => {
+                status.anchors.iter().map(|(name, _)| name.to_string()).collect()
+            }
+            _ => daemon.list_domains().unwrap_or_default(),
         };
-        if status.demonstration {
-            domains = status.anchors.into_iter().map(|anchor| anchor.name).collect();
-        }
         let held = || HttpsRecord::load(&root).ok().flatten();
         let enabled = match &machine {
             Some(machine) => machine.https_labels(),
@@ -327,7 +330,6 @@ impl Client {
         // Only Linux keeps a server on all addresses and the gateway from sharing a port.
         let is_linux = root.platform() == Platform::Linux;
         let no_redirect = match is_linux {
-            true if daemon.predates_redirect => Some(PortRedirectBlocker::OlderDaemon),
             true => redirect::check_nft_supported(root, address).err(),
             false => None,
         };
@@ -413,7 +415,7 @@ impl Client {
             return Ok(None);
         }
         let failed = make_command_runner(self, root)(&plan.commands);
-        daemon::call_daemon(&held.settings.data_dir, gateway::calls::reload_https());
+        call_daemon_at(&held.settings.data_dir, gateway::calls::ReloadHttps);
         report_outcome(self, &ApplyOutcome { failed, ..ApplyOutcome::default() })?;
         let labels = held.settings.labels();
         let address = held.settings.address;
@@ -423,7 +425,7 @@ impl Client {
 
 /// Makes a daemon read the settings, and checks that it then serves the `wanted` labels.
 pub(super) fn reload_daemon(data_dir: &Path, wanted: &[String], done: &mut ApplyOutcome) {
-    match daemon::call_daemon(data_dir, gateway::calls::reload_https()) {
+    match call_daemon_at(data_dir, gateway::calls::ReloadHttps) {
         Some(Ok(report)) if report.labels == wanted => done.notes.extend(report.problems),
         Some(Ok(report)) if report.problems.is_empty() => {
             let dir = settings::settings_dir().unwrap_or_default();
@@ -432,7 +434,7 @@ pub(super) fn reload_daemon(data_dir: &Path, wanted: &[String], done: &mut Apply
         }
         Some(Ok(report)) => done.failed.extend(report.problems),
         _ if wanted.is_empty() => {}
-        Some(Err(why)) => done.notes.push(why),
+        Some(Err(error)) => done.notes.push(error.to_string()),
         None => done.notes.push(format!(
             "the daemon of {} is not running. It serves https when it starts",
             data_dir.display()
@@ -442,9 +444,9 @@ pub(super) fn reload_daemon(data_dir: &Path, wanted: &[String], done: &mut Apply
 
 /// Why a daemon does not serve https.
 pub(super) fn daemon_problems(data_dir: &Path) -> Vec<String> {
-    match daemon::call_daemon(data_dir, gateway::calls::https()) {
+    match call_daemon_at(data_dir, gateway::calls::ReadHttps) {
         Some(Ok(report)) => report.problems,
-        Some(Err(why)) => vec![why],
+        Some(Err(error)) => vec![error.to_string()],
         // Other users may not be able to reach the daemon.
         None if privileges::is_root() => {
             vec!["https does not work now, because its daemon is not running".to_owned()]
@@ -534,8 +536,7 @@ fn nameserver_advice(root: &FilesystemRoot, settings: &HttpsSettings) -> Option<
 
     let status = show::collect_status(root, clock::now()).ok()?;
     let is_sent = |label: &String| status.routes_label_to_djdns(label);
-    let dns =
-        probe::status_for_data_dir(&settings.data_dir).map_or(Vec::new(), |daemon| daemon.dns);
+    let dns = probe::daemon_dns_addresses(&settings.data_dir);
     let is_used =
         status.uses_nameserver_at(&dns) == Some(true) && settings.labels().iter().all(is_sent);
     (!is_used).then(|| SystemAdvice::HttpsNeedsNameserver.to_string())

@@ -16,11 +16,10 @@ use std::{
 
 use super::{
     files::FilesystemRoot,
-    probe::{self, NOERROR},
+    probe::{self, NOERROR, RunningDaemon, daemon_dns_addresses},
     service::{check, is_routable, is_same_path},
 };
 use crate::{
-    api::report::Status,
     clock,
     features::{
         gateway::daemon::https::settings::{HttpsSettings, SETTINGS_FILE},
@@ -259,17 +258,16 @@ impl OtherServer {
 /// The problem of a daemon without the service, if another server has its port 53. `served` has the daemon's domains.
 pub(crate) fn port_53_taken_problem(
     root: &FilesystemRoot,
-    daemon: &Status,
+    daemon: &RunningDaemon,
     served: &[String],
 ) -> Option<OtherServerProblem> {
-    let dns: Vec<SocketAddr> =
-        daemon.dns.iter().filter_map(|address| address.parse().ok()).collect();
+    let dns = &daemon.greeting.dns;
     if dns.iter().any(|address| address.port() == 53) {
         return None;
     }
 
-    let address = dns.into_iter().find(|address| address.ip().is_loopback())?;
-    let target = ForwardingTarget::new(Path::new(&daemon.data_dir), address, served, &[]);
+    let address = *dns.iter().find(|address| address.ip().is_loopback())?;
+    let target = ForwardingTarget::new(&daemon.data_dir, address, served, &[]);
     let server =
         OtherServer::find(root, &target).filter(|server| server.address.ip().is_loopback())?;
     server.diagnose_forwarding(root, &target)
@@ -286,12 +284,6 @@ pub(crate) fn leaks_local_answers(root: &FilesystemRoot, data_dir: &Path, is_beh
         server.appears_as_local_client(root, &target)
             && (is_behind || server.has_forwarding_set_up(root, &target))
     })
-}
-
-/// The addresses for DNS of a running daemon.
-fn daemon_dns_addresses(data_dir: &Path) -> Vec<SocketAddr> {
-    let dns = probe::status_for_data_dir(data_dir).map_or(Vec::new(), |status| status.dns);
-    dns.iter().filter_map(|address| address.parse().ok()).collect()
 }
 
 /// Whether a socket receives the queries to port 53 of an address, also if it ignores them. This needs no privileges.

@@ -14,17 +14,17 @@ use std::{
 
 use super::plan::DesiredSetup;
 use crate::{
-    api::report::Status,
+    api::status::NodeStatus,
     client::{
         Client, ClientError, Result,
         location::NodeLocation,
-        session::{SERVICE_DIR, daemon_status, read_env_var},
+        session::{SERVICE_DIR, call_daemon_at, greet_daemon_at, read_env_var},
     },
     clock,
-    control::{calls, client::Client as Connection},
+    control::{calls, greeting::Greeting},
     features::system::{api::SystemError, daemon::COMMON_SUFFIX, limits::GUARD_PROBE_TIMEOUT},
     os::users,
-    page::record::RecordType,
+    page::{name::Name, record::RecordType},
     random,
 };
 
@@ -40,10 +40,52 @@ const CLASS_CHAOS: u16 = 3;
 /// Timeout for an answer from this machine (choice: far longer than an answer takes).
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The status of the running daemon, and the top-level domains of its pages.
-pub(crate) fn query_daemon_status(client: &Client) -> Option<(Status, Vec<String>)> {
-    let mut dirs = callers_data_dir(client).into_iter().chain([SERVICE_DIR.into()]);
-    dirs.find_map(|dir| query_daemon_in_data_dir(&dir))
+/// A running daemon of any version.
+pub(crate) struct RunningDaemon {
+    pub data_dir: PathBuf,
+    pub greeting: Greeting,
+}
+
+impl RunningDaemon {
+    pub(crate) fn at(data_dir: &Path) -> Option<RunningDaemon> {
+        let greeting = greet_daemon_at(data_dir)?.ok()?;
+        Some(RunningDaemon { data_dir: data_dir.to_owned(), greeting })
+    }
+
+    /// The daemon of the user who runs the command, or else of the system's service.
+    pub(crate) fn find(client: &Client) -> Option<RunningDaemon> {
+        let mut dirs = callers_data_dir(client).into_iter().chain([SERVICE_DIR.into()]);
+        dirs.find_map(|dir| RunningDaemon::at(&dir))
+    }
+
+    /// Fails if the daemon has another version.
+    pub(crate) fn read_status(&self) -> Result<NodeStatus> {
+        call_daemon_at(&self.data_dir, calls::ReadStatus)
+            .unwrap_or_else(|| Err(ClientError::NoDaemon { data_dir: self.data_dir.clone() }))
+    }
+
+    /// The top-level domains of its pages. Fails if the daemon has another version.
+    pub(crate) fn list_domains(&self) -> Result<Vec<String>> {
+        let anchors = self.read_status()?.anchors;
+        let anchors = anchors.iter().filter(|(name, _)| *name != Name::root());
+        let mut domains: Vec<String> = anchors.map(|(name, _)| name.to_host()).collect();
+
+        let mut after = None;
+        loop {
+            let call = calls::ReadContents { page: ".".to_owned(), height: None, after };
+            let Some(Ok((part, more))) = call_daemon_at(&self.data_dir, call) else { break };
+            for (owner, _) in part.entries.iter().filter(|(owner, _)| !owner.is_apex()) {
+                domains.extend(owner.to_string().rsplit('.').next().map(str::to_owned));
+            }
+            after = part.entries.last().map(|(owner, _)| owner.clone());
+            if !more || after.is_none() {
+                break;
+            }
+        }
+        domains.sort();
+        domains.dedup();
+        Ok(domains)
+    }
 }
 
 /// The data directory that the same command would mean without `sudo`, which removes the user's variables.
@@ -60,40 +102,23 @@ pub(crate) fn callers_data_dir(client: &Client) -> Result<PathBuf> {
     Ok(NodeLocation::find(client.options(), &env).map_err(ClientError::refused)?.data_dir)
 }
 
-/// The status of the daemon of a data directory, if it runs.
-pub(crate) fn status_for_data_dir(data_dir: &Path) -> Option<Status> {
-    daemon_status(data_dir)?.ok()
+/// The addresses for DNS of the daemon of a data directory. Empty if it is not running.
+pub(crate) fn daemon_dns_addresses(data_dir: &Path) -> Vec<SocketAddr> {
+    RunningDaemon::at(data_dir).map_or_default(|daemon| daemon.greeting.dns)
 }
 
 /// Whether a daemon with these addresses for DNS gets the queries to an address.
-pub(crate) fn is_listening_on(address: SocketAddr, dns: &[String]) -> bool {
+pub(crate) fn is_listening_on(address: SocketAddr, dns: &[SocketAddr]) -> bool {
     let reaches = |own: SocketAddr| {
         let is_any = own.ip().is_unspecified() && address.ip().is_loopback();
         own.port() == address.port() && (own.ip() == address.ip() || is_any)
     };
-    dns.iter().filter_map(|own| own.parse().ok()).any(reaches)
+    dns.iter().copied().any(reaches)
 }
 
-/// [`query_daemon_status`] for one data directory.
-pub(crate) fn query_daemon_in_data_dir(data_dir: &Path) -> Option<(Status, Vec<String>)> {
-    let status = status_for_data_dir(data_dir)?;
-    let mut client = Connection::connect(data_dir).ok()??;
-    let mut send = |request| client.ask(&request, &mut |_, _, _| {});
-    let anchors = status.anchors.iter().map(|anchor| anchor.name.trim_end_matches('.').to_owned());
-    let mut domains: Vec<String> = anchors.filter(|name| !name.is_empty()).collect();
-    let mut after = None;
-    while let Ok((part, more)) = calls::contents(".", None, after).send(&mut send) {
-        for (owner, _) in part.entries.iter().filter(|(owner, _)| !owner.is_apex()) {
-            domains.extend(owner.to_string().rsplit('.').next().map(str::to_owned));
-        }
-        after = part.entries.last().map(|(owner, _)| owner.clone());
-        if !more || after.is_none() {
-            break;
-        }
-    }
-    domains.sort();
-    domains.dedup();
-    Some((status, domains))
+/// The top-level domains of a service's pages. Empty if it is not running, or if its copy of the program is not updated yet.
+pub(crate) fn list_service_domains(data_dir: &Path) -> Vec<String> {
+    RunningDaemon::at(data_dir).and_then(|daemon| daemon.list_domains().ok()).unwrap_or_default()
 }
 
 /// Attempts after SERVFAIL, and the pause between them.

@@ -86,7 +86,7 @@ pub(super) fn add_advice_without_service(
 fn diagnose_without_service(root: &FilesystemRoot, data_dir: &Path) -> Option<NameserverProblem> {
     let held = ChangeRecord::load(root).ok()?.filter(|held| held.phase == ChangePhase::Enabled)?;
     let address = *held.desired.addresses.first().filter(|address| address.ip().is_loopback())?;
-    let own = probe::status_for_data_dir(data_dir).map(|status| status.dns);
+    let own = probe::RunningDaemon::at(data_dir).map(|daemon| daemon.greeting.dns);
     let has_systemd = systemd::is_available(root);
 
     if probe::diagnose_no_response(address).is_some() {

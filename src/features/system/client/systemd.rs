@@ -72,9 +72,9 @@ pub(super) fn is_available(root: &FilesystemRoot) -> bool {
 
 /// Whether the service can replace the server of a set-up without the service. That may be another machine or a container.
 pub(super) fn can_convert_to_service(client: &Client, addresses: &[SocketAddr]) -> bool {
-    let dns = |dir: &Path| probe::status_for_data_dir(dir).map_or(Vec::new(), |status| status.dns);
-    let own = probe::callers_data_dir(client).map_or(Vec::new(), |dir| dns(&dir));
-    let known = [own, dns(SERVICE_DIR.as_ref())].concat();
+    let own =
+        probe::callers_data_dir(client).map_or(Vec::new(), |dir| probe::daemon_dns_addresses(&dir));
+    let known = [own, probe::daemon_dns_addresses(SERVICE_DIR.as_ref())].concat();
 
     addresses.iter().all(|address| {
         probe::is_listening_on(*address, &known)
@@ -117,8 +117,7 @@ fn current_and_desired_records(
     }
     if nameserver.domains.is_empty() {
         // The administrator's command allows the public domains that have pages now. All other domains follow the pages.
-        let served = probe::query_daemon_in_data_dir(data_dir.as_ref())
-            .map_or(Vec::new(), |(_, served)| served);
+        let served = probe::list_service_domains(data_dir.as_ref());
         for domain in served.into_iter().filter(|domain| is_valid_suffix(domain)) {
             if !is_routable(&domain, &domains) {
                 domains.push(domain);
@@ -178,9 +177,7 @@ fn expected_setup(root: &FilesystemRoot, record: &ServiceRecord) -> DesiredSetup
         return record.desired_setup(&list);
     }
 
-    let served =
-        probe::query_daemon_in_data_dir(record.data_dir.as_ref()).map(|(_, served)| served);
-    let mut suffixes = served.unwrap_or_default();
+    let mut suffixes = probe::list_service_domains(record.data_dir.as_ref());
     suffixes.retain(|suffix| is_valid_suffix(suffix));
 
     let address = household::expected_address(root, record);

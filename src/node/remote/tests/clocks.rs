@@ -6,8 +6,8 @@ use super::{
     *,
 };
 use crate::{
-    api::request::{Answer, Request},
-    daemon::{self, handlers::Api},
+    control::calls,
+    daemon::handlers::{Api, session::NodeSession},
     governance::attest::Attestation,
 };
 
@@ -92,7 +92,7 @@ fn the_user_confirms_a_leap() {
     let (home, id, _) = host();
     let home = after(&home, 20 * DAY);
     assert!(next_seal_time(&home, &id) < BEGIN + 600);
-    daemon::session(&home.node).handle(Request::ConfirmClock, &mut |_, _, _| {}).unwrap();
+    NodeSession::offline(home.node.clone()).call(calls::ConfirmClock, &mut |_, _, _| {}).unwrap();
     let home = after(&home, 5);
     assert_eq!(
         (next_seal_time(&home, &id), asks_for_confirmation(&home)),
@@ -157,9 +157,8 @@ fn sequences_do_not_follow_a_leap() {
     let right = home.node.now();
     let home = after(&home, LEAP);
     let author = key(5).public().raw();
-    let request = Request::Draft { page: id.to_string(), author, owners: vec![], slots: 0 };
-    let answer = daemon::session(&home.node).handle(request, &mut |_, _, _| {});
-    let Ok(Answer::Draft(draft)) = answer else { panic!("{answer:?}") };
+    let call = calls::PrepareDraft { page: id.to_string(), author, owners: vec![], slots: 0 };
+    let draft = NodeSession::offline(home.node.clone()).call(call, &mut |_, _, _| {}).unwrap();
     assert_eq!([draft.sequence, draft.presence_sequence], [(right + 60) * 1000; 2]);
 }
 

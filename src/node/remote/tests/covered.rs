@@ -6,10 +6,7 @@ use super::{
     *,
 };
 use crate::{
-    daemon::handlers::{
-        Api,
-        session::{import_and_report, resolve_fork_and_report},
-    },
+    daemon::handlers::{Api, pages::resolve_fork_and_report, upload::import_and_report},
     governance::{
         ballot::Batch,
         covered::{BatchCoverage, is_covered, without_signature},

@@ -8,8 +8,7 @@ use super::{
 use crate::{
     api::{report::Chosen, request::Failure},
     daemon::handlers::{
-        Api, attestations, proposal_list,
-        session::{import_and_report, resolve_fork_and_report},
+        Api, attestations, pages::resolve_fork_and_report, proposal_list, upload::import_and_report,
     },
     limits::SEALS_REPLAYED_MAX,
     node::verify::verify_page,

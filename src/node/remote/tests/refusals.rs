@@ -5,7 +5,7 @@ use super::{
     *,
 };
 use crate::{
-    daemon::handlers::{Api, session::resolve_fork_and_report},
+    daemon::handlers::{Api, pages::resolve_fork_and_report},
     node::verify::verify_page,
     page::bundle::{self, Landing},
 };

@@ -8,7 +8,7 @@ use super::{
     *,
 };
 use crate::{
-    daemon::handlers::{Api, session::import_and_report},
+    daemon::handlers::{Api, upload::import_and_report},
     dns::Trouble,
     limits::SEALS_REPLAYED_MAX,
     node::verify::verify_page,

@@ -3,7 +3,7 @@
 use super::{network::TestNetwork, *};
 use crate::{
     api::report::Superseded,
-    daemon::handlers::{Api, attestations, proposal_list, session::import_and_report},
+    daemon::handlers::{Api, attestations, proposal_list, upload::import_and_report},
     governance::chain::certificate_chain::{Standpoint, climb},
     limits::SUPERSEDED_TOLD,
     sync::Event,

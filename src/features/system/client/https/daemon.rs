@@ -1,19 +1,14 @@
-//! Finds the daemon that is to serve the gateway, and sends it requests.
+//! Finds the daemon that is to serve the gateway.
 //!
 //! Opens no data directory: under `sudo` that would leave files of root in it.
 
 use std::path::{Path, PathBuf};
 
 use crate::{
-    client::{
-        Client, ClientError, Result,
-        session::{SERVICE_DIR, call_daemon_at},
-    },
-    control::calls::TypedCall,
-    features::{gateway::api::https::HttpsReport, system::client::probe},
+    client::{Client, ClientError, Result, session::SERVICE_DIR},
+    features::system::client::{probe, probe::RunningDaemon},
     node,
     os::permissions,
-    util::version::is_older,
 };
 
 /// A daemon, which need not be running.
@@ -24,28 +19,26 @@ pub(crate) struct GatewayDaemonInfo {
     pub owner: (u32, u32),
     /// The top-level labels of its pages. `None` if it is not running.
     pub labels: Option<Vec<String>>,
-    /// Whether it runs a version that would keep ports 80 and 443, and could not tell who connects through a rule.
-    pub predates_redirect: bool,
     answers_port_53: bool,
 }
 
 impl GatewayDaemonInfo {
-    fn from_data_dir(data_dir: &Path) -> Option<GatewayDaemonInfo> {
-        let data_dir = data_dir.canonicalize().ok().filter(|dir| !node::is_new(dir))?;
-        let running = probe::query_daemon_in_data_dir(&data_dir);
-        let on_53 = |address: &String| address.ends_with(":53");
-        Some(GatewayDaemonInfo {
-            owner: permissions::owner(&data_dir.metadata().ok()?),
-            predates_redirect: running
-                .as_ref()
-                .is_some_and(|(status, _)| is_older(&status.version, "0.7.0")),
-            answers_port_53: running
-                .as_ref()
-                .is_some_and(|(status, _)| status.dns.iter().any(on_53)),
-            labels: running
-                .map(|(_, domains)| domains.iter().map(|domain| top_label(domain)).collect()),
+    /// `None` if the directory has no node. Fails if its daemon has another version.
+    fn from_data_dir(data_dir: &Path) -> Result<Option<GatewayDaemonInfo>> {
+        let Some(data_dir) = data_dir.canonicalize().ok().filter(|dir| !node::is_new(dir)) else {
+            return Ok(None);
+        };
+        let Ok(metadata) = data_dir.metadata() else { return Ok(None) };
+
+        let running = RunningDaemon::at(&data_dir);
+        let domains = running.as_ref().map(RunningDaemon::list_domains).transpose()?;
+        let dns = running.map_or_default(|daemon| daemon.greeting.dns);
+        Ok(Some(GatewayDaemonInfo {
+            owner: permissions::owner(&metadata),
+            answers_port_53: dns.iter().any(|address| address.port() == 53),
+            labels: domains.map(|all| all.iter().map(|domain| top_label(domain)).collect()),
             data_dir,
-        })
+        }))
     }
 }
 
@@ -82,9 +75,11 @@ pub(crate) fn find_daemon(
         (has_labels, daemon.answers_port_53)
     };
     // Of equal daemons, `max_by_key` returns the last.
-    let best =
-        dirs.iter().rev().filter_map(|dir| GatewayDaemonInfo::from_data_dir(dir)).max_by_key(rank);
-    best.ok_or_else(|| {
+    let mut candidates = Vec::new();
+    for dir in dirs.iter().rev() {
+        candidates.extend(GatewayDaemonInfo::from_data_dir(dir)?);
+    }
+    candidates.into_iter().max_by_key(rank).ok_or_else(|| {
         let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
         ClientError::not_found(format!(
             "there is no djdns node that could serve https\nNo pages are in {}\n\
@@ -92,16 +87,4 @@ pub(crate) fn find_daemon(
             dirs.join(" or ")
         ))
     })
-}
-
-/// Sends a call to the daemon of a data directory. `None` if it is not running.
-pub(crate) fn call_daemon(
-    data_dir: &Path,
-    call: TypedCall<HttpsReport>,
-) -> Option<Result<HttpsReport, String>> {
-    Some(call_daemon_at(data_dir, call)?.map_err(|_| {
-        "the daemon did not respond to a request about https\n\
-         It may be an older version of djdns. Restart it"
-            .to_owned()
-    }))
 }

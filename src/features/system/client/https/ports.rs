@@ -12,13 +12,10 @@ use std::{
     time::Duration,
 };
 
-use super::{
-    daemon,
-    redirect::{KEEPER_UNIT_FILE, NFT_TABLE},
-};
+use super::redirect::{KEEPER_UNIT_FILE, NFT_TABLE};
 use crate::{
     beacon::scope::is_carrier_grade_nat,
-    client::{ClientError, Result},
+    client::{ClientError, Result, session::call_daemon_at},
     clock,
     daemon::systemd::notify,
     features::{
@@ -349,7 +346,7 @@ pub(crate) fn run_port_helper() -> Result<()> {
     }
     notify::report_ready(&format!("opening ports 80 and 443 of {address} for the daemon"));
     // A daemon that started first has no ports yet. It requests them before it responds.
-    std::thread::spawn(move || daemon::call_daemon(&data_dir, gateway::calls::reload_https()));
+    std::thread::spawn(move || call_daemon_at(&data_dir, gateway::calls::ReloadHttps));
     let open = || match &reserved {
         Some(reserved) => listen_on_reserved_ports(reserved)
             .map_err(|error| format!("cannot listen on {address}: {error}\nRemove the cause")),

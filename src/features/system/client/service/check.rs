@@ -24,7 +24,7 @@ use crate::{
             limits::{RESOLVER_CHECK_NAMES_MAX, RESOLVER_CHECK_TRIES, ROUTES_UPDATE_INTERVAL},
         },
     },
-    page::{entry::RecordSet, name::Name, record::RecordType},
+    page::{entry::RecordSet, record::RecordType},
     random,
 };
 
@@ -89,17 +89,20 @@ fn page_hosts_with_address(
 ) -> Vec<String> {
     let mut hosts = Vec::new();
     if !https_labels.is_empty()
-        && let Some(Ok(links)) = call_daemon_at(data_dir, gateway::calls::web_names())
+        && let Some(Ok(links)) = call_daemon_at(data_dir, gateway::calls::ListWebLinks)
     {
         let web = links.into_iter().map(|link| link.host);
         hosts.extend(web.filter(|host| https_labels.contains(&top_label(host))));
     }
-    let anchors = probe::status_for_data_dir(data_dir).map_or(Vec::new(), |status| status.anchors);
-    let pages = anchors.iter().filter_map(|anchor| Name::parse(&anchor.name).ok());
+    let status = call_daemon_at(data_dir, calls::ReadStatus).and_then(Result::ok);
+    let pages = status.into_iter().flat_map(|status| status.anchors).map(|(name, _)| name);
     for page in
         pages.filter(|page| suffixes.contains(&page.to_host())).take(RESOLVER_CHECK_NAMES_MAX)
     {
-        let contents = call_daemon_at(data_dir, calls::contents(&page.to_string(), None, None));
+        let contents = call_daemon_at(
+            data_dir,
+            calls::ReadContents { page: page.to_string(), height: None, after: None },
+        );
         let Some(Ok((part, _))) = contents else { continue };
 
         // Private addresses come first, because rebind protection drops only these.

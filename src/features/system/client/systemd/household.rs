@@ -57,9 +57,8 @@ fn programs_use_systemd_resolved(root: &FilesystemRoot) -> bool {
 
 /// The address that a service will get when it starts for the first time.
 pub(crate) fn expected_address(root: &FilesystemRoot, record: &ServiceRecord) -> SocketAddr {
-    let dns = probe::status_for_data_dir(record.data_dir.as_ref())
-        .map_or(Vec::new(), |status| status.dns);
-    let is_own = dns.iter().any(|address| address.ends_with(":53"));
+    let dns = probe::daemon_dns_addresses(record.data_dir.as_ref());
+    let is_own = dns.iter().any(|address| address.port() == 53);
     let candidates = [Ipv4Addr::LOCALHOST, SECOND_LOOPBACK];
 
     match root.is_real_machine()

@@ -209,7 +209,7 @@ pub(crate) fn remove_service(
 
 /// Starts the user's own daemon in place of the service: by her login's unit, or else by a command. Returns whether a daemon runs.
 pub(crate) fn start_user_daemon(record: &ServiceRecord) -> bool {
-    let runs = || probe::status_for_data_dir(record.data_dir.as_ref()).is_some();
+    let runs = || probe::RunningDaemon::at(record.data_dir.as_ref()).is_some();
     let DaemonUnitKind::Own { user, group, options } = &record.daemon else { return runs() };
 
     let mut by_unit = users::command_as("systemctl", *user, *group);

@@ -60,7 +60,7 @@ pub(crate) fn choose_daemon(
         }
         false => probe::callers_data_dir(client)?,
     };
-    let process = probe::status_for_data_dir(&data_dir).and_then(|status| status.daemon);
+    let process = probe::RunningDaemon::at(&data_dir).map(|daemon| daemon.greeting.process);
     if let Some(unit) = find_existing_unit(root, &data_dir, process) {
         return Ok((path_to_argument(&data_dir)?, DaemonUnitKind::Existing { unit }));
     }
@@ -84,8 +84,7 @@ pub(crate) fn choose_daemon(
 /// Whether an earlier set-up has made the package's daemon the nameserver. That choice stays, also for a user with her own node.
 fn is_package_nameserver(root: &FilesystemRoot) -> Result<bool> {
     let Some(held) = ChangeRecord::load(root)? else { return Ok(false) };
-    let dns =
-        probe::status_for_data_dir(SERVICE_DIR.as_ref()).map_or(Vec::new(), |status| status.dns);
+    let dns = probe::daemon_dns_addresses(SERVICE_DIR.as_ref());
 
     Ok(held.desired.addresses.iter().any(|address| probe::is_listening_on(*address, &dns)))
 }

@@ -1,0 +1,26 @@
+//! A daemon of any version that only greets, for the tests of clients.
+
+use std::{path::Path, thread};
+
+use super::{Reply, Request, Response, greeting::Greeting, read_message, server, write_message};
+use crate::os::control_socket;
+
+/// Responds to so many greetings of one client. It closes the connection then, or at a call. The thread returns the number of calls.
+pub(crate) fn start(data_dir: &Path, version: &str, greetings: usize) -> thread::JoinHandle<usize> {
+    let listener = server::bind(data_dir).unwrap();
+    let greeting = Greeting { version: version.to_owned(), ..Greeting::new(Vec::new()) };
+
+    thread::spawn(move || {
+        let mut stream = control_socket::accept(&listener).unwrap();
+        for _ in 0..greetings {
+            match read_message(&mut stream).unwrap() {
+                Some(Request::Greeting) => {}
+                Some(Request::Call { .. }) => return 1,
+                None => break,
+            }
+            write_message(&mut stream, &Reply::Done(Ok(Response::Greeting(greeting.clone()))))
+                .unwrap();
+        }
+        0
+    })
+}

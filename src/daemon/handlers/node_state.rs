@@ -1,0 +1,83 @@
+//! Handles the calls about the node as a whole: its health, its resolver and its peers.
+
+use std::time::Duration;
+
+use super::{explain, hooks::HandlerHooks, keys, machines, registry::Handlers, resolve, stats};
+use crate::{
+    api::{failure::Failure, report::machines::MachinesQuery},
+    beacon::web_address::WebAddress,
+    config::peers::Contact,
+    control::calls,
+    daemon::{handle::DaemonHandle, hours},
+    hooks::Features,
+    key::PublicKey,
+    limits::LOG_WAIT,
+};
+
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ReadStatus| {
+        cx.node.check_files();
+        Ok(cx.api.node_status())
+    });
+    handlers.add(|cx, calls::ConfirmClock| cx.node.confirm_clock());
+    handlers.add(|cx, calls::ReadStats| {
+        Ok(Box::new(stats::collect_stats(cx.node, cx.api.require_daemon()?)))
+    });
+    handlers.add(|cx, calls::ReadLastDay| {
+        Ok(hours::report_last_day(cx.api.require_daemon()?, cx.node.now()))
+    });
+    handlers.add(|cx, calls::ReadLog { from, wait }| {
+        let timeout = if wait { LOG_WAIT } else { Duration::ZERO };
+        Ok(cx.api.require_daemon()?.recent.read(from, timeout))
+    });
+    handlers.add(|cx, calls::MeasureSpace { always_measures }| {
+        Ok(cx.node.space_report(always_measures))
+    });
+    handlers.add(|cx, calls::AnswerCopiedHome { answer }| cx.node.apply_copy_answer(answer));
+
+    register_resolver_calls(handlers);
+    register_peer_calls(handlers);
+}
+
+fn register_resolver_calls(handlers: &mut Handlers) {
+    handlers
+        .add(|cx, calls::FlushCache| Ok(cx.api.require_daemon()?.forward().flush_cache() as u64));
+    handlers.add(|cx, calls::ResolveName { name, rtype, offline }| {
+        Ok(resolve::resolve_name(cx.api, &name, rtype, offline))
+    });
+    handlers.add(|cx, calls::ExplainName { name }| Ok(explain::explain_name(cx.api, &name)));
+    handlers
+        .add(|cx, calls::FindWebTarget { name }| Ok(Features::browser_destination(cx.api, &name)));
+    handlers.add(|cx, calls::IsValidating| {
+        Ok(cx.api.daemon.is_some_and(DaemonHandle::is_validating_dnssec))
+    });
+    handlers.add(|cx, calls::ChangePortal { change }| {
+        cx.api.require_daemon()?.change_portal_mode(change).map_err(Failure::refused)
+    });
+}
+
+fn register_peer_calls(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListPeers| cx.api.require_peers()?.peers());
+    handlers.add(|cx, calls::ConnectPeer { to }| {
+        let peers = cx.api.require_peers()?;
+        match PublicKey::parse(&to) {
+            Ok(key) => peers.connect_known(&key),
+            Err(_) if WebAddress::looks_like_url(&to) => {
+                peers.connect_to_web_address(to.parse().map_err(Failure::refused)?)
+            }
+            Err(_) => peers.connect(&to.parse::<Contact>().map_err(Failure::refused)?),
+        }
+    });
+    handlers.add(|cx, calls::ListConnections| {
+        Ok(cx.api.peers().map(|peers| peers.network_state().to_connections_report(peers.routes())))
+    });
+    handlers.add(|cx, calls::ListMachines { query }| {
+        if let MachinesQuery::Page(page) = &query {
+            cx.api.fetch_linked_pages(page)?;
+        }
+        machines::report_machines(cx.api, &query)
+    });
+    handlers.add(|cx, calls::ReadBeacon { port, letters }| cx.api.beacon_report(port, letters));
+    handlers.add(|cx, calls::FindKeys { prefix }| Ok(keys::find_by_prefix(cx.api, &prefix)));
+    handlers.add(|cx, calls::ListKeyNames| Ok(keys::list_key_names(cx.node)));
+}

@@ -1,0 +1,85 @@
+//! Handles the calls that report on stored pages, and that change how they are kept.
+
+use super::{Api, attestations, forget, history, proofs, registry::Handlers};
+use crate::{
+    api::{
+        draft::PageSelector,
+        failure::Failure,
+        page::{ForkChoiceResult, PageRow},
+        report::{FieldReport, Verified},
+    },
+    control::calls,
+    key::PublicKey,
+    node::{
+        follow_policy,
+        recovery::resolve_fork::{self, ForkResolution},
+        verify,
+    },
+};
+
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::ListPages| {
+        Ok(cx.api.page_rows().into_iter().map(PageRow::into_summary).collect())
+    });
+    handlers.add(|cx, calls::ListPageRows| {
+        Ok(cx.api.page_rows().into_iter().map(PageRow::described).collect())
+    });
+    handlers.add(|cx, calls::ReadPage { page }| {
+        Ok(cx.api.page_details(&cx.api.select_or_fetch_page(&page)?, usize::MAX).described())
+    });
+    handlers.add(|cx, calls::ListOfferedPages { keys }| {
+        let mut mandates = Vec::new();
+        for (key, mandate) in keys {
+            mandates.push((PublicKey::admit(key).map_err(Failure::refused)?, mandate));
+        }
+        Ok(cx.api.peers().map_or_default(|peers| peers.offered_pages(&mandates)))
+    });
+    handlers.add(|cx, calls::VerifyPage { page, full }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        proofs::check_history(cx.api, &page, full)?;
+        let report = verify::verify_page(cx.node, &page, full, cx.progress)?;
+
+        let id = page.page().id();
+        let cut = cx.node.torn_log_notice(&id).map(|cut| cut.to_string());
+        let forked = cx.node.fork_problem(&id).map(|fork| fork.to_string());
+        Ok(Verified { cut, forked, ..report })
+    });
+    handlers.add(|cx, calls::ReadAttestations { page }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        let (report, freshness) = attestations::build_report(cx.api, &page);
+        Ok(FieldReport { freshness: freshness.to_string(), ..report })
+    });
+
+    handlers.add(|cx, calls::FollowPage { page, change }| {
+        cx.api.fetch_linked_pages(&page)?;
+        follow_policy::follow(cx.node, &page, &change)
+    });
+    handlers.add(|cx, calls::KeepHistory { page, is_whole }| {
+        cx.api.fetch_linked_pages(&page)?;
+        cx.node.set_keep_full_history(&page, is_whole)
+    });
+
+    // These calls repair or remove a stored page, so they fetch none.
+    handlers.add(|cx, calls::ChooseSeal { page, seal }| {
+        Ok(resolve_fork_and_report(cx.api, &page, &seal)?.described())
+    });
+    handlers
+        .add(|cx, calls::ConfirmPage { page }| cx.node.confirm_not_behind(&cx.node.select(&page)?));
+    handlers
+        .add(|cx, calls::ForgetPage { page, untrust }| forget::forget_page(cx.api, &page, untrust));
+}
+
+/// Decides a fork, and reports the resulting page (T4).
+pub(crate) fn resolve_fork_and_report(
+    api: Api<'_>,
+    page: &PageSelector,
+    digits: &str,
+) -> Result<ForkChoiceResult, Failure> {
+    let ForkResolution { page, decision, gone } =
+        resolve_fork::resolve_fork(api.node, page, digits)?;
+    Ok(ForkChoiceResult {
+        page: api.page_row(&page),
+        at: history::report_fork_decision(&decision),
+        gone,
+    })
+}

@@ -1,0 +1,92 @@
+//! Receives a page in parts, and founds or imports it.
+
+use std::mem;
+
+use super::{Api, registry::Handlers};
+use crate::{
+    api::{
+        failure::Failure,
+        page::{PageCondition, PageRow},
+        report::Carried,
+    },
+    control::{
+        calls::{FoundStagedPage, ImportStagedPage, StagePage},
+        server,
+    },
+    id::Kind,
+    limits::FOUNDING_ENTRIES_MAX,
+    node::{
+        Node, Progress,
+        import::{self, BundleImportResult},
+        log::replay::{self, PageLog},
+        memory,
+    },
+    page::bundle,
+};
+
+pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, part: StagePage| {
+        // Without a daemon, this is the thread of the client's own program.
+        if part.genesis.is_some() && cx.api.daemon.is_some() {
+            server::step_back();
+        }
+        stage_part(cx.node, &mut cx.session.staged, part)
+    });
+    handlers.add(|cx, ImportStagedPage| {
+        let staged = mem::take(&mut cx.session.staged);
+        let (mut report, condition) = import_and_report(cx.api, staged, cx.progress)?;
+        condition.fill_summary_text(&mut report.page);
+        Ok(report)
+    });
+    handlers.add(|cx, FoundStagedPage| {
+        let page = cx.node.found_page(mem::take(&mut cx.session.staged), cx.progress)?;
+        Ok(cx.api.page_row(&page).into_summary())
+    });
+}
+
+fn stage_part(node: &Node, staged: &mut PageLog, part: StagePage) -> Result<(), Failure> {
+    if let Some(genesis) = part.genesis {
+        *staged = PageLog::default();
+        staged.raw.genesis = genesis.0.into();
+    } else if staged.raw.genesis.is_empty() {
+        // The first parts went to another connection.
+        return Err(Failure::refused(
+            "the connection to the daemon was interrupted while the page was being sent\nRun the command again",
+        ));
+    }
+
+    staged.raw.entries.extend(part.entries.into_iter().map(|entry| entry.0));
+    for (kind, bytes) in part.said {
+        let is_said = Kind::from_tag(kind).is_some_and(replay::is_said);
+        if !is_said && !bundle::is_of_jump(kind) {
+            return Err(Failure::refused(
+                "the page cannot be imported: its data has a kind of log record that pages do not use",
+            ));
+        }
+        staged.take(kind, bytes.0.into()).map_err(Failure::refused)?;
+    }
+
+    if staged.raw.entries.len() > FOUNDING_ENTRIES_MAX {
+        *staged = PageLog::default();
+        return Err(Failure::refused(format!(
+            "a page is founded with at most {FOUNDING_ENTRIES_MAX} entries"
+        )));
+    }
+    if let Err(refusal) = memory::check_staged_page_fits(node, staged) {
+        *staged = PageLog::default();
+        return Err(refusal.into());
+    }
+    Ok(())
+}
+
+/// Imports a bundle, and reports what changed (N8).
+pub(crate) fn import_and_report(
+    api: Api<'_>,
+    whole: PageLog,
+    progress: Progress,
+) -> Result<(Carried, PageCondition), Failure> {
+    let imported = import::import_bundle(api.node, whole, progress)?;
+    let BundleImportResult { page, outcome, statements, seals, bundle_height: brought } = imported;
+    let PageRow { summary: page, condition } = api.page_row(&page);
+    Ok((Carried { page, outcome: outcome.into(), statements, seals, brought }, condition))
+}
