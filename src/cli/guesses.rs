@@ -361,17 +361,17 @@ mod tests {
     #[test]
     fn a_guessed_subcommand_gets_its_tip() {
         for (line, tip) in [
-            ("djdns propose ct set www A 192.0.2.1 --as ann", "djdns set NAME"),
-            ("djdns --json propose ct --as ann add www A 192.0.2.1", "djdns add NAME"),
-            ("djdns propose delete www", "djdns delete NAME"),
-            ("djdns propose ct apply zone --dry-run", "djdns names PAGE import FILE"),
-            ("djdns page import ct file", "djdns page carry FILE"),
-            ("djdns page leave ct", "djdns people PAGE leave"),
-            ("djdns names ct ls", "`djdns names`"),
-            ("djdns request refuse 4c5d6e --reason no", "--refuse"),
-            ("djdns request ct www A 192.0.2.1", "djdns request PAGE set"),
+            ("propose ct set www A 192.0.2.1 --as ann", "djdns set NAME"),
+            ("--json propose ct --as ann add www A 192.0.2.1", "djdns add NAME"),
+            ("propose delete www", "djdns delete NAME"),
+            ("propose ct apply zone --dry-run", "djdns names PAGE import FILE"),
+            ("page import ct file", "djdns page carry FILE"),
+            ("page leave ct", "djdns people PAGE leave"),
+            ("names ct ls", "`djdns names`"),
+            ("request refuse 4c5d6e --reason no", "--refuse"),
+            ("request ct www A 192.0.2.1", "djdns request PAGE set"),
         ] {
-            let text = error_of(line).unwrap().render().to_string();
+            let text = error_of(&format!("djdns {line}")).unwrap().render().to_string();
             assert!(text.contains(tip), "{line}: {text}");
         }
     }

@@ -330,7 +330,10 @@ impl Client {
         let mut requests = request::group_petitions(parts, |part| part).into_iter();
         match (requests.next(), requests.next()) {
             (Some(request), None) if request.is_whole => Ok((report, request.parts)),
-            _ => Err(ActionError::IncompleteRequest { request: report.id }.into()),
+            _ => {
+                Err(ActionError::IncompleteRequest { page: report.page_id, request: report.id }
+                    .into())
+            }
         }
     }
 

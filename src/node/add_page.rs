@@ -187,7 +187,7 @@ impl Node {
     /// Checks that a page is stored, and was founded with this name (P6).
     pub(crate) fn check_page_has_name(&self, name: &Name, id: &Id) -> Result<(), Failure> {
         let Some(bound) = self.lock_state().page_name(id).cloned() else {
-            return Err(PageError::MissingWithoutDaemon { name: name.clone(), page: *id }.into());
+            return Err(PageError::MissingWithoutDaemon { page: *id }.into());
         };
         if bound != *name {
             return Err(PageError::OtherName { page: *id, name: name.clone(), bound }.into());

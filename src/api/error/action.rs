@@ -207,6 +207,7 @@ pub(crate) enum ActionError {
     },
     /// Parts of a request are missing, or do not fit together.
     IncompleteRequest {
+        page: Id,
         request: Id,
     },
     PetitionOfOtherPage {

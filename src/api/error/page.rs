@@ -28,9 +28,9 @@ pub(crate) enum PageError {
     /// A page to forget is trusted, but not stored.
     OnlyTrusted { selector: String, page: Id },
     /// A page to trust is missing, and no daemon runs to fetch it.
-    MissingWithoutDaemon { name: Name, page: Id },
+    MissingWithoutDaemon { page: Id },
     /// A page to trust is missing, and peer connections are off.
-    MissingWithoutPeers { name: Name, page: Id },
+    MissingWithoutPeers { page: Id },
     /// A page to trust for `name` has the name `bound`.
     OtherName { page: Id, name: Name, bound: Name },
     /// The command needs the whole page.

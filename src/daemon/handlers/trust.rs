@@ -167,9 +167,7 @@ fn peers_to_fetch_from<'n>(
     let is_absent = node.page(page).is_none() && !node.is_damaged(page) && !is_light;
     match api.daemon.filter(|_| is_absent).map(DaemonHandle::peers) {
         Some(Some(peers)) => Ok(Some(peers)),
-        Some(None) => {
-            Err(PageError::MissingWithoutPeers { name: name.clone(), page: *page }.into())
-        }
+        Some(None) => Err(PageError::MissingWithoutPeers { page: *page }.into()),
         None => node.check_page_has_name(name, page).map(|()| None),
     }
 }

@@ -297,10 +297,11 @@ impl Display for ActionError {
                 pages.join(", "),
                 pages.first().map_or("CLUB", String::as_str)
             ),
-            IncompleteRequest { request } => format!(
+            IncompleteRequest { page, request } => format!(
                 "the request {0} is incomplete: some of its names have not arrived, or do not belong to it\n\
-                 Wait for them, or refuse it with `djdns requests PAGE {0} --refuse --reason TEXT`",
-                request.short()
+                 Wait for them, or refuse it with `djdns requests {1} {0} --refuse --reason TEXT`",
+                request.short(),
+                page.short()
             ),
             PetitionOfOtherPage { petition, its_page, name, id } => format!(
                 "the request {0} is for the page {3} ({1}), not for {name} ({2})\n\

@@ -87,12 +87,12 @@ impl Display for PageError {
                  To stop trusting it: `djdns page forget {} --untrust`",
                 shell_quote(selector)
             ),
-            MissingWithoutDaemon { page, .. } => write!(
+            MissingWithoutDaemon { page } => write!(
                 f,
                 "the page {page} is not here\n\
                  `djdns serve` fetches it from peers. To import a bundle of it: `djdns page carry FILE.bundle`"
             ),
-            MissingWithoutPeers { page, .. } => write!(
+            MissingWithoutPeers { page } => write!(
                 f,
                 "the page {page} is not here, and {PEERS_OFF_MESSAGE}\n\
                  To import it from a bundle: `djdns page carry FILE.bundle`"
