@@ -47,6 +47,7 @@ NAS, PRINTER, PUBLIC = "192.168.1.20", "192.168.1.30", "192.88.99.80"
 PUBLIC_RESOLVERS = ["8.8.8.8", "8.8.4.4"]
 IMAGE = "localhost/box"
 DEBIAN = pathlib.Path(os.environ["DEBIAN_ROOT"])
+SETUPS = ROOT / "tests/support/setups"
 
 # The pairs (resolver's address, name) of all queries that have left the server or the laptop.
 queries = []
@@ -194,8 +195,8 @@ def laptop_finds(name, nameserver=SERVER):
 
 
 @functools.cache
-def package(program=DJDNS, commit=None):
-    """The Debian package of a program, with the units and scripts of this checkout or of an earlier commit."""
+def package(commit=None):
+    """The Debian package of the program, with the units and scripts of this checkout or of an earlier commit."""
     folder = tempfile.mkdtemp(dir=os.environ["LAB_SCRATCH"])
     source = ROOT
     if commit:
@@ -205,7 +206,7 @@ def package(program=DJDNS, commit=None):
         shell(f"sed -i s/-Zxz/-Znone/ {folder}/systemd/package")
 
     environment = dict(os.environ, DPKG_DEB_COMPRESSOR_TYPE="none")
-    return subprocess.check_output([source / "systemd/package", program, folder], env=environment, text=True).strip()
+    return subprocess.check_output([source / "systemd/package", DJDNS, folder], env=environment, text=True).strip()
 
 
 class Server(lab.Home):
@@ -391,9 +392,20 @@ class Server(lab.Home):
         shutil.copy(file or package(), self.folder / "djdns.deb")
         return self.sh(f"dpkg --force-confold --install {self.folder}/djdns.deb", user="root", timeout=3 * PATIENCE)
 
-    def install_program(self, program=DJDNS):
+    def install_program(self):
         """Puts only the program in /usr/local/bin."""
-        shell(f"install {shlex.quote(str(program))} {self.path('/usr/local/bin/djdns')}")
+        shell(f"install {shlex.quote(DJDNS)} {self.path('/usr/local/bin/djdns')}")
+
+    def boot_with_setup(self, name):
+        """Boots with the files that an earlier version has written for `system enable` and `system https` (tests/support/setups)."""
+        self.power_off()
+        subprocess.run(["tar", "-x", "-C", self.root, "-f", SETUPS / f"{name}.tar.xz"], check=True)
+        self.prepare("update-ca-certificates")
+
+        # With one more byte, the service's copy is another program, which an update has to replace.
+        with open(shutil.copy(DJDNS, self.root / "usr/local/sbin/djdns-service"), "ab") as copy:
+            copy.write(b"\0")
+        self.boot()
 
     def found(self, page="ourclub", **options):
         """Founds and hosts a page that has the name `nas`. The user's daemon has to run."""
@@ -425,10 +437,10 @@ class Server(lab.Home):
         return Container(self, engine, name, user)
 
 
-def with_club(*units, program=DJDNS, **options):
+def with_club(*units, **options):
     """A booted server on which Ann's own daemon hosts the page `ourclub`."""
     server = Server(*units, **options).boot()
-    server.install_program(program)
+    server.install_program()
     server.run("serve", "--background")
     server.found()
     return server

@@ -1,8 +1,5 @@
 """`djdns system https` beside web servers that listen on all addresses, and beside firewalls."""
 
-import os
-import unittest
-
 import household
 from household import SERVER
 
@@ -24,19 +21,22 @@ CERTIFICATE = """openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -
 
 class Https(household.Test):
     @classmethod
-    def start(cls, *units, program=household.DJDNS):
-        """Boots a server on which Ann has a site, and has run `system enable`."""
+    def start(cls, *units, setup=None):
+        """Boots a server on which Ann has a site, and has run `system enable`, or has this stored set-up."""
         cls.server = server = household.Server(*units)
         server.write("/etc/nginx/conf.d/tls.conf", NGINX)
         server.write("/srv/site/index.html", CLUBS_SITE)
         server.prepare(CERTIFICATE)
         server.boot()
 
-        server.install_program(program)
+        server.install_program()
         server.run("serve", "--background")
         server.found()
         server.run("site", "publish", "/srv/site", "www.ourclub")
-        server.sh("sudo djdns system enable")
+        if setup:
+            server.boot_with_setup(setup)
+        else:
+            server.sh("sudo djdns system enable")
 
     def fetch(self, url, **options):
         return self.server.sh(f"curl -sL -m 5 {url}", check=False, **options)
@@ -208,18 +208,10 @@ class WithoutNft(Https):
         self.assertEqual(self.advice(), "")
 
 
-@unittest.skipUnless(os.environ.get("DJDNS_0_6"), "DJDNS_0_6 names no program")
 class UpdateFromVersion06(Https):
     @classmethod
     def setUpClass(cls):
-        cls.start(program=os.environ["DJDNS_0_6"])
-        cls.server.sh("sudo djdns system https ourclub")
-        cls.server.install_program()
-
-    def test_an_older_daemon_keeps_its_ports(self):
-        self.server.sh("sudo djdns system https ourclub")
-        self.assertEqual(self.server.sh("sudo nft list tables"), "")
-        self.check_clubs_site()
+        cls.start(setup="0.6-https")
 
     def test_the_update_changes_nothing(self):
         files = "cat /etc/systemd/system/djdns-https* /etc/firefox/policies/policies.json /var/lib/djdns-system/https.json"

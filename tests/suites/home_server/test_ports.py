@@ -1,18 +1,12 @@
-"""djdns takes no port that another server had, and the household gets the page names through that server.
+"""djdns takes no port that another server had, and the household gets the page names through that server."""
 
-With DJDNS_0_6=PROGRAM, the package of version 0.6 is updated too.
-"""
-
-import os
 import re
 import textwrap
-import unittest
 
 import household
 from household import NAS, PUBLIC, ROUTER, SERVER, laptop_finds
 from nodes import poll
 
-VERSION_0_6 = os.environ.get("DJDNS_0_6")
 # The units and scripts of version 0.6.
 COMMIT_0_6 = "1f7d2501"
 # A validating server rejects the names of the DHT's nodes, which the router does not sign.
@@ -290,12 +284,11 @@ class Package(Case):
         self.assertEqual(self.addresses(), ["127.0.0.1:5335"])
         self.assertEqual(laptop_finds("*.example.com"), PUBLIC)
 
-    @unittest.skipUnless(VERSION_0_6, "DJDNS_0_6 names no program")
     def test_an_update_keeps_a_working_installation(self):
         self.server = household.Server().boot()
-        self.server.install_package(household.package(VERSION_0_6, COMMIT_0_6))
+        self.server.install_package(household.package(COMMIT_0_6))
         self.server.found(user="root")
-        self.server.run("system", "enable", user="root")
+        self.server.boot_with_setup("0.6-package")
         before = self.server.sh("cat /etc/resolv.conf")
 
         self.server.install_package()
@@ -305,10 +298,12 @@ class Package(Case):
             self.assertEqual(self.server.sh("cat /etc/resolv.conf"), before)
             self.reboot()
 
-    @unittest.skipUnless(VERSION_0_6, "DJDNS_0_6 names no program")
     def test_an_update_saves_dnsmasq_from_the_next_boot(self):
         self.server = household.Server("dnsmasq").boot()
-        self.server.install_package(household.package(VERSION_0_6, COMMIT_0_6))
+        self.server.install_package(household.package(COMMIT_0_6))
+        # Version 0.6 has not noted that the port was taken.
+        self.server.sh("systemctl stop djdns.service && rm /var/lib/djdns/port-53-taken", user="root")
+
         self.server.install_package()
         self.reboot()
         self.assertEqual(laptop_finds("*.example.com"), PUBLIC)

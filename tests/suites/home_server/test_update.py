@@ -1,31 +1,25 @@
-"""An installation of version 0.7, with the lines that it advised, keeps its names after the update. Needs DJDNS_0_7=PROGRAM."""
+"""An installation of version 0.7, with the lines that it advised, keeps its names after the update."""
 
-import os
 import re
-import unittest
 
 import household
 from household import NAS, PRINTER, PUBLIC, ROUTER, SERVER, laptop_finds
 
-VERSION_0_7 = os.environ.get("DJDNS_0_7")
 RELAY, GATEWAY = "198.19.0.53", "198.18.0.53"
 SETTINGS = "/etc/docker/daemon.json"
+# The lines that version 0.7 has printed for dnsmasq.
+FORWARDING = "".join(f"server=/{domain}/127.0.0.1#5300\n" for domain in ("ct", "example-net", "hello", "ourclub", "djdns.alt"))
 
 
-@unittest.skipUnless(VERSION_0_7, "DJDNS_0_7 names no program")
 class Update(household.Test):
-    def enable_0_7(self, *units, **options):
-        """Follows what that version prints."""
-        self.server = server = household.with_club("docker", *units, program=VERSION_0_7, **options)
-        said = server.type("djdns system enable")
-
-        server.write(SETTINGS, "{ %s }" % re.search(r'"dns": \[.*?\]', said)[0])
-        server.write("/etc/dnsmasq.d/djdns.conf", "\n".join(re.findall(r"server=\S+", said)))
-        server.sh("sudo systemctl try-restart docker dnsmasq")
+    def start_beside_resolved(self):
+        self.server = household.with_club("docker", resolved=True)
+        self.server.write(SETTINGS, f'{{ "dns": ["{RELAY}"] }}')
+        self.server.boot_with_setup("0.7-resolved")
 
     def update(self):
-        self.server.install_program()
         self.server.type("djdns serve --restart")
+        self.server.sh("cmp /usr/local/bin/djdns /usr/local/sbin/djdns-service")
 
     def check_names(self, *containers):
         for container in containers:
@@ -33,7 +27,7 @@ class Update(household.Test):
             self.assertEqual(container.finds("*.printer.lan"), PRINTER)
 
     def test_the_line_keeps_working(self):
-        self.enable_0_7(resolved=True)
+        self.start_beside_resolved()
         self.server.sh("docker network create named")
         containers = [self.server.container(network, f"--network={network}") for network in ("bridge", "named", "host")]
         self.check_names(*containers)
@@ -49,7 +43,7 @@ class Update(household.Test):
         self.assertIn(f"Remove {RELAY} from {SETTINGS}", self.server.run("system", "status"))
 
     def test_status_names_what_the_line_has_cut_off(self):
-        self.enable_0_7(resolved=True)
+        self.start_beside_resolved()
         self.server.sh(f"docker network create --driver macvlan --subnet 192.168.1.0/24 --gateway {ROUTER} -o parent=eth0 lan")
         container = self.server.container("lan", "--network=lan", "--ip=192.168.1.9")
         self.assertIsNone(container.finds("*.printer.lan"))
@@ -69,9 +63,9 @@ class Update(household.Test):
         self.assertIn("all is well", self.server.run("status"))
 
     def test_status_names_a_dns_server_in_a_circle(self):
-        self.server = server = household.with_club("docker", "dnsmasq", program=VERSION_0_7, nameserver="127.0.0.1")
-        said = server.type("djdns system enable")
-        server.write("/srv/image/djdns.conf", "\n".join(re.findall(r"server=\S+", said)))
+        self.server = server = household.with_club("docker", "dnsmasq", nameserver="127.0.0.1")
+        server.boot_with_setup("0.7-dnsmasq")
+        server.write("/srv/image/djdns.conf", FORWARDING)
         server.write(SETTINGS, f'{{ "dns": ["{RELAY}"] }}')
 
         # This dnsmasq takes its upstream from the container's resolv.conf.
@@ -89,11 +83,10 @@ class Update(household.Test):
         self.assertIn(f"Remove {RELAY} from {SETTINGS}", status)
 
     def test_the_household_gets_its_address_back(self):
-        self.enable_0_7("dnsmasq", nameserver="127.0.0.1")
-        server = self.server
+        self.server = server = household.with_club("docker", "dnsmasq", nameserver="127.0.0.1")
         server.sh("mkdir site && echo 'our club' > site/index.html")
         server.sh(f"djdns site publish site www.ourclub && djdns site publish site films.ourclub && djdns set films.ourclub {SERVER}")
-        server.type("djdns system https ourclub")
+        server.boot_with_setup("0.7-dnsmasq-https")
         self.eventually(lambda: laptop_finds("films.ourclub"), GATEWAY)
 
         self.update()
