@@ -17,7 +17,7 @@ use std::{
 
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 
-use djdns::{
+use djdns::testing::{
     governance::{
         Governance,
         ballot::{Ballot, Choice},

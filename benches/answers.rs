@@ -10,7 +10,7 @@
 use std::{error::Error, net::Ipv4Addr, sync::Arc, time::Instant};
 
 use arc_swap::ArcSwap;
-use djdns::{
+use djdns::testing::{
     dns::{Client, PageMeta, Reply, Service, Transport, View, fast_path, query_name::QueryName},
     id::Id,
     page::{

@@ -11,7 +11,7 @@ use std::{sync::Arc, time::Duration};
 use arc_swap::ArcSwap;
 use criterion::{BatchSize, Criterion};
 
-use djdns::{
+use djdns::testing::{
     dns::{PageMeta, View},
     governance::{Governance, statement::Statement},
     id::Id,

@@ -6,7 +6,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use djdns::{node::env::Environment, store::disk::RealDisk};
+use djdns::testing::{node::env::Environment, store::disk::RealDisk};
 
 #[path = "../tests/support/grown.rs"]
 mod grown;

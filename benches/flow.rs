@@ -11,7 +11,7 @@ use std::{hint::black_box, sync::Arc, time::Duration};
 
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput};
 
-use djdns::governance::{
+use djdns::testing::governance::{
     ballot::Choice,
     lending::{Flow, Lending, Row, Rows},
 };

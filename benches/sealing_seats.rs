@@ -16,7 +16,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use djdns::{
+use djdns::testing::{
     governance::{
         Governance,
         height::{Clocks, OpenHeight},

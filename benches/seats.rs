@@ -17,7 +17,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use djdns::{
+use djdns::testing::{
     governance::{
         attest::Attestation,
         presence::Presence,
@@ -27,7 +27,7 @@ use djdns::{
     key::SecretKey,
     node::{
         Node,
-        log::replay::{self, PageLog},
+        log::{replay, replay::PageLog},
     },
     page::{
         Page,

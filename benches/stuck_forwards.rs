@@ -9,6 +9,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "it measures time")]
 
+use djdns::testing::random;
 use std::{
     net::{SocketAddr, UdpSocket},
     sync::{
@@ -22,14 +23,14 @@ use std::{
 
 use arc_swap::ArcSwap;
 
-use djdns::{
+use djdns::testing::{
+    clock,
     dns::{
         Forward, Listeners, PageMeta, Service, Upstream, Upstreams, View,
         forward::{Ambient, Rules},
     },
     id::Id,
     page::{name::Name, zonefile},
-    system,
 };
 
 const INTERVAL: Duration = Duration::from_micros(500);
@@ -72,7 +73,7 @@ fn serve() -> SocketAddr {
         let upstream = silent.local_addr().expect("it is bound").to_string();
         let upstream: Upstream = upstream.parse().expect("an upstream");
         let upstreams = Upstreams::new(vec![upstream], Vec::new());
-        let ambient = Ambient { now: system::ticks, random: system::random_words };
+        let ambient = Ambient { now: clock::ticks, random: random::words };
         let forward = Forward::new(Rules { upstreams, ..Rules::default() }, ambient);
         let views = Arc::new(ArcSwap::from_pointee(view()));
         let service = Service::new(views, Some(Arc::new(forward)));

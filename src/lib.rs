@@ -101,6 +101,8 @@ pub mod simulation;
 pub mod store;
 #[doc(hidden)]
 pub mod sync;
+#[doc(hidden)]
+pub mod testing;
 pub(crate) mod text;
 #[doc(hidden)]
 pub mod time;

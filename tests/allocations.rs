@@ -16,7 +16,7 @@ use std::{
 
 use arc_swap::ArcSwap;
 
-use djdns::dns::{Cookies, Listeners, QueryObserver, Service, View};
+use djdns::testing::dns::{Cookies, Listeners, QueryObserver, Service, View};
 
 #[path = "dns/fixtures.rs"]
 mod fixtures;

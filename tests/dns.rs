@@ -47,7 +47,7 @@ mod support;
 #[path = "support/tls.rs"]
 mod tls;
 
-use djdns::dns::{Transport, View, respond};
+use djdns::testing::dns::{Transport, View, respond};
 use dns::{fixtures, replay};
 #[cfg(target_os = "linux")]
 use support::tls;

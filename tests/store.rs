@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns::{
+use djdns::testing::{
     id::Id,
     key::RawKey,
     limits::{JOURNAL_KEYS_MAX, LOG_FRAME_BYTES_MAX},

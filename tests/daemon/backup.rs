@@ -2,7 +2,7 @@
 
 use std::{fs, io::Write, path::PathBuf, process::Stdio, thread, time::Duration};
 
-use djdns::system;
+use djdns::testing::clock;
 
 use super::commands::{command, limited, run, text, with_data};
 use crate::support::daemon::{Home, PATIENCE};
@@ -86,10 +86,10 @@ fn a_killed_restore_runs_again() {
     let mut stdin = killed.stdin.take().expect("it is piped");
     stdin.write_all(&bytes[..bytes.len() / 2]).expect("it reads");
     let part = new.data_dir().join("restore.part/pages");
-    let begun = system::ticks();
+    let begun = clock::ticks();
     while fs::read_dir(&part).map_or(0, Iterator::count) == 0 {
-        assert!(Duration::from_millis(system::ticks() - begun) < PATIENCE, "nothing is restored");
-        system::pause(Duration::from_millis(5));
+        assert!(Duration::from_millis(clock::ticks() - begun) < PATIENCE, "nothing is restored");
+        clock::pause(Duration::from_millis(5));
     }
     killed.kill().expect("it runs");
     killed.wait().expect("it has ended");

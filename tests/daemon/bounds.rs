@@ -23,7 +23,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::{limits::OPEN_FILES_MAX, system};
+use djdns::testing::{clock, limits::OPEN_FILES_MAX};
 
 use crate::support::daemon::{Daemon, Home, PATIENCE};
 
@@ -41,10 +41,10 @@ fn with_files(home: &Home, limit: &str) -> Daemon {
 
 #[track_caller]
 fn wait_for(what: &str, holds: impl Fn() -> bool) {
-    let end = system::ticks() + PATIENCE.as_millis() as u64;
+    let end = clock::ticks() + PATIENCE.as_millis() as u64;
     while !holds() {
-        assert!(system::ticks() < end, "waited in vain for {what}");
-        system::pause(Duration::from_millis(10));
+        assert!(clock::ticks() < end, "waited in vain for {what}");
+        clock::pause(Duration::from_millis(10));
     }
 }
 
@@ -75,7 +75,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
         "link set other up" "address add 192.168.77.2/24 dev lan"; do "$0" $step || exit; done; exec "$@""#;
 
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
-    let dns_workers = processors.min(djdns::limits::DNS_WORKERS_MAX);
+    let dns_workers = processors.min(djdns::testing::limits::DNS_WORKERS_MAX);
     let mut expected = Vec::from(THREADS);
     expected.extend(["sled-io-"; 7]);
     expected.extend(vec!["dns-udp-"; dns_workers]);
@@ -92,13 +92,13 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
     command.args(["serve", "--upstream", NO_UPSTREAM, "--data-dir"]).arg(home.data_dir());
     let daemon = home.start_as(&mut command);
     let wait_for_rest = || {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         loop {
             let (threads, files) = (thread_names(&daemon), daemon.open_files());
             if threads == expected && files <= files_max {
                 return;
             }
-            let is_early = system::ticks() - begun < PATIENCE.as_millis() as u64;
+            let is_early = clock::ticks() - begun < PATIENCE.as_millis() as u64;
             assert!(
                 is_early,
                 "{files} descriptors of at most {files_max}, and the threads {threads:?}"

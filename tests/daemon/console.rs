@@ -10,11 +10,13 @@ use std::{
 
 use djdns::{
     control::request::{Answer, Request},
-    page::{
-        RawPage,
-        name::{Name, Owner},
+    testing::{
+        clock,
+        page::{
+            RawPage,
+            name::{Name, Owner},
+        },
     },
-    system,
 };
 
 use crate::support::{
@@ -315,12 +317,12 @@ fn play(home: &Home, ann: &mut Person, ben: &mut Person) {
 fn shown(daemon: &Daemon, place: &str) -> (String, u64) {
     let Ok(Answer::Status(status)) = daemon.ask(&Request::Status) else { panic!("no status") };
     let address = status.http.expect("HTTP is on");
-    let begun = system::ticks();
+    let begun = clock::ticks();
     let mut stream = TcpStream::connect(&address).expect("it listens");
     write!(stream, "GET /{place} HTTP/1.1\r\nHost: {address}\r\n\r\n").expect("loopback");
     let mut said = String::new();
     stream.read_to_string(&mut said).expect("an answer");
-    (said, system::ticks() - begun)
+    (said, clock::ticks() - begun)
 }
 
 /// The longest that the first view of a large page may take, in milliseconds.

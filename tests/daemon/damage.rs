@@ -7,11 +7,14 @@ use std::{
 };
 
 use djdns::{
-    control::request::{Answer, FailureKind, Request},
-    id::Id,
-    page::{
-        name::{Name, Owner},
-        origin_version,
+    control::request::{Answer, Request},
+    testing::{
+        api::failure::FailureKind,
+        id::Id,
+        page::{
+            name::{Name, Owner},
+            origin_version,
+        },
     },
 };
 

@@ -22,7 +22,7 @@ use crate::support::{
     clock::Clock,
     daemon::{Daemon, Home, PATIENCE, program},
 };
-use djdns::system;
+use djdns::testing::clock;
 
 fn run(home: &Home, arguments: &[&str]) -> Output {
     let mut command = home.program(&program());
@@ -84,7 +84,7 @@ fn until(is_so: &dyn Fn() -> bool) {
         if is_so() {
             return;
         }
-        system::pause(Duration::from_millis(20));
+        clock::pause(Duration::from_millis(20));
     }
     panic!("it did not come");
 }

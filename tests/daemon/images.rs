@@ -4,11 +4,13 @@ use std::{fs, net::Ipv4Addr, os::unix::fs::PermissionsExt, path::PathBuf};
 
 use djdns::{
     control::request::{Answer, Request},
-    id::Id,
-    limits::IMAGE_NAMES_MIN,
-    page::{
-        name::{Name, Owner},
-        origin_version,
+    testing::{
+        id::Id,
+        limits::IMAGE_NAMES_MIN,
+        page::{
+            name::{Name, Owner},
+            origin_version,
+        },
     },
 };
 

@@ -6,8 +6,7 @@ use std::{sync::mpsc, thread, time::Duration};
 
 use djdns::{
     control::request::{Answer, Request},
-    id::Id,
-    page::name::Name,
+    testing::{id::Id, page::name::Name},
 };
 
 use super::load::{Founder, Moderator, Worker};

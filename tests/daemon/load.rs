@@ -7,17 +7,17 @@ use std::{
 };
 
 use djdns::{
-    control::{
-        client::Client,
-        report::OperationReport,
-        request::{Answer, FailureKind, Request},
-    },
-    governance::statement::Statement,
-    id::Id,
-    limits::{BATCH_SLOTS, OPEN_OPERATIONS_DEFAULT},
-    page::{
-        name::{Name, Owner},
-        origin_version,
+    control::request::{Answer, Request},
+    testing::{
+        api::{failure::FailureKind, report::OperationReport},
+        control::client::Client,
+        governance::statement::Statement,
+        id::Id,
+        limits::{BATCH_SLOTS, OPEN_OPERATIONS_DEFAULT},
+        page::{
+            name::{Name, Owner},
+            origin_version,
+        },
     },
 };
 

@@ -13,9 +13,9 @@ use std::{
     time::Duration,
 };
 
-use djdns::{
+use djdns::testing::{
+    clock,
     limits::{HTTP_CONNECTIONS_MAX, HTTP_REQUEST_BYTES_MAX},
-    system,
 };
 
 use crate::support::daemon::{Daemon, Home, NO_UPSTREAM, PATIENCE, program};
@@ -60,8 +60,8 @@ impl Drop for Upstream {
         self.serving.take().expect("it serves").join().expect("it ends");
         // A process that another test is starting has a copy of the socket until its `exec`. Queries
         // are refused only after that.
-        let until = system::ticks() + PATIENCE.as_millis() as u64;
-        while UdpSocket::bind(self.address).is_err() && system::ticks() < until {
+        let until = clock::ticks() + PATIENCE.as_millis() as u64;
+        while UdpSocket::bind(self.address).is_err() && clock::ticks() < until {
             thread::yield_now();
         }
     }

@@ -8,10 +8,8 @@ use std::{
 
 use crate::support::daemon::{Daemon, Home, PATIENCE, back_off, program};
 use djdns::{
-    beacon::Beacon,
     control::request::{Answer, Request},
-    key::SecretKey,
-    system,
+    testing::{beacon::Beacon, clock, key::SecretKey},
 };
 
 mod crowded;
@@ -126,29 +124,29 @@ impl Node {
     fn answers(&self, name: &str, expect: &str) -> Duration {
         let expect: Ipv4Addr = expect.parse().expect("an address");
         let resolver = self.daemon.as_ref().expect("it runs").resolver();
-        let begun = system::ticks();
+        let begun = clock::ticks();
         loop {
             let found = resolver.addresses(name);
-            let waited = Duration::from_millis(system::ticks() - begun);
+            let waited = Duration::from_millis(clock::ticks() - begun);
             if found == [expect] {
                 return waited;
             }
             let peers = || self.try_types(&["peers"]);
             assert!(waited < PATIENCE, "{name} has {found:?}, not {expect}: {:?}", peers());
-            system::pause(Duration::from_millis(10));
+            clock::pause(Duration::from_millis(10));
         }
     }
 
     /// Runs a command until it prints this.
     #[track_caller]
     fn says(&self, words: &[&str], expect: &str) {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         loop {
             let said = self.try_types(words);
             if said.as_ref().is_ok_and(|said| said.contains(expect)) {
                 return;
             }
-            let waited = Duration::from_millis(system::ticks() - begun);
+            let waited = Duration::from_millis(clock::ticks() - begun);
             assert!(waited < PATIENCE, "{}: not {expect}: {said:?}", words.join(" "));
             back_off(begun);
         }
@@ -157,9 +155,9 @@ impl Node {
     /// Waits until it holds an operation.
     #[track_caller]
     fn hears_of(&self, page: &str, operation: &str) {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         while !self.types(&["proposals", page]).contains(&operation[..8]) {
-            let waited = Duration::from_millis(system::ticks() - begun);
+            let waited = Duration::from_millis(clock::ticks() - begun);
             assert!(waited < PATIENCE, "it does not hear of {operation}");
             back_off(begun);
         }
@@ -380,7 +378,7 @@ fn a_bad_beacon_or_page_name_is_explained() {
     let at = [two.reached_at.parse().expect("an address")];
     let stranger = SecretKey::from_seed(&[7; 32]);
     let signed = |expires| Beacon::sign(&stranger, &at, expires).expect("a beacon").to_string();
-    let (expired, foreign) = (signed(1_700_000_000), signed(system::now() + 3600));
+    let (expired, foreign) = (signed(1_700_000_000), signed(clock::now() + 3600));
     let check = |words: &[&str], expect: &str| {
         let said = one.try_types(words).expect_err("it is refused");
         assert!(

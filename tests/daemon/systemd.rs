@@ -16,9 +16,9 @@ use std::{
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::support::daemon::{Home, PATIENCE, Resolver};
-use djdns::{
+use djdns::testing::{
+    clock,
     store::{Store, disk::RealDisk},
-    system,
 };
 
 /// sd_listen_fds(3): descriptors from 3 on, with the process id that they are for. A shell keeps its process
@@ -83,7 +83,7 @@ fn a_sighup_during_loading_reloads_afterwards() {
         u64::from_str_radix(mask.trim(), 16).expect("a number") & 1 == 1
     };
     while !catches_hangup() {
-        system::pause(Duration::from_millis(5));
+        clock::pause(Duration::from_millis(5));
     }
     kill_process(Pid::from_child(&child), Signal::HUP).expect("it runs");
     drop(holding);

@@ -13,7 +13,7 @@ use std::{
 use djdns::{
     client::{Client, ClientError, Options, ProblemKind},
     control::request::Request,
-    page::entry::Rdata,
+    testing::page::entry::Rdata,
 };
 use serde_json::Value;
 
@@ -274,7 +274,7 @@ fn only_an_upload_keeps_an_idle_connection() {
     let mut uploading = daemon.client();
     ask(&mut uploading, &stage(Some(b"genesis"))).unwrap();
 
-    thread::sleep(djdns::limits::CONTROL_IDLE + Duration::from_secs(5));
+    thread::sleep(djdns::testing::limits::CONTROL_IDLE + Duration::from_secs(5));
     assert!(ask(&mut idle, &Request::Status).is_err());
     ask(&mut uploading, &stage(None)).unwrap();
 }

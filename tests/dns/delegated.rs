@@ -6,7 +6,7 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::{
+use djdns::testing::{
     dns::{
         Answer, Client, Reply, Resolver, Seeking, Service, Source, Transport, Wanted, answer::Part,
     },

@@ -33,7 +33,7 @@ use super::{
     replay::{self, render},
     streams::{GatedUpstream, until_disconnected},
 };
-use djdns::{
+use djdns::testing::{
     dns::{
         Cookies, Encrypted, Listeners, Places, QueryObserver, Resolver, Service, Serving, Tls, View,
     },

@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use arc_swap::ArcSwap;
-use djdns::dns::{
+use djdns::testing::dns::{
     Access, Client, Cookies, Reply, Service, Transport, Trouble, View, cookie::Cookie, respond,
     respond_at_once,
 };

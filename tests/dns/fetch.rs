@@ -11,7 +11,7 @@ use std::sync::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::{
+use djdns::testing::{
     dns::{Client, Fetch, Lacking, Reply, Service, Transport, View, fetch::Waiting},
     limits::MISS_PATIENCE,
 };

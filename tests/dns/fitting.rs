@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use djdns::{
+use djdns::testing::{
     dns::{
         Answer, Client, Query, Reply, Service, Transport, View, answer::Part, respond,
         respond_at_once, wire,

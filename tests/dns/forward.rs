@@ -24,14 +24,15 @@ use super::{
     fixtures::{name, page_id, with_page},
     genreport::Server,
 };
-use djdns::{
+use djdns::testing::{
+    clock,
     dns::{
         Client, Forward, Listeners, Overrides, QueryObserver, Reply, Service, Serving, Transport,
         Upstreams, View,
         forward::{Ambient, Rules},
     },
     limits::FORWARD_DEADLINE,
-    system,
+    random,
 };
 
 /// The response of a scripted upstream to a query: any number of datagrams, or one TCP message.
@@ -132,11 +133,11 @@ pub fn resolver_beside(upstreams: &[&Upstream], view: View) -> Resolver {
 }
 
 pub fn resolver_by(rules: Rules, view: View) -> Resolver {
-    let ambient = Ambient { now: system::ticks, random: system::random_words };
+    let ambient = Ambient { now: clock::ticks, random: random::words };
     let forward = Forward::new(rules, ambient);
     let views = Arc::new(ArcSwap::from_pointee(view));
     let service = Service::new(views, Some(Arc::new(forward.clone())))
-        .with_witness(QueryObserver::new(system::microseconds));
+        .with_witness(QueryObserver::new(clock::microseconds));
     let listeners = Listeners::bind(&["127.0.0.1:0".parse().unwrap()]).unwrap();
     let address = listeners.addresses()[0];
     let serving = listeners.serve(&service).unwrap();
@@ -200,11 +201,11 @@ async fn forwarded_names_are_asked_once_and_cached() {
 async fn repeated_answers_are_counted_aged_and_replaced() {
     let upstream = upstream(helpful(1, 60)).await;
     let resolver = resolver(&[&upstream]);
-    let began = system::ticks();
+    let began = clock::ticks();
     let rows = |ttl: u64| [format!("{ttl} 192.0.2.1")];
     loop {
         let (_, answer) = resolver.ask("wWw.example").await;
-        let age = (system::ticks() - began) / 1000;
+        let age = (clock::ticks() - began) / 1000;
         let fits = (age.saturating_sub(1)..=age).any(|age| answer == rows(60 - age));
         assert!(fits, "{answer:?} after {age} s");
         if age >= 2 {
@@ -431,7 +432,7 @@ async fn a_failed_refresh_is_not_repeated_at_once() {
         vec![address(query, 1, 4, |response| response[3] |= u8::from(is_failing) << 1)]
     }))
     .await;
-    let ambient = Ambient { now: || NOW.load(Ordering::SeqCst), random: system::random_words };
+    let ambient = Ambient { now: || NOW.load(Ordering::SeqCst), random: random::words };
     let forward = Forward::new(rules(&upstream, &[]), ambient);
     let views = Arc::new(ArcSwap::from_pointee(View::new()));
     let service = Service::new(views, Some(Arc::new(forward.clone())));

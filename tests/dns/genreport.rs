@@ -14,7 +14,7 @@ use super::{
     fixtures,
     sockets::{over_tcp, over_udp, udp_client},
 };
-use djdns::{
+use djdns::testing::{
     dns::{Listeners, Resolver, Seeking, Service, View, Wanted},
     page::record::RecordType,
 };

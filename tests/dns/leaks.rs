@@ -10,7 +10,7 @@ use arc_swap::ArcSwap;
 use proptest::prelude::*;
 
 use super::{fixtures, replay};
-use djdns::dns::{
+use djdns::testing::dns::{
     Answer, Client, Rcode, Reply, Resolver, Service, Transport, View,
     service::{Seeking, Wanted},
 };

@@ -17,7 +17,7 @@ use super::{
     fixtures, replay,
     sockets::{over_tcp, over_udp, udp_client},
 };
-use djdns::{
+use djdns::testing::{
     dns::{
         Access, Answer, Client, Cookies, Face, Listeners, QueryObserver, Rcode, Reply, Resolver,
         Seeking, Service, Source, Transport, View, Wanted, answer::Part,

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::dns::{Upstreams, View, forward::Rules};
+use djdns::testing::dns::{Upstreams, View, forward::Rules};
 use tokio::{
     net::UdpSocket,
     time::{sleep, timeout},

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use djdns::dns::{
+use djdns::testing::dns::{
     Answer, Client, Resolver, Seeking, Service, Transport, View, Wanted, answer::Part,
 };
 

@@ -9,7 +9,7 @@ use std::sync::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::{
+use djdns::testing::{
     dns::{Fetch, Lacking, Reply, View, fetch::Waiting},
     page::record::RecordType,
 };

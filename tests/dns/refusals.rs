@@ -11,7 +11,7 @@ use super::{
     listeners::{cookie, option, queries, query},
     replay,
 };
-use djdns::dns::{
+use djdns::testing::dns::{
     Access, Answer, Client, Cookies, Forward, Rcode, Reply, Resolver, Seeking, Service, Transport,
     View, Wanted,
     forward::{Ambient, Rules},

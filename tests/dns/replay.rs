@@ -14,7 +14,7 @@
 //!   ede CODE text
 //! ```
 
-use djdns::{
+use djdns::testing::{
     dns::{PageMeta, Special, Transport, Trouble, View, respond},
     page::record::RecordType,
 };
@@ -207,7 +207,7 @@ fn show(record: &Record) -> String {
     let data = match &record.data {
         // hickory has no type for DNAME.
         hickory_proto::rr::RData::Unknown { rdata, .. } if rtype == RecordType::DNAME => {
-            djdns::page::name::Name::from_wire(&rdata.anything).unwrap().to_string()
+            djdns::testing::page::name::Name::from_wire(&rdata.anything).unwrap().to_string()
         }
         hickory_proto::rr::RData::Unknown { rdata, .. } => {
             data_encoding::HEXLOWER.encode(&rdata.anything)

@@ -8,7 +8,8 @@ use std::{
     time::Duration,
 };
 
-use djdns::{
+use djdns::testing::{
+    clock,
     dns::{
         Forward, Resolver as _, Upstreams, View, Wanted,
         forward::{Ambient, Rules},
@@ -16,7 +17,6 @@ use djdns::{
     },
     limits::FORWARD_DEADLINE,
     page::record::RecordType,
-    system,
 };
 use futures_util::future::join_all;
 use tokio::{
@@ -31,6 +31,7 @@ use super::{
         resolver_by, upstream,
     },
 };
+use djdns::testing::random;
 
 fn rules(upstream: &Upstream) -> Rules {
     let upstreams = Upstreams::new(vec![upstream.address.to_string().parse().unwrap()], Vec::new());
@@ -206,9 +207,9 @@ fn wanted(text: &str) -> Wanted {
 #[tokio::test]
 async fn a_lasting_outage_fails_fast_until_any_response() {
     static SKIPPED: AtomicU64 = AtomicU64::new(0);
-    let now = || system::ticks() + SKIPPED.load(Ordering::SeqCst);
+    let now = || clock::ticks() + SKIPPED.load(Ordering::SeqCst);
     let (upstream, is_on) = switched(1).await;
-    let forward = Forward::new(rules(&upstream), Ambient { now, random: system::random_words });
+    let forward = Forward::new(rules(&upstream), Ambient { now, random: random::words });
     let count = async |text| forward.resolve(wanted(text)).await.answer.len();
     assert_eq!(count("known.example.").await, 1);
 
@@ -258,10 +259,10 @@ async fn only_one_client_waits_beside_an_expired_answer() {
 #[tokio::test]
 async fn a_client_that_joins_late_gets_its_whole_time() {
     static SKIPPED: AtomicU64 = AtomicU64::new(0);
-    let now = || system::ticks() + SKIPPED.load(Ordering::SeqCst);
+    let now = || clock::ticks() + SKIPPED.load(Ordering::SeqCst);
     let (upstream, is_on) = switched(60).await;
     is_on.store(false, Ordering::SeqCst);
-    let forward = Forward::new(rules(&upstream), Ambient { now, random: system::random_words });
+    let forward = Forward::new(rules(&upstream), Ambient { now, random: random::words });
 
     let first = async {
         let answer = forward.resolve(wanted("www.example.")).await;
@@ -281,7 +282,7 @@ async fn a_client_that_joins_late_gets_its_whole_time() {
 #[tokio::test]
 #[ignore = "measures time: tests/run timed"]
 async fn a_flood_leaves_places_for_page_names() {
-    use djdns::limits::FORWARD_WAITING_MAX;
+    use djdns::testing::limits::FORWARD_WAITING_MAX;
     use hickory_proto::op::{Message, ResponseCode};
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 

@@ -12,7 +12,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use djdns::dns::{
+use djdns::testing::dns::{
     Upstreams, View,
     forward::{Roots, Rules},
 };

@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
-use djdns::{
+use djdns::testing::{
     dns::{Access, Face, ListenError, Listeners, Service, Serving, View, is_present},
     page::record::RecordType,
 };

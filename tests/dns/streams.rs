@@ -12,7 +12,7 @@ use tokio::{
 };
 
 use super::{fixtures, replay, sockets};
-use djdns::{
+use djdns::testing::{
     dns::{Answer, Cookies, Listeners, Rcode, Resolver, Seeking, Service, Serving, View, Wanted},
     limits::{DNS_TCP_CONNECTIONS_MAX, DNS_TCP_IDLE, DNS_TCP_IN_FLIGHT_MAX},
 };
@@ -198,7 +198,7 @@ pub async fn until_disconnected(client: impl Future<Output = ()>) {
         if tokio::time::timeout(Duration::from_secs(60), &mut client).await.is_ok() {
             return;
         }
-        djdns::system::pause(Duration::from_millis(50));
+        djdns::testing::clock::pause(Duration::from_millis(50));
     }
     panic!("the server keeps the connection");
 }

@@ -14,12 +14,14 @@ use std::{
 
 use proptest::prelude::*;
 
-use djdns::page::{
+use djdns::testing::page::{
     entry::RecordSets,
     name::{Name, Owner},
-    rdata::{self, Style},
+    rdata,
+    rdata::Style,
     record::RecordType,
-    zonefile::{self, ZoneContents, ZoneError},
+    zonefile,
+    zonefile::{ZoneContents, ZoneError},
 };
 
 type Entries = Vec<(Owner, RecordSets)>;

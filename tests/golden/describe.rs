@@ -6,7 +6,7 @@ use std::fmt::Write;
 use sha2::{Digest, Sha256};
 
 use super::make;
-use djdns::{
+use djdns::testing::{
     beacon::{Beacon, Code},
     governance::{
         Governance,
@@ -28,7 +28,8 @@ use djdns::{
         Page, bundle,
         entry::{Entry, Rdata, RecordSet},
         genesis::{Genesis, Parameters},
-        rdata::{self, Style},
+        rdata,
+        rdata::Style,
         trie::Path,
     },
     store::{Cursor, PetitionBox, Record},
@@ -468,7 +469,7 @@ pub fn piece(bytes: &[u8]) -> String {
     out
 }
 
-fn records_of(out: &mut String, sets: &djdns::page::entry::RecordSets) {
+fn records_of(out: &mut String, sets: &djdns::testing::page::entry::RecordSets) {
     records(out, sets.iter());
 }
 

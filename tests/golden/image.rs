@@ -5,7 +5,7 @@
 
 use std::fmt::Write;
 
-use djdns::{
+use djdns::testing::{
     dns::{PageMeta, PageView, View},
     id::Id,
     page::{

@@ -2,7 +2,7 @@
 //!
 //! The limits of names, TTLs, powers, parameters and bundles are tested beside their code.
 
-use djdns::{
+use djdns::testing::{
     governance::{
         attest::{Attestation, AttestationRefusal},
         petition::{Petition, PetitionRefusal, Refusal},
@@ -11,11 +11,12 @@ use djdns::{
     id::{Id, Kind},
     limits::*,
     page::{
-        Page, PageRefusal, RawPage,
-        codec::{self, CodecRefusal},
+        Page, PageRefusal, RawPage, codec,
+        codec::CodecRefusal,
         entry::{Entry, EntryError, EntryRefusal, Rdata, RecordSets},
         genesis::{Genesis, GenesisRefusal, Roster, RosterRefusal},
-        rdata::{self, RdataRefusal},
+        rdata,
+        rdata::RdataRefusal,
         record::{PageLink, RecordType},
     },
 };
@@ -100,7 +101,7 @@ fn an_attestation_has_one_size_and_a_limit() {
         let refusal = CodecRefusal::Oversize { len, max: ATTESTATION_BYTES_MAX };
         assert_eq!(said.err() == Some(AttestationRefusal::Codec(refusal)), above);
     });
-    let head = djdns::page::Head { height: u64::MAX, ..page.head() };
+    let head = djdns::testing::page::Head { height: u64::MAX, ..page.head() };
     let longest = Attestation::sign(&make::key(9), &page.id(), &head, u64::MAX);
     assert_eq!(Attestation::admit(longest.bytes()), Ok(longest));
 }

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns::{
+use djdns::testing::{
     beacon::Beacon,
     governance::{
         Governance,
@@ -29,8 +29,8 @@ use djdns::{
     id::{Id, Kind},
     key::SecretKey,
     page::{
-        Page, RawPage,
-        bundle::{self, Landing},
+        Page, RawPage, bundle,
+        bundle::Landing,
         codec,
         entry::{Entry, Rdata, RecordSets},
         genesis::{Parameters, RawGenesis},

@@ -5,7 +5,7 @@
 //! it. Files that were added by hand are checked, too.
 //! put there by hand is checked like those that are made here.
 
-use djdns::{
+use djdns::testing::{
     governance::{
         Governance,
         petition::{Petition, Refusal},
@@ -330,7 +330,7 @@ fn elsewhere() -> Vec<Refused> {
 /// An operation that adds a participant who agrees.
 fn sample_add(number: u8) -> Vec<u8> {
     let newcomer = make::key(number);
-    let acceptance = djdns::governance::operation::accept(&make::page().0.id(), &newcomer);
+    let acceptance = djdns::testing::governance::operation::accept(&make::page().0.id(), &newcomer);
     let parent = make::page().0.roster_version();
     operation(&(2u8, (parent, (1u8, (newcomer.public().raw(), 1u8, acceptance)))))
 }
@@ -339,7 +339,7 @@ fn sample_add(number: u8) -> Vec<u8> {
 fn pages() -> Vec<Refused> {
     let (_, raw) = make::page();
     let good = Genesis::decode(&raw.genesis).unwrap().raw().clone();
-    let genesis = |change: &dyn Fn(&mut djdns::page::genesis::RawGenesis)| {
+    let genesis = |change: &dyn Fn(&mut djdns::testing::page::genesis::RawGenesis)| {
         let mut raw = good.clone();
         change(&mut raw);
         codec::encode(&raw)

@@ -11,7 +11,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns::{
+use djdns::testing::{
     id::Id,
     limits::IMAGE_SPARES,
     store::{

@@ -1,12 +1,18 @@
 //! What the store's tests share: pages, records, and a store on a disk in memory.
 
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
-use djdns::id::Id;
-use djdns::store::disk::RealDisk;
-use djdns::store::fake::{FakeDisk, Operation};
-use djdns::store::{Cursor, Notice, Record, Store, StoreError};
+use djdns::testing::{
+    id::Id,
+    store::{
+        Cursor, Notice, Record, Store, StoreError,
+        disk::RealDisk,
+        fake::{FakeDisk, Operation},
+    },
+};
 
 /// The data directory on a disk in memory.
 pub const DIR: &str = "/data";

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use djdns::{
+use djdns::testing::{
     id::Id,
     store::{
         PetitionBox, Store, StoreError,

@@ -9,7 +9,7 @@ use std::{
 
 use serde_json::{Value, json};
 
-use djdns::system;
+use djdns::testing::clock;
 
 /// The longest that a page may take for what a test waits for.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -123,12 +123,12 @@ impl Browser {
 
     /// Waits until an expression is true. A page that is being left has none.
     pub fn wait(&mut self, script: &str) {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         let params = json!({"expression": script, "returnByValue": true});
         while self.call("Runtime.evaluate", &params)["result"]["value"] != json!(true) {
-            let waited = Duration::from_millis(system::ticks() - begun);
+            let waited = Duration::from_millis(clock::ticks() - begun);
             assert!(waited < PATIENCE, "not true: {script}\n{}", self.text());
-            system::pause(Duration::from_millis(20));
+            clock::pause(Duration::from_millis(20));
         }
     }
 

@@ -16,11 +16,8 @@ use hickory_proto::{
 use rustix::process::{Pid, Signal, kill_process};
 
 use djdns::{
-    control::{
-        client::Client,
-        request::{Answer, Failure, Request},
-    },
-    system,
+    control::request::{Answer, Request},
+    testing::{api::failure::Failure, clock, control::client::Client},
 };
 
 /// The longest that a test waits for a daemon.
@@ -38,7 +35,7 @@ pub fn program() -> PathBuf {
 /// Sleeps between two checks of a wait that began at the tick `begun`. A check often starts a process, so the pause grows with
 /// the wait. It lengthens the wait by at most a tenth, or by 10 ms.
 pub fn back_off(begun: u64) {
-    system::pause(Duration::from_millis(((system::ticks() - begun) / 10).clamp(10, 250)));
+    clock::pause(Duration::from_millis(((clock::ticks() - begun) / 10).clamp(10, 250)));
 }
 
 /// A directory for a daemon, gone with the test.
@@ -134,15 +131,15 @@ impl Home {
 
     /// The program's standard error, once it has these words.
     pub fn errors_until(&self, words: &str) -> String {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         loop {
             let said = std::fs::read_to_string(self.0.path().join("stderr")).unwrap_or_default();
             if said.contains(words) {
                 return said;
             }
-            let waited = Duration::from_millis(system::ticks() - begun);
+            let waited = Duration::from_millis(clock::ticks() - begun);
             assert!(waited < PATIENCE, "no word of `{words}`: {said}");
-            system::pause(Duration::from_millis(5));
+            clock::pause(Duration::from_millis(5));
         }
     }
 

@@ -11,7 +11,7 @@ use std::{
     },
 };
 
-use djdns::{
+use djdns::testing::{
     governance::{
         ballot::{Ballot, Choice},
         operation::{Change, Operation, Register, SetEntry},
@@ -46,7 +46,7 @@ pub struct Grown {
 
 /// The only participant of the page `bench.`.
 pub fn author() -> SecretKey {
-    djdns::demo::key("alice").expect("a person of the demonstration")
+    djdns::testing::demo::key("alice").expect("a person of the demonstration")
 }
 
 impl Grown {

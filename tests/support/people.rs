@@ -6,21 +6,23 @@ use std::net::Ipv4Addr;
 
 use djdns::{
     control::request::Request,
-    demo,
-    governance::{
-        ballot::{Ballot, Batch, Choice},
-        operation::{Change, Operation, SetEntry},
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::{
-        Page, RawPage,
-        entry::{Rdata, RecordSet, RecordSets},
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::RecordType,
-        roster_rows,
+    testing::{
+        demo,
+        governance::{
+            ballot::{Ballot, Batch, Choice},
+            operation::{Change, Operation, SetEntry},
+            statement::{Body, Statement},
+        },
+        id::Id,
+        key::{PublicKey, SecretKey},
+        page::{
+            Page, RawPage,
+            entry::{Rdata, RecordSet, RecordSets},
+            genesis::{Parameters, RawGenesis},
+            name::{Name, Owner},
+            record::RecordType,
+            roster_rows,
+        },
     },
 };
 

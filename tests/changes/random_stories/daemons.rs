@@ -8,7 +8,7 @@ use std::{
 
 use djdns::{
     control::request::{Answer, Request},
-    system,
+    testing::clock,
 };
 use serde_json::Value;
 
@@ -71,9 +71,9 @@ impl Daemons {
     }
 
     fn wait_until(&self, what: &str, is_done: impl Fn(&Daemons) -> bool) {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         while !is_done(self) {
-            if Duration::from_millis(system::ticks() - begun) >= DEADLINE {
+            if Duration::from_millis(clock::ticks() - begun) >= DEADLINE {
                 let views: Vec<_> = self.online(self.machines.len()).map(view).collect();
                 panic!("waited in vain for {what}: {views:#?}");
             }
@@ -205,7 +205,7 @@ impl Machines for Daemons {
     fn rejoin(&mut self, _: usize) {}
 
     fn begin_seal(&mut self) {
-        system::pause(PREVOTE_TIME);
+        clock::pause(PREVOTE_TIME);
     }
 
     fn seal(&mut self) {

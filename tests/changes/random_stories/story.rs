@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::system;
+use djdns::testing::clock;
 use serde_json::Value;
 
 use super::{
@@ -408,17 +408,17 @@ impl Story {
             self.read_inboxes();
         }
 
-        let begun = system::ticks();
+        let begun = clock::ticks();
         loop {
             let faults = self.faults(&served);
             if faults.is_empty() {
                 return;
             }
 
-            let waited = Duration::from_millis(system::ticks() - begun);
+            let waited = Duration::from_millis(clock::ticks() - begun);
             let may_wait = waited < self.machines.news_delay();
             assert!(may_wait, "{}\nserved:\n{}", faults.join("\n"), zone_text(&served));
-            system::pause(Duration::from_secs(2));
+            clock::pause(Duration::from_secs(2));
         }
     }
 

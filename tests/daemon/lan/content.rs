@@ -2,7 +2,7 @@
 
 use std::{fs, path::PathBuf, thread};
 
-use djdns::{id::Id, system};
+use djdns::testing::{clock, id::Id};
 
 use super::node::{Node, PATIENCE};
 use crate::support::{lan::Lan, random::Random};
@@ -77,10 +77,10 @@ fn a_song_arrives_from_all_who_have_it() {
         let get =
             scope.spawn(|| fetching.try_types(&["track", "get", "noise", "-o", &out, "--json"]));
         let part = stored(&fetching, &song).with_extension("have");
-        let begun = system::ticks();
+        let begun = clock::ticks();
         while !part.exists() {
-            assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "nothing is fetched");
-            system::pause(std::time::Duration::from_millis(20));
+            assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "nothing is fetched");
+            clock::pause(std::time::Duration::from_millis(20));
         }
         drop(one);
         get.join().expect("the command ends").expect("the song comes from the others")
@@ -108,10 +108,10 @@ fn a_fetch_goes_on_after_a_kill() {
     let part = stored(&second, &song).with_extension("have");
     thread::scope(|scope| {
         let get = scope.spawn(|| second.try_types(&["track", "get", "noise"]));
-        let begun = system::ticks();
+        let begun = clock::ticks();
         while !part.exists() {
-            assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "nothing is fetched");
-            system::pause(std::time::Duration::from_millis(20));
+            assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "nothing is fetched");
+            clock::pause(std::time::Duration::from_millis(20));
         }
         let pid = second.daemon.as_ref().expect("it runs").pid();
         let pid = rustix::process::Pid::from_raw(pid as i32).expect("a process");
@@ -146,15 +146,15 @@ fn copies_are_kept_on_several_nodes() {
     }
     let copies = |nodes: &[Node]| nodes.iter().filter(|node| stored(node, &song).exists()).count();
     let wait = |nodes: &[Node], wanted: usize| {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         while copies(nodes) < wanted {
-            let waited = system::ticks() - begun;
+            let waited = clock::ticks() - begun;
             assert!(
                 waited < 2 * PATIENCE.as_millis() as u64,
                 "{} of {wanted} copies",
                 copies(nodes)
             );
-            system::pause(std::time::Duration::from_millis(50));
+            clock::pause(std::time::Duration::from_millis(50));
         }
     };
     wait(&nodes[1..], 1);

@@ -24,13 +24,13 @@ use socket2::{Domain, Socket, Type};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use crate::support::lan::{Lan, Machine};
-use djdns::{
+use djdns::testing::{
     beacon::Beacon,
+    clock,
     discovery::{Discovery, Options, Packet, Sighting, own_addresses},
     key::SecretKey,
     limits::LAN_BROADCAST_PORT,
     sync::How,
-    system,
 };
 
 const PORT: u16 = 31415;
@@ -112,15 +112,15 @@ fn start(
     beacon: Beacon,
     how: How,
     found: Sender<Sighting>,
-) -> (Discovery, Vec<djdns::discovery::DiscoveryError>) {
+) -> (Discovery, Vec<djdns::testing::discovery::DiscoveryError>) {
     let options = Options {
         seed: beacon.expires(),
         beacon,
         lan: how == How::Lan,
         broadcast: how == How::Broadcast,
         broadcast_port: LAN_BROADCAST_PORT,
-        now: system::now,
-        ticks: system::ticks,
+        now: clock::now,
+        ticks: clock::ticks,
     };
     Discovery::start(options, Arc::new(move |sighting| _ = found.send(sighting)))
 }
@@ -130,7 +130,7 @@ fn secret(n: u8) -> SecretKey {
 }
 
 fn beacon(n: u8, address: SocketAddr) -> Beacon {
-    Beacon::sign(&secret(n), &[address], system::now() + 3600).unwrap()
+    Beacon::sign(&secret(n), &[address], clock::now() + 3600).unwrap()
 }
 
 fn at(machine: &Machine) -> SocketAddr {
@@ -201,7 +201,7 @@ fn a_broadcast_flood_does_not_hide_other_nodes() {
     let victim = at(two);
     let flood = three.spawn(move || {
         let socket = UdpSocket::bind(("0.0.0.0", 0)).unwrap();
-        let past = Beacon::sign(&secret(66), &[victim], system::now() - 1).unwrap();
+        let past = Beacon::sign(&secret(66), &[victim], clock::now() - 1).unwrap();
         let mut forged = beacon(2, victim).bytes().to_vec();
         *forged.last_mut().unwrap() ^= 1;
         let packet = |beacon| Packet { asks: true, beacon }.write();
@@ -242,7 +242,7 @@ fn a_dns_sd_flood_pauses_dns_sd() {
     let begun = Instant::now();
     while !runs() {
         assert!(begun.elapsed() < PATIENCE, "DNS-SD does not start");
-        system::pause(Duration::from_millis(50));
+        clock::pause(Duration::from_millis(50));
     }
     // One burst may go unnoticed: a busy receiver drops packets, and the records may fill memory that other tests have freed.
     let (from, mut sent, mut next_burst) = (two.address, 0, Duration::ZERO);
@@ -261,7 +261,7 @@ fn a_dns_sd_flood_pauses_dns_sd() {
                 for packet in sent..sent + 600 {
                     socket.send_to(&services(packet * 10..packet * 10 + 10), &group).unwrap();
                     // The receiver's buffer is short.
-                    system::pause(Duration::from_millis(1));
+                    clock::pause(Duration::from_millis(1));
                 }
             });
             flood.join().unwrap();
@@ -270,7 +270,7 @@ fn a_dns_sd_flood_pauses_dns_sd() {
             next_burst = begun.elapsed() + pause;
             pause *= 2;
         }
-        system::pause(Duration::from_millis(50));
+        clock::pause(Duration::from_millis(50));
     }
     drop(seeker);
 }

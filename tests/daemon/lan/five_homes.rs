@@ -2,7 +2,7 @@
 
 use std::{thread, time::Duration};
 
-use djdns::system;
+use djdns::testing::clock;
 
 use super::node::{Node, PATIENCE, contacts, wait_until_connected};
 use crate::support::{
@@ -50,7 +50,7 @@ fn within_a_minute(begun: u64, node: &Node, words: &[&str], expect: &str) {
 fn within(patience: Duration, begun: u64, node: &Node, words: &[&str], expect: &str) {
     loop {
         let said = node.says(words);
-        let waited = Duration::from_millis(system::ticks() - begun);
+        let waited = Duration::from_millis(clock::ticks() - begun);
         assert!(
             waited < patience,
             "`djdns {}` does not print `{expect}` in time: {said}\n{}{}",
@@ -61,17 +61,17 @@ fn within(patience: Duration, begun: u64, node: &Node, words: &[&str], expect: &
         if said.contains(expect) {
             return;
         }
-        system::pause(Duration::from_millis(250));
+        clock::pause(Duration::from_millis(250));
     }
 }
 
 /// Follows the page of an invitation.
 #[track_caller]
 fn follow(node: &Node, line: &str) {
-    let begun = system::ticks();
+    let begun = clock::ticks();
     node.types(&["join", line, "--only-follow"]);
     within_a_minute(begun, node, &["resolve", "www.ourclub", "--offline"], ADDRESS);
-    println!("the page arrived after {} ms", system::ticks() - begun);
+    println!("the page arrived after {} ms", clock::ticks() - begun);
 }
 
 /// The story of the README. Cleo's router offers UPnP, and Eve's is symmetric.
@@ -92,14 +92,14 @@ fn five_friends_share_a_page_without_any_setting() {
     let mut create = vec!["page", "create", "ourclub", "--param", "seal_interval=1s", "-q"];
     create.extend(keys.iter().flat_map(|key| ["--participant", key]));
     let page = ann.types(&create);
-    let begun = system::ticks();
+    let begun = clock::ticks();
     thread::scope(|scope| {
         for (node, name) in friends() {
             let page = page.trim();
             scope.spawn(move || {
                 node.types(&["page", "join", "ourclub", page]);
                 within_a_minute(begun, node, &["page", "show", "ourclub"], page);
-                println!("{name} has the page after {} ms", system::ticks() - begun);
+                println!("{name} has the page after {} ms", clock::ticks() - begun);
                 node.types(&["host", "ourclub", "--as", name]);
             });
         }
@@ -162,12 +162,12 @@ fn a_configured_contact_is_rung() {
     ben.configure(&contacts([&homes[0].router]));
     ben.kill();
     ben.run_with_resolver(&homes[1].machines[0], &dht, &[]);
-    within_a_minute(system::ticks(), &ben, &["peers"], &ann.key());
+    within_a_minute(clock::ticks(), &ben, &["peers"], &ann.key());
     if std::env::var_os("DJDNS_FULL").is_some() {
         ann.kill();
         ben.kill();
         ben.run_with_resolver(&homes[1].machines[0], &dht, &[]);
-        within(MEETING + PATIENCE, system::ticks(), &ben, &["peers"], "forward UDP port 31415");
+        within(MEETING + PATIENCE, clock::ticks(), &ben, &["peers"], "forward UDP port 31415");
         for command in ["peers", "status"] {
             let said = ben.types_until(&[command], "forward UDP port 31415");
             assert!(said.contains(&format!("{} does not respond", homes[0].address())), "{said}");

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::system;
+use djdns::testing::clock;
 use serde_json::Value;
 
 use super::{
@@ -26,11 +26,11 @@ const MEETING: Duration = Duration::from_secs(60);
 /// Waits for an event of the story. The commands that check for it are not typed by the people.
 #[track_caller]
 fn until(event: &Step<'_>, mut has_happened: impl FnMut() -> bool) {
-    let begun = system::ticks();
+    let begun = clock::ticks();
     while !has_happened() {
-        let waited = Duration::from_millis(system::ticks() - begun);
+        let waited = Duration::from_millis(clock::ticks() - begun);
         assert!(waited < MEETING, "it does not happen that {} {}", event.who, event.text);
-        system::pause(Duration::from_millis(250));
+        clock::pause(Duration::from_millis(250));
     }
 }
 

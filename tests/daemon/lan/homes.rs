@@ -10,7 +10,7 @@ use crate::support::{
     homes::{Internet, Router},
     lan::Machine,
 };
-use djdns::system;
+use djdns::testing::clock;
 
 /// The default port for peers.
 const PORT: u16 = 31415;
@@ -78,7 +78,7 @@ fn routers_show_one_port_or_several() {
     });
     away.join().expect("it ends");
     while internet.strays() == 0 {
-        system::pause(Duration::from_millis(10));
+        clock::pause(Duration::from_millis(10));
     }
 }
 

@@ -16,7 +16,7 @@ use crate::support::{
     public_dht::PublicDht,
     tools::tool,
 };
-use djdns::system;
+use djdns::testing::clock;
 
 /// The longest that nodes may take for anything (choice: the machine may be busy).
 pub const PATIENCE: Duration = Duration::from_secs(30);
@@ -229,7 +229,7 @@ impl Node {
         expect: &str,
         is_it: impl Fn(&str) -> bool,
     ) -> String {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         loop {
             let said = self.try_types(words);
             if let Ok(said) = said.as_ref().map_err(drop)
@@ -237,7 +237,7 @@ impl Node {
             {
                 return said.clone();
             }
-            let waited = Duration::from_millis(system::ticks() - begun);
+            let waited = Duration::from_millis(clock::ticks() - begun);
             assert!(
                 waited < PATIENCE,
                 "`djdns {}` does not come to say `{expect}`: {said:?}\n{}",
@@ -309,9 +309,9 @@ impl Node {
 /// Waits until a condition holds, for at most [`PATIENCE`].
 #[track_caller]
 pub fn wait_for(what: &str, holds: impl Fn() -> bool) {
-    let begun = system::ticks();
+    let begun = clock::ticks();
     while !holds() {
-        assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "waited in vain for {what}");
+        assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "waited in vain for {what}");
         back_off(begun);
     }
 }

@@ -5,7 +5,7 @@ use super::{
     node::{Node, PATIENCE, PORT},
 };
 use crate::support::{daemon::back_off, lan::Lan};
-use djdns::system;
+use djdns::testing::clock;
 
 const NO_DISCOVERY: &str = "lan = false\ndht = \"off\"\nport-mapping = false";
 const REFUSES: &str = "this machine's system refuses to send";
@@ -36,9 +36,9 @@ fn refused_broadcasts_are_named() {
     firewall::refuse(&lan.machines[0], "oifname eth0");
     let node = Node::start(&lan.machines[0], "dht = \"off\"\nport-mapping = false");
     let wait_for = |is_named: bool| {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         while node.says(&["status"]).contains("refuses to send the broadcasts") != is_named {
-            let waited = u128::from(system::ticks() - begun);
+            let waited = u128::from(clock::ticks() - begun);
             assert!(waited < PATIENCE.as_millis(), "{}", node.says(&["status"]));
             back_off(begun);
         }

@@ -11,7 +11,7 @@ use crate::support::{
     lan::Lan,
     miniupnpd::{Miniupnpd, Offer},
 };
-use djdns::{beacon::Code, system};
+use djdns::testing::{beacon::Code, clock};
 
 const MAPPING: &str = "lan = false\ndht = \"off\"";
 const NO_MAPPING: &str = "lan = false\ndht = \"off\"\nport-mapping = false";
@@ -26,9 +26,9 @@ fn addresses(node: &Node) -> Vec<SocketAddr> {
 /// Waits until a condition holds. Returns how long that took.
 #[track_caller]
 fn wait(node: &Node, patience: Duration, condition: impl Fn() -> bool) -> Duration {
-    let begun = system::ticks();
+    let begun = clock::ticks();
     loop {
-        let waited = Duration::from_millis(system::ticks() - begun);
+        let waited = Duration::from_millis(clock::ticks() - begun);
         if condition() {
             return waited;
         }

@@ -7,11 +7,11 @@ use super::{
     node::{Node, PORT, contacts, share_page, share_page_named, wait_for},
 };
 use crate::support::{lan::Lan, random::Random};
-use djdns::{
+use djdns::testing::{
+    clock,
     governance::rounds::messages::RoundMessages,
     limits::SEAL_HEARING,
     page::{codec, entry::Rdata},
-    system,
 };
 
 const PEOPLE: [&str; 4] = ["demo:alice", "demo:bob", "demo:carol", "demo:dave"];
@@ -71,7 +71,7 @@ fn host_on_each(nodes: &[Node]) {
 #[track_caller]
 fn is_final_within(nodes: &[Node], owner: &str, begun: u64, seconds: u64) {
     is_final(nodes, owner);
-    let waited = system::ticks() - begun;
+    let waited = clock::ticks() - begun;
     println!("{owner} is final after {waited} ms");
     assert!(waited <= seconds * 1000, "{owner} is final only after {waited} ms");
 }
@@ -159,7 +159,7 @@ fn nodes_killed_while_they_vote_never_fork() {
         let n = random.below(nodes.len());
         let by = [PEOPLE[kill % 4], PEOPLE[(kill + 1) % 4]];
         change(&nodes[(n + 1) % 4], by, &format!("n{kill}"));
-        system::pause(Duration::from_millis(random.below(1500) as u64));
+        clock::pause(Duration::from_millis(random.below(1500) as u64));
         nodes[n].kill();
         nodes[n].run(&lan.machines[n]);
     }
@@ -194,7 +194,7 @@ fn a_restarted_node_seals_again_within_seconds() {
         nodes[killed].kill();
         nodes[killed].configure(&calling(1 - killed));
         nodes[killed].run(&lan.machines[killed]);
-        let (begun, owner) = (system::ticks(), format!("caller{caller}-killed{killed}"));
+        let (begun, owner) = (clock::ticks(), format!("caller{caller}-killed{killed}"));
         change(&nodes[killed], [PEOPLE[0], PEOPLE[1]], &owner);
         is_final_within(&nodes, &owner, begun, 10);
     }
@@ -206,12 +206,12 @@ fn a_restarted_node_seals_again_within_seconds() {
 fn a_star_seals_soon_after_its_start() {
     let lan = Lan::new(3);
     // This includes starting the daemons and founding the page, which is slow on a busy machine.
-    let (begun, seconds) = (system::ticks(), SEAL_HEARING.as_secs() * 2 / 3);
+    let (begun, seconds) = (clock::ticks(), SEAL_HEARING.as_secs() * 2 / 3);
     let mut nodes = star(&lan);
     change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "first");
     is_final_within(&nodes, "first", begun, seconds);
     nodes.iter_mut().for_each(Node::kill);
-    let begun = system::ticks();
+    let begun = clock::ticks();
     nodes.iter_mut().zip(&lan.machines).for_each(|(node, machine)| node.run(machine));
     change(&nodes[1], [PEOPLE[1], PEOPLE[2]], "second");
     is_final_within(&nodes, "second", begun, seconds);
@@ -237,7 +237,7 @@ fn a_restored_leaf_votes_after_meeting_a_quorum() {
     nodes[1].resolves("second.club", "192.0.2.1");
     nodes[1].types_until(&["status", "--details"], REASON);
     // After this time one peer would be enough for a directory that only looks copied.
-    system::pause(SEAL_HEARING);
+    clock::pause(SEAL_HEARING);
     seal_sentinel_page(&nodes[1..2], "sentinel");
     for node in &nodes {
         assert_eq!(node.json(&["explain", "second.club"])["status"], "soft");
@@ -283,7 +283,7 @@ fn a_seal_travels_between_pairs_of_laptops() {
     let sealed_at = shown["sealed"].as_u64().expect("a time");
     nodes.iter_mut().for_each(Node::kill);
     // The signers of a seal count as online for nodes that meet in the second of that seal (S3).
-    wait_for("the next second", || system::now() > sealed_at);
+    wait_for("the next second", || clock::now() > sealed_at);
     nodes[0].run(&lan.machines[0]);
     change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "second");
     let alone =
@@ -341,13 +341,13 @@ fn a_seal_comes_soon_after_a_long_cut() {
     change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "here");
     change(&nodes[2], [PEOPLE[2], PEOPLE[3]], "there");
     let seconds = if std::env::var_os("DJDNS_FULL").is_some() { 300 } else { 20 };
-    system::pause(Duration::from_secs(seconds));
+    clock::pause(Duration::from_secs(seconds));
     seal_sentinel_page(&nodes[..2], "left");
     seal_sentinel_page(&nodes[2..], "right");
     assert_eq!(nodes[0].json(&["explain", "here.club"])["status"], "soft");
     assert_eq!(nodes[2].json(&["explain", "there.club"])["status"], "soft");
     firewall::clear(&lan.machines);
-    let healed = system::ticks();
+    let healed = clock::ticks();
     is_final_within(&nodes, "here", healed, 10);
     is_final(&nodes, "there");
 }

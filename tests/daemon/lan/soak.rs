@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::system;
+use djdns::testing::clock;
 use rustix::process::Signal;
 use serde_json::Value;
 
@@ -325,8 +325,8 @@ impl<'a> Soak<'a> {
 
     /// Lets people work for this long.
     fn work(&mut self, milliseconds: u64) {
-        let end = system::ticks() + milliseconds;
-        while system::ticks() < end {
+        let end = clock::ticks() + milliseconds;
+        while clock::ticks() < end {
             self.propose();
             self.change_own_pages();
             (0..3).for_each(|_| self.vote());
@@ -337,7 +337,7 @@ impl<'a> Soak<'a> {
             if self.is_up(n) {
                 self.observe(n);
             }
-            system::pause(Duration::from_millis(self.random.below(300) as u64));
+            clock::pause(Duration::from_millis(self.random.below(300) as u64));
         }
     }
 
@@ -434,13 +434,13 @@ impl<'a> Soak<'a> {
     /// Heals all faults, and waits for a new seal on every node.
     fn recover(&mut self) {
         self.heal();
-        let healed = system::ticks();
+        let healed = clock::ticks();
         (0..NODES).for_each(|n| drop(self.observe(n)));
         let top = self.heights.into_iter().max().expect("five nodes");
         // A quiet page gets no seal.
         self.nodes[0].types(&["host", "club", "--name", &format!("At{top}"), "--as", PEOPLE[0]]);
         self.wait_for_seal_above(top);
-        println!("all nodes are above height {top} after {} ms", system::ticks() - healed);
+        println!("all nodes are above height {top} after {} ms", clock::ticks() - healed);
         self.wait_until("all ballots are cast", |soak| {
             (0..soak.voting.len()).for_each(|_| soak.vote());
             soak.voting.retain(|change| change.must_win);
@@ -475,10 +475,10 @@ impl<'a> Soak<'a> {
     }
 
     fn wait_until(&mut self, goal: &str, is_reached: impl Fn(&mut Self) -> bool) {
-        let end = system::ticks() + PATIENCE.as_millis() as u64;
+        let end = clock::ticks() + PATIENCE.as_millis() as u64;
         while !is_reached(self) {
-            assert!(system::ticks() < end, "not in time: {goal}\n{}", self.report());
-            system::pause(Duration::from_millis(200));
+            assert!(clock::ticks() < end, "not in time: {goal}\n{}", self.report());
+            clock::pause(Duration::from_millis(200));
         }
     }
 

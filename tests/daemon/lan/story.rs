@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 
-use djdns::system;
+use djdns::testing::clock;
 
 use super::node::{Node, PATIENCE};
 
@@ -69,15 +69,15 @@ impl Story {
     pub fn runs(&mut self, step: &Step<'_>) {
         let words = self.types(step.who, step.text);
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        let begun = system::ticks();
+        let begun = clock::ticks();
         let only_reads = READS.iter().any(|read| step.text.starts_with(read));
         loop {
             let said = self.nodes[step.who].says(&words);
-            let is_late = system::ticks() - begun > PATIENCE.as_millis() as u64;
+            let is_late = clock::ticks() - begun > PATIENCE.as_millis() as u64;
             if !only_reads || is_late || found(&step.expect, &said).is_some() {
                 return self.checks(step, &said);
             }
-            system::pause(Duration::from_millis(100));
+            clock::pause(Duration::from_millis(100));
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use djdns::system;
+use djdns::testing::clock;
 
 use super::{Node, ZONE};
 use crate::support::daemon::{PATIENCE, back_off};
@@ -10,14 +10,14 @@ use crate::support::daemon::{PATIENCE, back_off};
 /// Waits for a line of the log that has all these words.
 #[track_caller]
 fn logged(node: &Node, words: &[&str]) -> String {
-    let begun = system::ticks();
+    let begun = clock::ticks();
     loop {
         let log = std::fs::read_to_string(log_file(node)).expect("the daemon has a log");
         if let Some(line) = log.lines().find(|line| words.iter().all(|word| line.contains(word))) {
             return line.to_owned();
         }
 
-        assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "no {words:?} in {log}");
+        assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "no {words:?} in {log}");
         back_off(begun);
     }
 }
@@ -50,7 +50,7 @@ fn a_vote_is_followed_to_the_seal_of_another_node() {
     voter.hears_of("club", operation);
     voter.types(&["vote", "club", operation, "--as", "demo:bob"]);
 
-    let bob = djdns::demo::key("bob").expect("a key").public().stub();
+    let bob = djdns::testing::demo::key("bob").expect("a key").public().stub();
     let line = logged(&voter, &["statement stored", &page[..8], &bob, operation]);
     let ballot = &line.split_once(" id=").expect("an id").1[..8];
     logged(&sealer, &["peer{key=", "statement stored", ballot]);

@@ -3,7 +3,7 @@
 
 use std::thread::JoinHandle;
 
-use djdns::{
+use djdns::testing::{
     demo,
     id::Id,
     limits::{
@@ -89,12 +89,12 @@ impl Drop for Siege {
 }
 
 /// A page of two participants with a seal every second, and 6 MB of text.
-fn large_page() -> (Page, djdns::page::RawPage) {
+fn large_page() -> (Page, djdns::testing::page::RawPage) {
     let name = Name::parse("club").unwrap();
     let roster = roster_rows(["alice", "bob"].map(|who| (demo::key(who).unwrap().public(), 1)));
     let parameters = Parameters { seal_interval: 1, ..Parameters::default() };
     let salt = Id::hash(&[b"a page under attack"]);
-    let genesis = RawGenesis::new(name.clone(), roster, parameters, system::now() - 10, salt);
+    let genesis = RawGenesis::new(name.clone(), roster, parameters, clock::now() - 10, salt);
     let entry = |owner: &str, rtype, data: Vec<u8>| {
         let owner = Owner::parse(owner, &name).unwrap();
         let sets = RecordSets::gather([(rtype, 60, data)], &owner, &name).unwrap();
@@ -167,18 +167,18 @@ impl Town {
     /// Alice proposes on one node and Bob approves on the other. Both answer the change and seal it.
     fn agree(&mut self) {
         self.changes += 1;
-        let begun = system::ticks();
+        let begun = clock::ticks();
         let (name, address) = (format!("n{}", self.changes), format!("192.0.2.{}", self.changes));
         let operation = self.two.proposes("club", &["set", &name, "A", &address]);
         self.one.hears_of("club", &operation);
         self.one.types(&["vote", "club", &operation, "--approve", "--as", "demo:bob"]);
         self.two.answers(&format!("{name}.club"), &address);
-        let took = Duration::from_millis(system::ticks() - begun);
+        let took = Duration::from_millis(clock::ticks() - begun);
         assert!(took < SERVED_WITHIN, "a change took {took:?} under attack");
         while seal(&self.two) != seal(&self.one) || self.is_open(&operation) {
-            let took = Duration::from_millis(system::ticks() - begun);
+            let took = Duration::from_millis(clock::ticks() - begun);
             assert!(took < 2 * SERVED_WITHIN, "its seal took {took:?} under attack");
-            system::pause(Duration::from_millis(20));
+            clock::pause(Duration::from_millis(20));
         }
     }
 
@@ -233,11 +233,11 @@ impl Town {
     /// Waits until its log has these words, after the first `from` bytes.
     #[track_caller]
     fn logs(&self, from: usize, words: &str) {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         while !self.one.home.errors_until("")[from..].contains(words) {
-            let waited = Duration::from_millis(system::ticks() - begun);
+            let waited = Duration::from_millis(clock::ticks() - begun);
             assert!(waited < PATIENCE, "no peer is reported for: {words}");
-            system::pause(Duration::from_millis(10));
+            clock::pause(Duration::from_millis(10));
         }
     }
 }

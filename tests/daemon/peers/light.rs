@@ -1,6 +1,6 @@
 //! Light copies between two daemons (N12).
 
-use djdns::key::PublicKey;
+use djdns::testing::key::PublicKey;
 
 use super::{Node, ZONE};
 

@@ -9,7 +9,7 @@ use djdns::{
         agents::{AgentAnswer, AgentRequest},
         request::{Answer, Request},
     },
-    system,
+    testing::clock,
 };
 
 use super::Node;
@@ -38,7 +38,7 @@ fn thousands_of_messages_reach_one_agent() {
     ann.says(&["agent", "find"], "modeller.lab");
     let daemons = [&ann, &ben].map(|node| node.daemon.as_ref().expect("it runs"));
     let before = daemons.map(|daemon| memory(daemon.pid()));
-    let begun = system::ticks();
+    let begun = clock::ticks();
     let mut client = daemons[0].client();
     for n in 0..count {
         let (from, to) = (None, "modeller.lab".to_owned());
@@ -46,17 +46,17 @@ fn thousands_of_messages_reach_one_agent() {
         let sent = client.ask(&Request::Agent(request), &mut |_, _, _| {});
         assert!(matches!(sent, Ok(Answer::Agent(AgentAnswer::Delivery(_)))), "{sent:?}");
     }
-    let sent = system::ticks() - begun;
+    let sent = clock::ticks() - begun;
     let unread = || {
         let listed = daemons[1].ask(&Request::Agent(AgentRequest::List));
         let Ok(Answer::Agent(AgentAnswer::Agents(agents))) = listed else { panic!("{listed:?}") };
         agents[0].unread
     };
     while unread() < count {
-        assert!(system::ticks() - begun < 300_000, "{} of {count} have arrived", unread());
-        system::pause(Duration::from_millis(20));
+        assert!(clock::ticks() - begun < 300_000, "{} of {count} have arrived", unread());
+        clock::pause(Duration::from_millis(20));
     }
-    let passed = system::ticks() - begun;
+    let passed = clock::ticks() - begun;
     let grown = [0, 1].map(|n| memory(daemons[n].pid()).saturating_sub(before[n]) >> 20);
     println!(
         "{count} messages: {} a second until all had arrived, {} a second into the first node; the nodes grew by {} and \

@@ -7,9 +7,9 @@ use std::{
     process::Stdio,
 };
 
-use djdns::control::{
-    report::Anchor,
-    request::{Answer, Request},
+use djdns::{
+    control::request::{Answer, Request},
+    testing::api::report::Anchor,
 };
 use rustix::process::{Pid, Signal, kill_process};
 

@@ -1,6 +1,6 @@
 //! Requests between daemons: their delivery, the news of the decision, and what approving them changes.
 
-use djdns::{limits::REASON_BYTES_MAX, system};
+use djdns::testing::{clock, limits::REASON_BYTES_MAX};
 
 use super::{Node, ZONE, back_off};
 
@@ -78,8 +78,8 @@ fn history_shows_what_a_petition_without_edit_changes() {
     let [first, text, rival] = changes.map(|(key, change)| one.requests_as(key, change, &message));
     [&first, &text, &rival].iter().for_each(|id| two.says(&["requests", "ourclub"], &id[..8]));
     // Logs have times in seconds.
-    let (received, begun) = (system::now(), system::ticks());
-    while system::now() == received {
+    let (received, begun) = (clock::now(), clock::ticks());
+    while clock::now() == received {
         back_off(begun);
     }
     [first, text].iter().for_each(|id| one.approves(id));

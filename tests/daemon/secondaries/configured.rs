@@ -10,13 +10,13 @@ use rustix::process::Signal;
 use super::primary::{PATIENCE, SECRET, axfr, count, key, messages, signed};
 use crate::support::daemon::{Daemon, Home, program};
 use djdns::{
-    control::{
-        report::Status,
-        request::{Answer, Request},
+    control::request::{Answer, Request},
+    testing::{
+        api::report::Status,
+        clock,
+        dns::transfer::{Algorithm, Key, tsig},
+        page::name::Name,
     },
-    dns::transfer::{Algorithm, Key, tsig},
-    page::name::Name,
-    system,
 };
 
 /// A daemon that notifies this secondary of its pages.
@@ -43,16 +43,16 @@ fn secondaries_are_notified_and_may_transfer() {
     let mut message = [0; 2048];
     let len = mirror.recv(&mut message).expect("it is told");
     let signature = tsig::take(&message[..len]).expect("well formed").expect("it is signed");
-    assert_eq!(signature.check(&key(), &[], system::now()), Ok(()));
+    assert_eq!(signature.check(&key(), &[], clock::now()), Ok(()));
     assert_eq!(message[2] >> 3, 4, "NOTIFY");
     let page = Name::parse("ff.ct").expect("a name");
     let rcode = |request: Vec<u8>| messages(daemon.dns(), &request, 2)[0][3] & 15;
-    let now = system::now();
+    let now = clock::now();
     // The first message may be about another page, while this one is still on its way to the secondaries.
-    let begun = system::ticks();
+    let begun = clock::ticks();
     while rcode(signed(axfr(&page), key(), now)) == 9 {
-        assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "it is never given");
-        system::pause(Duration::from_millis(10));
+        assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "it is never given");
+        clock::pause(Duration::from_millis(10));
     }
     let found = messages(daemon.dns(), &signed(axfr(&page), key(), now), 2);
     assert!(count(&found) > 10 && found[0][3] & 15 == 0, "{found:?}");
@@ -71,10 +71,10 @@ fn secondaries_are_notified_and_may_transfer() {
     // Without its section in the configuration, the key is unknown, and the secondary may transfer nothing.
     fs::write(&config, "").expect("it is ours");
     daemon.signal(Signal::HUP);
-    let begun = system::ticks();
+    let begun = clock::ticks();
     while rcode(signed(axfr(&page), strange.clone(), now)) != 9 {
-        assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "it is still given");
-        system::pause(Duration::from_millis(10));
+        assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "it is still given");
+        clock::pause(Duration::from_millis(10));
     }
 }
 
@@ -88,14 +88,14 @@ fn the_key_of_a_public_domain_copies_no_other_page() {
     let daemon =
         home.start_as(home.serve().arg("--config").arg(home.write("djdns.toml", settings)));
     let rcode = |page: &str| {
-        let request = signed(axfr(&Name::parse(page).expect("a name")), key(), system::now());
+        let request = signed(axfr(&Name::parse(page).expect("a name")), key(), clock::now());
         messages(daemon.dns(), &request, 2)[0][3] & 15
     };
     let wait_for_transfer = |page: &str| {
-        let begun = system::ticks();
+        let begun = clock::ticks();
         while rcode(page) != 0 {
-            assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "{page} is never given");
-            system::pause(Duration::from_millis(10));
+            assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "{page} is never given");
+            clock::pause(Duration::from_millis(10));
         }
     };
 
@@ -119,7 +119,7 @@ fn answer_as_mirror_of(page: &str, mirror: &UdpSocket) {
         let name = read.queries[0].name().to_string();
         let mut answer = asked.message.clone();
         (answer[2], answer[3]) = (answer[2] | 0x80, if name == page { 0 } else { 9 });
-        asked.signer(key.clone()).sign(&mut answer, system::now());
+        asked.signer(key.clone()).sign(&mut answer, clock::now());
         mirror.send_to(&answer, daemon).expect("loopback");
         notified.insert(name);
     }
@@ -127,9 +127,9 @@ fn answer_as_mirror_of(page: &str, mirror: &UdpSocket) {
 
 /// The daemon's log, each line with its level, once it has these words.
 fn logged(daemon: &Daemon, words: &str) -> String {
-    let (mut log, mut from, begun) = (String::new(), 0, system::ticks());
+    let (mut log, mut from, begun) = (String::new(), 0, clock::ticks());
     while !log.contains(words) {
-        assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "no `{words}`: {log}");
+        assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "no `{words}`: {log}");
         let Ok(Answer::Log(part)) = daemon.ask(&Request::Log { from, wait: true }) else {
             panic!("it has a log")
         };
@@ -150,7 +150,7 @@ fn failed_notifications_are_logged_and_counted() {
     let address = mirror.local_addr().expect("it is bound");
     answer_as_mirror_of("ff.ct.", &mirror);
     let page = Name::parse("ff.ct").expect("a name");
-    let now = system::now();
+    let now = clock::now();
     let ask = |request: &[u8]| messages(daemon.dns(), request, 2);
     let named = |name: &str, algorithm| {
         Key::new(Name::parse(name).expect("a name"), algorithm, &SECRET).expect("long enough")
@@ -203,7 +203,7 @@ fn failed_notifications_are_logged_and_counted() {
         log.matches(&format!("its clock is {seconds} s behind this machine's clock (BADTIME)"))
             .count()
     };
-    assert_eq!((0..=system::now() - now).map(is_behind).sum::<usize>(), 1, "{log}");
+    assert_eq!((0..=clock::now() - now).map(is_behind).sum::<usize>(), 1, "{log}");
     let Ok(Answer::Stats(stats)) = daemon.ask(&Request::Stats) else { panic!("it counts") };
     let numbers = stats.mirrors.expect("there is a key");
     assert_eq!((numbers.transfers["axfr"], numbers.refused["other-secret"]), (1, 2));

@@ -10,7 +10,8 @@ use std::{
 
 use arc_swap::ArcSwap;
 
-use djdns::{
+use djdns::testing::{
+    clock,
     dns::{
         Listeners, Service, Serving, View,
         transfer::{Algorithm, Key, Rules, Sealed, Transfers, tsig},
@@ -23,7 +24,6 @@ use djdns::{
         record::RecordType,
         trie::Trie,
     },
-    system,
 };
 
 pub const SECRET: [u8; 32] = [5; 32];
@@ -62,7 +62,7 @@ impl Primary {
         let listeners = Listeners::bind(&["127.0.0.1:0".parse().expect("an address")]);
         let listeners = listeners.expect("a port is free");
         let address = listeners.addresses()[0];
-        let transfers = Transfers::new(system::now);
+        let transfers = Transfers::new(clock::now);
         transfers.set_rules(Some(Rules::new(key(), Vec::new())));
         let views = Arc::new(ArcSwap::from_pointee(View::new()));
         let service = Service::new(views, None).with_transfers(transfers.clone());

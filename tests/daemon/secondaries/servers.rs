@@ -13,7 +13,8 @@ use crate::support::{
     message::{Client, read},
     tools::Server,
 };
-use djdns::{
+use djdns::testing::{
+    clock,
     dns::{
         Rcode,
         transfer::{Notifier, NotifyOutcome},
@@ -23,7 +24,6 @@ use djdns::{
         name::Name,
         record::{PageLink, RecordType},
     },
-    system,
 };
 
 const ZONE_WIRE: &[u8] = b"\x04diff\x05peers\0";
@@ -165,19 +165,19 @@ fn notify(page: &Name, serial: u32, mirrors: &[SocketAddr]) {
     let socket = UdpSocket::bind("127.0.0.1:0").expect("a port is free");
     let (key, mut notifier) = (Arc::new(key()), Notifier::default());
     for mirror in mirrors {
-        assert!(notifier.begin(*mirror, page, serial, system::ticks()));
+        assert!(notifier.begin(*mirror, page, serial, clock::ticks()));
     }
     let mut answered = 0;
     while let Some(next) = notifier.next() {
-        let messages = notifier.due(system::ticks(), system::now(), &key, || 77);
+        let messages = notifier.due(clock::ticks(), clock::now(), &key, || 77);
         for (mirror, message) in messages {
             socket.send_to(&message, mirror).expect("loopback");
         }
-        let wait = next.saturating_sub(system::ticks()).clamp(20, 1000);
+        let wait = next.saturating_sub(clock::ticks()).clamp(20, 1000);
         socket.set_read_timeout(Some(Duration::from_millis(wait))).expect("a time");
         let mut answer = [0; 2048];
         if let Ok((len, from)) = socket.recv_from(&mut answer) {
-            match notifier.heard(from, &answer[..len], system::now(), &key) {
+            match notifier.heard(from, &answer[..len], clock::now(), &key) {
                 NotifyOutcome::Answered(_, rcode) => {
                     assert_eq!(rcode, Rcode::NOERROR, "{from} takes it");
                     answered += 1;
@@ -207,11 +207,11 @@ fn nsd_knot_and_bind_follow_a_page_by_notify() {
     }
     primary.seal(&page, 2, &after);
     notify(&page, 2, &servers.each_ref().map(|server| server.address));
-    let begun = system::ticks();
+    let begun = clock::ticks();
     for mirror in &mirrors {
         while serial(mirror) != 2 {
-            assert!(system::ticks() - begun < PATIENCE.as_millis() as u64, "it is not taken");
-            system::pause(Duration::from_millis(10));
+            assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "it is not taken");
+            clock::pause(Duration::from_millis(10));
         }
         check_same(mirror, &after);
     }

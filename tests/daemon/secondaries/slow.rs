@@ -8,9 +8,9 @@ use tokio::{
 };
 
 use super::primary::{PATIENCE, Primary, Rows, axfr, key, signed};
-use djdns::{
+use djdns::testing::{
+    clock,
     page::{name::Name, record::RecordType},
-    system,
 };
 
 /// More names than the socket buffers hold.
@@ -27,11 +27,11 @@ async fn a_secondary_that_does_not_read_is_disconnected() {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.set_recv_buffer_size(4096).expect("a size");
     let mut stream = socket.connect(primary.address).await.expect("it listens");
-    let request = signed(axfr(&page), key(), system::now());
+    let request = signed(axfr(&page), key(), clock::now());
     let framed = [&(request.len() as u16).to_be_bytes()[..], &request].concat();
     stream.write_all(&framed).await.expect("it reads");
     // Virtual time jumps when nothing else can happen: past the deadline for a reader.
-    tokio::time::sleep(3 * djdns::limits::DNS_TCP_MESSAGE).await;
+    tokio::time::sleep(3 * djdns::testing::limits::DNS_TCP_MESSAGE).await;
     let mut taken = Vec::new();
     let _ = stream.read_to_end(&mut taken).await;
     assert!(taken.len() < NAMES * LONG, "it was closed before its end");
@@ -46,7 +46,7 @@ async fn a_request_behind_a_long_transfer_is_answered() {
     let rows: Rows = (0..8).map(|n| (format!("name-{n}"), long())).collect();
     primary.seal(&page, 1, &rows);
     let framed = |message: &[u8]| [&(message.len() as u16).to_be_bytes()[..], message].concat();
-    let transfer = framed(&signed(axfr(&page), key(), system::now()));
+    let transfer = framed(&signed(axfr(&page), key(), clock::now()));
     let question = framed(b"\x09\x09\x01\0\0\x01\0\0\0\0\0\0\x09localhost\0\0\x01\0\x01");
     for ends in [false, true] {
         let mut stream = TcpStream::connect(primary.address).await.expect("it listens");

@@ -6,7 +6,7 @@
 
 use std::{fmt::Write, fs, path::Path};
 
-use djdns::{page::name::Name, system};
+use djdns::testing::{clock, page::name::Name};
 
 use super::{
     asking::ask_all,
@@ -109,7 +109,7 @@ fn unbound_answers_like_djdns_that_forwards_to_it() {
     let export = fs::read_to_string(&export).expect("it was written");
     write_zones(folder.path(), &export);
     let knot = knot(folder.path());
-    let started = system::now();
+    let started = clock::now();
     let unbound = unbound(&knot);
     // This node has no such pages.
     let home = Home::new();
@@ -139,7 +139,7 @@ fn unbound_answers_like_djdns_that_forwards_to_it() {
         unreachable!("one server, one list")
     };
     // Unbound rounds its clock to seconds.
-    let seconds = (system::now() - started) as u32 + 1;
+    let seconds = (clock::now() - started) as u32 + 1;
     let mut verdict =
         Verdict::by(|ours: &_, theirs: &_| forwarded_differences(ours, theirs, seconds));
     for ((question, ours), theirs) in questions.iter().zip(ours).zip(theirs) {

@@ -9,14 +9,14 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::{
+use djdns::testing::{
+    clock,
     dns::{
         Client, Forward, Service, Transport, Upstreams, View,
         forward::{Ambient, Rules},
         query_name::QueryName,
     },
     page::record::RecordType,
-    system,
 };
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -27,6 +27,7 @@ use crate::{
     dns::{fixtures, forward::question, replay},
     support::lan::Lan,
 };
+use djdns::testing::random;
 
 pub const UPSTREAM: &str = "10.0.0.53";
 pub const CLIENT: Client = Client {
@@ -139,8 +140,7 @@ impl Resolver {
     /// Trusts the page `ct.` with these records.
     pub fn new(records: &str) -> Resolver {
         let upstreams = Upstreams::new(vec![UPSTREAM.parse().unwrap()], Vec::new());
-        let ambient =
-            Ambient { now: || system::ticks() + SKIPPED.get(), random: system::random_words };
+        let ambient = Ambient { now: || clock::ticks() + SKIPPED.get(), random: random::words };
         let forward = Forward::new(Rules { upstreams, ..Rules::default() }, ambient);
 
         let views = Arc::new(ArcSwap::from_pointee(View::new()));

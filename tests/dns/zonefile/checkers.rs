@@ -6,7 +6,7 @@ use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 
 use super::{Entries, canonical, check_round_trip, export, random_entries, read_sample, samples};
 use crate::support::tools::tool;
-use djdns::page::{
+use djdns::testing::page::{
     entry::RecordSets,
     name::{Name, Owner},
     record::RecordType,

@@ -1,11 +1,13 @@
 //! Hostile peers, each with a key of its own: they shake hands correctly, and then do one thing that no
 //! honest peer does, until they are disconnected.
 
+use djdns::testing::random;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use quinn::{Connection, Endpoint, RecvStream, SendStream, TransportConfig};
 
-use djdns::{
+use djdns::testing::{
+    clock,
     governance::{
         seal::{Certificate, Contents, Seal, SealRecord},
         statement::Statement,
@@ -15,19 +17,20 @@ use djdns::{
     limits::{
         ANSWER_BYTES_MAX, FOLLOW_ROWS_MAX, NETWORK_STREAMS_MAX, NEWS_IDS_MAX, STATEMENTS_IDS_MAX,
     },
+    network,
     network::{
-        self, Bounds,
+        Bounds,
         wire::{AnswerHead, Head, NoticeHead, RequestHead, Status},
     },
     page::{codec, entry::Rdata},
     sync::{
-        delta_codec::{self, Common},
+        delta_codec,
+        delta_codec::Common,
         message::{
             CertificatesRequest, Follow, News, Notice, OpenAnswer, Part, Parts, Request, Standing,
             StatementsRequest, write_items,
         },
     },
-    system,
 };
 
 /// The attacked node, and what the attackers know of it.
@@ -63,7 +66,7 @@ impl Target {
     /// Connects with a new key and a receive window of this size. `None` if the target refuses.
     async fn connect(&self, window: u32) -> Option<(Endpoint, Connection)> {
         let mut seed = [0; 32];
-        let words = system::random_words().map(u64::to_be_bytes).concat();
+        let words = random::words().map(u64::to_be_bytes).concat();
         seed.iter_mut().zip(words).for_each(|(byte, word)| *byte = word);
         let (mut client, _) =
             network::quic(&SecretKey::from_seed(&seed), &Bounds::default()).ok()?;
@@ -250,7 +253,7 @@ pub async fn talker(target: &Target) {
 async fn announce(target: &Target, count: usize, what: impl Fn(&Request) -> Option<Vec<u8>>) {
     let Some(mut stranger) = target.stranger().await else { return };
     let Some(standing) = stranger.standing(target).await else { return };
-    let from = system::random_words()[0] as usize >> 8;
+    let from = random::words()[0] as usize >> 8;
     for n in 0..count.div_ceil(NEWS_IDS_MAX) {
         let ids = ids(from + n * NEWS_IDS_MAX, NEWS_IDS_MAX.min(count));
         let notice = news(differing(standing, from + n), ids);
@@ -286,7 +289,7 @@ pub async fn inventor(target: &Target) {
 pub async fn staller(target: &Target) {
     let Some(mut stranger) = target.stranger().await else { return };
     let Some(standing) = stranger.standing(target).await else { return };
-    let from = system::random_words()[0] as usize >> 8;
+    let from = random::words()[0] as usize >> 8;
     for n in 0..4 {
         let ids = ids(from + n * NEWS_IDS_MAX, NEWS_IDS_MAX);
         let _ = stranger.notify(&news(differing(standing, from + n), ids)).await;
@@ -345,7 +348,7 @@ pub async fn forger(target: &Target) {
             page: standing.page,
             height: standing.height + 1,
             previous: standing.seal,
-            time: system::now(),
+            time: clock::now(),
             state_root: standing.open,
             contents: contents.root(),
         };
