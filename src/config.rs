@@ -8,9 +8,10 @@ use std::{
     io,
     net::SocketAddr,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
-use serde::{Deserialize, de::IgnoredAny};
+use serde::Deserialize;
 use toml::{
     Spanned,
     de::{DeTable, DeValue},
@@ -26,7 +27,6 @@ pub mod door;
 pub(crate) mod draft;
 pub(crate) mod edit;
 pub mod errors;
-pub(crate) mod fallback;
 pub mod file;
 pub(crate) mod home_network;
 pub(crate) mod hooks;
@@ -34,7 +34,6 @@ pub mod hosts;
 pub(crate) mod http_names;
 pub(crate) mod in_use;
 pub(crate) mod last_good;
-pub(crate) mod light;
 pub(crate) mod paths;
 pub(crate) mod patterns;
 pub mod peers;
@@ -55,7 +54,6 @@ pub mod tls;
 pub mod transfer;
 pub(crate) mod unused;
 pub mod upstream;
-pub(crate) mod upstream_order;
 pub mod validate;
 pub(crate) mod variables;
 pub mod watch;
@@ -63,8 +61,7 @@ pub mod watch;
 use self::hooks::ConfigHooks;
 use crate::{
     api::problem::ConfigFault,
-    beacon::web_address::WebAddress,
-    dns::{Upstream, access::Prefix, transfer::Rules},
+    dns::{Upstream, access::Prefix, transfer::Rules, upstream::UpstreamOrder},
     hooks::Features,
     os::platform::Platform,
     page::{apex::Nameservers, name::Name},
@@ -72,14 +69,13 @@ use crate::{
 };
 use door::HttpListen;
 use peers::Peers;
-use public::PublicSettings;
-use public_address::PublicAddress;
+use public::PublicDomain;
 use settings::Origin;
 use source::ConfigSource;
 use system_dns::Reason;
 use tls::CertificateFiles;
 use transfer::Transfer;
-use upstream::{Addresses, Domain, OneName, PublicServers, Servers, TopLevel};
+use upstream::{Addresses, Domain, OneName, Servers, TopLevel};
 
 /// An example file that explains every setting. Its active lines are the defaults.
 pub const EXAMPLE: &str = include_str!("config/example.toml");
@@ -115,14 +111,23 @@ pub struct Config {
     /// Resolvers for names outside the pages. By default those of this machine.
     #[serde(default)]
     pub upstreams: Vec<Upstream>,
-    /// Whether the AD bit of all resolvers is passed on.
+    /// Whether the first upstream of a list is preferred, or the fastest.
+    pub(crate) upstream_order: Option<UpstreamOrder>,
+    /// Whether the resolver of the current network may be asked. By default it is, unless an upstream is encrypted.
+    pub network_resolver: Option<bool>,
+    /// Whether the AD bit of all resolvers is passed on. By default the system's settings decide for its resolvers.
+    pub trust_ad: Option<bool>,
+    /// Whether answers from outside the pages are validated. The default is no.
+    pub dnssec: Option<bool>,
     #[serde(default)]
-    pub trust_ad: bool,
+    pub(crate) dnssec_exempt: Vec<dnssec::ExemptDomain>,
+    /// The file that replaces the built-in keys of the root, as it is written.
+    pub trust_anchor_file: Option<PathBuf>,
     /// Resolvers for single domains and all names below them.
-    #[serde(default)]
+    #[serde(skip)]
     pub rules: BTreeMap<Domain, Servers>,
     /// Addresses of single names, and of wildcards such as `*.home.example`.
-    #[serde(default)]
+    #[serde(skip)]
     pub overrides: BTreeMap<OneName, Addresses>,
     /// Whether the hosts file is read. The default is yes.
     pub hosts: Option<bool>,
@@ -131,6 +136,9 @@ pub struct Config {
     pub allow_tld: Vec<TopLevel>,
     /// The address for HTTP.
     pub http: Option<HttpListen>,
+    /// The host names under which reverse proxies pass requests to the HTTP servers.
+    #[serde(default, deserialize_with = "http_names::deserialize")]
+    pub http_names: Vec<String>,
     /// Whether every query is logged.
     #[serde(default)]
     pub query_log: bool,
@@ -145,10 +153,16 @@ pub struct Config {
     pub transfer: Transfer,
     /// Pages that are public domains, and their nameservers.
     #[serde(default)]
-    pub public: BTreeMap<Domain, PublicServers>,
+    pub(crate) public: BTreeMap<Domain, PublicDomain>,
+    /// The settings of features.
+    #[serde(skip)]
+    pub(crate) features: hooks::Settings,
     /// The path of the file.
     #[serde(skip)]
     pub file: Option<PathBuf>,
+    /// The text as it was read, by which later checks name the line or the variable of a setting.
+    #[serde(skip)]
+    pub(crate) source: Arc<ConfigSource>,
 }
 
 /// Why a configuration file is refused.
@@ -156,12 +170,8 @@ pub struct Config {
 #[error("{}", ConfigFault::from(self))]
 pub enum ConfigError {
     Unreadable(PathBuf, io::Error),
-    /// If `line` is 0, `file` is the name of a variable.
-    Wrong {
-        file: PathBuf,
-        line: usize,
-        message: String,
-    },
+    Wrong { file: PathBuf, line: usize, message: String },
+    WrongVariable { name: String, message: String },
     NoHome(&'static str, &'static str),
 }
 
@@ -172,9 +182,9 @@ impl From<&ConfigError> for ConfigFault {
                 file: file.display().to_string(),
                 cause: cause.to_string(),
             },
-            ConfigError::Wrong { file, line: 0, message } => ConfigFault::Unusable {
-                cause: format!("the variable {}: {message}", file.display()),
-            },
+            ConfigError::WrongVariable { name, message } => {
+                ConfigFault::Unusable { cause: format!("the variable ${name}: {message}") }
+            }
             ConfigError::Wrong { file, line, message } => ConfigFault::Wrong {
                 file: file.display().to_string(),
                 line: *line,
@@ -204,21 +214,15 @@ impl Config {
     /// Any [`TransferError`](transfer::TransferError).
     pub fn transfer_rules(&self) -> Result<Option<Rules>, transfer::TransferError> {
         let public = || self.public.keys().map(|zone| (zone.0.clone(), self.nameservers(&zone.0)));
-        // If the file cannot be read again, its limit is unknown, and the key may copy nothing.
-        let pages = || {
-            PublicSettings::load(self)
-                .map_or(Some(Default::default()), |settings| settings.transferable_pages())
-        };
         let rules = self.transfer.rules()?;
-        Ok(rules.map(|rules| rules.with_public(public().collect_tree()).with_pages(pages())))
+        Ok(rules.map(|rules| {
+            rules.with_public(public().collect_tree()).with_pages(self.transferable_pages())
+        }))
     }
 
     /// The nameservers of a zone that is made of this page.
     pub fn nameservers(&self, page: &Name) -> Nameservers {
-        let domain = Domain(page.clone());
-        let Some(servers) = self.public.get(&domain) else { return Nameservers::default() };
-        let soa = PublicSettings::load(self).unwrap_or_default().soa(&domain);
-        Nameservers::new(servers.0.clone()).with_soa(soa)
+        self.public.get(&Domain(page.clone())).map_or_default(PublicDomain::nameservers)
     }
 
     /// Reads `file`, or else the user's file, or else the system's. Variables such as `$DJDNS_DNS` override its settings.
@@ -226,15 +230,7 @@ impl Config {
     /// # Errors
     /// Any [`ConfigError`]. Only `file` has to exist.
     pub fn load(file: Option<&Path>, env: Environment<'_>) -> Result<Config, ConfigError> {
-        ConfigSource::read(find_file(file, env).as_deref(), env)?.parse_config(env)
-    }
-
-    /// Reads settings for which this released type has no field, from its file and this process's variables.
-    pub(crate) fn load_settings<T>(
-        &self,
-        parse: fn(&str) -> Result<T, toml::de::Error>,
-    ) -> Result<T, ConfigError> {
-        ConfigSource::for_config(self)?.parse(parse)
+        ConfigSource::read(find_file(file, env).as_deref(), env)?.into_config(env)
     }
 
     /// The configured certificate and its key.
@@ -277,82 +273,45 @@ impl Config {
         if let Some(misplaced) = errors::misplaced(text) {
             return Err(misplaced);
         }
-        let places: SettingSpans = toml::from_str(text).unwrap_or_default();
-        let fault = |(at, message)| Err((line_number_at(text, at), message));
-        let sections: patterns::RawPatternSections = toml::from_str(text).map_err(refused)?;
+        let positioned = |(at, message)| (line_number_at(text, at), message);
+
+        let mut document = DeTable::parse(text).map_err(refused)?;
+        let top = document.get_mut();
+        let places: SettingPlaces = top
+            .iter()
+            .map(|(key, value)| (key.get_ref().to_string(), value.span().start))
+            .collect_tree();
+
+        // These two kinds of settings have parsers of their own.
+        let sections = take_settings(Some(&mut *top), &["rules", "overrides"]);
+        let sections = patterns::RawPatternSections::deserialize(sections).map_err(refused)?;
         let patterns::NamePatterns { rules, overrides, .. } =
-            sections.expand_keys().map_err(|(at, message)| (line_number_at(text, at), message))?;
-        let mut table = DeTable::parse(text).map_err(refused)?;
-        // These settings are no fields of the released types, and are parsed separately.
-        table.get_mut().remove(http_names::NAME);
-        table.get_mut().remove(home_network::NAME);
-        table.get_mut().remove(upstream_order::NAME);
-        for name in dnssec::NAMES {
-            table.get_mut().remove(name);
+            sections.expand_keys().map_err(positioned)?;
+        let content = match top.get_mut("content").map(Spanned::get_mut) {
+            Some(DeValue::Table(content)) => Some(content),
+            _ => None,
+        };
+        let of_content = take_settings(content, Features::CONTENT_NAMES);
+        let of_top = take_settings(Some(top), Features::NAMES);
+
+        let config = Config::deserialize(toml::Deserializer::from(document)).map_err(refused)?;
+        let features = Features::parse_settings(of_top, of_content).map_err(refused)?;
+        match config.find_contradiction(&places) {
+            Some(contradiction) => Err(positioned(contradiction)),
+            None => Ok(Config { rules, overrides, features, ..config }),
         }
-        for name in Features::NAMES {
-            table.get_mut().remove(*name);
-        }
-        if let Some(DeValue::Table(peers)) = table.get_mut().get_mut("peers").map(Spanned::get_mut)
-        {
-            for name in relay::NAMES
-                .into_iter()
-                .chain([public_address::NAME, light::NAME])
-                .chain(streams::NAMES)
-                .chain(connections::NAMES)
-            {
-                peers.remove(name);
-            }
-            if let Some(DeValue::Array(contacts)) = peers.get_mut("contact").map(Spanned::get_mut) {
-                let is_url = |contact: &Spanned<DeValue>| {
-                    contact.get_ref().as_str().is_some_and(WebAddress::looks_like_url)
-                };
-                *contacts = contacts.iter().filter(|contact| !is_url(contact)).cloned().collect();
-            }
-        }
-        if let Some(DeValue::Table(content)) =
-            table.get_mut().get_mut("content").map(Spanned::get_mut)
-        {
-            for name in Features::CONTENT_NAMES {
-                content.remove(*name);
-            }
-        }
-        if let Some(DeValue::Table(transfer)) =
-            table.get_mut().get_mut("transfer").map(Spanned::get_mut)
-        {
-            transfer.remove(public::TRANSFER_PAGES_SETTING);
-        }
-        for section in ["rules", "overrides"] {
-            table.get_mut().remove(section);
-        }
-        let config = Config::deserialize(toml::Deserializer::from(table)).map_err(refused)?;
-        PublicAddress::parse_from_config(text).map_err(refused)?;
-        relay::RelaySettings::parse(text).map_err(refused)?;
-        streams::StreamSettings::parse(text).map_err(refused)?;
-        connections::ConnectionSettings::parse(text).map_err(refused)?;
-        light::parse(text).map_err(refused)?;
-        PublicSettings::parse(text).map_err(refused)?;
-        Features::check_settings(text).map_err(refused)?;
-        http_names::parse(text).map_err(refused)?;
-        home_network::parse(text).map_err(refused)?;
-        upstream_order::parse(text).map_err(refused)?;
-        dnssec::parse(text).map_err(refused)?;
-        config.find_contradiction(&places).map_or(Ok(Config { rules, overrides, ..config }), fault)
     }
 
     /// The first contradiction between settings, with its place in the text.
-    fn find_contradiction(&self, places: &SettingSpans) -> Option<(usize, String)> {
+    fn find_contradiction(&self, places: &SettingPlaces) -> Option<(usize, String)> {
+        let place = |setting: &str| places.get(setting).copied().unwrap_or(0);
         if self.data_dir.as_ref().is_some_and(|dir| dir.as_os_str().is_empty()) {
             let message = "`data-dir` is empty. Name a directory, or remove the line";
-            return Some((span_start(&places.data_dir), message.to_owned()));
+            return Some((place("data-dir"), message.to_owned()));
         }
-        let lists = [
-            (&self.dns, &places.dns),
-            (&self.dot, &places.dot),
-            (&self.doh, &places.doh),
-            (&self.doq, &places.doq),
-        ];
-        for (list, place) in lists {
+        let lists =
+            [(&self.dns, "dns"), (&self.dot, "dot"), (&self.doh, "doh"), (&self.doq, "doq")];
+        for (list, setting) in lists {
             // For port 0 the system chooses a free port each time.
             let twice = list
                 .iter()
@@ -360,22 +319,22 @@ impl Config {
                 .find(|(n, address)| address.port() != 0 && list[..*n].contains(address));
             if let Some((_, address)) = twice {
                 let message = format!("{address} is listed twice. Remove the duplicate");
-                return Some((span_start(place), message));
+                return Some((place(setting), message));
             }
         }
         match (&self.tls_cert, &self.tls_key) {
             (Some(_), None) => {
                 let message = "`tls-cert` needs a key. Name its file in `tls-key`";
-                return Some((span_start(&places.tls_cert), message.to_owned()));
+                return Some((place("tls-cert"), message.to_owned()));
             }
             (None, Some(_)) => {
                 let message = "`tls-key` needs a certificate. Name its file in `tls-cert`";
-                return Some((span_start(&places.tls_key), message.to_owned()));
+                return Some((place("tls-key"), message.to_owned()));
             }
             _ => {}
         }
         if let Some(message) = self.transfer.contradiction() {
-            return Some((span_start(&places.transfer), message));
+            return Some((place("transfer"), message));
         }
         let itself = self.upstreams.iter().find(|upstream| {
             system_dns::refusal(upstream.address, &self.dns) == Some(Reason::Itself)
@@ -383,7 +342,7 @@ impl Config {
         let message = format!(
             "the upstream {itself} is djdns itself, because `dns` has the same address\nName another resolver"
         );
-        Some((span_start(&places.upstreams), message))
+        Some((place("upstreams"), message))
     }
 }
 
@@ -410,23 +369,15 @@ pub(crate) fn data_dir_despite_errors(
     Some(paths::resolve(file.parent()?, &dir, env))
 }
 
-/// The places of settings in the text.
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "kebab-case")]
-struct SettingSpans {
-    data_dir: Option<Spanned<IgnoredAny>>,
-    dns: Option<Spanned<IgnoredAny>>,
-    dot: Option<Spanned<IgnoredAny>>,
-    doh: Option<Spanned<IgnoredAny>>,
-    doq: Option<Spanned<IgnoredAny>>,
-    tls_cert: Option<Spanned<IgnoredAny>>,
-    tls_key: Option<Spanned<IgnoredAny>>,
-    upstreams: Option<Spanned<IgnoredAny>>,
-    transfer: Option<Spanned<IgnoredAny>>,
-}
+/// Where the value of each top-level setting or section begins in the text.
+type SettingPlaces = BTreeMap<String, usize>;
 
-fn span_start(place: &Option<Spanned<IgnoredAny>>) -> usize {
-    place.as_ref().map_or(0, |value| value.span().start)
+/// Moves settings out of a table, if there is one. They keep their places in the text.
+fn take_settings<'t>(table: Option<&mut DeTable<'t>>, names: &[&str]) -> toml::Deserializer<'t> {
+    let taken: DeTable<'t> = table.map_or_default(|table| {
+        names.iter().filter_map(|name| table.remove_entry(*name)).collect()
+    });
+    Spanned::new(0..0, taken).into()
 }
 
 /// The line of a place in a text, counted from 1.
@@ -492,7 +443,10 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::config::peers::{Lan, PeerListen};
+    use crate::{
+        config::peers::{Lan, PeerListen},
+        limits,
+    };
 
     #[test]
     fn errors_are_reported_with_their_line() {
@@ -561,6 +515,25 @@ mod tests {
     }
 
     #[test]
+    fn plain_choices_are_fields_with_errors_by_line() {
+        let text =
+            "upstream-order = 'listed'\nnetwork-resolver = true\n[peers]\nlight-copies = false";
+        let config = Config::parse(text).unwrap();
+        assert_eq!(config.upstream_order, Some(UpstreamOrder::Listed));
+        assert_eq!((config.network_resolver, config.peers.light_copies), (Some(true), Some(false)));
+
+        for (text, expect) in [
+            ("\nupstream-order = 'strict'", "\"fastest\" or \"listed\""),
+            ("\nnetwork-resolver = 'yes'", "expected true or false"),
+            ("[peers]\nlight-copies = 'no'", "expected true or false"),
+            ("[peers]\nlight-copie = false", "`light-copies`"),
+        ] {
+            let (line, message) = Config::parse(text).unwrap_err();
+            assert!(line == 2 && message.contains(expect), "{text}: line {line}: {message}");
+        }
+    }
+
+    #[test]
     fn the_example_is_valid_and_has_the_defaults() {
         let example = Config::parse(EXAMPLE).unwrap();
         let http = Some(HttpListen::default());
@@ -568,16 +541,34 @@ mod tests {
         let lan = Some(Lan::Both);
         let port_mapping = Some(true);
         let dht = Some(dht::DhtListen::At(dht::USUAL));
-        let peers = Peers { listen, lan, port_mapping, dht, ..Peers::default() };
         let size = |bytes| Some(size::Size(bytes));
+        let peers = Peers {
+            listen,
+            lan,
+            port_mapping,
+            dht,
+            light_copies: Some(true),
+            udp: Some(true),
+            max_inbound: (limits::PEERS_MAX as i64).try_into().ok(),
+            relay: Some(true),
+            relay_rate: size(limits::RELAY_RATE),
+            relay_pair_rate: size(limits::RELAY_PAIR_RATE),
+            relay_stranger_rate: size(limits::RELAY_STRANGER_RATE),
+            relay_stranger_pair_rate: size(limits::RELAY_STRANGER_PAIR_RATE),
+            relay_stranger_daily: size(limits::RELAY_STRANGER_DAILY_BYTES),
+            ..Peers::default()
+        };
         let content = content::Content {
             listen: Some(HttpListen::At(content::USUAL)),
-            max_size: size(crate::limits::CONTENT_STORE_BYTES),
+            max_size: size(limits::CONTENT_STORE_BYTES),
             upload: size(0),
             download: size(0),
             argument: None,
         };
-        let said = Config { hosts: Some(true), http, peers, content, ..Config::default() };
+        // The features test their own defaults.
+        let features = example.features.clone();
+        let said =
+            Config { hosts: Some(true), http, peers, content, features, ..Config::default() };
         assert_eq!(example, said);
         // A commented setting has a name, ` = ` and a value.
         let line = |line: &'static str| match line.strip_prefix("# ") {

@@ -29,8 +29,7 @@ use crate::{
         content::Content,
         door::HttpListen,
         peers::{Contact, PeerListen},
-        public_address::{PublicAddress, PublicAddressSetting},
-        relay::RelaySettings,
+        public_address::PublicAddress,
         streams::StreamSettings,
     },
     control::server::{self, Session},
@@ -103,12 +102,18 @@ pub struct ServeOptions {
     pub upstreams: Vec<Upstream>,
     /// The address for HTTP.
     pub http: HttpListen,
+    /// The value of `--web`, which replaces the setting.
+    pub web: Option<HttpListen>,
     /// The addresses for peers.
     pub listen: PeerListen,
+    /// The value of `--public-address`, which replaces the setting.
+    pub(crate) public_address: Option<PublicAddress>,
     /// Peers to connect to, besides those of `config` and those found automatically.
     pub peers: Vec<Contact>,
     /// The configuration. Its `dns` is already part of the field `dns`.
     pub config: Config,
+    /// Whether a service manager runs the daemon, which then keeps its last good configuration.
+    pub is_service: bool,
     /// Prints nothing on standard output.
     pub quiet: bool,
     /// The newest log lines, for `djdns logs`.
@@ -142,7 +147,7 @@ impl Startup {
     }
 }
 
-/// Serves the node until SIGINT or SIGTERM, on the sockets that [`sockets::open`] bound.
+/// Serves the node until SIGINT or SIGTERM, on the sockets that [`sockets::bind_all`] bound.
 ///
 /// # Errors
 /// When the sockets cannot be served, or the control socket cannot be made.
@@ -150,7 +155,6 @@ pub(crate) fn serve_until_shutdown(
     node: &Arc<Node>,
     mut bound: BoundSockets,
     options: &ServeOptions,
-    public_address: PublicAddressSetting,
     console: http::ConsoleHook,
     Startup { runtime, hangup, daemon: slot }: Startup,
 ) -> anyhow::Result<()> {
@@ -167,13 +171,7 @@ pub(crate) fn serve_until_shutdown(
     let shared_runtime = SharedRuntime::start().context("starting the shared runtime")?;
     let shared = shared_runtime.spawner();
     let network = NetworkChanges::subscribe(shared);
-    let mut setup = PeerSetup::new(
-        node,
-        &mut bound,
-        options,
-        public_address.effective_value(),
-        network.clone(),
-    );
+    let mut setup = PeerSetup::new(node, &mut bound, options, network.clone());
     let may_fetch = setup.is_some();
     if setup.as_ref().is_some_and(PeerSetup::has_known_peers) {
         node.start_seal_delay();
@@ -203,7 +201,6 @@ pub(crate) fn serve_until_shutdown(
             &web_addresses,
             certificate.clone(),
         )?);
-        config.set_public_address(public_address);
         routes::watch_routes(config.clone(), network.clone(), shared);
         let forward = config.forward.clone();
         let resolver = Arc::new(forward.clone());
@@ -424,7 +421,6 @@ impl PeerSetup {
         node: &Node,
         bound: &mut BoundSockets,
         options: &ServeOptions,
-        public_address: Option<PublicAddress>,
         network_changes: NetworkChanges,
     ) -> Option<PeerSetup> {
         let sockets = std::mem::take(&mut bound.peers);
@@ -433,10 +429,8 @@ impl PeerSetup {
         }
         let Config { peers: chosen, content, .. } = &options.config;
         let content = content.clone();
-        // A file that has become invalid since it was read allows no relaying.
-        let relay = RelaySettings::load(&options.config).ok().and_then(|relay| relay.limits());
-        let streams = StreamSettings::load(&options.config).unwrap_or_default();
-        let connections = ConnectionSettings::load(&options.config).unwrap_or_default();
+        let public_address =
+            options.public_address.as_ref().or(chosen.public_address.as_ref()).cloned();
         let options = peers::PeersOptions {
             contacts: live_config::merge_configured_peers(&options.peers, &options.config),
             lan: chosen.lan.unwrap_or_default(),
@@ -454,9 +448,9 @@ impl PeerSetup {
             options,
             public_address,
             content,
-            relay,
-            streams,
-            connections,
+            relay: chosen.relay_limits(),
+            streams: chosen.streams(),
+            connections: chosen.connections(),
             network_changes,
         })
     }

@@ -25,7 +25,7 @@ use crate::{
         door::HttpListen,
         errors, last_good,
         peers::{Contact, Listen, PeerListen},
-        public_address::{PublicAddress, PublicAddressSetting},
+        public_address::PublicAddress,
     },
     console::server::read_only,
     daemon,
@@ -356,8 +356,6 @@ impl ServeCommand {
 
         config.content.argument = listeners.content;
         config.peers.dht_arguments = DhtArguments { door: self.dht, nodes: self.dht_bootstrap };
-        let configured = PublicAddress::load(&config).map_err(ClientError::refused)?;
-        let public_address = PublicAddressSetting { argument: self.public_address, configured };
         let mut dns = if self.dns.is_empty() { config.dns.clone() } else { self.dns };
         if self.service.is_some() {
             Features::add_service_addresses(&mut dns, &ports.port_53);
@@ -377,10 +375,22 @@ impl ServeCommand {
         let listen = listeners.peers.unwrap_or_default();
         let peers = self.peers;
         let recent = context.recent.clone();
-        let options =
-            ServeOptions { dns, encrypted, upstreams, http, listen, peers, config, quiet, recent };
+        let options = ServeOptions {
+            dns,
+            encrypted,
+            upstreams,
+            http,
+            web: self.web,
+            listen,
+            public_address: self.public_address,
+            peers,
+            config,
+            is_service,
+            quiet,
+            recent,
+        };
         // Sockets come first: opening them drops privileges, and threads inherit those of their parent.
-        let bound = sockets::bind_all(&options, self.web, &mut ports)?;
+        let bound = sockets::bind_all(&options, &mut ports)?;
         let _log = log_output::start_thread().map_err(anyhow::Error::from)?;
         let startup = Startup::begin()?;
         let node = {
@@ -408,13 +418,6 @@ impl ServeCommand {
             Features::serve_for_service(&node, startup.daemon.clone(), &bound.dns_addresses(), dir)
         };
         let _service = self.service.map(start).transpose().map_err(anyhow::Error::from)?;
-        Ok(daemon::serve_until_shutdown(
-            &node,
-            bound,
-            &options,
-            public_address,
-            read_only::serve_path,
-            startup,
-        )?)
+        Ok(daemon::serve_until_shutdown(&node, bound, &options, read_only::serve_path, startup)?)
     }
 }

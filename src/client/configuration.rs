@@ -15,16 +15,12 @@ use super::{
 use crate::{
     clock,
     config::{
-        self,
-        connections::ConnectionSettings,
-        content,
+        self, content,
         dht::{self, DhtListen},
         door::HttpListen,
-        public_address::PublicAddress,
-        relay::RelaySettings,
         settings::{Origin, Settings},
         size::{Size, size_words},
-        streams::{StreamEndpointSetting, StreamSettings},
+        streams::StreamEndpointSetting,
         system_dns,
         transfer::KeyName,
     },
@@ -33,7 +29,7 @@ use crate::{
         ports::{self, FallbackPorts, ListenerAddresses},
     },
     limits::CONTENT_STORE_BYTES,
-    node::hooks::{self, FeatureSettings},
+    node::hooks::FeatureSettings,
     store::files::PORTS,
     util::plural::to_strings,
 };
@@ -184,9 +180,7 @@ fn build_effective_config(
         true => ["127.0.0.1:53", "[::1]:53"].iter().filter_map(|text| text.parse().ok()).collect(),
         false => config.dns.clone(),
     };
-    let consent = config::home_network::load(config).unwrap_or_default();
-    let mut settings = Settings::read(config, &[], root, &own);
-    settings.set_network_consent(consent);
+    let settings = Settings::read(config, &[], root, &own);
     let origin = |origin: bool| if origin { config.origin() } else { Origin::Default };
     let mut rows = Vec::new();
     let mut row = |setting: &str, value: Vec<String>, from: &dyn std::fmt::Display| {
@@ -206,13 +200,15 @@ fn build_effective_config(
     }
     row("allow", to_strings(&config.allow), &origin(!config.allow.is_empty()));
     row("upstreams", to_strings(settings.upstreams.usual()), &settings.upstreams_from);
-    let order = config::upstream_order::load(config).unwrap_or_default();
-    settings.set_upstream_order(order);
     let word = settings.upstreams.order.config_value().to_owned();
-    row(config::upstream_order::NAME, vec![word], &origin(order.is_some()));
+    row("upstream-order", vec![word], &origin(config.upstream_order.is_some()));
     let may_ask = settings.upstreams.may_use_network_resolver().to_string();
-    row(config::home_network::NAME, vec![may_ask], &origin(consent.is_some()));
-    row("trust-ad", vec![config.trust_ad.to_string()], &origin(config.trust_ad));
+    row("network-resolver", vec![may_ask], &origin(config.network_resolver.is_some()));
+    row(
+        "trust-ad",
+        vec![config.trust_ad.unwrap_or(false).to_string()],
+        &origin(config.trust_ad.is_some()),
+    );
     for setting in config::dnssec::setting_rows(config) {
         row(&setting.name, setting.value, &origin(setting.is_set));
     }
@@ -220,10 +216,9 @@ fn build_effective_config(
         let servers = settings.upstreams.for_name(suffix.0.wire());
         row(&format!("rules.\"{}\"", suffix.0), to_strings(servers), &config.origin());
     }
-    let public_settings = config::public::PublicSettings::load(config).unwrap_or_default();
-    for (page, servers) in &config.public {
-        row(&format!("public.\"{}\"", page.0), to_strings(&servers.0), &config.origin());
-        for setting in public_settings.soa_rows(page) {
+    for (page, domain) in &config.public {
+        row(&format!("public.\"{}\"", page.0), to_strings(&domain.servers.0), &config.origin());
+        for setting in domain.soa_rows(page) {
             row(&setting.name, setting.value, &config.origin());
         }
     }
@@ -235,18 +230,17 @@ fn build_effective_config(
     let allowed = config.allow_tld.iter().map(|tld| tld.0.to_string()).collect();
     row("allow-tld", allowed, &origin(!config.allow_tld.is_empty()));
     row("http", vec![config.http.unwrap_or_default().to_string()], &origin(config.http.is_some()));
-    let names = config::http_names::load(config).unwrap_or_default();
+    let names = &config.http_names;
     row(config::http_names::NAME, names.clone(), &origin(!names.is_empty()));
-    let of_features = hooks::Settings::load(config).unwrap_or_default();
-    for setting in of_features.top_level_rows(config) {
+    for setting in config.features.top_level_rows(config) {
         row(&setting.name, setting.value, &origin(setting.is_set));
     }
     row("query-log", vec![config.query_log.to_string()], &origin(config.query_log));
     let peers = &config.peers;
     let listen = peers.listen.clone().unwrap_or_default();
     row("peers.listen", vec![listen.to_string()], &origin(peers.listen.is_some()));
-    let streams = StreamSettings::load(config).unwrap_or_default();
-    let contacts = [to_strings(&peers.contact), to_strings(streams.contacts())].concat();
+    let streams = peers.streams();
+    let contacts = [to_strings(peers.node_contacts()), to_strings(streams.contacts())].concat();
     row("peers.contact", contacts.clone(), &origin(!contacts.is_empty()));
     row("peers.lan", vec![peers.lan.unwrap_or_default().to_string()], &origin(peers.lan.is_some()));
     let port_mapping = vec![peers.port_mapping.unwrap_or(true).to_string()];
@@ -255,17 +249,19 @@ fn build_effective_config(
     row("peers.dht", vec![dht], &origin(peers.dht.is_some()));
     let first = &peers.dht_bootstrap;
     row("peers.dht-bootstrap", to_strings(first), &origin(!first.is_empty()));
-    let public = PublicAddress::load(config).ok().flatten();
+    let public = &peers.public_address;
     row("peers.public-address", to_strings(public.as_slice()), &origin(public.is_some()));
-    let light = config::light::load(config).unwrap_or_default();
-    row("peers.light-copies", vec![light.unwrap_or(true).to_string()], &origin(light.is_some()));
-    let relay = RelaySettings::load(config).unwrap_or_default();
+    row(
+        "peers.light-copies",
+        vec![peers.allows_light_copies().to_string()],
+        &origin(peers.light_copies.is_some()),
+    );
     row(
         "peers.relay",
-        vec![relay.relay.unwrap_or(true).to_string()],
-        &origin(relay.relay.is_some()),
+        vec![peers.relay.unwrap_or(true).to_string()],
+        &origin(peers.relay.is_some()),
     );
-    for (name, bytes, is_set) in relay.limit_values() {
+    for (name, bytes, is_set) in peers.relay_limit_values() {
         let size = (bytes > 0).then(|| size_words(bytes));
         row(&format!("peers.{name}"), size.into_iter().collect(), &origin(is_set));
     }
@@ -281,7 +277,7 @@ fn build_effective_config(
         to_strings(streams.listen_address().as_slice()),
         &origin(streams.web_listen.is_some()),
     );
-    let connections = ConnectionSettings::load(config).unwrap_or_default();
+    let connections = peers.connections();
     row("peers.udp", vec![connections.has_udp().to_string()], &origin(connections.udp.is_some()));
     row(
         "peers.max-inbound",
@@ -301,7 +297,7 @@ fn build_effective_config(
         let size = size.filter(|size| size.0 > 0).map(|size| size_words(size.0));
         row(setting, size.into_iter().collect(), &origin(set.is_some()));
     }
-    for setting in of_features.content_rows() {
+    for setting in config.features.content_rows() {
         row(&setting.name, setting.value, &origin(setting.is_set));
     }
     let transfer = &config.transfer;
@@ -314,7 +310,7 @@ fn build_effective_config(
     row("transfer.secret-file", secret, &origin(transfer.secret_file.is_some()));
     row("transfer.allow", to_strings(&transfer.allow), &origin(!transfer.allow.is_empty()));
     row("transfer.notify", to_strings(&transfer.notify), &origin(!transfer.notify.is_empty()));
-    let pages = public_settings.pages_row();
+    let pages = config.transfer_pages_row();
     row(&pages.name, pages.value, &origin(pages.is_set));
     let mut notes = Vec::new();
     match &settings.nobody {

@@ -33,7 +33,7 @@ use crate::{
     key::PublicKey,
     limits::{BEACON_RECORD_LETTERS, CONTROL_SILENCE, PEERS_PORT},
     node,
-    node::{Node, hooks, hooks::FeatureSettings},
+    node::{Node, hooks::FeatureSettings},
     os::{path_error, privileges, users},
     store::StoreError,
     text::error::client::OLDER_DAEMON_MESSAGE,
@@ -524,7 +524,7 @@ impl Client {
     fn open_in_process_session(&self, node: &Arc<Node>) -> NodeConnection {
         if let Ok(config) = self.config() {
             node.set_content_max(config.content.bytes_max());
-            hooks::Settings::load(&config).unwrap_or_default().apply(node);
+            config.features.apply(node);
         }
         for notice in node.notices_except_damage() {
             self.show_hint(notice);

@@ -1,22 +1,16 @@
 //! The settings `udp` and `max-inbound` of `[peers]`.
-//!
-//! They are read separately from [`Config`], whose fields are part of the library's released interface.
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError};
 use crate::limits::PEERS_MAX;
 
-pub(super) const NAMES: [&str; 2] = ["udp", "max-inbound"];
-
-#[derive(Clone, Copy, Default, Deserialize)]
-#[serde(default, rename_all = "kebab-case")]
+#[derive(Clone, Copy, Default)]
 pub(crate) struct ConnectionSettings {
     pub udp: Option<bool>,
     pub max_inbound: Option<InboundLimit>,
 }
 
-#[derive(Clone, Copy, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "i64")]
 pub(crate) struct InboundLimit(usize);
 
@@ -32,19 +26,6 @@ impl TryFrom<i64> for InboundLimit {
 }
 
 impl ConnectionSettings {
-    pub(crate) fn load(config: &Config) -> Result<ConnectionSettings, ConfigError> {
-        config.load_settings(ConnectionSettings::parse)
-    }
-
-    pub(super) fn parse(text: &str) -> Result<ConnectionSettings, toml::de::Error> {
-        #[derive(Deserialize)]
-        struct File {
-            #[serde(default)]
-            peers: ConnectionSettings,
-        }
-        toml::from_str::<File>(text).map(|file| file.peers)
-    }
-
     pub(crate) fn has_udp(self) -> bool {
         self.udp.unwrap_or(true)
     }

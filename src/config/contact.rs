@@ -6,8 +6,6 @@ use std::{
     str::FromStr,
 };
 
-use serde::{Deserialize, Deserializer, de};
-
 use crate::{
     beacon::{Code, CodeRefusal},
     limits::PEERS_PORT,
@@ -92,11 +90,5 @@ impl fmt::Display for Contact {
             Contact::Host(name, port) => write!(f, "{name}:{port}"),
             Contact::Code(code) => code.fmt(f),
         }
-    }
-}
-
-impl<'de> Deserialize<'de> for Contact {
-    fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<Contact, D::Error> {
-        String::deserialize(reader)?.parse().map_err(de::Error::custom)
     }
 }

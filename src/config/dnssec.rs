@@ -1,15 +1,10 @@
 //! The settings `dnssec`, `dnssec-exempt` and `trust-anchor-file`, which control validation.
-//!
-//! They are read separately from [`Config`], whose fields are part of the library's released interface.
 
-use std::{
-    io,
-    path::{Path, PathBuf},
-};
+use std::{io, path::Path};
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, Environment, SettingRow, file, source::ConfigSource};
+use super::{Config, ConfigError, Environment, SettingRow, file};
 use crate::{
     clock,
     dns::forward::dnssec::ValidationSettings,
@@ -18,22 +13,12 @@ use crate::{
 };
 
 const TRUST_ANCHOR_SETTING: &str = "trust-anchor-file";
-pub(crate) const NAMES: [&str; 3] = ["dnssec", "dnssec-exempt", TRUST_ANCHOR_SETTING];
-
-/// The settings as they are written.
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) struct RawDnssecSettings {
-    dnssec: Option<bool>,
-    #[serde(default)]
-    dnssec_exempt: Vec<ExemptDomain>,
-    trust_anchor_file: Option<PathBuf>,
-}
+const NAMES: [&str; 3] = ["dnssec", "dnssec-exempt", TRUST_ANCHOR_SETTING];
 
 /// A domain other than the root, without patterns.
-#[derive(Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-struct ExemptDomain(Name);
+pub(crate) struct ExemptDomain(Name);
 
 impl TryFrom<String> for ExemptDomain {
     type Error = String;
@@ -53,41 +38,29 @@ impl TryFrom<String> for ExemptDomain {
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<RawDnssecSettings, toml::de::Error> {
-    toml::from_str(text)
-}
-
-/// Reads the settings and the trust anchors. `None` if validation is off.
+/// Reads the trust anchors. `None` if validation is off.
 pub(crate) fn load(
     config: &Config,
     env: Environment<'_>,
 ) -> Result<Option<ValidationSettings>, ConfigError> {
-    load_from_source(&ConfigSource::read(config.file.as_deref(), env)?, env)
-}
-
-/// [`load`], for a text that need not be in its file yet.
-pub(super) fn load_from_source(
-    source: &ConfigSource,
-    env: Environment<'_>,
-) -> Result<Option<ValidationSettings>, ConfigError> {
-    let written = source.parse(parse)?;
-    if written.dnssec != Some(true) {
+    if config.dnssec != Some(true) {
         return Ok(None);
     }
 
-    let path = written
+    let path = config
         .trust_anchor_file
-        .map(|named| source.resolve_path(TRUST_ANCHOR_SETTING, &named, env));
+        .as_ref()
+        .map(|named| config.source.resolve_path(TRUST_ANCHOR_SETTING, named, env));
     let mut validation = read_anchors(path.as_deref()).map_err(|error| {
         let message = format!(
             "the trust anchor file {} cannot be used: {error}\n\
              Name a file with DS or DNSKEY records, or remove the line to use the built-in keys",
             path.clone().unwrap_or_default().display()
         );
-        source.error_for_setting(TRUST_ANCHOR_SETTING, message)
+        config.source.error_for_setting(TRUST_ANCHOR_SETTING, message)
     })?;
 
-    for ExemptDomain(domain) in &written.dnssec_exempt {
+    for ExemptDomain(domain) in &config.dnssec_exempt {
         validation.exempt_domain(domain);
     }
     Ok(Some(validation))
@@ -101,10 +74,9 @@ fn read_anchors(path: Option<&Path>) -> io::Result<ValidationSettings> {
 
 /// The rows of `djdns config show`.
 pub(crate) fn setting_rows(config: &Config) -> [SettingRow; 3] {
-    let RawDnssecSettings { dnssec, dnssec_exempt, trust_anchor_file } =
-        config.load_settings(parse).unwrap_or_default();
+    let Config { dnssec, dnssec_exempt, trust_anchor_file, .. } = config;
     let domains: Vec<String> = dnssec_exempt.iter().map(|domain| domain.0.to_host()).collect();
-    let path = trust_anchor_file.map(|path| path.display().to_string());
+    let path = trust_anchor_file.as_ref().map(|path| path.display().to_string());
 
     let [switch, exempt, anchors] = NAMES.map(str::to_owned);
     [
@@ -144,7 +116,7 @@ mod tests {
 
     #[test]
     fn only_plain_domains_can_be_exempt() {
-        let read = |domain: &str| parse(&format!("dnssec-exempt = [\"{domain}\"]"));
+        let read = |domain: &str| Config::parse(&format!("dnssec-exempt = [\"{domain}\"]"));
 
         assert_eq!(read("Bücher.org.").unwrap().dnssec_exempt[0].0.to_host(), "xn--bcher-kva.org");
         for domain in [".", "", "*.example.org", "~example.org", "https://example.org"] {

@@ -15,9 +15,8 @@ pub(crate) fn load_unsaved_text(
     let overrides = variables::list_set_variables(env);
     let env = |name: &str| env(name).filter(|_| overrides.iter().all(|(set, _)| set != name));
 
-    let source = ConfigSource::with_text(Some(file), text.to_owned());
-    let config = source.parse_config(&env)?;
-    config.check_exposure_in_source(&source)?;
-    dnssec::load_from_source(&source, &env)?;
+    let config = ConfigSource::with_text(Some(file), text.to_owned()).into_config(&env)?;
+    config.check_reach()?;
+    dnssec::load(&config, &env)?;
     Ok(config)
 }

@@ -42,9 +42,24 @@ const BOOLEAN_SETTINGS: [&str; 5] =
 pub(super) const SECTIONS: [&str; 7] =
     ["peers", "content", "gateway", "transfer", "public", "rules", "overrides"];
 
-/// The settings of `[peers]`.
+/// The common settings of `[peers]`. They are recognised in a section of names, too.
 const PEERS_SETTINGS: [&str; 7] =
     ["listen", "contact", "lan", "port-mapping", "public-address", "dht", "dht-bootstrap"];
+
+const RARE_PEERS_SETTINGS: [&str; 12] = [
+    "relay",
+    "relay-rate",
+    "relay-pair-rate",
+    "relay-stranger-rate",
+    "relay-stranger-pair-rate",
+    "relay-stranger-daily",
+    "proxy",
+    "web-address",
+    "web-listen",
+    "udp",
+    "max-inbound",
+    "light-copies",
+];
 
 /// The settings of `[transfer]`.
 const TRANSFER_SETTINGS: [&str; 6] =
@@ -56,17 +71,7 @@ const CONTENT_SETTINGS: [&str; 4] = ["listen", "max-size", "upload", "download"]
 /// The sections that have settings, each with the names of its settings.
 pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
     [
-        (
-            "peers",
-            [
-                &PEERS_SETTINGS[..],
-                &super::relay::NAMES,
-                &super::streams::NAMES,
-                &super::connections::NAMES,
-                &[super::light::NAME],
-            ]
-            .concat(),
-        ),
+        ("peers", [&PEERS_SETTINGS[..], &RARE_PEERS_SETTINGS].concat()),
         ("content", [&CONTENT_SETTINGS[..], Features::CONTENT_NAMES].concat()),
         ("gateway", Features::GATEWAY_NAMES.to_vec()),
         ("transfer", TRANSFER_SETTINGS.to_vec()),

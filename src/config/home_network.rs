@@ -1,6 +1,4 @@
-//! Reads what the current network announces, and the setting `network-resolver`, which allows or forbids queries to its resolver.
-//!
-//! The setting is read separately from [`Config`], whose fields are part of the library's released interface.
+//! Reads what the current network announces.
 
 use std::{
     collections::BTreeSet,
@@ -8,32 +6,13 @@ use std::{
     path::Path,
 };
 
-use serde::Deserialize;
-
-use super::{Config, ConfigError, system_dns};
+use super::system_dns;
 use crate::{
     dns::{Upstream, forward::home::is_home_domain, special, upstream::home_network::HomeNetwork},
     os::platform::Platform,
     page::name::Name,
     util::collect::CollectTree as _,
 };
-
-pub(crate) const NAME: &str = "network-resolver";
-
-#[derive(Deserialize)]
-#[serde(rename_all = "kebab-case")]
-struct NetworkResolverFile {
-    network_resolver: Option<bool>,
-}
-
-/// Reads the setting. `None` if it is not written: the resolver is then asked unless an upstream is encrypted.
-pub(crate) fn load(config: &Config) -> Result<Option<bool>, ConfigError> {
-    config.load_settings(parse)
-}
-
-pub(super) fn parse(text: &str) -> Result<Option<bool>, toml::de::Error> {
-    toml::from_str::<NetworkResolverFile>(text).map(|file| file.network_resolver)
-}
 
 /// The IPv6 subnets of this machine's interfaces, each as its first 64 bits.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -161,13 +140,5 @@ mod tests {
             ("/run/systemd/resolve/resolv.conf", "nameserver 192.0.2.1\nnameserver 10.0.0.1\n"),
         ];
         assert_eq!(to_strings(&read_with(&files, "127.0.0.1:53").resolvers), ["10.0.0.1"]);
-    }
-
-    #[test]
-    fn the_setting_is_true_or_false() {
-        assert_eq!(parse("").unwrap(), None);
-        assert_eq!(parse("network-resolver = true").unwrap(), Some(true));
-        assert!(Config::parse("network-resolver = false").is_ok());
-        assert_eq!(Config::parse("\nnetwork-resolver = \"yes\"").unwrap_err().0, 2);
     }
 }

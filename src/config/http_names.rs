@@ -1,23 +1,13 @@
 //! The setting `http-names`: the host names under which reverse proxies pass requests to the HTTP servers.
-//!
-//! It is read separately from [`Config`], whose fields are part of the library's released interface.
 
 use std::net::IpAddr;
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 
-use super::{Config, ConfigError};
 use crate::page::name;
 
 /// The name of the setting.
 pub(crate) const NAME: &str = "http-names";
-
-#[derive(Deserialize)]
-#[serde(rename_all = "kebab-case")]
-struct HttpNamesFile {
-    #[serde(default)]
-    http_names: Vec<HostName>,
-}
 
 /// A host as the Host header has it, in lower case and without a port.
 #[derive(Deserialize)]
@@ -47,25 +37,22 @@ impl TryFrom<String> for HostName {
     }
 }
 
-/// Reads the names from the file of a configuration.
-pub(crate) fn load(config: &Config) -> Result<Vec<String>, ConfigError> {
-    config.load_settings(parse)
-}
-
-pub(super) fn parse(text: &str) -> Result<Vec<String>, toml::de::Error> {
-    let file: HttpNamesFile = toml::from_str(text)?;
-    Ok(file.http_names.into_iter().map(|name| name.0).collect())
+pub(super) fn deserialize<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<String>, D::Error> {
+    Ok(Vec::<HostName>::deserialize(reader)?.into_iter().map(|name| name.0).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::Config;
 
     #[test]
     fn names_are_read_as_browsers_send_them() {
         let text = "http-names = [\"DNS.example.org.\", \"bücher.lan\", \"2001:DB8::1\"]";
-        Config::parse(text).unwrap();
-        assert_eq!(parse(text).unwrap(), ["dns.example.org", "xn--bcher-kva.lan", "[2001:db8::1]"]);
+        assert_eq!(
+            Config::parse(text).unwrap().http_names,
+            ["dns.example.org", "xn--bcher-kva.lan", "[2001:db8::1]"]
+        );
         for wrong in ["https://a.example", "a.example:443", "*.example", "a.example/dns", "", "a,b"]
         {
             let (line, message) = Config::parse(&format!("\n{NAME} = [\"{wrong}\"]")).unwrap_err();

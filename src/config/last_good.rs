@@ -6,13 +6,11 @@
 //! that cannot be used. It does not help against a mistake in a variable. If the file was deleted from its default place, the defaults
 //! apply instead of the copy.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::{
-    Config, ConfigError, Environment, dnssec,
-    fallback::{self, LastGoodFallback},
-    file, find_file, non_empty_var,
-    source::ConfigSource,
+    Config, ConfigError, Environment, dnssec, file, find_file, non_empty_var,
+    source::{ConfigSource, LastGoodFallback},
 };
 use crate::{
     api::problem::ConfigFault,
@@ -22,12 +20,24 @@ use crate::{
 /// The name of the copy in the data directory.
 const COPY_FILE_NAME: &str = "last-good.toml";
 
+impl Config {
+    /// The fault of the original, if this configuration comes from the copy.
+    pub(crate) fn original_file_fault(&self) -> Option<ConfigFault> {
+        self.source.fallback.as_ref().map(|fallback| fallback.fault.clone())
+    }
+
+    /// The file to give to [`Config::load`] for a reload. It is never the copy.
+    pub(crate) fn file_to_reload(&self) -> Option<PathBuf> {
+        self.source.fallback.as_ref().map_or(&self.file, |fallback| &fallback.named).clone()
+    }
+}
+
 /// Whether systemd runs this process.
 pub(crate) fn has_service_manager(env: Environment<'_>) -> bool {
     non_empty_var(env, "NOTIFY_SOCKET").is_some()
 }
 
-/// [`Config::load`] for a daemon that a service manager runs. It falls back to the copy, which [`save`] keeps from now on.
+/// [`Config::load`] for a daemon that a service manager runs. It falls back to the copy, which [`save`] keeps.
 ///
 /// # Errors
 /// The error of the file, if there is no usable copy.
@@ -37,8 +47,6 @@ pub(crate) fn load_with_fallback(
     env: Environment<'_>,
 ) -> Result<Config, ConfigError> {
     let copy = data_dir.join(COPY_FILE_NAME);
-    fallback::register_copy(&copy, None);
-
     let loaded = Config::load(file, env);
     let fault = match &loaded {
         Ok(config) => check_usable(config, env).err(),
@@ -52,14 +60,9 @@ pub(crate) fn load_with_fallback(
         return loaded;
     }
 
-    fallback::register_copy(
-        &copy,
-        Some(LastGoodFallback { named: file.map(Path::to_owned), original, fault }),
-    );
-    Config::load(Some(&copy), env).or_else(|_| {
-        fallback::register_copy(&copy, None);
-        loaded
-    })
+    let Ok(mut source) = ConfigSource::read(Some(&copy), env) else { return loaded };
+    source.fallback = Some(LastGoodFallback { named: file.map(Path::to_owned), original, fault });
+    source.into_config(env).or(loaded)
 }
 
 /// Finds the faults of a valid file that would still end the start.
@@ -80,10 +83,10 @@ fn check_usable(config: &Config, env: Environment<'_>) -> Result<(), ConfigFault
     Ok(())
 }
 
-/// Saves the file of a configuration that has been applied, if [`load_with_fallback`] was called for this data directory.
+/// Saves the text of a configuration that a service has applied.
 pub(crate) fn save(config: &Config, data_dir: &Path, env: Environment<'_>) {
     let copy = data_dir.join(COPY_FILE_NAME);
-    if !fallback::is_registered(&copy) || fallback::original_file_fault(config).is_some() {
+    if config.source.fallback.is_some() {
         return;
     }
 
@@ -92,29 +95,21 @@ pub(crate) fn save(config: &Config, data_dir: &Path, env: Environment<'_>) {
         return;
     }
 
-    // The file may have been edited since it was applied, which takes minutes with large pages.
-    let Ok(source) = ConfigSource::read(config.file.as_deref(), env) else { return };
-    let Ok(mut read) = source.parse_config(env) else { return };
-    read.content.argument = config.content.argument;
-    read.peers.dht_arguments = config.peers.dht_arguments.clone();
-    if read != *config || file::read_text(&copy).is_ok_and(|saved| saved == source.file_text) {
+    let text = &config.source.file_text;
+    if file::read_text(&copy).is_ok_and(|saved| saved == *text) {
         return;
     }
 
-    if let Err(error) = atomic_file::replace(&RealDisk, &copy, source.file_text.as_bytes()) {
+    if let Err(error) = atomic_file::replace(&RealDisk, &copy, text.as_bytes()) {
         tracing::warn!(%error, "cannot save a copy of the configuration");
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::{fs, path::PathBuf};
+    use std::fs;
 
     use super::*;
-    use crate::config::{
-        fallback::{file_to_reload, original_file_fault},
-        light,
-    };
 
     const GOOD: &str = "tls-cert = 'c.pem'\ntls-key = 'k.pem'\n[peers]\nlight-copies = false\n";
 
@@ -148,7 +143,7 @@ mod tests {
     fn a_wrong_file_falls_back_to_the_copy() {
         let service = Service::new();
         assert!(service.start("dns = [").is_err());
-        assert_eq!(original_file_fault(&service.start(GOOD).unwrap()), None);
+        assert_eq!(service.start(GOOD).unwrap().original_file_fault(), None);
 
         for wrong in [
             "dns = [",
@@ -159,10 +154,10 @@ mod tests {
             "[transfer]\nkey = 'a'\nsecret-file = 'none'",
         ] {
             let config = service.start(wrong).unwrap();
-            assert!(original_file_fault(&config).is_some(), "{wrong}");
+            assert!(config.original_file_fault().is_some(), "{wrong}");
             assert_eq!(config.tls_cert, Some(service.file.with_file_name("c.pem")));
-            assert_eq!(light::load(&config).unwrap(), Some(false));
-            assert_eq!(file_to_reload(&config).as_ref(), Some(&service.file));
+            assert_eq!(config.peers.light_copies, Some(false));
+            assert_eq!(config.file_to_reload().as_ref(), Some(&service.file));
             assert_eq!(service.copy().as_deref(), Some(GOOD));
         }
     }
@@ -177,11 +172,8 @@ mod tests {
     }
 
     #[test]
-    fn only_a_services_applied_file_is_saved() {
+    fn only_an_applied_and_usable_text_is_saved() {
         let service = Service::new();
-        save(&Config::default(), service.data.path(), &|_| None);
-        assert_eq!(service.copy(), None);
-
         let applied = service.start(GOOD).unwrap();
         fs::write(&service.file, "hosts = false").unwrap();
         save(&applied, service.data.path(), &|_| None);

@@ -12,10 +12,14 @@ use serde::{Deserialize, Deserializer, de};
 
 pub use super::contact::Contact;
 use super::{
+    connections::{ConnectionSettings, InboundLimit},
     dht::{DhtArguments, DhtListen, DhtNode},
     errors,
+    public_address::PublicAddress,
+    size::Size,
+    streams::{ContactSetting, StreamEndpointSetting, StreamSettings},
 };
-use crate::{limits::PEERS_PORT, util::plural::join_displayed};
+use crate::{limits::PEERS_PORT, network::stream::dial::ProxyUrl, util::plural::join_displayed};
 
 /// The section `[peers]`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -24,7 +28,7 @@ pub struct Peers {
     /// The addresses for peers.
     pub listen: Option<PeerListen>,
     /// Peers to connect to, besides those that are found.
-    pub contact: Vec<Contact>,
+    pub(crate) contact: Vec<ContactSetting>,
     /// How peers on the same network are found.
     pub lan: Option<Lan>,
     /// Whether the router is asked to forward the port. The default is yes.
@@ -33,6 +37,25 @@ pub struct Peers {
     pub dht: Option<DhtListen>,
     /// Nodes of the DHT that are asked first.
     pub dht_bootstrap: Vec<DhtNode>,
+    /// Where peers on the internet reach this node (D7).
+    pub(crate) public_address: Option<PublicAddress>,
+    /// Whether light copies are allowed (N12). The default is yes.
+    pub light_copies: Option<bool>,
+    /// Whether this node relays for other nodes (N11), and how much. The default is yes.
+    pub relay: Option<bool>,
+    pub relay_rate: Option<Size>,
+    pub relay_pair_rate: Option<Size>,
+    pub relay_stranger_rate: Option<Size>,
+    pub relay_stranger_pair_rate: Option<Size>,
+    pub relay_stranger_daily: Option<Size>,
+    /// The proxy for streams to other nodes (N17).
+    pub(crate) proxy: Option<ProxyUrl>,
+    /// Where this node accepts streams, and the address to which a web server passes them.
+    pub(crate) web_address: StreamEndpointSetting,
+    pub web_listen: Option<SocketAddr>,
+    /// Whether UDP is used. The default is yes.
+    pub udp: Option<bool>,
+    pub(crate) max_inbound: Option<InboundLimit>,
     /// The DHT options of the command line.
     #[serde(skip)]
     pub dht_arguments: DhtArguments,
@@ -78,6 +101,35 @@ pub enum Lan {
 }
 
 impl Peers {
+    /// The contacts that are no web addresses.
+    pub(crate) fn node_contacts(&self) -> impl Iterator<Item = &Contact> {
+        self.contact.iter().filter_map(|contact| match contact {
+            ContactSetting::Node(contact) => Some(contact),
+            ContactSetting::Web(_) => None,
+        })
+    }
+
+    pub(crate) fn connections(&self) -> ConnectionSettings {
+        ConnectionSettings { udp: self.udp, max_inbound: self.max_inbound }
+    }
+
+    pub(crate) fn streams(&self) -> StreamSettings {
+        let contacts = self.contact.iter().filter_map(|contact| match contact {
+            ContactSetting::Web(address) => Some(address.clone()),
+            ContactSetting::Node(_) => None,
+        });
+        StreamSettings {
+            proxy: self.proxy.clone(),
+            web_address: self.web_address.clone(),
+            web_listen: self.web_listen,
+            contacts: contacts.collect(),
+        }
+    }
+
+    pub(crate) fn allows_light_copies(&self) -> bool {
+        self.light_copies.unwrap_or(true)
+    }
+
     /// The address for the DHT, if one is set.
     pub fn dht_door(&self) -> Option<DhtListen> {
         self.dht_arguments.door.or(self.dht)

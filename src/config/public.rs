@@ -1,11 +1,6 @@
 //! The table form of a domain in `[public]`, which sets its SOA, and the setting `pages` of `[transfer]`.
-//!
-//! They are read separately from [`Config`], whose fields are part of the library's released interface.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-};
+use std::{collections::BTreeSet, fmt};
 
 use serde::{
     Deserialize, Deserializer,
@@ -16,11 +11,14 @@ use serde::{
 };
 
 use super::{
-    Config, ConfigError, SettingRow,
+    Config, SettingRow,
     upstream::{Domain, PublicServers},
 };
 use crate::{
-    page::{apex::SoaFields, name::Name},
+    page::{
+        apex::{Nameservers, SoaFields},
+        name::Name,
+    },
     util::{collect::CollectTree as _, plural::to_strings},
 };
 
@@ -28,27 +26,16 @@ use crate::{
 pub(super) const NAMES: [&str; 6] =
     ["nameservers", "mailbox", "refresh", "retry", "expire", "negative-ttl"];
 /// The setting of `[transfer]`.
-pub(super) const TRANSFER_PAGES_SETTING: &str = "pages";
+const TRANSFER_PAGES_SETTING: &str = "pages";
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct PublicSettings {
-    public: BTreeMap<Domain, PublicDomainEntry>,
-    transfer: TransferPagesSection,
-}
-
-#[derive(Default, Deserialize)]
-struct TransferPagesSection {
-    pages: Option<TransferablePages>,
-}
-
-#[derive(Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "Vec<Domain>")]
-struct TransferablePages(BTreeSet<Name>);
+pub(crate) struct TransferablePages(BTreeSet<Name>);
 
 /// A domain: a list of nameservers, or a table.
-struct PublicDomainEntry {
-    servers: PublicServers,
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct PublicDomain {
+    pub servers: PublicServers,
     soa: SoaFields,
 }
 
@@ -72,15 +59,7 @@ struct SoaMailbox(Name);
 #[serde(try_from = "toml::Value")]
 struct SoaSeconds(u32);
 
-impl PublicSettings {
-    pub(crate) fn load(config: &Config) -> Result<PublicSettings, ConfigError> {
-        config.load_settings(PublicSettings::parse)
-    }
-
-    pub(super) fn parse(text: &str) -> Result<PublicSettings, toml::de::Error> {
-        toml::from_str(text)
-    }
-
+impl Config {
     /// The pages that the transfer key may copy. `None`: all pages.
     pub(super) fn transferable_pages(&self) -> Option<BTreeSet<Name>> {
         if let Some(pages) = &self.transfer.pages {
@@ -92,8 +71,17 @@ impl PublicSettings {
         (!self.public.is_empty()).then(|| domains.collect_tree())
     }
 
-    pub(super) fn soa(&self, domain: &Domain) -> SoaFields {
-        self.public.get(domain).map_or_default(|entry| entry.soa.clone())
+    pub(crate) fn transfer_pages_row(&self) -> SettingRow {
+        let name = format!("transfer.{TRANSFER_PAGES_SETTING}");
+        let pages = self.transferable_pages();
+        let is_set = self.transfer.pages.is_some();
+        SettingRow { name, value: pages.map_or_else(|| vec!["all".to_owned()], to_strings), is_set }
+    }
+}
+
+impl PublicDomain {
+    pub(super) fn nameservers(&self) -> Nameservers {
+        Nameservers::new(self.servers.0.clone()).with_soa(self.soa.clone())
     }
 
     /// The settings of a domain's SOA that differ from the defaults.
@@ -103,20 +91,13 @@ impl PublicSettings {
             [soa.mailbox.map_or_default(|name| name.to_string())].into_iter().chain(timers)
         };
         let rows =
-            NAMES[1..].iter().zip(values(self.soa(domain)).zip(values(SoaFields::default())));
+            NAMES[1..].iter().zip(values(self.soa.clone()).zip(values(SoaFields::default())));
         let row = |(name, (value, _))| SettingRow {
             name: format!("public.\"{}\".{name}", domain.0),
             value: vec![value],
             is_set: true,
         };
         rows.filter(|(_, (value, default))| value != default).map(row).collect()
-    }
-
-    pub(crate) fn pages_row(&self) -> SettingRow {
-        let name = format!("transfer.{TRANSFER_PAGES_SETTING}");
-        let pages = self.transferable_pages();
-        let is_set = self.transfer.pages.is_some();
-        SettingRow { name, value: pages.map_or_else(|| vec!["all".to_owned()], to_strings), is_set }
     }
 }
 
@@ -163,10 +144,10 @@ impl TryFrom<toml::Value> for SoaSeconds {
     }
 }
 
-impl TryFrom<PublicDomainTable> for PublicDomainEntry {
+impl TryFrom<PublicDomainTable> for PublicDomain {
     type Error = String;
 
-    fn try_from(table: PublicDomainTable) -> Result<PublicDomainEntry, String> {
+    fn try_from(table: PublicDomainTable) -> Result<PublicDomain, String> {
         let servers = table.nameservers.ok_or(
             "a public domain needs its nameservers, as in `nameservers = [\"ns1.example.net\"]`",
         )?;
@@ -183,45 +164,43 @@ impl TryFrom<PublicDomainTable> for PublicDomainEntry {
                 refresh + retry
             ));
         }
-        Ok(PublicDomainEntry {
+        Ok(PublicDomain {
             servers,
             soa: SoaFields { mailbox: table.mailbox.map(|name| name.0), timers },
         })
     }
 }
 
-impl<'de> Deserialize<'de> for PublicDomainEntry {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<PublicDomainEntry, D::Error> {
+impl<'de> Deserialize<'de> for PublicDomain {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<PublicDomain, D::Error> {
         deserializer.deserialize_any(ListOrTableVisitor)
     }
 }
 
 impl<'de> Deserialize<'de> for PublicServers {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<PublicServers, D::Error> {
-        PublicDomainEntry::deserialize(deserializer).map(|entry| entry.servers)
+        PublicDomain::deserialize(deserializer).map(|entry| entry.servers)
     }
 }
 
 struct ListOrTableVisitor;
 
 impl<'de> de::Visitor<'de> for ListOrTableVisitor {
-    type Value = PublicDomainEntry;
+    type Value = PublicDomain;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a sequence")
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<PublicDomainEntry, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<PublicDomain, A::Error> {
         let names = Vec::<String>::deserialize(SeqAccessDeserializer::new(list))?;
         let servers = PublicServers::try_from(names).map_err(de::Error::custom)?;
-        Ok(PublicDomainEntry { servers, soa: SoaFields::default() })
+        Ok(PublicDomain { servers, soa: SoaFields::default() })
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<PublicDomainEntry, A::Error> {
-        PublicDomainEntry::try_from(PublicDomainTable::deserialize(MapAccessDeserializer::new(
-            table,
-        ))?)
-        .map_err(de::Error::custom)
+    fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<PublicDomain, A::Error> {
+        PublicDomain::try_from(PublicDomainTable::deserialize(MapAccessDeserializer::new(table))?)
+            .map_err(de::Error::custom)
     }
 }
 
@@ -244,7 +223,8 @@ mod tests {
         let soa = config.nameservers(&name).soa_rdata(&name, 7);
         rdata::write_text(RecordType::SOA, &soa, rdata::Style::Mnemonic, &mut text);
         assert_eq!(text, r"ns1.example.net. ann\.lee.example.net. 7 3600 300 604800 900");
-        let rows = PublicSettings::load(&config).unwrap().soa_rows(&Domain(name));
+        let domain = Domain(name);
+        let rows = config.public[&domain].soa_rows(&domain);
         assert_eq!((rows.len(), &*rows[1].name), (3, "public.\"example.org.\".retry"));
     }
 

@@ -1,6 +1,4 @@
 //! The setting `public-address` of the section `[peers]`: where peers on the internet reach this node (D7).
-//!
-//! [`Peers`](super::peers::Peers) is released and gets no new field, so this setting is read separately.
 
 use std::{
     fmt,
@@ -10,11 +8,8 @@ use std::{
 
 use serde::Deserialize;
 
-use super::{Config, ConfigError, peers::Contact};
+use super::contact::Contact;
 use crate::page::name::Name;
-
-/// The name of the setting.
-pub(super) const NAME: &str = "public-address";
 
 /// An address or a host name, with an optional port.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -28,44 +23,6 @@ pub(crate) struct PublicAddress {
 pub(crate) enum PublicAddressHost {
     Ip(IpAddr),
     Name(Name),
-}
-
-/// The setting from both of its sources.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct PublicAddressSetting {
-    pub argument: Option<PublicAddress>,
-    pub configured: Option<PublicAddress>,
-}
-
-impl PublicAddressSetting {
-    /// The value in force.
-    pub(crate) fn effective_value(&self) -> Option<PublicAddress> {
-        self.argument.clone().or_else(|| self.configured.clone())
-    }
-}
-
-impl PublicAddress {
-    /// Reads the setting from the file of a configuration.
-    ///
-    /// # Errors
-    /// A [`ConfigError`], if the file has changed since the configuration was read.
-    pub(crate) fn load(config: &Config) -> Result<Option<PublicAddress>, ConfigError> {
-        config.load_settings(PublicAddress::parse_from_config)
-    }
-
-    /// Parses the setting in the text of a configuration, and ignores all other settings.
-    pub(super) fn parse_from_config(text: &str) -> Result<Option<PublicAddress>, toml::de::Error> {
-        #[derive(Deserialize)]
-        struct File {
-            peers: Option<Section>,
-        }
-        #[derive(Deserialize)]
-        #[serde(rename_all = "kebab-case")]
-        struct Section {
-            public_address: Option<PublicAddress>,
-        }
-        Ok(toml::from_str::<File>(text)?.peers.and_then(|peers| peers.public_address))
-    }
 }
 
 /// Whether other machines can use an address.
@@ -126,7 +83,7 @@ impl fmt::Display for PublicAddress {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use crate::config::Config;
 
     #[test]
     fn it_is_an_address_or_a_name_with_optional_port() {
@@ -140,11 +97,9 @@ mod tests {
             ("home.example:1", "home.example.:1"),
         ] {
             let file = format!("[peers]\nlan = false\npublic-address = \"{text}\"");
-            assert!(Config::parse(&file).unwrap().peers.lan.is_some());
-            assert_eq!(
-                PublicAddress::parse_from_config(&file).unwrap().unwrap().to_string(),
-                shown
-            );
+            let peers = Config::parse(&file).unwrap().peers;
+            assert!(peers.lan.is_some());
+            assert_eq!(peers.public_address.unwrap().to_string(), shown);
         }
     }
 

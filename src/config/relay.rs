@@ -1,69 +1,31 @@
 //! The settings of `[peers]` that limit what this node relays for other nodes (N11).
-//!
-//! They are read separately from [`Config`], whose fields are part of the library's released interface.
 
-use serde::Deserialize;
-
-use super::{Config, ConfigError, size::Size};
+use super::{peers::Peers, size::Size};
 use crate::{limits::*, network::relay::RelayLimits};
 
-/// The names of these settings.
-pub(super) const NAMES: [&str; 6] = [
-    "relay",
-    "relay-rate",
-    "relay-pair-rate",
-    "relay-stranger-rate",
-    "relay-stranger-pair-rate",
-    "relay-stranger-daily",
-];
-
-/// The settings, as far as they are written.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) struct RelaySettings {
-    /// Whether this node relays. The default is yes.
-    pub relay: Option<bool>,
-    relay_rate: Option<Size>,
-    relay_pair_rate: Option<Size>,
-    relay_stranger_rate: Option<Size>,
-    relay_stranger_pair_rate: Option<Size>,
-    relay_stranger_daily: Option<Size>,
-}
-
-#[derive(Deserialize)]
-struct RelaySettingsFile {
-    #[serde(default)]
-    peers: RelaySettings,
-}
-
-impl RelaySettings {
-    /// Reads the settings from the file of a configuration.
-    pub(crate) fn load(config: &Config) -> Result<RelaySettings, ConfigError> {
-        config.load_settings(RelaySettings::parse)
-    }
-
-    pub(super) fn parse(text: &str) -> Result<RelaySettings, toml::de::Error> {
-        toml::from_str::<RelaySettingsFile>(text).map(|file| file.peers)
-    }
-
+impl Peers {
     /// Each limit: its name, its value, and whether it is written.
-    pub(crate) fn limit_values(&self) -> [(&'static str, u64, bool); 5] {
-        let row = |at: usize, set: Option<Size>, default| {
-            (NAMES[at], set.map_or(default, |size| size.0), set.is_some())
+    pub(crate) fn relay_limit_values(&self) -> [(&'static str, u64, bool); 5] {
+        let row = |name, set: Option<Size>, default| {
+            (name, set.map_or(default, |size| size.0), set.is_some())
         };
         [
-            row(1, self.relay_rate, RELAY_RATE),
-            row(2, self.relay_pair_rate, RELAY_PAIR_RATE),
-            row(3, self.relay_stranger_rate, RELAY_STRANGER_RATE),
-            row(4, self.relay_stranger_pair_rate, RELAY_STRANGER_PAIR_RATE),
-            row(5, self.relay_stranger_daily, RELAY_STRANGER_DAILY_BYTES),
+            row("relay-rate", self.relay_rate, RELAY_RATE),
+            row("relay-pair-rate", self.relay_pair_rate, RELAY_PAIR_RATE),
+            row("relay-stranger-rate", self.relay_stranger_rate, RELAY_STRANGER_RATE),
+            row(
+                "relay-stranger-pair-rate",
+                self.relay_stranger_pair_rate,
+                RELAY_STRANGER_PAIR_RATE,
+            ),
+            row("relay-stranger-daily", self.relay_stranger_daily, RELAY_STRANGER_DAILY_BYTES),
         ]
     }
 
     /// The limits; `None` if relaying is off.
-    pub(crate) fn limits(&self) -> Option<RelayLimits> {
+    pub(crate) fn relay_limits(&self) -> Option<RelayLimits> {
         let [rate, pair_rate, stranger_rate, stranger_pair_rate, stranger_daily] =
-            self.limit_values().map(|(_, bytes, _)| bytes);
+            self.relay_limit_values().map(|(_, bytes, _)| bytes);
         let limits =
             RelayLimits { rate, pair_rate, stranger_rate, stranger_pair_rate, stranger_daily };
         self.relay.unwrap_or(true).then_some(limits)
@@ -73,14 +35,11 @@ impl RelaySettings {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::EXAMPLE;
+    use crate::config::{Config, EXAMPLE};
 
     #[test]
     fn relaying_is_limited_or_turned_off() {
-        let limits = |text: &str| {
-            Config::parse(text).unwrap();
-            RelaySettings::parse(text).unwrap().limits()
-        };
+        let limits = |text: &str| Config::parse(text).unwrap().peers.relay_limits();
         let default = limits("").unwrap();
         assert_eq!(limits(EXAMPLE), Some(default));
         assert_eq!(limits("[peers]\nrelay = false"), None);

@@ -84,7 +84,7 @@ impl Settings {
             ([], named) => Some((named, config.setting_origin("upstreams"))),
             (named, _) => Some((named, Origin::Arguments)),
         };
-        let mut trusts_ad = config.trust_ad;
+        let mut trusts_ad = config.trust_ad == Some(true);
         let (default, upstreams_from, nothing) = match named {
             Some((named, from)) => {
                 let kept = filter_out_self(named, own, &from, &mut left_out);
@@ -94,7 +94,7 @@ impl Settings {
             None => match system_dns::find(root, own) {
                 Ok(found) => {
                     left_out = found.left_out;
-                    trusts_ad |= found.conf.trust_ad && !config.is_trust_ad_disabled();
+                    trusts_ad |= found.conf.trust_ad && config.trust_ad.is_none();
                     (found.upstreams, Origin::System(found.from), None)
                 }
                 Err(nothing) => {
@@ -121,6 +121,8 @@ impl Settings {
             defaults,
             &LocalIpv6Subnets::from_interfaces(),
         );
+        upstreams.home.consent = config.network_resolver;
+        upstreams.order = config.upstream_order.unwrap_or_else(|| default_order(&upstreams_from));
         let hosts = match config.hosts {
             Some(false) => Hosts::default(),
             _ => read_hosts(root),
@@ -150,14 +152,6 @@ impl Settings {
         }
     }
 
-    /// Applies the setting `upstream-order`. The first upstream may be a filter, so the default keeps the order. Windows asks all adapters.
-    pub(crate) fn set_upstream_order(&mut self, chosen: Option<UpstreamOrder>) {
-        let are_adapters = matches!(self.upstreams_from, Origin::System(_))
-            && Platform::CURRENT == Platform::Windows;
-        let default = if are_adapters { UpstreamOrder::Fastest } else { UpstreamOrder::Listed };
-        self.upstreams.order = chosen.unwrap_or(default);
-    }
-
     /// Whether the user has a setting that takes effect only if djdns gets the names outside the pages.
     pub(crate) fn affect_non_page_names(&self, config: &Config) -> bool {
         matches!(self.upstreams_from, Origin::Arguments | Origin::Configuration(_))
@@ -167,12 +161,6 @@ impl Settings {
             || !config.allow_tld.is_empty()
             || config.hosts == Some(true)
             || config.query_log
-    }
-
-    /// Applies the setting `network-resolver`.
-    pub(crate) fn set_network_consent(&mut self, consent: Option<bool>) {
-        self.upstreams.home.consent = consent;
-        self.network_zones = self.upstreams.network_zones();
     }
 
     /// The files of this machine that exist, would count, and cannot be read.
@@ -192,6 +180,12 @@ impl Settings {
         }));
         files
     }
+}
+
+/// The first upstream may be a filter, so the default keeps the order. Windows asks all adapters.
+fn default_order(from: &Origin) -> UpstreamOrder {
+    let are_adapters = matches!(from, Origin::System(_)) && Platform::CURRENT == Platform::Windows;
+    if are_adapters { UpstreamOrder::Fastest } else { UpstreamOrder::Listed }
 }
 
 /// Reads the hosts file; empty if it does not exist.

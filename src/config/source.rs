@@ -3,8 +3,9 @@
 //! Each line of the text remembers where it came from, so an error names the file's line or the variable.
 
 use std::{
-    iter,
+    fmt, iter,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use toml::{
@@ -13,12 +14,13 @@ use toml::{
 };
 
 use super::{
-    Config, ConfigError, Environment, errors, fallback, file, line_number_at, paths,
+    Config, ConfigError, Environment, errors, file, line_number_at, paths,
     variables::{self, SettingVariable},
 };
+use crate::api::problem::ConfigFault;
 
 /// Where a line of the text comes from.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq)]
 enum LineOrigin {
     /// A line of the file, counted from 1.
     Line(usize),
@@ -39,12 +41,31 @@ struct SourceSection {
     entries: Vec<(String, SourceEntry)>,
 }
 
-pub(super) struct ConfigSource {
-    pub file: Option<PathBuf>,
-    pub file_text: String,
-    pub text: String,
+/// Why a daemon has started with the copy of its last good configuration.
+#[derive(PartialEq, Eq)]
+pub(super) struct LastGoodFallback {
+    /// The file of `--config`.
+    pub named: Option<PathBuf>,
+    pub original: PathBuf,
+    pub fault: ConfigFault,
+}
+
+#[derive(Default, PartialEq, Eq)]
+pub(crate) struct ConfigSource {
+    file: Option<PathBuf>,
+    /// Set if the file is the copy of the last good configuration.
+    pub(super) fallback: Option<LastGoodFallback>,
+    pub(super) file_text: String,
+    pub(super) text: String,
     /// The place of each line of `text`. Empty without variables, when `text` is the file's text.
     places: Vec<LineOrigin>,
+}
+
+/// The text may have a proxy's password.
+impl fmt::Debug for ConfigSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ConfigSource").field("file", &self.file).finish_non_exhaustive()
+    }
 }
 
 impl ConfigSource {
@@ -79,12 +100,7 @@ impl ConfigSource {
     /// A file with this text, without variables.
     pub(crate) fn with_text(file: Option<&Path>, file_text: String) -> ConfigSource {
         let text = file_text.clone();
-        ConfigSource { file: file.map(Path::to_owned), file_text, text, places: Vec::new() }
-    }
-
-    /// The source of a configuration of this process. The released [`Config`] has no field for its variables.
-    pub(crate) fn for_config(config: &Config) -> Result<ConfigSource, ConfigError> {
-        ConfigSource::read(config.file.as_deref(), &|name| std::env::var_os(name))
+        ConfigSource { file: file.map(Path::to_owned), file_text, text, ..ConfigSource::default() }
     }
 
     fn rebuild_text(&mut self, sections: Vec<SourceSection>) {
@@ -105,7 +121,7 @@ impl ConfigSource {
     }
 
     /// Parses and checks all settings.
-    pub(crate) fn parse_config(&self, env: Environment<'_>) -> Result<Config, ConfigError> {
+    pub(crate) fn into_config(self, env: Environment<'_>) -> Result<Config, ConfigError> {
         let mut config = Config::parse(&self.text).map_err(|(line, message)| {
             // The file's own layout gives the better message, as for a name with dots that lacks quotes.
             match (self.origin_at_offset(line), Config::parse(&self.file_text)) {
@@ -125,21 +141,7 @@ impl ConfigSource {
             *path = path.take().map(|path| self.resolve_path(setting, &path, env));
         }
 
-        config.file.clone_from(&self.file);
-        Ok(config)
-    }
-
-    /// Parses some of the settings.
-    pub(crate) fn parse<T>(
-        &self,
-        parse: fn(&str) -> Result<T, toml::de::Error>,
-    ) -> Result<T, ConfigError> {
-        parse(&self.text).map_err(|error| {
-            self.error_at_offset(
-                error.span().map_or(0, |span| span.start),
-                error.message().to_owned(),
-            )
-        })
+        Ok(Config { file: self.file.clone(), source: Arc::new(self), ..config })
     }
 
     /// The path that a setting means. In a variable it is relative to the working directory, as in an option.
@@ -152,9 +154,12 @@ impl ConfigSource {
 
     /// The directory of the file's relative paths.
     pub(crate) fn base_dir(&self) -> PathBuf {
-        let file = self.file.as_deref().map_or_default(fallback::original_path);
+        self.original_file().and_then(Path::parent).map_or_default(Path::to_owned)
+    }
 
-        file.parent().map_or_default(Path::to_owned)
+    /// The file, or the one that it is a copy of.
+    pub(crate) fn original_file(&self) -> Option<&Path> {
+        self.fallback.as_ref().map(|fallback| &*fallback.original).or(self.file.as_deref())
     }
 
     /// An error at a byte of the text.
@@ -265,17 +270,16 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::config::{EXAMPLE, relay::RelaySettings};
+    use crate::config::EXAMPLE;
 
-    fn load(text: Option<&str>, variables: &[(&str, &str)]) -> Result<(Config, String), String> {
+    fn load(text: Option<&str>, variables: &[(&str, &str)]) -> Result<Config, String> {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("djdns.toml");
         fs::write(&file, text.unwrap_or_default()).unwrap();
         let env = |name: &str| variables.iter().find(|row| row.0 == name).map(|row| row.1.into());
 
         let read = ConfigSource::read(text.map(|_| &*file), &env);
-        read.and_then(|source| Ok((source.parse_config(&env)?, source.text)))
-            .map_err(|error| error.to_string())
+        read.and_then(|source| source.into_config(&env)).map_err(|error| error.to_string())
     }
 
     #[test]
@@ -289,12 +293,14 @@ mod tests {
             ("DJDNS_PEERS_LISTEN", "off"),
             ("DJDNS_RULES", "{ 'b.example' = ['10.0.0.2'] }"),
         ];
-        let expect = "hosts = false\nquery-log = true\n[peers]\nlan = false\nlisten = 'off'\n\
+        let expect = "hosts = false\nquery-log = true\n[peers]\nlan = false\nrelay = false\nlisten = 'off'\n\
                       [rules]\n'b.example' = ['10.0.0.2']";
 
-        let (config, text) = load(Some(text), &variables).unwrap();
-        assert_eq!(Config { file: None, ..config }, Config::parse(expect).unwrap());
-        assert_eq!(RelaySettings::parse(&text).unwrap().relay, Some(false));
+        let config = load(Some(text), &variables).unwrap();
+        assert_eq!(
+            Config { file: None, source: Arc::default(), ..config },
+            Config::parse(expect).unwrap()
+        );
     }
 
     #[test]
@@ -306,8 +312,8 @@ mod tests {
         let file = EXAMPLE.lines().map(uncommented).collect::<Vec<_>>().join("\n")
             + "\n[public.'example.com']\nnameservers = ['ns.example.net']\nrefresh = 600";
 
-        let (_, text) = load(Some(&file), &[("DJDNS_HOSTS", "true")]).unwrap();
-        assert_eq!(text.parse::<Table>().unwrap(), file.parse::<Table>().unwrap());
+        let config = load(Some(&file), &[("DJDNS_HOSTS", "true")]).unwrap();
+        assert_eq!(config.source.text.parse::<Table>().unwrap(), file.parse::<Table>().unwrap());
     }
 
     #[test]
@@ -332,7 +338,7 @@ mod tests {
 
     #[test]
     fn a_variables_path_is_not_relative_to_the_file() {
-        let (config, _) = load(Some("tls-cert = 'c.pem'"), &[("DJDNS_TLS_KEY", "k.pem")]).unwrap();
+        let config = load(Some("tls-cert = 'c.pem'"), &[("DJDNS_TLS_KEY", "k.pem")]).unwrap();
 
         assert_eq!(config.tls_cert, config.file.map(|file| file.with_file_name("c.pem")));
         assert_eq!(config.tls_key, Some("k.pem".into()));

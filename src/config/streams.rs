@@ -1,31 +1,25 @@
 //! The settings of `[peers]` for networks that block UDP (N17).
-//!
-//! They are read separately from [`Config`], whose fields are part of the library's released interface.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
 use serde::Deserialize;
 
 use crate::{
-    beacon::web_address::WebAddress,
-    config::{Config, ConfigError},
-    network::stream::dial::ProxyUrl,
+    beacon::web_address::WebAddress, config::contact::Contact, network::stream::dial::ProxyUrl,
 };
 
-pub(super) const NAMES: [&str; 3] = ["proxy", "web-address", "web-listen"];
 const DEFAULT_PORT: u16 = 8057;
 
-#[derive(Clone, Default, PartialEq, Eq, Deserialize)]
-#[serde(default, rename_all = "kebab-case")]
+#[derive(Clone, Default)]
 pub(crate) struct StreamSettings {
     pub proxy: Option<ProxyUrl>,
     pub web_address: StreamEndpointSetting,
     pub web_listen: Option<SocketAddr>,
-    contact: Vec<WebContact>,
+    pub(super) contacts: Vec<WebAddress>,
 }
 
 /// Where this node accepts streams.
-#[derive(Clone, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub(crate) enum StreamEndpointSetting {
     /// At the domain of its public gateway, if it has one.
@@ -35,10 +29,13 @@ pub(crate) enum StreamEndpointSetting {
     At(WebAddress),
 }
 
-/// `None` for a contact that is no URL.
-#[derive(Clone, PartialEq, Eq, Deserialize)]
+/// An item of the setting `contact`.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-struct WebContact(Option<WebAddress>);
+pub(crate) enum ContactSetting {
+    Node(Contact),
+    Web(WebAddress),
+}
 
 impl TryFrom<String> for StreamEndpointSetting {
     type Error = String;
@@ -52,31 +49,20 @@ impl TryFrom<String> for StreamEndpointSetting {
     }
 }
 
-impl TryFrom<String> for WebContact {
+impl TryFrom<String> for ContactSetting {
     type Error = String;
 
-    fn try_from(text: String) -> Result<WebContact, String> {
-        WebAddress::looks_like_url(&text).then(|| text.parse()).transpose().map(WebContact)
+    fn try_from(text: String) -> Result<ContactSetting, String> {
+        match WebAddress::looks_like_url(&text) {
+            true => text.parse().map(ContactSetting::Web),
+            false => text.parse().map(ContactSetting::Node),
+        }
     }
 }
 
 impl StreamSettings {
-    pub(crate) fn load(config: &Config) -> Result<StreamSettings, ConfigError> {
-        config.load_settings(StreamSettings::parse)
-    }
-
-    pub(super) fn parse(text: &str) -> Result<StreamSettings, toml::de::Error> {
-        #[derive(Deserialize)]
-        struct File {
-            #[serde(default)]
-            peers: StreamSettings,
-        }
-
-        toml::from_str::<File>(text).map(|file| file.peers)
-    }
-
     pub(crate) fn contacts(&self) -> Vec<WebAddress> {
-        self.contact.iter().filter_map(|contact| contact.0.clone()).collect()
+        self.contacts.clone()
     }
 
     /// The address to which a web server passes the streams.

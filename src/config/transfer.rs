@@ -10,7 +10,7 @@ use std::{
 
 use serde::Deserialize;
 
-use super::{errors, file};
+use super::{errors, file, public::TransferablePages};
 use crate::{
     dns::{
         access::Prefix,
@@ -37,6 +37,8 @@ pub struct Transfer {
     /// Secondaries that get a NOTIFY for each new seal.
     #[serde(deserialize_with = "errors::addresses")]
     pub notify: Vec<SocketAddr>,
+    /// The pages that the key may copy.
+    pub(crate) pages: Option<TransferablePages>,
 }
 
 /// The name of a key.

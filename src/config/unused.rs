@@ -1,6 +1,6 @@
 //! Finds settings that are valid but have no effect, and files that are left out.
 //!
-//! Such settings do not prevent a start, for compatibility. `djdns config check` refuses them, and `djdns status`
+//! Such settings do not prevent a start, so that a stored configuration keeps working. `djdns config check` refuses them, and `djdns status`
 //! names them.
 
 use std::{
@@ -16,7 +16,6 @@ use super::{
     Config, ConfigError, Environment, directories, errors, own_file, paths,
     patterns::{PositionedMessage, RawPatternSections, is_ordinary_name},
     peers::Contact,
-    source::ConfigSource,
     system_dns::{self, Reason},
     upstream::{Address, Domain, TopLevel},
 };
@@ -37,7 +36,6 @@ struct RawSettings {
     tls_key: Option<SpannedString>,
     allow: Vec<SpannedString>,
     upstreams: Option<SpannedList>,
-    trust_ad: Option<bool>,
     allow_tld: Vec<SpannedString>,
     peers: RawPeersSettings,
     transfer: RawTransferSettings,
@@ -62,18 +60,10 @@ struct RawTransferSettings {
 impl Config {
     /// The settings that have no effect, or another effect than is meant, in the order of their lines.
     pub(crate) fn find_ineffective_settings(&self, env: Environment<'_>) -> Vec<ConfigError> {
-        let Ok(source) = ConfigSource::read(self.file.as_deref(), env) else { return Vec::new() };
+        let source = &self.source;
         let found = check_settings_text(&source.text, self, &source.base_dir(), env);
 
         found.into_iter().map(|(at, message)| source.error_at_offset(at, message)).collect()
-    }
-
-    /// Whether `trust-ad = false` is set, which [`Config::trust_ad`] does not tell from the default.
-    pub(super) fn is_trust_ad_disabled(&self) -> bool {
-        let written = ConfigSource::for_config(self)
-            .ok()
-            .and_then(|source| toml::from_str::<RawSettings>(&source.text).ok());
-        written.is_some_and(|written| written.trust_ad == Some(false))
     }
 
     /// [`Config::find_ineffective_settings`] and [`Config::find_overlooked_files`], for the list of problems.

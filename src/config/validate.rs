@@ -2,62 +2,32 @@
 
 use std::net::SocketAddr;
 
-use serde::Deserialize;
-
-use super::{Config, ConfigError, door::HttpListen, source::ConfigSource};
-use crate::{api::problem::SettingProblem, dns::Access};
-
-/// The listeners that are no fields of the released [`Config`].
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct OtherListeners {
-    web: Option<HttpListen>,
-    gateway: GatewayListenSettings,
-}
-
-#[derive(Default, Deserialize)]
-struct GatewayListenSettings {
-    domain: Option<String>,
-    listen: Option<HttpListen>,
-}
+use super::{Config, ConfigError, door::HttpListen, hooks::ConfigHooks};
+use crate::{api::problem::SettingProblem, dns::Access, hooks::Features};
 
 impl Config {
     /// Refuses an address that other machines can reach, if `allow` is empty. `djdns serve` refuses it,
     /// too.
     ///
     /// # Errors
-    /// [`ConfigError::Wrong`], with the line or variable that has the address.
+    /// An error with the line or variable that has the address.
     pub fn check_reach(&self) -> Result<(), ConfigError> {
-        self.check_exposure_in_source(&ConfigSource::for_config(self)?)
-    }
-
-    /// [`Config::check_reach`], for the source of these settings.
-    pub(super) fn check_exposure_in_source(
-        &self,
-        source: &ConfigSource,
-    ) -> Result<(), ConfigError> {
-        let OtherListeners { web, gateway } = source.parse(|text| toml::from_str(text))?;
-        let http =
-            |listen: Option<HttpListen>| Vec::from_iter(listen.and_then(HttpListen::address));
-        let listeners = [
-            ("dns", &self.dns),
-            ("dot", &self.dot),
-            ("doh", &self.doh),
-            ("doq", &self.doq),
-            ("http", &http(self.http)),
-            ("web", &http(web)),
-            ("content.listen", &http(self.content.listen)),
-            ("gateway.listen", &http(gateway.domain.and(gateway.listen))),
-        ];
-
         let access = Access::new(self.allow.clone());
-        for (setting, addresses) in listeners {
-            access
-                .check(addresses)
-                .map_err(|fault| source.error_for_setting(setting, fault.to_string()))?;
-        }
+        let check = |setting: &str, addresses: &[SocketAddr]| {
+            let checked = access.check(addresses);
+            checked.map_err(|fault| self.source.error_for_setting(setting, fault.to_string()))
+        };
 
-        Ok(())
+        for (setting, addresses) in
+            [("dns", &self.dns), ("dot", &self.dot), ("doh", &self.doh), ("doq", &self.doq)]
+        {
+            check(setting, addresses)?;
+        }
+        check("http", self.http.and_then(HttpListen::address).as_slice())?;
+        for (setting, address) in Features::list_listeners(&self.features) {
+            check(setting, &[address])?;
+        }
+        check("content.listen", self.content.listen.and_then(HttpListen::address).as_slice())
     }
 
     /// The problem if `allow` lets much of the internet query DNS on one of these addresses (RFC 5358).

@@ -108,9 +108,8 @@ pub(super) fn read(env: Environment<'_>) -> Result<Vec<SettingVariable>, ConfigE
     Ok(variables)
 }
 
-/// The error about a variable. The released [`ConfigError`] has no variant for it, so line 0 marks it.
 pub(super) fn variable_error(name: &str, message: String) -> ConfigError {
-    ConfigError::Wrong { file: format!("${name}").into(), line: 0, message }
+    ConfigError::WrongVariable { name: name.to_owned(), message }
 }
 
 pub(super) fn parse_value(setting: &str, text: &str) -> Result<Value, String> {

@@ -5,7 +5,6 @@ use std::{any::Any, net::SocketAddr, sync::Arc};
 use super::{ServeOptions, handle::DaemonHandle, live_config::LiveConfig, ports::FallbackPorts};
 use crate::{
     api::problem::Problem,
-    config::door::HttpListen,
     dns::{Access, service::SignedMessageHandler},
     http::FeatureEndpoint,
     node::Node,
@@ -21,10 +20,9 @@ pub(crate) trait DaemonHooks {
     /// The addresses at which browsers open `NAME.localhost`.
     fn web_addresses(sockets: &Self::Sockets) -> Vec<SocketAddr>;
 
-    /// Binds the sockets, and adds a problem for each that is not available. `web` is the argument `--web`.
+    /// Binds the sockets, and adds a problem for each that is not available.
     fn bind_sockets(
         options: &ServeOptions,
-        web: Option<HttpListen>,
         ports: &mut FallbackPorts,
         access: &Access,
         problems: &mut Vec<Problem>,

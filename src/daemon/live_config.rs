@@ -30,22 +30,19 @@ use crate::{
     config::{
         Config, ConfigError,
         content::Content,
-        dnssec, fallback, home_network, http_names, last_good, light,
+        dnssec, http_names, last_good,
         peers::{Contact, Peers},
-        public_address::{PublicAddress, PublicAddressSetting},
-        relay::RelaySettings,
+        public_address::PublicAddress,
         settings::{Origin, Settings},
-        streams::StreamSettings,
         system_dns, time_servers,
         transfer::TransferError,
-        upstream_order,
         watch::{Change, ConfigWatcher, Watch},
     },
     dns::{
         Access, Forward, Overrides, Upstream,
         access::NoAccessList,
         forward::{Ambient, Roots, Rules, dnssec::ValidationSettings},
-        upstream::{self, UpstreamOrder},
+        upstream,
         view::SearchDomains,
     },
     hooks::Features,
@@ -53,7 +50,7 @@ use crate::{
     limits::HOSTS_BLOCKING_READ_BYTES_MAX,
     node::{
         Node,
-        hooks::{self, FeatureSettings, NodeHooks},
+        hooks::{FeatureSettings, NodeHooks},
     },
     random,
     runtime::{Spawner, spawn_blocking},
@@ -67,7 +64,8 @@ pub(crate) struct LiveConfig {
     daemon: OnceLock<Arc<DaemonHandle>>,
     /// The resolvers of `--upstream`, which replace those of the configuration.
     upstreams: Vec<Upstream>,
-    upstream_order: Mutex<Option<UpstreamOrder>>,
+    /// The value of `--public-address`, which replaces the setting.
+    public_address: Option<PublicAddress>,
     /// The system's servers that forward to this daemon, as the resolver of a mesh VPN does. They count as its own addresses.
     forwarders: Mutex<Vec<SocketAddr>>,
     /// The peers of `--peer`, which add to those of the configuration.
@@ -85,6 +83,8 @@ pub(crate) struct LiveConfig {
     /// Whether the hosts file is so large that it is read after the start.
     defers_hosts: bool,
     state: Mutex<LiveConfigState>,
+    /// Whether the last good configuration is kept.
+    is_service: bool,
     /// Held while the last good configuration is written.
     saving: Mutex<()>,
 }
@@ -92,17 +92,11 @@ pub(crate) struct LiveConfig {
 struct LiveConfigState {
     config: Config,
     settings: Settings,
-    public_address: PublicAddressSetting,
-    relay: RelaySettings,
 }
 
 impl LiveConfigState {
     fn validation(&self) -> Option<&ValidationSettings> {
         self.settings.upstreams.validation.as_ref()
-    }
-
-    fn network_resolver_consent(&self) -> Option<bool> {
-        self.settings.upstreams.home.consent
     }
 }
 
@@ -173,9 +167,6 @@ impl LiveConfig {
         let mut settings =
             Settings::read(&first, &options.upstreams, Path::new("/"), dns_addresses);
         settings.upstreams.validation = dnssec::load(&config, &|name| env::var_os(name))?;
-        let order = upstream_order::load(&config)?;
-        settings.set_upstream_order(order);
-        settings.set_network_consent(home_network::load(&config)?);
         let access = build_access_list(&config, dns_addresses)?;
         let rules = config.transfer_rules()?;
         log_ignored_settings(&settings);
@@ -187,17 +178,17 @@ impl LiveConfig {
         let ambient = Ambient { now: clock::ticks, random: random::words };
         let forward = Forward::new(forwarding_rules(&settings), ambient);
         set_network_zones(node, &settings, &forward);
-        hooks::Settings::load(&config)?.apply(node);
-        node.set_light_copies_allowed(light::load(&config)?.unwrap_or(true));
+        config.features.apply(node);
+        node.set_light_copies_allowed(config.peers.allows_light_copies());
         let http_names = ProxyNames::default();
-        http_names.set(http_names::load(&config)?);
+        http_names.set(config.http_names.clone());
         let transfers = TransferService::new(node);
         transfers.configure(rules, config.transfer.notify.clone());
         Ok(LiveConfig {
             node: node.clone(),
             daemon: OnceLock::new(),
             upstreams: options.upstreams.clone(),
-            upstream_order: Mutex::new(order),
+            public_address: options.public_address.clone(),
             forwarders: Mutex::default(),
             peers: options.peers.clone(),
             dns_addresses: dns_addresses.to_vec(),
@@ -208,25 +199,16 @@ impl LiveConfig {
             start: StartupOptions::new(options, dns_addresses, web),
             http_names,
             defers_hosts,
+            is_service: options.is_service,
             saving: Mutex::default(),
-            state: Mutex::new(LiveConfigState {
-                relay: RelaySettings::load(&config)?,
-                config,
-                settings,
-                public_address: PublicAddressSetting::default(),
-            }),
+            state: Mutex::new(LiveConfigState { config, settings }),
         })
-    }
-
-    /// Records the `public-address` with which the peers were started.
-    pub(crate) fn set_public_address(&self, setting: PublicAddressSetting) {
-        self.state().public_address = setting;
     }
 
     /// The configuration file, and the files with secrets that it names.
     pub(crate) fn secret_files(&self) -> Vec<std::path::PathBuf> {
         let config = &lock(&self.state).config;
-        let original = config.file.as_deref().map(fallback::original_path);
+        let original = config.source.original_file().map(Path::to_owned);
         let files = [&original, &config.tls_key, &config.transfer.secret_file];
         files.into_iter().flatten().cloned().collect()
     }
@@ -236,21 +218,12 @@ impl LiveConfig {
     /// # Errors
     /// A [`ConfigRejection`]. The previous configuration stays in force.
     pub(crate) fn reload(&self) -> Result<ReloadOutcome, ConfigRejection> {
-        let file = fallback::file_to_reload(&self.state().config);
+        let file = self.state().config.file_to_reload();
         // The file may be slow, so it is read before the lock is taken.
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
-        let public_address = PublicAddress::load(&config)?;
-        let relay = RelaySettings::load(&config)?;
-        let streams = StreamSettings::load(&config)?;
-        let of_features = hooks::Settings::load(&config)?;
-        let allows_light = light::load(&config)?.unwrap_or(true);
-        let http_names = http_names::load(&config)?;
         let validation = dnssec::load(&config, &|name| env::var_os(name))?;
-        let order = upstream_order::load(&config)?;
-        let consent = home_network::load(&config)?;
         let mut state = self.state();
-        let mut settings = self.read_settings(&config, validation.as_ref(), consent);
-        settings.set_upstream_order(order);
+        let settings = self.read_settings(&config, validation.as_ref());
         let access = build_access_list(&config, &self.dns_addresses)?;
         // The file of the secret may have new contents.
         let rules = config.transfer_rules()?;
@@ -260,14 +233,16 @@ impl LiveConfig {
             reloaded.changed.push("the certificate");
         }
         let before = self.transfers.notifier.transfers.rules();
-        let is_same =
-            (&config.transfer, &config.public) == (&state.config.transfer, &state.config.public);
-        if is_same && let (Some(before), Some(rules)) = (&before, &rules) {
-            reloaded.changed.extend(before.find_differing_setting(rules));
+        let is_same = config.transfer == state.config.transfer;
+        if is_same
+            && let (Some(before), Some(rules)) = (&before, &rules)
+            && before.key() != rules.key()
+        {
+            reloaded.changed.push("the secret of [transfer]");
         }
         self.transfers.configure(rules, config.transfer.notify.clone());
         self.access.store(Arc::new(access));
-        if self.http_names.set(http_names) {
+        if self.http_names.set(config.http_names.clone()) {
             reloaded.changed.push(http_names::NAME);
         }
         if (&config.allow_tld, &config.rules, &config.public)
@@ -278,43 +253,33 @@ impl LiveConfig {
         if validation.as_ref() != state.validation() {
             reloaded.changed.push("dnssec");
         }
-        if std::mem::replace(&mut *lock(&self.upstream_order), order) != order {
-            reloaded.changed.push(upstream_order::NAME);
-        }
-        if consent != state.network_resolver_consent() {
-            reloaded.changed.push(home_network::NAME);
-        }
         if settings != state.settings {
             self.apply_settings(&mut state, settings, false);
         }
         self.set_query_logging(config.query_log);
-        if config.peers.contact != state.config.peers.contact
+        if config.peers.node_contacts().ne(state.config.peers.node_contacts())
             && let Some(peers) = self.running_peers()
         {
             peers.set_contacts(merge_configured_peers(&self.peers, &config));
         }
-        if public_address != state.public_address.configured {
-            reloaded.changed.push("peers.public-address");
-            state.public_address.configured = public_address;
-            if let Some(peers) = self.running_peers() {
-                peers.set_public_address(state.public_address.effective_value());
-            }
+        if config.peers.public_address != state.config.peers.public_address
+            && self.public_address.is_none()
+            && let Some(peers) = self.running_peers()
+        {
+            peers.set_public_address(config.peers.public_address.clone());
         }
-        if self.node.set_light_copies_allowed(allows_light) {
+        if self.node.set_light_copies_allowed(config.peers.allows_light_copies()) {
             reloaded.changed.push("peers.light-copies");
             if let Some(peers) = self.running_peers() {
                 peers.fetch_anchors();
             }
         }
         self.node.set_content_max(config.content.bytes_max());
-        reloaded.changed.extend(of_features.apply(&self.node));
+        reloaded.changed.extend(config.features.apply(&self.node));
         if let Some(peers) = self.running_peers() {
             peers.transfers().set_rates(config.content.rates());
-            peers.set_relay_limits(relay.limits());
-            reloaded.changed.extend(peers.set_stream_settings(streams));
-        }
-        if std::mem::replace(&mut state.relay, relay).limits() != relay.limits() {
-            reloaded.changed.push("peers.relay");
+            peers.set_relay_limits(config.peers.relay_limits());
+            reloaded.changed.extend(peers.set_stream_settings(config.peers.streams()));
         }
         self.record_unused_settings(&config);
         state.config = config;
@@ -329,7 +294,7 @@ impl LiveConfig {
 
     /// The problem that the file is refused for this cause.
     pub(super) fn rejected_config_problem(&self, cause: ConfigFault) -> Problem {
-        match fallback::original_file_fault(&self.state().config) {
+        match self.state().config.original_file_fault() {
             Some(_) => InternalProblem::LastGoodSettings { cause }.into(),
             None => DaemonProblem::NotReloaded { at: clock::wall_clock_now(), cause }.into(),
         }
@@ -340,7 +305,7 @@ impl LiveConfig {
         let _saving = lock(&self.saving);
         let config = self.state().config.clone();
 
-        if self.node.store.check_same_dir().is_ok() {
+        if self.is_service && self.node.store.check_same_dir().is_ok() {
             last_good::save(&config, self.node.data_dir(), &|name| env::var_os(name));
         }
     }
@@ -425,11 +390,7 @@ impl LiveConfig {
     fn read_deferred_hosts(&self) {
         if self.defers_hosts {
             let mut state = self.state();
-            let settings = self.read_settings(
-                &state.config,
-                state.validation(),
-                state.network_resolver_consent(),
-            );
+            let settings = self.read_settings(&state.config, state.validation());
             tracing::info!(names = settings.hosts_names, "the hosts file is loaded");
             self.apply_settings(&mut state, settings, false);
             drop(state);
@@ -454,8 +415,7 @@ impl LiveConfig {
                 self.forward.set_rules(forwarding_rules(&quick));
             }
         }
-        let settings =
-            self.read_settings(&state.config, state.validation(), state.network_resolver_consent());
+        let settings = self.read_settings(&state.config, state.validation());
         self.apply_settings(&mut state, settings, change.slept);
         tracing::info!(from = %state.settings.upstreams_from, "upstream resolvers reloaded");
     }
@@ -482,21 +442,14 @@ impl LiveConfig {
 
     fn read_settings_without_hosts(&self, state: &LiveConfigState) -> Settings {
         let config = Config { hosts: Some(false), ..state.config.clone() };
-        self.read_settings(&config, state.validation(), state.network_resolver_consent())
+        self.read_settings(&config, state.validation())
     }
 
-    fn read_settings(
-        &self,
-        config: &Config,
-        validation: Option<&ValidationSettings>,
-        consent: Option<bool>,
-    ) -> Settings {
+    fn read_settings(&self, config: &Config, validation: Option<&ValidationSettings>) -> Settings {
         let mut forwarders = lock(&self.forwarders);
         let own = [&self.dns_addresses[..], &forwarders].concat();
         let mut settings = Settings::read(config, &self.upstreams, Path::new("/"), &own);
         settings.upstreams.validation = validation.cloned();
-        settings.set_network_consent(consent);
-        settings.set_upstream_order(*lock(&self.upstream_order));
 
         // After the VPN has ended, its address may be another server.
         forwarders.retain(|address| settings.left_out.iter().any(|left| left.address == *address));
@@ -535,7 +488,7 @@ impl LiveConfig {
         self.record_unused_settings(&state.config);
         self.publish_resolver_needs(&state);
 
-        if let Some(cause) = fallback::original_file_fault(&state.config) {
+        if let Some(cause) = state.config.original_file_fault() {
             let problem = Problem::from(InternalProblem::LastGoodSettings { cause });
             tracing::error!("{problem}");
             daemon.set_reload_problem(Some(problem));
@@ -579,7 +532,7 @@ impl LiveConfig {
 
 /// The configured peers, of the arguments and of the configuration.
 pub(crate) fn merge_configured_peers(arguments: &[Contact], config: &Config) -> Vec<Contact> {
-    arguments.iter().chain(&config.peers.contact).cloned().collect()
+    arguments.iter().chain(config.peers.node_contacts()).cloned().collect()
 }
 
 /// Checks that an access list covers all public addresses. Returns the list.
@@ -629,7 +582,7 @@ fn forwarding_rules(settings: &Settings) -> Rules {
 
 /// Compares two configurations.
 fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
-    // The pattern names every setting, so that a new one cannot be forgotten.
+    // The pattern names every top-level setting, so that a new one cannot be forgotten.
     let Config {
         data_dir,
         dns,
@@ -640,7 +593,13 @@ fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
         tls_key,
         allow,
         upstreams,
+        upstream_order,
+        network_resolver,
         trust_ad,
+        // A reload compares what these make, because the file of the anchors may have changed.
+        dnssec: _,
+        dnssec_exempt: _,
+        trust_anchor_file: _,
         rules,
         overrides,
         public,
@@ -648,11 +607,16 @@ fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
         allow_tld,
         http,
         query_log,
-        peers: Peers { listen, contact, lan, port_mapping, dht, dht_bootstrap, dht_arguments: _ },
+        peers,
         content: Content { listen: players, max_size, upload, download, argument: _ },
         transfer,
+        // The parts that take these settings report their changes.
+        http_names: _,
+        features: _,
         file: _,
+        source: _,
     } = new;
+    let Peers { listen, lan, port_mapping, dht, dht_bootstrap, public_address, .. } = peers;
     let live = [
         ("allow", *allow != old.allow),
         ("upstreams", *upstreams != old.upstreams),
@@ -665,11 +629,15 @@ fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
         ("tls-cert", *tls_cert != old.tls_cert),
         ("tls-key", *tls_key != old.tls_key),
         ("query-log", *query_log != old.query_log),
-        ("peers.contact", *contact != old.peers.contact),
+        ("peers.contact", peers.node_contacts().ne(old.peers.node_contacts())),
         ("content.max-size", *max_size != old.content.max_size),
         ("content.upload", *upload != old.content.upload),
         ("content.download", *download != old.content.download),
         ("transfer", *transfer != old.transfer),
+        ("upstream-order", *upstream_order != old.upstream_order),
+        ("network-resolver", *network_resolver != old.network_resolver),
+        ("peers.public-address", *public_address != old.peers.public_address),
+        ("peers.relay", peers.relay_limits() != old.peers.relay_limits()),
     ];
     let restart = [
         ("data-dir", *data_dir != old.data_dir),
@@ -710,7 +678,7 @@ mod tests {
             Config { dns: dns.clone(), ..Config::default() },
             "nothing changed; needs a restart: dns",
         );
-        let contact = vec!["192.0.2.7".parse().unwrap()];
+        let contact = vec!["192.0.2.7".to_owned().try_into().unwrap()];
         let peers = Peers { contact, lan: Some(Lan::Off), ..Peers::default() };
         check(
             Config { peers, ..Config::default() },

@@ -20,7 +20,7 @@ use crate::{
         error::daemon::DaemonError,
         problem::{BindFailure, BindReason, Problem, ProblemKind},
     },
-    config::{connections::ConnectionSettings, door::HttpListen, peers::PeerListen},
+    config::peers::PeerListen,
     dns::{Access, Encrypted, ListenError, Listeners, is_present},
     hooks::Features,
     http::Http,
@@ -44,26 +44,15 @@ pub struct BoundSockets {
     pub notes: Vec<String>,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `BoundSockets`")]
-pub type Doors = BoundSockets;
-
 /// Binds all sockets, then drops the privileges that this needed. Early queries wait in the sockets
-/// until [`super::serve`] runs.
+/// until the daemon serves. `ports` take the place of defaults.
 ///
 /// This must run first, because a thread that exists already would keep its privileges.
 ///
 /// # Errors
 /// When no address can be bound, or a public one is not covered by an access list.
-pub fn open(options: &ServeOptions) -> anyhow::Result<BoundSockets> {
-    bind_all(options, None, &mut FallbackPorts::default())
-}
-
-/// [`open`] with the argument `--web`, for which the released [`ServeOptions`] has no field, and with `ports` in place of
-/// defaults.
 pub(crate) fn bind_all(
     options: &ServeOptions,
-    web: Option<HttpListen>,
     ports: &mut FallbackPorts,
 ) -> anyhow::Result<BoundSockets> {
     let mut bound = BoundSockets::bind_dns(options, ports)?;
@@ -71,7 +60,7 @@ pub(crate) fn bind_all(
     access.check(&bound.listeners.doors())?;
     bound.encrypted = bind_encrypted(options, &access)?;
     bound.http = http::bind(options.http, &access, &mut bound.problems)?;
-    bound.features = Features::bind_sockets(options, web, ports, &access, &mut bound.problems)?;
+    bound.features = Features::bind_sockets(options, ports, &access, &mut bound.problems)?;
     let PeerSockets { sockets, problems } = PeerSockets::open(&peer_addresses(options));
     bound.peers = sockets;
     bound.dht_port = ports.dht_port();
@@ -86,7 +75,7 @@ pub(crate) fn bind_all(
 
 /// Without UDP the network gets a socket from which no packet can leave this machine.
 fn peer_addresses(options: &ServeOptions) -> PeerListen {
-    let has_udp = ConnectionSettings::load(&options.config).unwrap_or_default().has_udp();
+    let has_udp = options.config.peers.connections().has_udp();
     match &options.listen {
         PeerListen::At(_) if !has_udp => {
             PeerListen::At(vec![SocketAddr::from(([127, 0, 0, 1], 0))])

@@ -7,20 +7,15 @@ use std::{env, net::SocketAddr};
 use super::ServeOptions;
 use crate::{
     api::problem::SettingProblem,
-    config::{Config, connections::ConnectionSettings, door::HttpListen, unused},
+    config::{Config, door::HttpListen, unused},
     dns::Upstream,
-    node::{
-        Node,
-        hooks::{self, FeatureSettings},
-    },
+    node::{Node, hooks::FeatureSettings},
     page::name::Name,
 };
 
 /// The options with which a daemon was started. A reload changes none of it.
 pub(super) struct StartupOptions {
     pub config: Config,
-    features: hooks::Settings,
-    connections: ConnectionSettings,
     /// Whether other machines can reach a listener for clients.
     is_reachable: bool,
     is_encrypted: bool,
@@ -54,8 +49,6 @@ impl StartupOptions {
         let peers = options.peers.iter().filter_map(unused::unresolvable_contact_name).cloned();
         StartupOptions {
             config: options.config.clone(),
-            features: hooks::Settings::load(&options.config).unwrap_or_default(),
-            connections: ConnectionSettings::load(&options.config).unwrap_or_default(),
             is_reachable: listeners.any(|address| !address.ip().to_canonical().is_loopback()),
             is_encrypted: !options.encrypted.is_empty(),
             upstreams: options.upstreams.clone(),
@@ -64,15 +57,11 @@ impl StartupOptions {
         }
     }
 
-    /// The settings outside [`Config`] that have changed since the start, and need a restart.
+    /// The settings of features and of connections that have changed since the start, and need a restart.
     pub(crate) fn settings_needing_restart(&self, config: &Config) -> Vec<&'static str> {
-        let mut pending = hooks::Settings::load(config)
-            .map_or_default(|now| now.settings_needing_restart(&self.features));
-        pending.extend(
-            ConnectionSettings::load(config)
-                .unwrap_or(self.connections)
-                .changed_settings(self.connections),
-        );
+        let mut pending = config.features.settings_needing_restart(&self.config.features);
+        let [now, before] = [config, &self.config].map(|config| config.peers.connections());
+        pending.extend(now.changed_settings(before));
         pending
     }
 

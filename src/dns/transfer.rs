@@ -106,16 +106,6 @@ impl Rules {
         self.public.contains_key(page) && self.allows_page(page)
     }
 
-    /// The setting in which other rules differ, as a reload names it.
-    pub(crate) fn find_differing_setting(&self, other: &Rules) -> Option<&'static str> {
-        let rows = [
-            ("the secret of [transfer]", self.key != other.key),
-            ("transfer", self.pages != other.pages),
-            ("public", self.public != other.public),
-        ];
-        rows.into_iter().find(|(_, differs)| *differs).map(|(setting, _)| setting)
-    }
-
     /// The nameservers of the closest public domain at or above a zone.
     fn nameservers_for_zone(&self, zone: &ZoneHistory) -> Nameservers {
         let mut above = std::iter::successors(Some(zone.name().clone()), Name::parent);

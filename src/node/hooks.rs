@@ -3,10 +3,10 @@
 use super::Node;
 use crate::{
     api::{grants::StoredAccess, space::ReplicationWarning},
-    config::{Config, ConfigError, SettingRow},
+    config::{Config, SettingRow},
     content::budget::StoredItem,
     governance::Governance,
-    hooks::{Extensions, Features},
+    hooks::Extensions,
     id::Id,
     node::state::NodeState,
     page::change::RecordUpdate,
@@ -15,8 +15,6 @@ use crate::{
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait NodeHooks {
-    type Settings: FeatureSettings;
-
     /// Reads the state that has to exist before the first page is loaded.
     fn open_state(store: &Store) -> Extensions;
 
@@ -61,13 +59,8 @@ pub(crate) struct AccessFile {
     pub entries: Option<Vec<StoredAccess>>,
 }
 
-pub(crate) type Settings = <Features as NodeHooks>::Settings;
-
-/// The settings of all features.
-pub(crate) trait FeatureSettings: Clone + Default {
-    /// Reads the settings from the file of a configuration.
-    fn load(config: &Config) -> Result<Self, ConfigError>;
-
+/// Implemented by the settings of all features, which are a field of [`Config`].
+pub(crate) trait FeatureSettings {
     /// Applies the settings. Returns the names of the changes, for the message of a reload.
     fn apply(&self, node: &Node) -> Vec<&'static str>;
 

@@ -1,36 +1,28 @@
 //! The settings of features.
 
+use std::net::SocketAddr;
+
+use serde::Deserialize;
+
 use crate::{
-    config::{Config, ConfigError, SettingRow, door::HttpListen, hooks::ConfigHooks},
+    config::{Config, SettingRow, door::HttpListen, hooks::ConfigHooks},
     features::{gateway, sites},
     hooks::Features,
     node::{Node, hooks::FeatureSettings},
 };
 
-/// The settings of features. They are no fields of [`Config`], which is released.
-#[derive(Clone, Default)]
+/// The settings of all features.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
 pub(crate) struct CombinedFeatureSettings {
+    #[serde(rename = "gateway", deserialize_with = "gateway::config::public::deserialize_section")]
     pub public: Option<gateway::public::PublicSettings>,
-    sites: sites::config::SiteSettings,
+    #[serde(skip)]
+    pub sites: sites::config::SiteSettings,
     pub web: Option<HttpListen>,
 }
 
-impl CombinedFeatureSettings {
-    fn parse(text: &str) -> Result<CombinedFeatureSettings, toml::de::Error> {
-        let sites = sites::config::SiteSettings::parse(text)?;
-        Ok(CombinedFeatureSettings {
-            public: gateway::config::public::parse_section(text)?,
-            sites,
-            web: gateway::config::parse_web_setting(text)?,
-        })
-    }
-}
-
 impl FeatureSettings for CombinedFeatureSettings {
-    fn load(config: &Config) -> Result<CombinedFeatureSettings, ConfigError> {
-        config.load_settings(CombinedFeatureSettings::parse)
-    }
-
     fn apply(&self, node: &Node) -> Vec<&'static str> {
         let public = node.set_public_settings(self.public.as_ref()).then_some("gateway");
         // This also has the sites of a gateway's new pages fetched.
@@ -56,11 +48,24 @@ impl FeatureSettings for CombinedFeatureSettings {
 }
 
 impl ConfigHooks for Features {
+    type Settings = CombinedFeatureSettings;
+
     const NAMES: &[&str] = &[gateway::config::SETTING_NAME, gateway::config::public::SECTION];
     const GATEWAY_NAMES: &[&str] = &gateway::config::public::SETTING_NAMES;
     const CONTENT_NAMES: &[&str] = &sites::config::SETTING_NAMES;
 
-    fn check_settings(text: &str) -> Result<(), toml::de::Error> {
-        CombinedFeatureSettings::parse(text).map(drop)
+    fn parse_settings(
+        top: toml::Deserializer<'_>,
+        content: toml::Deserializer<'_>,
+    ) -> Result<CombinedFeatureSettings, toml::de::Error> {
+        let sites = Deserialize::deserialize(content)?;
+        Ok(CombinedFeatureSettings { sites, ..Deserialize::deserialize(top)? })
+    }
+
+    fn list_listeners(settings: &CombinedFeatureSettings) -> Vec<(&'static str, SocketAddr)> {
+        let web = settings.web.and_then(HttpListen::address);
+        let web = web.map(|address| (gateway::config::SETTING_NAME, address));
+        let public = settings.public.as_ref().map(|public| ("gateway.listen", public.listen));
+        web.into_iter().chain(public).collect()
     }
 }

@@ -8,10 +8,8 @@ use std::{
 
 use anyhow::Context as _;
 
-use super::config::CombinedFeatureSettings;
 use crate::{
     api::problem::{BindFailure, Problem},
-    config::door::HttpListen,
     daemon::{
         ServeOptions,
         handle::{DaemonHandle, ListenerHooks},
@@ -29,7 +27,7 @@ use crate::{
     },
     hooks::Features,
     http::{FeatureEndpoint, Http},
-    node::{Node, hooks::FeatureSettings},
+    node::Node,
     peers::handle::PeersHandle,
     runtime::Spawner,
 };
@@ -53,15 +51,14 @@ impl DaemonHooks for Features {
 
     fn bind_sockets(
         options: &ServeOptions,
-        web: Option<HttpListen>,
         ports: &mut FallbackPorts,
         access: &Access,
         problems: &mut Vec<Problem>,
     ) -> anyhow::Result<Self::Sockets> {
         let players =
             music::daemon::bind_player_socket(options.config.content.door(), access, problems);
-        let settings = CombinedFeatureSettings::load(&options.config)?;
-        let configured = web.or(settings.web);
+        let settings = &options.config.features;
+        let configured = options.web.or(settings.web);
         let mut web = gateway::config::listen_addresses(configured, options.http);
         if configured.is_none() {
             web = ports
@@ -72,7 +69,8 @@ impl DaemonHooks for Features {
         let default_players = players.as_ref().err().cloned();
         let public = settings
             .public
-            .map(|public| gateway::daemon::public::bind_listener(&public, access))
+            .as_ref()
+            .map(|public| gateway::daemon::public::bind_listener(public, access))
             .transpose()?;
         Ok(FeatureSockets { players: players.ok().flatten(), default_players, web, public })
     }

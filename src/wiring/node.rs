@@ -17,8 +17,6 @@ use crate::{
 };
 
 impl NodeHooks for Features {
-    type Settings = super::config::CombinedFeatureSettings;
-
     fn open_state(store: &Store) -> Extensions {
         let state = Extensions::default();
         state.cell().get_or_init(|| services::node::SharedServices::load(store));

@@ -1,14 +1,10 @@
 //! The setting `web`: the address at which the gateway serves `NAME.localhost` (W2).
 //!
-//! It is read separately from `Config`, whose fields are part of the library's released interface.
-//!
 //! If another program has that port, the daemon starts without it. The setting does not affect https.
 
 pub(crate) mod public;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-
-use serde::Deserialize;
 
 use crate::config::{SettingRow, door::HttpListen};
 
@@ -38,14 +34,6 @@ pub(crate) fn setting_row(web: Option<HttpListen>, http: HttpListen) -> SettingR
     SettingRow { name: SETTING_NAME.to_owned(), value, is_set: web.is_some() }
 }
 
-pub(crate) fn parse_web_setting(text: &str) -> Result<Option<HttpListen>, toml::de::Error> {
-    #[derive(Deserialize)]
-    struct WebSettingToml {
-        web: Option<HttpListen>,
-    }
-    Ok(toml::from_str::<WebSettingToml>(text)?.web)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -54,8 +42,8 @@ mod tests {
     #[test]
     fn http_off_turns_only_the_default_off() {
         let check = |text: &str, expect: &[&str]| {
-            let http = Config::parse(text).unwrap().http.unwrap_or_default();
-            let found = listen_addresses(parse_web_setting(text).unwrap(), http);
+            let config = Config::parse(text).unwrap();
+            let found = listen_addresses(config.features.web, config.http.unwrap_or_default());
             assert_eq!(found.iter().map(ToString::to_string).collect::<Vec<_>>(), expect);
         };
         check("", &["127.0.0.1:8055", "[::1]:8055"]);

@@ -1,7 +1,5 @@
 //! The settings of `[content]` for sites: their disk space (W1), and whether they may load from other hosts (W2).
 //!
-//! They are read separately from `Config`, whose fields are part of the library's released interface.
-//!
 //! `sites-host-size` is allowed three times: for the served sites of a page, for its proposed versions, and for the sites of all kept
 //! subpages together. The subpages get at most a quarter of `sites-max-size`.
 
@@ -33,17 +31,7 @@ pub(crate) struct SiteSettings {
     sites_other_hosts: Option<bool>,
 }
 
-#[derive(Deserialize)]
-struct ContentSectionToml {
-    #[serde(default)]
-    content: SiteSettings,
-}
-
 impl SiteSettings {
-    pub(crate) fn parse(text: &str) -> Result<SiteSettings, toml::de::Error> {
-        toml::from_str::<ContentSectionToml>(text).map(|file| file.content)
-    }
-
     /// The rows for `djdns config show`.
     pub(crate) fn setting_rows(&self) -> Vec<SettingRow> {
         let row =
@@ -97,14 +85,12 @@ impl SiteSettings {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::config::{Config, EXAMPLE};
 
     #[test]
     fn the_limits_of_sites_are_settings_of_content() {
         let limits = |text: &str| {
-            Config::parse(text).unwrap();
-            let settings = SiteSettings::parse(text).unwrap();
+            let settings = Config::parse(text).unwrap().features.sites;
             (settings.bytes_max(), settings.host_bytes_max())
         };
         assert_eq!(limits(EXAMPLE), limits(""));

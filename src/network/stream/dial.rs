@@ -78,6 +78,12 @@ impl fmt::Display for ProxyUrl {
     }
 }
 
+impl fmt::Debug for ProxyUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
 /// One attempt to open a stream.
 pub(crate) struct WebSocketDialer {
     pub address: WebAddress,

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 
 use crate::{
     config::{SettingRow, errors::address_with, upstream::Domain},
@@ -38,7 +38,7 @@ impl TryFrom<String> for ListenAddress {
 }
 
 /// The checked section. It is `None` without a domain and pages.
-#[derive(Default, Deserialize)]
+#[derive(Deserialize)]
 #[serde(try_from = "RawPublicSettings")]
 struct ValidatedSection(Option<PublicSettings>);
 
@@ -79,13 +79,10 @@ impl TryFrom<RawPublicSettings> for ValidatedSection {
     }
 }
 
-pub(crate) fn parse_section(text: &str) -> Result<Option<PublicSettings>, toml::de::Error> {
-    #[derive(Deserialize)]
-    struct GatewaySectionToml {
-        #[serde(default)]
-        gateway: ValidatedSection,
-    }
-    Ok(toml::from_str::<GatewaySectionToml>(text)?.gateway.0)
+pub(crate) fn deserialize_section<'de, D: Deserializer<'de>>(
+    reader: D,
+) -> Result<Option<PublicSettings>, D::Error> {
+    ValidatedSection::deserialize(reader).map(|section| section.0)
 }
 
 /// The rows for `djdns config show`.
@@ -107,7 +104,6 @@ pub(crate) fn setting_rows(settings: Option<&PublicSettings>) -> [SettingRow; 3]
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::{
         config::{Config, EXAMPLE},
         features::gateway::public::tests::settings,
@@ -116,9 +112,8 @@ mod tests {
     #[test]
     fn a_gateway_needs_a_domain_and_pages() {
         let whole = "[gateway]\ndomain = 'Club.Example.'\npages = ['ourclub', 'ourclub']";
-        Config::parse(whole).unwrap();
-        assert_eq!(parse_section(whole).unwrap(), Some(settings()));
-        assert_eq!(parse_section(EXAMPLE).unwrap(), None);
+        assert_eq!(Config::parse(whole).unwrap().features.public, Some(settings()));
+        assert_eq!(Config::parse(EXAMPLE).unwrap().features.public, None);
         for (lines, words) in [
             ("domain = 'club.example'", "needs a page"),
             ("pages = ['ourclub']", "needs a domain"),
