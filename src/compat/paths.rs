@@ -26,8 +26,6 @@ pub(crate) mod root {
     }
 
     pub mod agent {
-        #[expect(deprecated, reason = "the name in version 0.2")]
-        pub use crate::features::agents::card::Place;
         pub use crate::features::agents::{
             AgentRefusal, Agents, Asked, Attachment, Attempt, Body, Capability, Card, Change, Job,
             Message, NodeContact, Outgoing, OwnAgent, Received, Recipient, Row, SealedMessage,

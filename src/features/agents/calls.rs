@@ -5,7 +5,7 @@ use crate::{control::call::declare_calls, id::Id, key::RawKey};
 
 declare_calls! {
     /// Creates an agent. The change applies to the default policy.
-    CreateAgent { new: NewAgent, policy: PolicyChange } -> AgentReport;
+    CreateAgent { new: NewAgent, policy: PolicyChange } -> Agent;
     /// Reports the settings of an agent, after replacing them by `new`.
     ConfigureAgent { name: String, new: Option<Box<NewAgent>> } -> Box<NewAgent>;
     /// Reports the policy of an agent with a program, after a change.
@@ -13,11 +13,11 @@ declare_calls! {
     /// Notes that `status` has named the agents that a migration has closed.
     MarkClosingsReported -> ();
     /// The user's agents on this node.
-    ListAgents -> Vec<AgentReport>;
+    ListAgents -> Vec<Agent>;
     /// Deletes an agent of the user.
     RemoveAgent { name: String } -> ();
     /// The agents that stored pages list: all, or only the agents with this capability.
-    FindAgents { capability: Option<String> } -> Vec<Offer>;
+    FindAgents { capability: Option<String> } -> Vec<AgentOffer>;
     /// The known facts about these senders of messages and tasks, in the same order.
     DescribeSenders { keys: Vec<RawKey> } -> Vec<SenderReport>;
 
@@ -26,20 +26,20 @@ declare_calls! {
     /// Whether a message has been delivered.
     ReadDelivery { id: Id } -> Delivery;
     /// The unread texts of one agent of the user, or of all. `all` includes read texts. Texts beyond `bytes_max` stay unread.
-    ReadMessages { agent: Option<String>, all: bool, bytes_max: usize } -> AgentInbox;
+    ReadMessages { agent: Option<String>, all: bool, bytes_max: usize } -> Mailbox;
     /// Removes the texts that were read. Replies with their number.
     ClearMessages { agent: Option<String> } -> usize;
 
     /// The bytes of the longest input that an agent for this task may take, so that a longer input is not copied first.
     ReadInputLimit { to: Option<String>, capability: String } -> u64;
     /// Gives a task to an agent.
-    StartTask { task: NewTask } -> TaskReport;
+    StartTask { task: NewTask } -> Task;
     /// The user's task whose id begins with these digits.
-    FindTask { prefix: String } -> TaskReport;
+    FindTask { prefix: String } -> Task;
     /// Ends a task of the user, or a task for the user's agents.
-    CancelTask { prefix: String } -> TaskReport;
+    CancelTask { prefix: String } -> Task;
     /// All tasks of the user, and for the user's agents.
-    ListTasks -> Vec<TaskReport>;
+    ListTasks -> Vec<Task>;
     /// Removes the tasks that have ended. Replies with their number.
     ClearTasks -> usize;
 }

@@ -28,10 +28,6 @@ pub struct NodeContact {
     pub beacon: Option<Beacon>,
 }
 
-/// The previous name of [`NodeContact`].
-#[deprecated(note = "renamed to `NodeContact`")]
-pub type Place = NodeContact;
-
 /// Something that an agent can do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capability {

@@ -10,9 +10,10 @@ use std::{
 use clap::{Args, Subcommand};
 use serde::Serialize;
 
+use self::json::TaskJson;
 use super::{
     Attachment,
-    api::{AgentReport, TaskReport},
+    api::Agent,
     client::{
         AgentOffer, AgentOptions, AgentProgram,
         messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
@@ -38,7 +39,6 @@ use crate::{
         input::{InputLimit, InputSource},
         propose::plan::EditPlan,
     },
-    key::PublicKey,
     os::stdio,
     text::{people::DisplayNames, shell_word::shell_quote, truncate_with_length},
     time::date,
@@ -295,10 +295,7 @@ impl AgentCommand {
                 };
                 if no_wait {
                     return match context.json {
-                        true => output::print_json(&TaskReport {
-                            result: task.result.clone(),
-                            ..json::task_to_json(&task)
-                        }),
+                        true => output::print_json(&TaskJson::with_result(&task)),
                         false => output::print(&format!("{}\n", task.id)),
                     };
                 }
@@ -321,7 +318,7 @@ impl AgentCommand {
             AgentSubcommand::Cancel { id } => {
                 let task = context.cancel_task(&id)?;
                 if context.json {
-                    return output::print_json(&json::task_to_json(&task));
+                    return output::print_json(&TaskJson::new(&task));
                 }
                 context.show_note(format!("task {}: {}", task.id.short(), task.state_name()));
                 Ok(())
@@ -360,7 +357,7 @@ fn print_removed(context: &CommandContext, count: usize, what: &str) -> Result<(
 #[derive(Serialize)]
 struct NewAgentJson<'a> {
     #[serde(flatten)]
-    agent: AgentReport,
+    agent: Agent,
     operation: Option<ProposalJson<'a>>,
 }
 
@@ -385,7 +382,7 @@ fn create_agent(
     };
     if context.json {
         let operation = operation.as_ref().map(Into::into);
-        return output::print_json(&NewAgentJson { agent: json::agent_to_json(agent), operation });
+        return output::print_json(&NewAgentJson { agent, operation });
     }
     output::print(&format!("{}\n", agent.key))?;
     match operation {
@@ -408,9 +405,7 @@ fn create_agent(
 fn list_agents(context: &mut CommandContext) -> Result<()> {
     let agents = context.agents()?;
     if context.json {
-        return output::print_json(
-            &agents.into_iter().map(json::agent_to_json).collect::<Vec<_>>(),
-        );
+        return output::print_json(&agents);
     }
     if agents.is_empty() {
         context.show_note("you have no agents on this node. Create one with `djdns agent new`");
@@ -449,9 +444,7 @@ fn find_agents(context: &mut CommandContext, capability: Option<&str>) -> Result
     let offers = context.find_agents(capability)?;
     context.report_omitted_pages()?;
     if context.json {
-        return output::print_json(
-            &offers.into_iter().map(json::offer_to_json).collect::<Vec<_>>(),
-        );
+        return output::print_json(&offers);
     }
     if offers.is_empty() {
         return Err(ClientError::not_found(match capability {
@@ -488,7 +481,7 @@ fn send_message(
     };
     let sent = context.send_message(to, &text, from)?;
     if context.json {
-        return output::print_json(&json::delivery_to_json(sent));
+        return output::print_json(&sent);
     }
     context.show_note(describe_delivery(&sent, "the message"));
     if sent.state != DeliveryState::Delivered && !context.daemon_runs()? {
@@ -521,7 +514,7 @@ fn describe_delivery(sent: &Delivery, what: &str) -> String {
 fn print_inbox(context: &mut CommandContext, agent: Option<&str>, all: bool) -> Result<()> {
     let mailbox = context.messages(agent, all)?;
     if context.json {
-        return output::print_json(&json::inbox_to_json(mailbox));
+        return output::print_json(&mailbox);
     }
     let Mailbox { messages, undelivered } = mailbox;
     // One line for all messages to one agent that are in the same state.
@@ -564,9 +557,9 @@ fn print_inbox(context: &mut CommandContext, agent: Option<&str>, all: bool) -> 
 
 /// A task, and its result if that is a short text and no file was named.
 #[derive(Serialize)]
-struct TaskResultJson {
+struct TaskResultJson<'a> {
     #[serde(flatten)]
-    task: TaskReport,
+    task: TaskJson<'a>,
     text: Option<String>,
 }
 
@@ -613,7 +606,7 @@ fn wait_and_write_result(
                 .show_note("the result is too long for JSON, or is not text. Save it with `djdns agent result ID -o FILE`");
         }
         let text = text.map(str::to_owned);
-        output::print_json(&TaskResultJson { task: json::task_to_json(&task), text })?;
+        output::print_json(&TaskResultJson { task: TaskJson::new(&task), text })?;
     }
     let end = match task.status {
         TaskStatus::Completed => return Ok(()),
@@ -668,7 +661,7 @@ fn shorten_reason(reason: &str) -> String {
 fn list_tasks(context: &mut CommandContext) -> Result<()> {
     let tasks = context.tasks()?;
     if context.json {
-        return output::print_json(&json::tasks_to_json(&tasks));
+        return output::print_json(&Vec::from_iter(tasks.iter().map(TaskJson::with_sender)));
     }
     if tasks.is_empty() {
         context.show_note("there are no tasks. Give a task to an agent with `djdns agent ask`");
@@ -677,11 +670,9 @@ fn list_tasks(context: &mut CommandContext) -> Result<()> {
     let mut table =
         TextTable::new(["TASK", "SINCE", "CAPABILITY", "FROM", "TO", "STATE", "REASON"]);
     for task in &tasks {
-        let others = task.other_agents.iter().map(|other| match PublicKey::parse(other) {
-            Ok(key) => key.stub(),
-            Err(_) => sanitize(other),
-        });
-        let others = others.collect::<Vec<String>>().join(", ");
+        let others = task
+            .unlisted_sender
+            .map_or_else(|| sanitize(&task.other_agents.join(", ")), |key| key.stub());
         let (from, to) = match task.is_outgoing {
             true => (task.agent.clone(), others),
             false => (task.sender_name.as_deref().map_or(others, sanitize), task.agent.clone()),

@@ -2,8 +2,9 @@
 
 use std::{path::PathBuf, time::Duration};
 
+pub use super::api::{Agent, AgentOffer};
 use super::{
-    api::{AgentReport, NewAgent, NewProgram, Offer},
+    api::{NewAgent, NewProgram},
     limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME},
     policy::PolicyChange,
 };
@@ -11,10 +12,8 @@ use crate::{
     client::{
         Risk,
         error::{ClientError, Result},
-        report_fields as field,
         session::Client,
     },
-    key::PublicKey,
     os::file_names,
     page::rdata::AgentEntry,
 };
@@ -30,46 +29,6 @@ use permissions::AgentPermissions;
 
 /// Interval at which a task or a message is polled (choice).
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-
-/// An agent of this node.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Agent {
-    /// Its name on this node.
-    pub name: String,
-    /// The key by which other agents know it.
-    pub key: PublicKey,
-    /// Its domain names in pages.
-    pub listed_as: Vec<String>,
-    /// Its capabilities.
-    pub capabilities: Vec<String>,
-    /// The program that runs its tasks.
-    pub program: Option<PathBuf>,
-    /// The number of unread messages.
-    pub unread: usize,
-    /// The number of its messages that have neither arrived nor reached all nodes that store them.
-    pub(crate) on_the_way: usize,
-    /// The nodes that store its messages while this node is offline.
-    pub(crate) stored_at: Vec<PublicKey>,
-}
-
-/// An agent that a page lists.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct AgentOffer {
-    /// Its domain name.
-    pub name: String,
-    /// Its key.
-    pub key: PublicKey,
-    /// The name of the page that lists it.
-    pub page: String,
-    /// Its capabilities.
-    pub capabilities: Vec<String>,
-    /// Its description of itself. May be empty.
-    pub description: String,
-    /// Whether it is an agent of this node.
-    pub is_own: bool,
-}
 
 /// The options of [`Client::new_agent`].
 #[derive(Clone, Debug, Default)]
@@ -147,7 +106,7 @@ impl Client {
             Some(program) => self.resolve_permission_change(program.permissions.to_change())?,
             None => PolicyChange::default(),
         };
-        agent_from_report(self.call(super::calls::CreateAgent { new, policy })?)
+        self.call(super::calls::CreateAgent { new, policy })
     }
 
     /// Returns the agents of this node.
@@ -155,7 +114,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn agents(&mut self) -> Result<Vec<Agent>> {
-        self.call(super::calls::ListAgents)?.into_iter().map(agent_from_report).collect()
+        self.call(super::calls::ListAgents)
     }
 
     /// Returns the agents that stored pages list: all, or only agents with this capability.
@@ -163,10 +122,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn find_agents(&mut self, capability: Option<&str>) -> Result<Vec<AgentOffer>> {
-        self.call(super::calls::FindAgents { capability: capability.map(str::to_owned) })?
-            .into_iter()
-            .map(offer_from_report)
-            .collect()
+        self.call(super::calls::FindAgents { capability: capability.map(str::to_owned) })
     }
 
     /// Deletes an agent with its key, messages and tasks. Asks the user first, unless `is_confirmed`.
@@ -189,28 +145,4 @@ impl Client {
         self.call(super::calls::RemoveAgent { name: name.to_owned() })?;
         Ok(listed)
     }
-}
-
-fn agent_from_report(report: AgentReport) -> Result<Agent> {
-    Ok(Agent {
-        name: report.name,
-        key: field::parse_key(&report.agent)?,
-        listed_as: report.listed,
-        capabilities: report.capabilities,
-        program: report.program.map(PathBuf::from),
-        unread: report.unread,
-        on_the_way: report.on_the_way,
-        stored_at: report.nodes.iter().map(|node| field::parse_key(node)).collect::<Result<_>>()?,
-    })
-}
-
-fn offer_from_report(report: Offer) -> Result<AgentOffer> {
-    Ok(AgentOffer {
-        name: report.name,
-        key: field::parse_key(&report.agent)?,
-        page: report.page,
-        capabilities: report.capabilities,
-        description: report.words,
-        is_own: report.is_own,
-    })
 }

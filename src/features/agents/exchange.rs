@@ -14,7 +14,6 @@ use crate::{
         codec::{self, tagged},
         entry::Rdata,
     },
-    sync::request_kind::RequestKind,
 };
 
 tagged! {
@@ -66,11 +65,6 @@ impl Request {
     /// Encodes the message.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
-    }
-
-    /// Whether bytes begin like such a request.
-    pub fn is_one(bytes: &[u8]) -> bool {
-        RequestKind::Agents.matches(bytes)
     }
 
     /// Reads a request. `None` if it is malformed.
@@ -145,7 +139,7 @@ mod tests {
             Request::Fetch(fetch),
         ] {
             let bytes = request.encode();
-            assert!(Request::is_one(&bytes));
+            assert!(crate::sync::request_kind::RequestKind::Agents.matches(&bytes));
             assert_eq!(Request::decode(&bytes), Some(request));
         }
         assert_eq!(Request::decode(&[0x92, 21, 1]), None);

@@ -6,11 +6,9 @@ use super::{
     Agents, Asked, Attempt, Body, Capability, Job, Outgoing, OwnAgent, Received, Recipient,
     TaskState,
     api::{
-        AgentError, AgentInbox, AgentReport, DELIVERY_STATE_DELIVERED, DELIVERY_STATE_PENDING,
-        DELIVERY_STATE_STORED, Delivery, Letter, NewAgent, NewProgram, NewTask, Offer,
-        PolicyReport, TASK_STATE_FETCHING, TaskReport,
+        Agent, AgentError, AgentMessage, AgentOffer, Delivery, DeliveryState, Mailbox, NewAgent,
+        NewProgram, NewTask, PolicyReport, Task, TaskStatus,
     },
-    asked::Task,
     attachment::PLAIN_BYTES_MAX,
     calls,
     daemon::launch::find_program_folder,
@@ -141,7 +139,7 @@ fn register_task_calls(handlers: &mut Handlers) {
         start_task(cx.node, RequestingUser(cx.session.user), task)
     });
     handlers.add(|cx, calls::FindTask { prefix }| {
-        Ok(find_task_by_id_prefix(cx.node, RequestingUser(cx.session.user), &prefix)?.1)
+        find_task_by_id_prefix(cx.node, RequestingUser(cx.session.user), &prefix)
     });
     handlers.add(|cx, calls::CancelTask { prefix }| {
         cancel_task(cx.node, RequestingUser(cx.session.user), &prefix)
@@ -173,19 +171,18 @@ fn find_owned_agent<'a>(
 }
 
 /// Asks the nodes of the found agents for their descriptions. A page lists none, and a stored card may be old.
-fn add_descriptions(api: Api<'_>, offers: &mut [Offer]) {
+fn add_descriptions(api: Api<'_>, offers: &mut [AgentOffer]) {
     let Some(peers) = api.peers() else { return };
-    let found: std::collections::BTreeSet<String> =
-        offers.iter().filter(|offer| !offer.is_own).map(|offer| offer.agent.clone()).collect_tree();
+    let found: std::collections::BTreeSet<PublicKey> =
+        offers.iter().filter(|offer| !offer.is_own).map(|offer| offer.key).collect_tree();
     let listed = api.node.agents_in_pages();
-    let wanted = listed.iter().filter(|agent| found.contains(&agent.entry.agent.to_string()));
+    let wanted = listed.iter().filter(|agent| found.contains(&agent.entry.agent));
 
     for card in peers.fetch_cards(&mut wanted.map(|agent| api.node.recipient(agent))) {
-        let key = card.agent().to_string();
         let mut texts = card.body().capabilities.iter().map(|capability| &capability.words);
         let description = texts.find(|text| !text.is_empty()).cloned().unwrap_or_default();
-        for offer in offers.iter_mut().filter(|offer| offer.agent == key) {
-            offer.words.clone_from(&description);
+        for offer in offers.iter_mut().filter(|offer| offer.key == card.agent()) {
+            offer.description.clone_from(&description);
         }
     }
 }
@@ -201,7 +198,7 @@ fn create_agent(
     user: RequestingUser,
     new: NewAgent,
     change: PolicyChange,
-) -> Result<AgentReport, Failure> {
+) -> Result<Agent, Failure> {
     let NewAgent { name, page, capabilities, words, program } = new;
     let name = name.to_lowercase();
     let page = page.map(|page| node.select(&page)).transpose()?;
@@ -336,28 +333,28 @@ fn listed_names_by_agent(listed: &[ListedAgent]) -> BTreeMap<RawKey, Vec<String>
     names
 }
 
-fn list_own_agents(node: &Node, user: RequestingUser) -> Result<Vec<AgentReport>, Failure> {
+fn list_own_agents(node: &Node, user: RequestingUser) -> Result<Vec<Agent>, Failure> {
     let names = listed_names_by_agent(&node.agents_in_pages());
-    let report = |agents: &Agents, agent: &OwnAgent| AgentReport {
+    let report = |agents: &Agents, agent: &OwnAgent| Agent {
         name: agent.name.clone(),
-        agent: agent.public().to_string(),
-        listed: names.get(&agent.public().raw()).cloned().unwrap_or_default(),
+        key: agent.public(),
+        listed_as: names.get(&agent.public().raw()).cloned().unwrap_or_default(),
         capabilities: agent.capabilities.iter().map(|capability| capability.name.clone()).collect(),
-        program: agent.program.as_ref().map(|program| program.path.display().to_string()),
+        program: agent.program.as_ref().map(|program| program.path.clone()),
         unread: agents.inbox(&agent.public(), false).len(),
         on_the_way: agents.on_the_way(&agent.public()),
 
-        nodes: agents.kept_at(&agent.public()).iter().map(ToString::to_string).collect(),
+        stored_at: agents.kept_at(&agent.public()),
     };
     node.with_agents(|agents| {
         let own = agents.own().filter(|agent| user.owns(agent));
-        let mut all: Vec<AgentReport> = own.map(|agent| report(agents, agent)).collect();
+        let mut all: Vec<Agent> = own.map(|agent| report(agents, agent)).collect();
         all.sort_by(|left, other| left.name.cmp(&other.name));
         all
     })
 }
 
-fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Failure> {
+fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<AgentOffer>, Failure> {
     let listed = node.agents_in_pages();
     let is_meant = |agent: &&ListedAgent| {
         capability.is_none_or(|wanted| agent.entry.capabilities.iter().any(|name| name == wanted))
@@ -369,16 +366,16 @@ fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<Offer>, Fail
             let words = card.into_iter().flat_map(|card| &card.body().capabilities);
             let words =
                 words.map(|capability| capability.words.clone()).find(|words| !words.is_empty());
-            Offer {
+            AgentOffer {
                 name: agent.name.clone(),
-                agent: key.to_string(),
+                key,
                 page: agent.page.page().name().to_string(),
                 capabilities: agent.entry.capabilities.clone(),
-                words: words.unwrap_or_default(),
+                description: words.unwrap_or_default(),
                 is_own: agents.own_agent(&key).is_some(),
             }
         };
-        let mut offers: Vec<Offer> = listed.iter().filter(is_meant).map(offer).collect();
+        let mut offers: Vec<AgentOffer> = listed.iter().filter(is_meant).map(offer).collect();
         offers.sort_by(|left, other| left.name.cmp(&other.name));
         offers
     })
@@ -501,28 +498,25 @@ fn count_storing_nodes(node: &Node, row: &Outgoing) -> usize {
 }
 
 fn report_delivery(node: &Node, row: &Outgoing) -> Delivery {
-    let kept_by = count_storing_nodes(node, row);
+    let stored_by = count_storing_nodes(node, row);
     Delivery {
-        id: row.id.to_string(),
+        id: row.id,
         to: row.to.name.clone(),
-        state: if kept_by == 0 { DELIVERY_STATE_PENDING } else { DELIVERY_STATE_STORED }.to_owned(),
-        kept_by,
-        words: row.refusal.clone(),
+        state: if stored_by == 0 { DeliveryState::Pending } else { DeliveryState::Stored },
+        stored_by,
+        refusal: Some(row.refusal.clone()).filter(|refusal| !refusal.is_empty()),
     }
 }
 
 fn look_up_delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
     let row =
         node.with_agents(|agents| agents.outgoing(id).map(|row| report_delivery(node, row)))?;
-    let id = id.to_string();
-    let to = String::new();
-    let words = String::new();
     Ok(row.unwrap_or(Delivery {
-        id,
-        to,
-        state: DELIVERY_STATE_DELIVERED.to_owned(),
-        kept_by: 0,
-        words,
+        id: *id,
+        to: String::new(),
+        state: DeliveryState::Delivered,
+        stored_by: 0,
+        refusal: None,
     }))
 }
 
@@ -532,16 +526,19 @@ fn read_inbox(
     agent: Option<&str>,
     all: bool,
     bytes_max: usize,
-) -> Result<AgentInbox, Failure> {
+) -> Result<Mailbox, Failure> {
     let own = select_own_agents(node, user, agent)?;
     let names = listed_names_by_agent(&node.agents_in_pages());
-    let letter = |agents: &Agents, row: &Received| Letter {
-        id: row.id.to_string(),
+    let listed_name =
+        |row: &Received| names.get(&row.from).and_then(|names| names.first().cloned());
+    let message = |agents: &Agents, row: &Received| AgentMessage {
+        id: row.id,
         agent: own_agent_name(agents, &row.to),
-        from: PublicKey::from_prevalidated(row.from).to_string(),
-        name: names.get(&row.from).and_then(|names| names.first().cloned()),
+        from: PublicKey::from_prevalidated(row.from),
+        from_name: listed_name(row),
+        sender_name: listed_name(row),
         created: row.created,
-        received: row.received,
+        received: Timestamp(row.received),
         text: row.text.clone(),
         is_read: row.is_read,
         is_returned: row.is_returned,
@@ -566,8 +563,8 @@ fn read_inbox(
         let rows = if all { &rows[rows.len() - count..] } else { &rows[..count] };
         agents.note_read(rows);
         let undelivered = own.iter().flat_map(|agent| agents.undelivered(agent));
-        AgentInbox {
-            messages: rows.iter().map(|row| letter(agents, row)).collect(),
+        Mailbox {
+            messages: rows.iter().map(|row| message(agents, row)).collect(),
             undelivered: undelivered
                 .take(INBOX_MESSAGES_MAX)
                 .map(|row| report_delivery(node, &row))
@@ -587,7 +584,7 @@ const INBOX_MESSAGES_MAX: usize = 200;
 /// The bytes of the names and the date of a message in a report (estimate).
 const MESSAGE_OVERHEAD_BYTES: usize = 250;
 
-fn start_task(node: &Node, user: RequestingUser, new: NewTask) -> Result<TaskReport, Failure> {
+fn start_task(node: &Node, user: RequestingUser, new: NewTask) -> Result<Task, Failure> {
     let NewTask { from, to, capability, input, within } = new;
     if !input.is_valid() {
         return Err(Failure::refused("the input is too long"));
@@ -604,10 +601,10 @@ fn start_task(node: &Node, user: RequestingUser, new: NewTask) -> Result<TaskRep
     }
     let id = Id::hash(&[&node.random()]);
     let now = node.now();
-    let task = Task { capability, input, deadline: now.saturating_add(within), only };
+    let task = super::asked::Task { capability, input, deadline: now.saturating_add(within), only };
     update_agents(node, |agents| agents.ask(&from, task, id, now).map_err(Failure::refused))?;
     node.advance_tasks()?;
-    Ok(find_task_by_id_prefix(node, user, &id.to_string())?.1)
+    find_task_by_id_prefix(node, user, &id.to_string())
 }
 
 fn not_offered_error(capability: &str) -> Failure {
@@ -636,7 +633,7 @@ fn input_bytes_max(node: &Node, to: Option<&str>, capability: &str) -> Result<u6
     Ok(longest.ok_or_else(|| not_offered_error(capability))?.min(PLAIN_BYTES_MAX))
 }
 
-fn report_sent_task(node: &Node, agents: &Agents, asked: &Asked) -> TaskReport {
+fn report_sent_task(node: &Node, agents: &Agents, asked: &Asked) -> Task {
     let last = asked.attempts.last().map(|last| last.task);
     let attempt = |past: &Attempt| match past.state {
         _ if last == Some(past.task) => past.to.name.clone(),
@@ -644,40 +641,44 @@ fn report_sent_task(node: &Node, agents: &Agents, asked: &Asked) -> TaskReport {
         None => format!("{} (late)", past.to.name),
     };
     let is_arriving = asked.state == TaskState::Completed && !asked.is_here;
+    let ended = asked.ended.filter(|_| !is_arriving);
     let on_its_way = last.and_then(|last| agents.outgoing(&last));
-    TaskReport {
-        id: asked.id.to_string(),
+    Task {
+        id: asked.id,
         agent: own_agent_name(agents, &asked.from),
-        is_given: true,
+        is_outgoing: true,
         capability: asked.capability.clone(),
-        others: asked.attempts.iter().map(attempt).collect(),
+        sender_name: None,
+        unlisted_sender: None,
+        other_agents: asked.attempts.iter().map(attempt).collect(),
         created: asked.created,
-        deadline: asked.deadline,
-        state: if is_arriving { TASK_STATE_FETCHING } else { asked.state.word() }.to_owned(),
-        kept_by: on_its_way.map_or(0, |row| count_storing_nodes(node, row)),
-        words: asked.words.clone(),
-        ended: asked.ended.filter(|_| !is_arriving),
+        deadline: Timestamp(asked.deadline),
+        state: asked.state,
+        status: TaskStatus::new(asked.state, ended.is_some()),
+        stored_by: on_its_way.map_or(0, |row| count_storing_nodes(node, row)),
+        reason: asked.words.clone(),
+        ended,
         result: asked.result.clone().filter(|_| asked.is_here),
     }
 }
 
-fn report_received_task(
-    agents: &Agents,
-    job: &Job,
-    names: &BTreeMap<RawKey, Vec<String>>,
-) -> TaskReport {
-    let from = names.get(&job.from).and_then(|names| names.first().cloned());
-    TaskReport {
-        id: job.order.id.to_string(),
+fn report_received_task(agents: &Agents, job: &Job, names: &BTreeMap<RawKey, Vec<String>>) -> Task {
+    let sender = PublicKey::from_prevalidated(job.from);
+    let sender_name = names.get(&job.from).and_then(|names| names.first().cloned());
+    Task {
+        id: job.order.id,
         agent: own_agent_name(agents, &job.agent),
-        is_given: false,
+        is_outgoing: false,
         capability: job.order.capability.clone(),
-        others: vec![from.unwrap_or_else(|| PublicKey::from_prevalidated(job.from).to_string())],
+        other_agents: vec![sender_name.clone().unwrap_or_else(|| sender.to_string())],
+        unlisted_sender: sender_name.is_none().then_some(sender),
+        sender_name,
         created: job.received,
-        deadline: job.order.deadline,
-        state: job.state.word().to_owned(),
-        kept_by: 0,
-        words: job.words.clone(),
+        deadline: Timestamp(job.order.deadline),
+        state: job.state,
+        status: TaskStatus::new(job.state, job.ended.is_some()),
+        stored_by: 0,
+        reason: job.words.clone(),
         ended: job.ended,
         result: None,
     }
@@ -688,17 +689,17 @@ fn is_owned(agents: &Agents, user: RequestingUser, agent: &RawKey) -> bool {
     agents.own_agent(&PublicKey::from_prevalidated(*agent)).is_some_and(|own| user.owns(own))
 }
 
-fn list_tasks(node: &Node, user: RequestingUser) -> Result<Vec<TaskReport>, Failure> {
+fn list_tasks(node: &Node, user: RequestingUser) -> Result<Vec<Task>, Failure> {
     let names = listed_names_by_agent(&node.agents_in_pages());
     node.with_agents(|agents| {
         let is_owned = |agent: &RawKey| is_owned(agents, user, agent);
         let asked = agents.asked().into_iter().filter(|asked| is_owned(&asked.from));
         let jobs = agents.jobs().into_iter().filter(|(_, job)| is_owned(&job.agent));
         let jobs = jobs.map(|(_, job)| report_received_task(agents, &job, &names));
-        let asked = asked
-            .map(|asked| TaskReport { result: None, ..report_sent_task(node, agents, &asked) });
-        let mut all: Vec<TaskReport> = asked.chain(jobs).collect();
-        all.sort_by(|left, other| (left.created, &left.id).cmp(&(other.created, &other.id)));
+        let asked =
+            asked.map(|asked| Task { result: None, ..report_sent_task(node, agents, &asked) });
+        let mut all: Vec<Task> = asked.chain(jobs).collect();
+        all.sort_by_key(|task| (task.created, task.id));
         all
     })
 }
@@ -708,14 +709,14 @@ fn find_task_by_id_prefix(
     node: &Node,
     user: RequestingUser,
     prefix: &str,
-) -> Result<(Id, TaskReport), Failure> {
+) -> Result<Task, Failure> {
     node.with_agents(|agents| {
         let is_meant = |asked: &Arc<Asked>| {
             asked.id.has_hex_prefix(prefix) && is_owned(agents, user, &asked.from)
         };
         let found: Vec<Arc<Asked>> = agents.asked().into_iter().filter(is_meant).collect();
         match &found[..] {
-            [asked] => Ok((asked.id, report_sent_task(node, agents, asked))),
+            [asked] => Ok(report_sent_task(node, agents, asked)),
             [] => Err(AgentError::UnknownTask { prefix: prefix.to_owned() }.into()),
             several => Err(Failure::refused(format!(
                 "{} tasks begin with {prefix}. Use more digits",
@@ -726,12 +727,12 @@ fn find_task_by_id_prefix(
 }
 
 /// Ends a task that this user assigned, or that one of the user's agents received.
-fn cancel_task(node: &Node, user: RequestingUser, prefix: &str) -> Result<TaskReport, Failure> {
+fn cancel_task(node: &Node, user: RequestingUser, prefix: &str) -> Result<Task, Failure> {
     let now = node.now();
     let given = find_task_by_id_prefix(node, user, prefix);
-    if let Ok((id, _)) = &given {
+    if let Ok(Task { id, .. }) = &given {
         update_agents(node, |agents| agents.cancel_asked(id, now).map_err(Failure::refused))?;
-        return Ok(find_task_by_id_prefix(node, user, prefix)?.1);
+        return find_task_by_id_prefix(node, user, prefix);
     }
     let names = listed_names_by_agent(&node.agents_in_pages());
     let ended = node.with_agents(|agents| {
@@ -744,11 +745,7 @@ fn cancel_task(node: &Node, user: RequestingUser, prefix: &str) -> Result<TaskRe
         let job = agents.jobs().into_iter().find(|(other, _)| *other == id)?.1;
         Some(report_received_task(agents, &job, &names))
     })?;
-    match (ended, given) {
-        (Some(ended), _) => Ok(ended),
-        (None, Err(failure)) => Err(failure),
-        (None, Ok((_, task))) => Ok(task),
-    }
+    ended.map_or(given, Ok)
 }
 
 /// Removes the tasks of this user that have ended, with their files.

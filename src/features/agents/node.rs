@@ -59,10 +59,6 @@ pub struct AgentState {
     pub work: Notify,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `AgentState`")]
-pub type AgentRoom = AgentState;
-
 impl AgentState {
     /// Makes the work on messages and on tasks look for what is due.
     pub(crate) fn wake_workers(&self) {

@@ -21,14 +21,6 @@ use crate::{
 };
 
 impl PeersService {
-    /// Connects to the node of an agent, if that is possible. Must not be called on a thread of a runtime.
-    pub fn reach(&self, place: &NodeContact) {
-        let Some(shared) = self.shared.me.upgrade() else { return };
-        self.shared
-            .runtime
-            .block_on(shared.try_connect_in_background(place.key, place.beacon.clone()));
-    }
-
     /// The cards of agents that their nodes send in time, oldest first. Must not be called on a thread of a runtime.
     pub(crate) fn fetch_cards(&self, agents: &mut dyn Iterator<Item = Recipient>) -> Vec<Card> {
         /// The agents that one search asks for (choice: two screens).

@@ -71,11 +71,6 @@ impl TaskState {
         }
     }
 
-    /// The state with this [`TaskState::word`].
-    pub(crate) fn from_word(word: &str) -> Option<TaskState> {
-        TaskState::ALL.into_iter().find(|state| state.word() == word)
-    }
-
     /// Whether the agent has ended its work.
     pub fn is_final(self) -> bool {
         !matches!(self, TaskState::Submitted | TaskState::Working)

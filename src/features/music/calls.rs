@@ -15,12 +15,12 @@ use crate::{
 };
 
 declare_calls! {
-    /// The albums of a page or of all pages, and the details of each in the same order.
-    ListAlbums { page: Option<String> } -> (Albums, Vec<AlbumDetails>);
+    /// The albums of a page or of all pages.
+    ListAlbums { page: Option<String> } -> Catalog;
     /// The entries after a name whose music open proposals would change. Proposals that `user` has rejected are left out.
     ListProposedMusic { page: String, user: RawKey, after: Option<Owner> } -> ProposedMusic;
     /// How players sign in.
-    ReadPlayerLogin -> Player;
+    ReadPlayerLogin -> PlayerLogin;
 
     /// Begins to add a file on this connection.
     BeginFile -> ();
@@ -35,7 +35,7 @@ declare_calls! {
     CommitImport { files: u64 } -> ();
 
     /// Fetches a content from peers, and reports the progress.
-    FetchContent { content: Id } -> Fetched;
+    FetchContent { content: Id } -> Download;
     /// Bytes of a content from a place on, at most to the end of its piece. Empty if the disk has changed them. The next fetch
     /// then gets them again.
     ReadContent { content: Id, at: u64 } -> Rdata;

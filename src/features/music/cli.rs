@@ -9,10 +9,7 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    api::{
-        Player,
-        copies::{KeepResult, LastCopyPolicy},
-    },
+    api::copies::{KeepResult, LastCopyPolicy},
     client::{AddOptions, PlayerLogin, Verification},
 };
 use crate::{
@@ -364,7 +361,7 @@ fn configure_copies(
 #[derive(Serialize)]
 struct PlayerJson {
     #[serde(flatten)]
-    login: Player,
+    login: PlayerLogin,
     /// The servers for players on other devices.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     servers: Vec<String>,
@@ -387,7 +384,7 @@ fn print_player_login(context: &mut CommandContext) -> Result<()> {
     let servers: Vec<String> =
         address.into_iter().flat_map(addresses_for_other_devices).map(url).collect();
     if context.json {
-        let login = Player { address: address.map(|address| address.to_string()), user, password };
+        let login = PlayerLogin { address, user, password };
         return output::print_json(&PlayerJson { login, servers, gateway });
     }
     if address.is_none() && gateway.is_none() {

@@ -16,22 +16,14 @@ pub(crate) mod tags;
 mod unlist;
 mod walk;
 
-use std::{collections::BTreeSet, net::SocketAddr};
+use std::collections::BTreeSet;
 
 pub use add::AddOptions;
-pub use catalog::{Album, Catalog, Selection, Track, TrackState};
+pub use catalog::Selection;
+
+pub use super::api::{Album, Catalog, Download, PlayerLogin, Track, TrackState};
 
 use crate::client::{Client, ClientError, Result};
-
-/// The result of downloading a track.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Download {
-    /// The size in bytes.
-    pub size: u64,
-    /// The peers that sent corrupt pieces, with the number of pieces. These were downloaded again.
-    pub faulty_peers: Vec<(String, u32)>,
-}
 
 /// The result of comparing stored tracks with their hashes.
 #[derive(Clone, Debug, Default)]
@@ -43,26 +35,13 @@ pub struct Verification {
     pub damaged: Vec<Track>,
 }
 
-/// How a Subsonic player signs in.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct PlayerLogin {
-    /// The address of the content server, if it runs.
-    pub address: Option<SocketAddr>,
-    /// The user name.
-    pub user: String,
-    /// The password.
-    pub password: String,
-}
-
 impl Client {
     /// Downloads a track from the peers that have it, unless it is on this machine. An interrupted download resumes.
     ///
     /// # Errors
     /// If no peer delivers it, or it does not fit.
     pub fn fetch_track(&mut self, track: &Track) -> Result<Download> {
-        let fetched = self.call(super::calls::FetchContent { content: track.hash })?;
-        Ok(Download { size: fetched.size, faulty_peers: fetched.liars })
+        self.call(super::calls::FetchContent { content: track.hash })
     }
 
     /// Passes the bytes of a downloaded track to `write`, in order. Pieces that are damaged on disk are downloaded
@@ -108,7 +87,7 @@ impl Client {
                 albums.into_iter().flat_map(|album| album.tracks).chain(unlisted).collect()
             }
         };
-        tracks.retain(|track| !matches!(track.state, TrackState::Absent | TrackState::Fetching));
+        tracks.retain(Track::is_stored);
         if let Some(name) = name.filter(|_| tracks.is_empty()) {
             return Err(not_stored_error(name));
         }
@@ -149,9 +128,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn music_player(&mut self) -> Result<PlayerLogin> {
-        let report = self.call(super::calls::ReadPlayerLogin)?;
-        let address = report.address.as_deref().and_then(|address| address.parse().ok());
-        Ok(PlayerLogin { address, user: report.user, password: report.password })
+        self.call(super::calls::ReadPlayerLogin)
     }
 }
 

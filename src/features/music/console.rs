@@ -3,8 +3,7 @@
 use maud::{Html, html};
 
 use super::{
-    api::{AlbumDetails, AlbumRow, TrackRow, review::ProposedAlbum},
-    client::catalog,
+    api::{Album, Track, review::ProposedAlbum},
     search::SearchQuery,
 };
 use crate::{
@@ -38,15 +37,15 @@ pub(crate) const STYLE: &str = include_str!("console/music.css");
 pub(crate) const SCRIPT: &str = include_str!("console/music.js");
 
 fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
-    let albums = fetch_albums(console)?;
+    let albums = console.client.music(None)?.albums;
     let base = console.content_server_url();
     let base = base.as_deref();
     let chosen = query.get("album");
-    if let Some((album, details)) = albums.iter().find(|(album, _)| album.id == chosen) {
-        return Ok(ConsoleView::new(&*album.title, render_album_songs(album, details, base)));
+    if let Some(album) = albums.iter().find(|album| album.id.to_string() == chosen) {
+        return Ok(ConsoleView::new(&*album.title, render_album_songs(album, base)));
     }
     let add = render_add_button(console);
-    let songs: usize = albums.iter().map(|(album, _)| album.tracks.len()).sum();
+    let songs: usize = albums.iter().map(|album| album.tracks.len()).sum();
     let main = html! {
         @if albums.is_empty() {
             (page_header("Music", html! {}, html! {}))
@@ -60,11 +59,6 @@ fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleV
         (equivalent_command(&["track", "list"]))
     };
     Ok(ConsoleView::new("Music", main))
-}
-
-fn fetch_albums(console: &mut Console<'_>) -> Result<Vec<(AlbumRow, AlbumDetails)>> {
-    let (albums, details) = catalog::fetch_albums(console.client, None)?;
-    Ok(albums.albums.into_iter().zip(details).collect())
 }
 
 /// Leads to the form of each page in which the user votes.
@@ -99,26 +93,19 @@ fn render_unplayable_notice(base: Option<&str>) -> Html {
 }
 
 /// Whether the words of a search occur in the album, or in the album and one of its songs.
-fn album_matches_query(album: &AlbumRow, details: &AlbumDetails, search: &SearchQuery) -> bool {
+fn album_matches_query(album: &Album, search: &SearchQuery) -> bool {
     search.is_empty()
-        || search.matches(&[&album.title, &album.artist, &album.page, &details.genres.join(" ")])
+        || search.matches(&[&album.title, &album.artist, &album.page, &album.genres.join(" ")])
         || album.tracks.iter().any(|track| {
             search.matches(&[&album.title, &album.artist, &track.title, &track.artist])
         })
 }
 
-fn render_album_grid(
-    albums: &[(AlbumRow, AlbumDetails)],
-    query: &FormFields,
-    base: Option<&str>,
-) -> Html {
+fn render_album_grid(albums: &[Album], query: &FormFields, base: Option<&str>) -> Html {
     let find = query.get("find");
     let search = SearchQuery::new(find);
-    let found: Vec<&AlbumRow> = albums
-        .iter()
-        .filter(|(album, details)| album_matches_query(album, details, &search))
-        .map(|(album, _)| album)
-        .collect();
+    let found: Vec<&Album> =
+        albums.iter().filter(|album| album_matches_query(album, &search)).collect();
     let from = query.get("from").parse().ok().filter(|from| *from < found.len()).unwrap_or(0);
     let next = from + ALBUMS_PER_VIEW;
     let starting = |from: usize| build_url("music", &[("find", find), ("from", &from.to_string())]);
@@ -134,8 +121,8 @@ fn render_album_grid(
             ul .albums {
                 @for album in found.iter().skip(from).take(ALBUMS_PER_VIEW) {
                     li id={ "album-" (album.id) } {
-                        a href=(build_url("music", &[("album", &album.id)])) {
-                            (render_cover(base, album.cover.as_deref(), &album.title))
+                        a href=(build_url("music", &[("album", &album.id.to_string())])) {
+                            (render_cover(base, album.cover, &album.title))
                             strong { (render_untrusted_text(&album.title)) }
                             span .dim .small { (render_untrusted_text(&album.artist)) }
                         }
@@ -153,35 +140,34 @@ fn render_album_grid(
     }
 }
 
-fn to_player_song<'a>(album: &'a AlbumRow, track: &'a TrackRow) -> PlayerSong<'a> {
+fn to_player_song<'a>(album: &'a Album, track: &'a Track) -> PlayerSong<'a> {
     PlayerSong {
-        content: &track.content,
+        content: track.hash,
         title: &track.title,
         artist: if track.artist.is_empty() { &album.artist } else { &track.artist },
-        cover: album.cover.as_deref(),
-        seconds: track.duration,
+        cover: album.cover,
+        seconds: track.duration.as_secs(),
     }
 }
 
-fn render_album_songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&str>) -> Html {
+fn render_album_songs(album: &Album, base: Option<&str>) -> Html {
     let all: Vec<PlayerSong<'_>> =
         album.tracks.iter().map(|track| to_player_song(album, track)).collect();
-    let seconds = all.iter().fold(0u32, |sum, song| sum.saturating_add(song.seconds));
-    let is_away = |track: &&TrackRow| !["here", "pinned", "copy"].contains(&&*track.state);
-    let away = album.tracks.iter().filter(is_away).count();
+    let seconds = all.iter().fold(0u64, |sum, song| sum.saturating_add(song.seconds));
+    let away = album.tracks.iter().filter(|track| !track.is_stored()).count();
     let page = strip_root_dot(&album.page);
-    let places: Vec<_> = details.songs.iter().zip(&all).collect();
+    let places: Vec<_> = album.tracks.iter().zip(&all).collect();
     let discs: Vec<_> = places.chunk_by(|(song, _), (next, _)| song.disc == next.disc).collect();
     html! {
         (back_link("music", "All albums"))
         header .album-header {
-            (render_cover(base, album.cover.as_deref(), &album.title))
+            (render_cover(base, album.cover, &album.title))
             div {
                 h1 { (render_untrusted_text(&album.title)) }
                 @if !album.artist.is_empty() { p { a href=(build_url("music", &[("find", &album.artist)])) { (render_untrusted_text(&album.artist)) } } }
                 p .dim .small {
                     @if !album.date.is_empty() { (render_untrusted_text(&album.date)) " · " }
-                    @if !details.genres.is_empty() { (render_untrusted_text(&details.genres.join(", "))) " · " }
+                    @if !album.genres.is_empty() { (render_untrusted_text(&album.genres.join(", "))) " · " }
                     (format_count(all.len(), "song")) " · " (format_duration(seconds)) " · on " (render_untrusted_text(page))
                 }
                 @if let Some(base) = base {
@@ -195,9 +181,9 @@ fn render_album_songs(album: &AlbumRow, details: &AlbumDetails, base: Option<&st
         div .card .songs data-queue {
             @for disc in &discs {
                 @let number = disc[0].0.disc;
-                @let title = details.disc_titles.iter().find(|(titled, _)| *titled == number);
+                @let title = album.disc_titles.iter().find(|titled| titled.disc == number);
                 @if discs.len() > 1 || number > 1 || title.is_some() {
-                    h2 { "Disc " (number) @if let Some((_, title)) = title { ": " (render_untrusted_text(title)) } }
+                    h2 { "Disc " (number) @if let Some(titled) = title { ": " (render_untrusted_text(&titled.title)) } }
                 }
                 ol {
                     @for (place, song) in *disc {
@@ -248,14 +234,12 @@ pub(crate) fn render_proposed_albums(albums: &[ProposedAlbum], media: Option<&st
 
 /// A proposed album with its cover and songs. `media` is the address of the content server.
 fn render_proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Html {
-    let cover = album.cover.map(|cover| cover.to_string());
-    let contents: Vec<String> = album.songs.iter().map(|song| song.content.to_string()).collect();
-    let songs = album.songs.iter().zip(&contents).map(|(song, content)| PlayerSong {
-        content,
+    let songs = album.songs.iter().map(|song| PlayerSong {
+        content: song.content,
         title: &song.title,
         artist: &song.artist,
-        cover: cover.as_deref(),
-        seconds: song.seconds,
+        cover: album.cover,
+        seconds: song.seconds.into(),
     });
     let songs: Vec<PlayerSong<'_>> = songs.collect();
     let list = html! {
@@ -274,7 +258,7 @@ fn render_proposed_album(album: &ProposedAlbum, media: Option<&str>) -> Html {
     };
     html! {
         div .proposed-album {
-            (render_cover(media, cover.as_deref(), &album.title))
+            (render_cover(media, album.cover, &album.title))
             div .stack {
                 p { strong { (render_untrusted_text(&album.title)) } br; span .dim { (render_untrusted_text(&album.artist)) } }
                 (player::render_play_button(media, &songs, "Listen"))

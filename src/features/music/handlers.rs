@@ -3,10 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    api::{
-        AlbumDetails, AlbumRow, Albums, Fetched, MusicError, MusicProblem, Player, TrackRow,
-        Unlisted,
-    },
+    api::{Catalog, Download, MusicError, MusicProblem, PlayerLogin, TrackState},
     calls,
     http::subsonic::USER,
     library::{AlbumRelease, Listed, is_audio},
@@ -43,8 +40,8 @@ pub(crate) fn register(handlers: &mut Handlers) {
         Ok(albums::list_proposed_entries(&page, cx.node.content()?, &user, after.as_ref()))
     });
     handlers.add(|cx, calls::ReadPlayerLogin| {
-        Ok(Player {
-            address: cx.api.daemon.and_then(DaemonHandle::content).map(|at| at.to_string()),
+        Ok(PlayerLogin {
+            address: cx.api.daemon.and_then(DaemonHandle::content),
             user: USER.to_owned(),
             password: cx.node.player_password()?,
         })
@@ -52,7 +49,7 @@ pub(crate) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::FetchContent { content }| {
         if let Some(held) = cx.node.content()?.get(&content) {
             copies::undo_forget(cx.api, &held.tree.root());
-            return Ok(Fetched { size: held.tree.size(), liars: Vec::new() });
+            return Ok(Download { size: held.tree.size(), faulty_peers: Vec::new() });
         }
 
         let track = find_listed_content(cx.node, &content)?.track;
@@ -88,7 +85,7 @@ pub(crate) fn register(handlers: &mut Handlers) {
 }
 
 /// The albums of a page, or of all pages.
-fn list_albums(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumDetails>), Failure> {
+fn list_albums(api: Api<'_>, page: Option<String>) -> Result<Catalog, Failure> {
     let node = api.node;
     let store = api.node.content()?;
     let name = page.map(|page| api.select_or_fetch_page(&page)).transpose()?;
@@ -96,19 +93,17 @@ fn list_albums(api: Api<'_>, page: Option<String>) -> Result<(Albums, Vec<AlbumD
     let is_meant =
         |album: &&AlbumRelease| name.as_ref().is_none_or(|of| album.page == *of.page().name());
     let albums = shelf.releases().iter().filter(is_meant);
-    let (albums, details) =
-        albums.map(|album| (album_row(api, album), albums::album_details(album))).unzip();
-    let (held_bytes, max_bytes) = store.room();
+    let albums = albums.map(|album| albums::report_album(api, album)).collect();
+    let (stored_bytes, capacity_bytes) = store.room();
     let unlisted = store
         .all()
         .into_iter()
         .filter(|(content, held)| held.pin != Pin::Task && shelf.track(content).is_none());
-    let unlisted = unlisted.map(|(content, held)| Unlisted {
-        content: content.to_string(),
-        size: held.tree.size(),
-        pinned: held.pin == Pin::Person,
+    let unlisted = unlisted.map(|(content, held)| {
+        let state = if held.pin == Pin::Person { TrackState::Pinned } else { TrackState::Stored };
+        super::api::Track::for_unlisted(content, held.tree.size(), state)
     });
-    Ok((Albums { albums, unlisted: unlisted.collect(), held_bytes, max_bytes }, details))
+    Ok(Catalog { albums, unlisted: unlisted.collect(), stored_bytes, capacity_bytes })
 }
 
 /// Keeps copies of a successor's content in place of the old page's content.
@@ -143,7 +138,7 @@ fn fetch_content(
     track: &Track,
     pin: Pin,
     progress: Progress,
-) -> Result<Fetched, Failure> {
+) -> Result<Download, Failure> {
     let download = peers.start_or_join_download(track, pin);
     let ended = download.wait_blocking(CONTENT_SOURCE_PATIENCE, &mut |bytes, _| {
         if bytes > 0 {
@@ -159,46 +154,9 @@ fn fetch_content(
         )),
     })?;
 
-    let liars =
+    let faulty_peers =
         download.transfer.liars().into_iter().map(|(peer, count)| (peer.to_string(), count));
-    Ok(Fetched { size: track.size, liars: liars.collect() })
-}
-
-fn album_row(api: Api<'_>, album: &AlbumRelease) -> AlbumRow {
-    AlbumRow {
-        id: album.id.to_string(),
-        page: album.page.to_string(),
-        title: album.title.clone(),
-        artist: album.artist.clone(),
-        date: album.date.clone(),
-        cover: album.cover.map(|cover| cover.to_string()),
-        names: album.owners.iter().map(ToString::to_string).collect(),
-        tracks: album.songs.iter().map(|song| track_row(api, &song.track)).collect(),
-    }
-}
-
-fn track_row(api: Api<'_>, track: &Track) -> TrackRow {
-    let held = api.node.content().ok().and_then(|store| store.get(&track.content));
-    let is_coming = || {
-        let peers = api.peers();
-        peers.is_some_and(|peers| peers.transfer(&track.content).is_some())
-    };
-    let state = match held.map(|held| held.pin) {
-        Some(Pin::None | Pin::Task) => "here",
-        Some(Pin::Person) => "pinned",
-        Some(Pin::Copy) => "copy",
-        None if is_coming() => "fetching",
-        None => "away",
-    };
-    TrackRow {
-        title: track.title.clone(),
-        artist: track.artist.clone(),
-        duration: track.duration,
-        size: track.size,
-        media_type: track.media_type.clone(),
-        content: track.content.to_string(),
-        state: state.to_owned(),
-    }
+    Ok(Download { size: track.size, faulty_peers: faulty_peers.collect() })
 }
 
 /// The listed tracks that are sound, without covers and other files.

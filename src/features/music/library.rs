@@ -27,30 +27,10 @@ pub struct Listed {
     pub track: Track,
 }
 
-/// An album with its tracks in order.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Collection {
-    /// Made of its page and name, so that it stays when other albums come.
-    pub id: Id,
-    pub page: Name,
-    pub title: String,
-    pub artist: String,
-    /// As the album says it: a year, or a whole date.
-    pub date: String,
-    /// The content of its picture.
-    pub cover: Option<Id>,
-    /// The entries that list it.
-    pub owners: Vec<Owner>,
-    /// The contents of its tracks; each is on the [`Shelf`].
-    pub tracks: Vec<Id>,
-}
-
 /// All albums, sorted by artist, date and title.
 #[derive(Debug, Default)]
 pub struct Shelf {
     releases: Vec<AlbumRelease>,
-    /// The same albums in the same order, in their released form.
-    albums: Vec<Collection>,
     tracks: Vec<Listed>,
     by_content: HashMap<Id, usize>,
     album_at: HashMap<Id, usize>,
@@ -91,7 +71,6 @@ impl Shelf {
             (of(&album.artist), album.date.clone(), of(&album.title), album.id)
         });
         for (at, release) in releases.iter().enumerate() {
-            shelf.albums.push(Collection::from_release(release));
             shelf.album_at.entry(release.id).or_insert(at);
         }
         shelf.releases = releases;
@@ -121,16 +100,6 @@ impl Shelf {
         Some((album, album.songs.get(position)?))
     }
 
-    /// The albums.
-    pub fn albums(&self) -> &[Collection] {
-        &self.albums
-    }
-
-    /// The album with this id.
-    pub fn album(&self, id: &Id) -> Option<&Collection> {
-        self.albums.get(*self.album_at.get(id)?)
-    }
-
     /// Every content that a page lists, pictures included, once.
     pub fn all(&self) -> &[Listed] {
         &self.tracks
@@ -139,11 +108,6 @@ impl Shelf {
     /// The record of a content.
     pub fn track(&self, content: &Id) -> Option<&Listed> {
         self.by_content.get(content).map(|at| &self.tracks[*at])
-    }
-
-    /// The tracks of an album, in order.
-    pub fn tracks<'s>(&'s self, album: &'s Collection) -> impl Iterator<Item = &'s Listed> {
-        album.tracks.iter().filter_map(|content| self.track(content))
     }
 
     fn add_content(&mut self, listed: Listed) {
@@ -200,21 +164,6 @@ fn index_song_positions(releases: &[AlbumRelease]) -> HashMap<Id, (usize, usize)
         }
     }
     positions
-}
-
-impl Collection {
-    fn from_release(release: &AlbumRelease) -> Collection {
-        Collection {
-            id: release.id,
-            page: release.page.clone(),
-            title: release.title.clone(),
-            artist: release.artist.clone(),
-            date: release.date.clone(),
-            cover: release.cover,
-            owners: release.owners.clone(),
-            tracks: release.songs.iter().map(|song| song.track.content).collect(),
-        }
-    }
 }
 
 /// Whether a media type is one of sound.
@@ -283,17 +232,17 @@ mod tests {
         let second = sets(&page, &two, &others, &[]);
         let shelf = Shelf::new([(&page, &one, &first), (&page, &two, &second)].into_iter());
         let shown: Vec<(&str, Vec<&str>)> = shelf
-            .albums()
+            .releases()
             .iter()
             .map(|album| {
-                let titles = shelf.tracks(album).map(|listed| listed.track.title.as_str());
+                let titles = album.songs.iter().map(|song| song.track.title.as_str());
                 (album.title.as_str(), titles.collect())
             })
             .collect();
         assert_eq!(shown, [("Live", vec!["b", "y"]), ("Best", vec!["z", "a"])]);
-        assert_eq!(shelf.albums()[1].cover, Some(ours[2].content));
+        assert_eq!(shelf.releases()[1].cover, Some(ours[2].content));
         assert_eq!(shelf.all().len(), 5);
-        assert_eq!(shelf.album(&shelf.albums()[0].id), Some(&shelf.albums()[0]));
+        assert_eq!(shelf.find_release(&shelf.releases()[1].id).unwrap().title, "Best");
     }
 
     #[test]
@@ -343,8 +292,8 @@ mod tests {
             })
             .into();
         let shelf = Shelf::new(entries.iter().map(|(owner, sets)| (&page, owner, sets)));
-        let [album] = shelf.albums() else { panic!("{:?}", shelf.albums()) };
-        let titles: Vec<&str> = shelf.tracks(album).map(|listed| &*listed.track.title).collect();
+        let [album] = shelf.releases() else { panic!("{:?}", shelf.releases()) };
+        let titles: Vec<&str> = album.songs.iter().map(|song| &*song.track.title).collect();
         assert_eq!((&*album.title, titles), ("Book", vec!["chapter 1", "chapter 2"]));
         assert_eq!(album::parse_part_title("Best (of)"), None);
     }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::api::{
-    AlbumRow, MusicError, MusicNote, MusicProblem,
+    Album, MusicError, MusicNote, MusicProblem,
     review::{AlbumAction, AlbumChange, AlbumEdit, MusicChange, ProposedAlbum},
 };
 use crate::{
@@ -242,7 +242,7 @@ impl Display for MusicNote {
 }
 
 /// Title, artist, date and page of an album.
-pub(crate) fn format_album_heading(album: &AlbumRow) -> String {
+pub(crate) fn format_album_heading(album: &Album) -> String {
     let title = if album.title.is_empty() { "Single tracks" } else { &album.title };
     let page = crate::text::display_domain(&album.page);
     let parts = [title, &album.artist, &album.date, page.as_str()];

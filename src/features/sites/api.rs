@@ -3,13 +3,18 @@
 pub(crate) mod error;
 mod problem;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 pub use self::problem::MissingPart;
 use super::SiteRefusal;
 use crate::{
     id::Id,
-    page::{entry::RecordSet, name::Owner, rdata::SiteRecord},
+    key::PublicKey,
+    page::{
+        entry::RecordSet,
+        name::{Name, Owner},
+        rdata::SiteRecord,
+    },
     time::Timestamp,
 };
 
@@ -21,7 +26,7 @@ pub struct SiteVersion {
     /// When this node stopped serving it.
     pub replaced: Option<Timestamp>,
     /// The key of the member who published it.
-    pub author: Option<String>,
+    pub author: Option<PublicKey>,
     /// Whether this machine has all its files.
     pub is_complete: bool,
 }
@@ -51,36 +56,57 @@ pub struct SiteLocation {
     pub host_bytes_max: u64,
 }
 
-/// The sites of all pages, also in `site list --json`.
+/// The sites of all pages on this machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SitesReport {
-    pub sites: Vec<SiteRow>,
+#[non_exhaustive]
+pub struct SiteList {
+    /// The served and the proposed versions, sorted by name.
+    pub sites: Vec<Site>,
     /// The number of sites that are not listed.
-    pub more: usize,
+    pub(crate) more: usize,
     /// The disk space of all sites, including previous versions.
     pub stored_bytes: u64,
     /// The limit of that space, if there is one.
-    pub max_bytes: Option<u64>,
+    pub(crate) max_bytes: Option<u64>,
 }
 
 /// A served or a proposed version of a site.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SiteRow {
-    pub name: String,
-    pub page: String,
-    /// The root of the manifest.
-    pub version: String,
-    pub files: u32,
+#[non_exhaustive]
+pub struct Site {
+    /// The site's name.
+    pub name: Name,
+    pub(crate) page: Name,
+    /// Identifies this version.
+    pub version: Id,
+    /// The number of files.
+    pub files: usize,
+    /// The size of all files.
     pub bytes: u64,
-    /// The id of the open proposal; none if the version is served.
-    pub proposal: Option<String>,
+    /// The open proposal. `None` if this version is served.
+    pub proposal: Option<Id>,
+    /// Whether this machine has all files.
+    #[serde(skip)]
+    pub is_complete: bool,
     /// Bytes of the files that are on this machine.
-    pub stored_bytes: u64,
-    pub copy: SiteCopyState,
+    pub(crate) stored_bytes: u64,
+    pub(crate) copy: SiteCopyState,
     /// Why the version is invalid.
-    pub error: Option<String>,
-    /// The address of the site or of its preview; none if the gateway is off.
+    #[serde(serialize_with = "serialize_refusal")]
+    pub(crate) error: Option<SiteRefusal>,
+    /// The address of the site, or of the preview of a proposed version. `None` if the gateway is off.
     pub url: Option<String>,
+}
+
+/// JSON has a refusal as its sentence.
+fn serialize_refusal<S: Serializer>(
+    refusal: &Option<SiteRefusal>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    match refusal {
+        Some(refusal) if serializer.is_human_readable() => serializer.collect_str(refusal),
+        _ => refusal.serialize(serializer),
+    }
 }
 
 /// The state of this machine's copy of a version.

@@ -1,6 +1,6 @@
 //! The calls about sites.
 
-use super::api::{SiteLocation, SiteVersion, SitesReport};
+use super::api::{SiteList, SiteLocation, SiteVersion};
 use crate::{
     control::call::declare_calls,
     id::Id,
@@ -12,7 +12,7 @@ use crate::{
 
 declare_calls! {
     /// The served and the proposed sites.
-    ListSites -> SitesReport;
+    ListSites -> SiteList;
     /// The kept versions of a name's site.
     ListSiteVersions { name: Name } -> Vec<SiteVersion>;
     /// A part of the version `site`, or `None` if it is missing. With `fetch`, a missing part is requested from peers.

@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use super::{
-    api::{SiteCopyState, SiteRow, SitesReport},
+    api::{Site, SiteCopyState, SiteList},
     client::{LeftOutReason, PublishOptions, PublishedSite},
     findings::SiteFindings,
 };
@@ -21,7 +21,8 @@ use crate::{
         propose::{self, ProposerArgs},
         table::{TextTable, number_cell, text_cell},
     },
-    client::{Result, text::abbreviate_id},
+    client::Result,
+    id::Id,
     page::name::Name,
     text::{display_domain, shell_word::quote_page_name},
     util::plural::{format_count, size},
@@ -97,8 +98,8 @@ enum SiteSubcommand {
 /// The JSON output of `site publish`.
 #[derive(Serialize)]
 struct PublishedJson<'a> {
-    name: String,
-    version: String,
+    name: &'a Name,
+    version: Id,
     files: usize,
     bytes: u64,
     new_bytes: u64,
@@ -142,7 +143,7 @@ impl SiteCommand {
             SiteSubcommand::Get(get) => get.run(context),
             SiteSubcommand::Versions(versions) => versions.run(context),
             SiteSubcommand::List => {
-                let report = context.sites_report()?;
+                let report = context.sites()?;
                 if context.json {
                     return output::print_json(&report);
                 }
@@ -165,7 +166,7 @@ impl SiteCommand {
     }
 }
 
-fn published_to_json<'a>(name: &Name, published: &'a PublishedSite) -> PublishedJson<'a> {
+fn published_to_json<'a>(name: &'a Name, published: &'a PublishedSite) -> PublishedJson<'a> {
     let left_out = published.left_out.iter().map(|file| LeftOutJson {
         path: &file.path,
         reason: match file.reason {
@@ -176,8 +177,8 @@ fn published_to_json<'a>(name: &Name, published: &'a PublishedSite) -> Published
         },
     });
     PublishedJson {
-        name: name.to_string(),
-        version: published.version.to_string(),
+        name,
+        version: published.version,
         files: published.files,
         bytes: published.bytes,
         new_bytes: published.new_bytes,
@@ -218,17 +219,19 @@ fn print_published_site(
     Ok(())
 }
 
-fn format_site_list(report: &SitesReport, context: &CommandContext) -> String {
+fn format_site_list(report: &SiteList, context: &CommandContext) -> String {
     let mut table = TextTable::new(["NAME", "STATE", "VERSION", "FILES", "SIZE", "COPY"]);
     for site in &report.sites {
         table.add_row([
-            text_cell(if context.details { site.name.clone() } else { display_domain(&site.name) }),
+            text_cell(if context.details {
+                site.name.to_string()
+            } else {
+                display_domain(&site.name)
+            }),
             text_cell(
-                site.proposal
-                    .as_ref()
-                    .map_or("served".to_owned(), |id| format!("proposal {}", abbreviate_id(id))),
+                site.proposal.map_or("served".to_owned(), |id| format!("proposal {}", id.short())),
             ),
-            text_cell(abbreviate_id(&site.version)),
+            text_cell(site.version.short()),
             number_cell(site.files),
             number_cell(size(site.bytes)),
             text_cell(format_copy_state(site)),
@@ -242,12 +245,8 @@ fn format_site_list(report: &SitesReport, context: &CommandContext) -> String {
     // An address has a line of its own, so that a narrow table does not cut it.
     for (row, site) in rows.into_iter().zip(&report.sites) {
         out += &(row + "\n");
-        out.extend(
-            site.error
-                .as_ref()
-                .or(site.url.as_ref())
-                .map(|line| format!("    {}\n", sanitize(line))),
-        );
+        let note = site.error.as_ref().map(ToString::to_string).or_else(|| site.url.clone());
+        out.extend(note.map(|line| format!("    {}\n", sanitize(&line))));
     }
     if report.more > 0 {
         out += &format!("and {} more\n", report.more);
@@ -257,7 +256,7 @@ fn format_site_list(report: &SitesReport, context: &CommandContext) -> String {
 }
 
 /// The state of this machine's copy, with the stored share of an incomplete copy.
-fn format_copy_state(site: &SiteRow) -> String {
+fn format_copy_state(site: &Site) -> String {
     let state = match site.copy {
         SiteCopyState::Complete => "complete",
         SiteCopyState::Fetching => "fetching",

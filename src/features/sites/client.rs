@@ -12,9 +12,10 @@ use std::{
 use folder::SiteFolder;
 pub use folder::{LeftOut, LeftOutReason};
 
+pub use super::api::{Site, SiteList};
 use super::{
     api::{
-        SiteCopyState, SiteLocation, SitesReport,
+        SiteCopyState, SiteLocation,
         error::{SiteActionError, SiteNote},
     },
     findings::SiteFindings,
@@ -30,7 +31,6 @@ use crate::{
             entry::{self, EntryRecordSets},
             plan::{EditPlan, records_with_open_changes},
         },
-        report_fields as field,
         timeline::PossiblyStaleInput,
     },
     features::agents::daemon::secrets,
@@ -79,36 +79,6 @@ pub struct PublishedSite {
     /// participant of the page.
     pub proposal: Option<Proposal>,
     pub(crate) findings: SiteFindings,
-}
-
-/// The sites of the pages on this machine.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct SiteList {
-    /// The served and the proposed versions, sorted by name.
-    pub sites: Vec<Site>,
-    /// The disk space of all sites, including previous versions.
-    pub stored_bytes: u64,
-}
-
-/// A served or a proposed version of a site.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Site {
-    /// The site's name.
-    pub name: Name,
-    /// Identifies this version.
-    pub version: Id,
-    /// The number of files.
-    pub files: usize,
-    /// The size of all files.
-    pub bytes: u64,
-    /// The open proposal. `None` if this version is served.
-    pub proposal: Option<Id>,
-    /// Whether this machine has all files.
-    pub is_complete: bool,
-    /// The address of the site, or of the preview of a proposed version. `None` if the gateway is off.
-    pub url: Option<String>,
 }
 
 impl From<SiteActionError> for ClientError {
@@ -252,25 +222,11 @@ impl Client {
     /// # Errors
     /// If the data directory cannot be opened.
     pub fn sites(&mut self) -> Result<SiteList> {
-        let report = self.sites_report()?;
-        let mut sites = Vec::new();
-        for row in &report.sites {
-            sites.push(Site {
-                name: Name::parse(&row.name).map_err(|_| ClientError::UnexpectedResponse)?,
-                version: field::parse_id(&row.version)?,
-                files: row.files as usize,
-                bytes: row.bytes,
-                proposal: row.proposal.as_deref().map(field::parse_id).transpose()?,
-                is_complete: row.copy == SiteCopyState::Complete,
-                url: row.url.clone(),
-            });
+        let mut list = self.call(super::calls::ListSites)?;
+        for site in &mut list.sites {
+            site.is_complete = site.copy == SiteCopyState::Complete;
         }
-        Ok(SiteList { sites, stored_bytes: report.stored_bytes })
-    }
-
-    /// The sites with the state of their copies, as `site list --json` prints them.
-    pub(crate) fn sites_report(&mut self) -> Result<SitesReport> {
-        self.call(super::calls::ListSites)
+        Ok(list)
     }
 
     /// The page that is authoritative for a name, and the name's records.

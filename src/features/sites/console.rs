@@ -52,7 +52,7 @@ fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleV
             ul .card .rows {
                 @for version in &versions {
                     @let id = version.record.root;
-                    @let facts = version.format_summary(&|key| console.people.name(key), console.now);
+                    @let facts = version.format_summary(console.people, console.now);
                     (ui::row(ui::icon_tile(Icon::Folder, StatusTone::Dim), html! { (version.state_label()) }, render_untrusted_text(&facts), html! {
                         @if console.keys.is_some() {
                             a .button .secondary .small href=(build_url(DOWNLOAD_PATH, &[("name", &host), ("version", &id.to_string())])) {

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use super::{
     SiteIndex, SitePart,
-    api::{MissingPart, SiteCopyState, SiteError, SiteLocation, SiteRow, SitesReport},
+    api::{MissingPart, Site, SiteCopyState, SiteError, SiteList, SiteLocation},
     built_in, calls, changes,
     daemon::{OpenSite, SiteManager},
     limits::{
@@ -100,7 +100,7 @@ fn locate_site(node: &Node, name: &Name) -> Result<SiteLocation, Failure> {
     })
 }
 
-fn report_sites(api: Api<'_>) -> SitesReport {
+fn report_sites(api: Api<'_>) -> SiteList {
     let mut listed = api.node.listed_sites();
     listed.retain(|version| {
         version.proposal.is_some() || !api.node.is_site_hidden(&version.page, &version.record)
@@ -114,9 +114,9 @@ fn report_sites(api: Api<'_>) -> SitesReport {
     );
     let rows =
         listed.iter().take(SITE_VERSIONS_MAX).filter_map(|version| site_row(api, version, &hosted));
-    let mut sites: Vec<SiteRow> = rows.collect();
-    sites.sort_by(|left, other| (&left.name, &left.proposal).cmp(&(&other.name, &other.proposal)));
-    SitesReport {
+    let mut sites: Vec<Site> = rows.collect();
+    sites.sort_by_cached_key(|site| (site.name.to_string(), site.proposal));
+    SiteList {
         sites,
         more: listed.len().saturating_sub(SITE_VERSIONS_MAX),
         stored_bytes: api.node.site_store().total_disk_bytes(),
@@ -124,7 +124,7 @@ fn report_sites(api: Api<'_>) -> SitesReport {
     }
 }
 
-fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Option<SiteRow> {
+fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Option<Site> {
     let ListedVersion { page, owner, record, proposal, is_hosted, is_of_subpage } = listed;
     let page = api.node.page(page)?.page().name().clone();
     let name = owner.at(&page).ok()?;
@@ -150,16 +150,17 @@ fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Opti
             .and_then(DaemonHandle::web_address)
             .and_then(|web| host::name_url(&name, web.port())),
     };
-    Some(SiteRow {
-        name: name.to_string(),
-        page: page.to_string(),
-        version: record.root.to_string(),
-        files: record.files,
+    Some(Site {
+        name,
+        page,
+        version: record.root,
+        files: record.files as usize,
         bytes: record.bytes,
-        proposal: proposal.map(|id| id.to_string()),
+        proposal: *proposal,
+        is_complete: copy == SiteCopyState::Complete,
         stored_bytes: if is_built_in { record.bytes } else { stored_bytes },
         copy,
-        error: error.map(|error| error.to_string()),
+        error,
         url,
     })
 }

@@ -18,6 +18,7 @@ use crate::{
         rdata::{self, Style},
         record::RecordType,
     },
+    text::people::DisplayNames,
     text::{
         advice::{Advice, advice, display_advice},
         change::diff,
@@ -51,10 +52,10 @@ impl SiteVersion {
         }
     }
 
-    /// Its author, size and age. `name` gives the name for a key.
-    pub(crate) fn format_summary(&self, name: &dyn Fn(&str) -> String, now: Timestamp) -> String {
+    /// Its author, size and age.
+    pub(crate) fn format_summary(&self, people: &DisplayNames, now: Timestamp) -> String {
         let mut facts =
-            Vec::from_iter(self.author.as_deref().map(|key| format!("by {}", name(key))));
+            Vec::from_iter(self.author.map(|key| format!("by {}", people.person(&key))));
         facts.extend([format_count(self.record.files, "file"), size(self.record.bytes)]);
         let age = self.replaced.map(|replaced| lasted(now.since(replaced).as_secs()));
         facts.extend(age.map(|age| format!("replaced {age} ago")));

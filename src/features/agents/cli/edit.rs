@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::{ArgGroup, Args};
 
-use super::{DisplayNames, NewAgentJson, json};
+use super::{DisplayNames, NewAgentJson};
 use crate::{
     cli::{
         args,
@@ -55,7 +55,7 @@ impl AgentEditCommand {
         let (agent, proposal) = context.edit_agent(&name, edit, &casting.options())?;
         if context.json {
             return output::print_json(&NewAgentJson {
-                agent: json::agent_to_json(agent),
+                agent,
                 operation: proposal.as_ref().map(Into::into),
             });
         }

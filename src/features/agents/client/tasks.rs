@@ -3,54 +3,20 @@
 use std::{io::Write, path::Path, time::Duration};
 
 use super::{POLL_INTERVAL, attachment};
+pub use crate::features::agents::api::{Task, TaskStatus};
 use crate::{
-    client::{Client, ClientError, Result, input::InputSource, report_fields as field},
+    client::{Client, ClientError, Result, input::InputSource},
     clock,
     features::agents::{
         Attachment,
-        api::{NewTask, TASK_STATE_FETCHING, TaskReport},
+        api::NewTask,
         calls,
         limits::{MAIL_DELIVERY_TIMEOUT, TASK_TIME},
-        task::TaskState,
     },
-    id::Id,
     key::PublicKey,
     time::Timestamp,
     util::pasted,
 };
-
-/// A task that an agent of this node gave or received.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Task {
-    /// The task id.
-    pub id: Id,
-    /// The agent of this node.
-    pub agent: String,
-    /// Whether that agent gave the task. Otherwise it received the task.
-    pub is_outgoing: bool,
-    /// The agents that received the task, or the agent that gave it: names or keys.
-    pub other_agents: Vec<String>,
-    /// For a received task in [`Client::tasks`], its sender as in [`AgentMessage::sender_name`](crate::client::AgentMessage).
-    pub sender_name: Option<String>,
-    /// The requested capability.
-    pub capability: String,
-    /// When the task was created, in seconds since 1970 (UTC).
-    pub created: u64,
-    /// When it ended. `None` while it is in progress.
-    pub ended: Option<u64>,
-    /// Its state.
-    pub status: TaskStatus,
-    /// The reason for that state. May be empty.
-    pub reason: String,
-    /// The number of nodes that store the task for an offline agent.
-    pub stored_by: usize,
-    pub(crate) deadline: Timestamp,
-    /// The state in the protocol, of which `status` is a summary.
-    pub(crate) state: TaskState,
-    /// The result, once it is on this machine. [`Client::tasks`] leaves it out.
-    pub(crate) result: Option<Attachment>,
-}
 
 impl Task {
     /// Whether other nodes store it, and the agent's node has had the time to respond.
@@ -58,28 +24,6 @@ impl Task {
         self.stored_by > 0
             && clock::wall_clock_now() >= Timestamp(self.created) + MAIL_DELIVERY_TIMEOUT
     }
-
-    /// The state as tables and JSON name it.
-    pub(crate) fn state_name(&self) -> &'static str {
-        let is_fetching = self.state == TaskState::Completed && self.ended.is_none();
-        if is_fetching { TASK_STATE_FETCHING } else { self.state.word() }
-    }
-}
-
-/// The state of a task.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum TaskStatus {
-    /// It is being delivered, queued or run.
-    InProgress,
-    /// It has a result.
-    Completed,
-    /// The program needs a different input.
-    InputRequired,
-    /// It was canceled.
-    Canceled,
-    /// It failed, was rejected or timed out.
-    Failed,
 }
 
 /// The input of a task.
@@ -146,7 +90,7 @@ impl Client {
         let from = options.from.clone();
         let within = options.within.unwrap_or(TASK_TIME).as_secs();
         let new = NewTask { from, to, capability: capability.to_owned(), input, within };
-        task_from_report(self.call(calls::StartTask { task: new })?)
+        self.call(calls::StartTask { task: new })
     }
 
     /// Returns the task that the user gave, by id prefix.
@@ -154,7 +98,7 @@ impl Client {
     /// # Errors
     /// If no task or several tasks have the prefix.
     pub fn task(&mut self, id: &str) -> Result<Task> {
-        task_from_report(self.call(calls::FindTask { prefix: id.to_owned() })?)
+        self.call(calls::FindTask { prefix: id.to_owned() })
     }
 
     /// Waits until a task has ended. Calls `on_poll` with the task's state until then.
@@ -199,12 +143,9 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn tasks(&mut self) -> Result<Vec<Task>> {
-        let reports = self.call(calls::ListTasks)?;
-        let mut tasks = reports.into_iter().map(task_from_report).collect::<Result<Vec<_>>>()?;
-        let received = tasks.iter_mut().filter(|task| !task.is_outgoing);
-        let (senders, unnamed): (Vec<PublicKey>, Vec<&mut Task>) = received
-            .filter_map(|task| Some((PublicKey::parse(task.other_agents.first()?).ok()?, task)))
-            .unzip();
+        let mut tasks = self.call(calls::ListTasks)?;
+        let (senders, unnamed): (Vec<PublicKey>, Vec<&mut Task>) =
+            tasks.iter_mut().filter_map(|task| Some((task.unlisted_sender?, task))).unzip();
         let names = self.look_up_sender_names(&senders)?;
         unnamed.into_iter().zip(names).for_each(|(task, name)| task.sender_name = name);
         Ok(tasks)
@@ -215,7 +156,7 @@ impl Client {
     /// # Errors
     /// As [`Client::task`].
     pub fn cancel_task(&mut self, id: &str) -> Result<Task> {
-        task_from_report(self.call(calls::CancelTask { prefix: id.to_owned() })?)
+        self.call(calls::CancelTask { prefix: id.to_owned() })
     }
 
     /// Deletes the tasks that have ended, with their results, and returns their number.
@@ -225,36 +166,4 @@ impl Client {
     pub fn clear_tasks(&mut self) -> Result<usize> {
         self.call(calls::ClearTasks)
     }
-}
-
-fn task_from_report(report: TaskReport) -> Result<Task> {
-    let state = match report.state.as_str() {
-        TASK_STATE_FETCHING => TaskState::Completed,
-        word => TaskState::from_word(word).ok_or(ClientError::UnexpectedResponse)?,
-    };
-    let status = match state {
-        _ if report.ended.is_none() => TaskStatus::InProgress,
-        TaskState::Completed => TaskStatus::Completed,
-        TaskState::InputRequired => TaskStatus::InputRequired,
-        TaskState::Canceled => TaskStatus::Canceled,
-        _ => TaskStatus::Failed,
-    };
-    let is_sender_name = |name: &&String| !report.is_given && PublicKey::parse(name).is_err();
-    let sender_name = report.others.first().filter(is_sender_name).cloned();
-    Ok(Task {
-        id: field::parse_id(&report.id)?,
-        agent: report.agent,
-        is_outgoing: report.is_given,
-        other_agents: report.others,
-        sender_name,
-        capability: report.capability,
-        created: report.created,
-        ended: report.ended,
-        status,
-        reason: report.words,
-        stored_by: report.kept_by,
-        deadline: Timestamp(report.deadline),
-        state,
-        result: report.result,
-    })
 }

@@ -14,7 +14,7 @@ use crate::{
     },
     client::{ClientError, Result, Risk},
     features::music::{
-        api::Fetched,
+        api::Download,
         client::{Selection, Track},
     },
     id::{Id, sha256::Hasher},
@@ -74,7 +74,7 @@ fn fetch_track(
     context: &mut CommandContext,
     track: &Track,
     destination: &Destination,
-) -> Result<Fetched> {
+) -> Result<Download> {
     let fetched = context.fetch_track(track)?;
     for (peer, count) in &fetched.faulty_peers {
         context
@@ -105,7 +105,7 @@ fn fetch_track(
             context.show_note(format!("{title} is already in {}", path.display()));
         }
     }
-    Ok(Fetched { size: fetched.size, liars: fetched.faulty_peers })
+    Ok(fetched)
 }
 
 /// The place of a track in a folder. The track's title gives the name, so a file with that name is never replaced.

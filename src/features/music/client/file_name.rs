@@ -2,7 +2,7 @@
 
 use crate::{
     features::music::{
-        api::{AlbumRow, TrackRow},
+        api::{Track, catalog::abbreviate_hash},
         formats::file_extension,
     },
     os::file_names,
@@ -14,19 +14,27 @@ const TITLE_CHARS_MAX: usize = 80;
 /// Bytes of a title. File systems allow 255, which also hold the number, the suffix, and the ending of an unfinished file.
 const TITLE_BYTES_MAX: usize = 200;
 
-/// `03 Title.flac`, for the track at index `n` of an album. The names of an album sort in its order, and are valid on FAT
+/// Sets the file names of an album's tracks.
+pub(super) fn name_files(tracks: &mut [Track]) {
+    let count = tracks.len();
+    for (n, track) in tracks.iter_mut().enumerate() {
+        track.file_name = file_name(track, n, count);
+    }
+}
+
+/// `03 Title.flac`, for the track at index `n` of `count`. The names of an album sort in its order, and are valid on FAT
 /// and NTFS too. Titles come from strangers: no part of them is a path.
-pub(crate) fn file_name(album: &AlbumRow, n: usize, track: &TrackRow) -> String {
+fn file_name(track: &Track, n: usize, count: usize) -> String {
     let is_safe = |c: char| !c.is_control() && !"/\\:*?\"<>|".contains(c);
     let title: String =
         sanitize(&track.title).chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
     let title = title.trim_start_matches(|c: char| c == '.' || c.is_whitespace());
     let title: String = title.chars().take(TITLE_CHARS_MAX).collect();
     let title = match title[..title.floor_char_boundary(TITLE_BYTES_MAX)].trim() {
-        "" => track.content.get(..12).unwrap_or("track"),
+        "" => &abbreviate_hash(track.hash),
         title => title,
     };
-    let number = match album.tracks.len() {
+    let number = match count {
         0 | 1 if file_names::device(title).is_some() => "_".to_owned(),
         0 | 1 => String::new(),
         count => format!("{:0width$} ", n + 1, width = count.to_string().len().max(2)),
@@ -37,17 +45,17 @@ pub(crate) fn file_name(album: &AlbumRow, n: usize, track: &TrackRow) -> String 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::music::api::Unlisted;
+    use crate::{features::music::api::TrackState, id::Id};
 
-    fn track(title: &str) -> TrackRow {
-        let file = Unlisted { content: "ab".repeat(32), size: 1, pinned: false };
-        TrackRow { title: title.to_owned(), media_type: "audio/flac".to_owned(), ..file.into() }
+    fn track(title: &str) -> Track {
+        let file = Track::for_unlisted(Id::from_bytes([0xab; 32]), 1, TrackState::Stored);
+        Track { title: title.to_owned(), media_type: "audio/flac".to_owned(), ..file }
     }
 
     #[test]
     fn titles_are_no_paths_and_fit() {
         let check = |title: &str, expect: &str| {
-            assert_eq!(file_name(&AlbumRow::default(), 0, &track(title)), format!("{expect}.flac"));
+            assert_eq!(file_name(&track(title), 0, 1), format!("{expect}.flac"));
         };
         check("So What", "So What");
         check("../../etc/passwd", "_.._etc_passwd");
@@ -64,9 +72,9 @@ mod tests {
         for (count, first) in
             [(2, "01 a.flac"), (99, "01 a.flac"), (100, "001 a.flac"), (1000, "0001 a.flac")]
         {
-            let album = AlbumRow { tracks: vec![track("a"); count], ..AlbumRow::default() };
-            let names: Vec<String> =
-                (0..count).map(|n| file_name(&album, n, &album.tracks[n])).collect();
+            let mut tracks = vec![track("a"); count];
+            name_files(&mut tracks);
+            let names: Vec<String> = tracks.into_iter().map(|track| track.file_name).collect();
             assert!(names[0] == first && names.is_sorted_by(|one, next| one < next), "{count}");
         }
     }

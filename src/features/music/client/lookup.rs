@@ -10,10 +10,11 @@ use crate::{
         parse::{self, PREFIX_DIGITS_MIN},
     },
     features::music::{
-        api::{AlbumRow, Albums, MusicError, TrackRow},
+        api::{Album, Catalog, MusicError, Track, catalog::abbreviate_hash},
         search::SearchQuery,
         text::{format_album_heading, unknown_title_message},
     },
+    id::Id,
     text::plain_text::sanitize,
     util::folding::fold,
 };
@@ -23,7 +24,7 @@ const LISTED_MAX: usize = 10;
 
 /// An album that matches a name, or an album reduced to the matching track.
 pub(crate) struct NameMatch {
-    pub album: AlbumRow,
+    pub album: Album,
     /// Whether the album itself was named.
     pub is_album: bool,
 }
@@ -31,8 +32,8 @@ pub(crate) struct NameMatch {
 /// An album, or one of its tracks.
 #[derive(Clone, Copy)]
 struct AlbumOrTrack<'a> {
-    album: &'a AlbumRow,
-    track: Option<&'a TrackRow>,
+    album: &'a Album,
+    track: Option<&'a Track>,
 }
 
 impl<'a> AlbumOrTrack<'a> {
@@ -40,8 +41,8 @@ impl<'a> AlbumOrTrack<'a> {
         self.track.map_or(&self.album.title, |track| &track.title)
     }
 
-    fn id(self) -> &'a str {
-        self.track.map_or(&self.album.id, |track| &track.content)
+    fn id(self) -> Id {
+        self.track.map_or(self.album.id, |track| track.hash)
     }
 
     fn searchable_texts(self) -> [&'a str; 4] {
@@ -54,18 +55,17 @@ impl<'a> AlbumOrTrack<'a> {
             Some(track) => sanitize(&format!("{}, {}", track.title, track.artist)),
             None => format_album_heading(self.album),
         };
-        format!("\n- {} {text}", self.id().get(..12).unwrap_or_default())
+        format!("\n- {} {text}", abbreviate_hash(self.id()))
     }
 }
 
 /// Finds an album by its title or id, a track by its title or hash, or a file that no page lists by its hash.
-pub(crate) fn find_album_or_track(all: &Albums, name: &str) -> Result<NameMatch> {
+pub(crate) fn find_album_or_track(all: &Catalog, name: &str) -> Result<NameMatch> {
     let digits = parse::parse_id_prefix(name).unwrap_or_else(|_| name.to_ascii_lowercase());
     let is_hash =
         digits.len() >= PREFIX_DIGITS_MIN && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let files = all.unlisted.iter().filter(|file| is_hash && file.content.starts_with(&digits));
-    let unlisted =
-        AlbumRow { tracks: files.map(|file| file.clone().into()).collect(), ..AlbumRow::default() };
+    let files = all.unlisted.iter().filter(|file| is_hash && file.hash.has_hex_prefix(&digits));
+    let unlisted = Album::for_unlisted(files.cloned().collect());
 
     let lower = |text: &str| text.to_lowercase().nfc().collect::<String>();
     let exact = lower(name);
@@ -80,7 +80,7 @@ pub(crate) fn find_album_or_track(all: &Albums, name: &str) -> Result<NameMatch>
     };
     // From the closest match to the loosest.
     let rules: [&dyn Fn(AlbumOrTrack) -> bool; 3] = [
-        &|item| is_hash && item.id().starts_with(&digits) || lower(item.title()) == exact,
+        &|item| is_hash && item.id().has_hex_prefix(&digits) || lower(item.title()) == exact,
         &|item| fold(item.title()) == folded,
         &|item| has_title(item) && is_similar(item),
     ];
@@ -108,18 +108,18 @@ pub(crate) fn find_album_or_track(all: &Albums, name: &str) -> Result<NameMatch>
         )));
     }
     let tracks = track.map_or_else(|| album.tracks.clone(), |track| vec![track.clone()]);
-    Ok(NameMatch { album: AlbumRow { tracks, ..album.clone() }, is_album: track.is_none() })
+    Ok(NameMatch { album: Album { tracks, ..album.clone() }, is_album: track.is_none() })
 }
 
 /// The albums that match, and the tracks that match in the other albums.
 fn find_matches<'a>(
-    albums: impl Iterator<Item = &'a AlbumRow>,
+    albums: impl Iterator<Item = &'a Album>,
     rule: &dyn Fn(AlbumOrTrack) -> bool,
 ) -> Vec<AlbumOrTrack<'a>> {
     let mut found = Vec::new();
     for album in albums {
         let whole = AlbumOrTrack { album, track: None };
-        if rule(whole) {
+        if album.is_listed() && rule(whole) {
             found.push(whole);
         } else {
             let tracks =
@@ -141,32 +141,26 @@ fn format_matches(items: &[AlbumOrTrack]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{features::music::api::Unlisted, id::Id};
+    use crate::features::music::api::TrackState;
 
     fn found(name: &str) -> String {
         let album = |artist: &str, title: &str, tracks: &[&str]| {
             let track = |title: &&str| {
-                let content = Id::hash(&[title.as_bytes()]).to_string();
-                let file = Unlisted { content, size: 1, pinned: false };
-                TrackRow { title: (*title).to_owned(), artist: artist.to_owned(), ..file.into() }
+                let file =
+                    Track::for_unlisted(Id::hash(&[title.as_bytes()]), 1, TrackState::Stored);
+                Track { title: (*title).to_owned(), artist: artist.to_owned(), ..file }
             };
-            let id = Id::hash(&[artist.as_bytes(), title.as_bytes()]).to_string();
+            let id = Id::hash(&[artist.as_bytes(), title.as_bytes()]);
             let artist = artist.to_owned();
             let title = title.to_owned();
-            AlbumRow {
-                id,
-                artist,
-                title,
-                tracks: tracks.iter().map(track).collect(),
-                ..AlbumRow::default()
-            }
+            Album { id, artist, title, ..Album::for_unlisted(tracks.iter().map(track).collect()) }
         };
         let albums = vec![
             album("Björk", "Homogénic", &["Jóga", "All Is Full of Love"]),
             album("Björk", "Greatest Hits", &["Jóga"]),
             album("Queen", "Greatest Hits", &["Don’t Stop Me Now", "Résumé", "Resume"]),
         ];
-        let all = Albums { albums, unlisted: Vec::new(), held_bytes: 0, max_bytes: 0 };
+        let all = Catalog { albums, unlisted: Vec::new(), stored_bytes: 0, capacity_bytes: 0 };
         match find_album_or_track(&all, name) {
             Ok(NameMatch { album, is_album: true }) => format!("{}: {}", album.artist, album.title),
             Ok(NameMatch { album, .. }) => album.tracks[0].title.clone(),

@@ -11,7 +11,6 @@ use crate::{
         album::ListedAlbum, client::listing::ProjectedPage, correction::AlbumCorrection, entries,
         layout, merge::MergedAlbum,
     },
-    page::name::{Name, Owner},
 };
 
 impl Client {
@@ -22,13 +21,13 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<ProposedBatch> {
         let selection = self.find_music(name)?;
-        if selection.is_album || selection.album.id.is_empty() {
+        if selection.is_album || !selection.album.is_listed() {
             return self.unlist_album(name, options);
         }
 
-        let remove = selection.album.tracks.iter().map(|track| track.content.clone()).collect();
+        let remove = selection.album.tracks.iter().map(|track| track.hash.to_string()).collect();
         self.correct_album(
-            &selection.album.id,
+            &selection.album.id.to_string(),
             &AlbumCorrection { remove, ..AlbumCorrection::default() },
             options,
         )
@@ -51,7 +50,7 @@ impl Client {
         let user = plan.author().ok_or(ClientError::UnexpectedResponse)?;
         let listing = ProjectedPage::read(self, &row.page, &user)?;
         let is_meant = |album: &ListedAlbum| {
-            album.owners.first().is_some_and(|owner| row.names.contains(&owner.to_string()))
+            album.owners.first().is_some_and(|owner| row.names.contains(owner))
         };
         let Some(old) =
             entries::read_rewritable_albums(&listing.entries).into_iter().find(is_meant)
@@ -73,7 +72,7 @@ impl Client {
             }
         }
         if album.items.is_empty() {
-            return self.unlist_album(&row.id, options);
+            return self.unlist_album(&row.id.to_string(), options);
         }
 
         let changes = listing.compute_changes(
@@ -98,11 +97,9 @@ impl Client {
         }
         let page = selection.album.page;
         let plan = EditPlan::for_page(self, &page, options)?;
-        let owners = selection.album.names.iter().map(|name| Owner::parse(name, &Name::root()));
-        let owners: Vec<Owner> = owners.collect::<Result<_, _>>().map_err(ClientError::refused)?;
 
         let mut edits = Vec::new();
-        for owner in owners {
+        for owner in selection.album.names {
             edits.push(NameEdit::new(owner, |sets| {
                 *sets = layout::replace_music_records(sets, Vec::new());
                 Ok(())

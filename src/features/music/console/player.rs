@@ -4,20 +4,23 @@ use std::net::{IpAddr, SocketAddr};
 
 use maud::{Html, html};
 
-use crate::console::{
-    Console,
-    markup::sanitize,
-    ui::{Icon, hue_class, icon},
+use crate::{
+    console::{
+        Console,
+        markup::sanitize,
+        ui::{Icon, hue_class, icon},
+    },
+    id::Id,
 };
 
 /// A song for the player. `content` and `cover` are hashes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PlayerSong<'a> {
-    pub content: &'a str,
+    pub content: Id,
     pub title: &'a str,
     pub artist: &'a str,
-    pub cover: Option<&'a str>,
-    pub seconds: u32,
+    pub cover: Option<Id>,
+    pub seconds: u64,
 }
 
 impl Console<'_> {
@@ -38,12 +41,12 @@ fn server_url_for_browser(host: &str, server: SocketAddr) -> Option<String> {
 }
 
 /// The address of a content on the content server at `base`.
-pub(crate) fn content_url(base: &str, content: &str) -> String {
+pub(crate) fn content_url(base: &str, content: Id) -> String {
     format!("{base}/content/{content}")
 }
 
 /// A length such as `3:07` or `1:02:03`.
-pub(crate) fn format_duration(seconds: u32) -> String {
+pub(crate) fn format_duration(seconds: u64) -> String {
     match (seconds / 3600, seconds / 60 % 60, seconds % 60) {
         (0, minutes, seconds) => format!("{minutes}:{seconds:02}"),
         (hours, minutes, seconds) => format!("{hours}:{minutes:02}:{seconds:02}"),
@@ -51,7 +54,7 @@ pub(crate) fn format_duration(seconds: u32) -> String {
 }
 
 /// A square cover, as wide as its container. Until the picture arrives, or without it, the title selects a colour.
-pub(crate) fn render_cover(base: Option<&str>, cover: Option<&str>, title: &str) -> Html {
+pub(crate) fn render_cover(base: Option<&str>, cover: Option<Id>, title: &str) -> Html {
     html! {
         span class={ "cover " (hue_class(title)) } {
             (icon(Icon::Music))

@@ -1,10 +1,11 @@
-//! Answers requests about albums: their details, and the open proposals that list music.
+//! Answers requests about albums: their tracks, and the open proposals that list music.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use crate::{
+    daemon::handlers::Api,
     features::music::{
-        api::{AlbumDetails, ProposedEntry, ProposedMusic, SongDetails},
+        api::{Album, ProposedEntry, ProposedMusic, Track, TrackState, catalog::DiscTitle},
         library::{AlbumRelease, Song},
     },
     governance::{
@@ -12,6 +13,7 @@ use crate::{
         ballot::Choice,
         operation::{Change, Register},
     },
+    id::Id,
     key::RawKey,
     limits::CONTROL_PART_BYTES,
     page::{name::Owner, record::RecordType},
@@ -19,22 +21,53 @@ use crate::{
     util::sort::CompactSort as _,
 };
 
-/// The details that TAGS records add to an album's row.
-pub(crate) fn album_details(album: &AlbumRelease) -> AlbumDetails {
-    let song = |song: &Song| SongDetails {
+pub(super) fn report_album(api: Api<'_>, album: &AlbumRelease) -> Album {
+    let titled = |(disc, title): &(u32, String)| DiscTitle { disc: *disc, title: title.clone() };
+    Album {
+        id: album.id,
+        page: album.page.to_string(),
+        title: album.title.clone(),
+        artist: album.artist.clone(),
+        date: album.date.clone(),
+        cover: album.cover,
+        names: album.owners.clone(),
+        tracks: album.songs.iter().map(|song| report_track(api, song)).collect(),
+        artists: album.artists.clone(),
+        genres: album.genres.clone(),
+        is_compilation: album.is_compilation,
+        added: album.added,
+        disc_titles: album.disc_titles.iter().map(titled).collect(),
+    }
+}
+
+fn report_track(api: Api<'_>, song: &Song) -> Track {
+    let track = &song.track;
+    Track {
+        title: track.title.clone(),
+        artist: track.artist.clone(),
+        duration: Duration::from_secs(track.duration.into()),
+        size: track.size,
+        media_type: track.media_type.clone(),
+        hash: track.content,
+        state: find_track_state(api, &track.content),
         disc: song.disc,
         number: song.number,
         side: song.side.clone(),
         artists: song.artists.clone(),
         genres: song.genres.clone(),
-    };
-    AlbumDetails {
-        artists: album.artists.clone(),
-        genres: album.genres.clone(),
-        is_compilation: album.is_compilation,
-        added: album.added.0,
-        disc_titles: album.disc_titles.clone(),
-        songs: album.songs.iter().map(song).collect(),
+        file_name: String::new(),
+    }
+}
+
+fn find_track_state(api: Api<'_>, content: &Id) -> TrackState {
+    let held = api.node.content().ok().and_then(|store| store.get(content));
+    let is_coming = || api.peers().is_some_and(|peers| peers.transfer(content).is_some());
+    match held.map(|held| held.pin) {
+        Some(Pin::None | Pin::Task) => TrackState::Stored,
+        Some(Pin::Person) => TrackState::Pinned,
+        Some(Pin::Copy) => TrackState::Copy,
+        None if is_coming() => TrackState::Fetching,
+        None => TrackState::Absent,
     }
 }
 

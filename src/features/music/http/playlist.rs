@@ -2,11 +2,11 @@
 
 use std::fmt::Write;
 
-use crate::features::music::library::{Collection, Listed, Shelf};
+use crate::features::music::library::{AlbumRelease, Listed, Shelf};
 
 /// Writes the playlist of a page, by its name, or of an album, by the first digits of its id. `None` if there is neither.
 pub(crate) fn format_playlist(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
-    let is_meant = |album: &&Collection| {
+    let is_meant = |album: &&AlbumRelease| {
         album
             .page
             .to_string()
@@ -14,7 +14,7 @@ pub(crate) fn format_playlist(name: &str, base: &str, shelf: &Shelf) -> Option<S
             .eq_ignore_ascii_case(name.trim_end_matches('.'))
             || name.len() >= ID_DIGITS_MIN && album.id.has_hex_prefix(name)
     };
-    let albums: Vec<&Collection> = shelf.albums().iter().filter(is_meant).collect();
+    let albums: Vec<&AlbumRelease> = shelf.releases().iter().filter(is_meant).collect();
     let mut text = "#EXTM3U\n".to_owned();
     for album in &albums {
         // Writing into a String cannot fail.
@@ -23,7 +23,9 @@ pub(crate) fn format_playlist(name: &str, base: &str, shelf: &Shelf) -> Option<S
                 let _ = writeln!(text, "#{tag}:{}", to_single_line(value));
             }
         }
-        for Listed { track, .. } in shelf.tracks(album) {
+        for Listed { track, .. } in
+            album.songs.iter().filter_map(|song| shelf.track(&song.track.content))
+        {
             let names = [&track.artist, &track.title].into_iter().filter(|name| !name.is_empty());
             let names = names.map(|name| to_single_line(name)).collect::<Vec<_>>().join(" - ");
             let seconds = track.duration;

@@ -94,19 +94,7 @@ struct DiscoverResponse<'t> {
 }
 
 impl Http {
-    /// Serves content to clients that `admits` accepts, on separate threads.
-    ///
-    /// # Errors
-    /// If no runtime can be created.
-    pub fn serve_content(
-        self,
-        library: Arc<dyn Library>,
-        admits: Admits,
-    ) -> std::io::Result<Serving> {
-        Serving::start_on_own_runtime(|runtime| self.serve_music(runtime, library, None, admits))
-    }
-
-    /// [`Http::serve_content`] on this runtime, where players can also save stars and playlists on a host.
+    /// Serves content to clients that `admits` accepts. With a `host`, players can also save stars and playlists.
     pub(crate) fn serve_music(
         self,
         runtime: &Spawner,

@@ -55,9 +55,7 @@ impl SiteGetCommand {
         let copy = context.copy_site(version.record, &self.folder)?;
         context.record_folder_versions(&self.folder, &self.name, vec![version.record.root]);
         if context.json {
-            output::print_json(
-                &json!({ "version": version.record.root.to_string(), "copy": copy }),
-            )?;
+            output::print_json(&json!({ "version": version.record.root, "copy": copy }))?;
         }
         context.show_note(format!(
             "copied {} of {} to {} ({})",
@@ -92,8 +90,7 @@ impl SiteVersionsCommand {
         }
         let people = KeyNames::load(context);
         for version in &versions {
-            let facts = version
-                .format_summary(&|key| people.name_or_abbreviation(key), clock::wall_clock_now());
+            let facts = version.format_summary(people.people(), clock::wall_clock_now());
             let id = version.record.root.short();
             output::print(&sanitize(&format!("{id}  {}: {facts}\n", version.state_label())))?;
         }
@@ -106,7 +103,7 @@ impl SiteVersionsCommand {
 
 fn to_json(version: &SiteVersion) -> serde_json::Value {
     json!({
-        "version": version.record.root.to_string(),
+        "version": version.record.root,
         "state": version.state,
         "author": version.author,
         "files": version.record.files,

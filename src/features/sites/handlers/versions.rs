@@ -70,7 +70,7 @@ pub(super) fn list_versions(node: &Node, name: &Name) -> Result<Vec<SiteVersion>
     let mut versions: Vec<SiteVersion> = Vec::new();
     for (record, state, replaced) in found {
         if versions.iter().all(|version| version.record != record) {
-            let author = author(record).map(|key| key.to_string());
+            let author = author(record);
             let is_complete = has_all_parts(node, &record);
             versions.push(SiteVersion { record, state, replaced, author, is_complete });
         }
