@@ -1,6 +1,5 @@
 //! The released paths, and the released reports of strings, which are made from the data of [`crate::api`].
 
-mod history;
 pub(crate) mod lookup;
 mod node;
 pub(crate) mod paths;

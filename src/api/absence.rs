@@ -17,16 +17,8 @@ pub struct LockWarning {
     pub has_unlent_seats: bool,
     /// How many lenders would have to switch on a machine before a successor with them could seal. [`LockRemedy::Renew`] then leaves them out.
     pub lenders_needed: usize,
-    /// Whether the absent members may only be on holiday, so that the advice is to reach them. It replaces `step`, which a client of
-    /// version 0.5 has to be able to read.
-    #[serde(default)]
-    pub is_early: bool,
     /// The lent seats that have been on a lost machine for a month, and whose lenders are away.
-    #[serde(default)]
     pub stranded_seats: usize,
-    /// Whether only these seats cause the warning. It replaces `risk`, which released clients have to be able to read.
-    #[serde(default)]
-    pub has_margin: bool,
 }
 
 /// Members who have let a change of members expire, and have cast no ballot since.
@@ -54,6 +46,8 @@ pub struct SilentVoter {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LockRisk {
+    /// Only [`LockWarning::stranded_seats`] cause the warning.
+    StrandedSeats,
     /// Absences of a month or more hold two thirds of the power that the page can do without.
     Growing,
     /// One more absence can lock the page.
@@ -64,6 +58,8 @@ pub enum LockRisk {
 /// What the members can do about a [`LockWarning`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LockRemedy {
+    /// The absent members may only be on holiday, so ask them to come back.
+    Contact,
     /// Propose to remove these members.
     Remove(Vec<PublicKey>),
     /// The removals are proposed, and need votes or a seal.
@@ -80,8 +76,13 @@ impl LockWarning {
         let longest = self.absent.iter().map(|(_, time)| time.as_secs()).max().unwrap_or(0);
         let months = longest / ABSENCE_LONG_AFTER.as_secs();
 
-        let stage = if self.is_early { " early" } else { "" };
-        format!("{:?} {} {months}{stage}", self.risk, self.absent.len())
+        // Notices are remembered by this text.
+        let risk = match self.risk {
+            LockRisk::StrandedSeats => LockRisk::Growing,
+            risk => risk,
+        };
+        let stage = if self.step == LockRemedy::Contact { " early" } else { "" };
+        format!("{risk:?} {} {months}{stage}", self.absent.len())
     }
 }
 

@@ -35,10 +35,8 @@ pub struct Draft {
     /// Delegates of that presence who are no longer participants.
     pub delegates_gone: Vec<RawKey>,
     /// The node in the author's newest sealed presence.
-    #[serde(default)]
     pub sealed_node: Option<RawKey>,
     /// Another node, that may have voted for the author on the next seal. A third one must not vote there (S2).
-    #[serde(default)]
     pub unsealed_node: Option<RawKey>,
     /// The key of this node, if it is usable.
     pub node: Option<RawKey>,
@@ -46,7 +44,6 @@ pub struct Draft {
     pub seal_time: u64,
     pub roster_version: Id,
     /// The version on which a new participant is added. Without it, `roster_version` serves.
-    #[serde(default)]
     pub newcomer_version: Option<Id>,
     /// For each requested owner: the parent version for an operation, and the current records.
     pub entries: Vec<(Id, Vec<RecordSet>)>,

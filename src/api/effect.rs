@@ -20,7 +20,7 @@ pub struct AppliedChanges {
     /// The subject of an operation, or the number of operations in a batch.
     pub subject: Option<OperationSubject>,
     pub batch: Option<usize>,
-    /// The changed entries, each with its newest changes since, newest first. The released field for these stays empty.
+    /// The changed entries, each with its newest changes since, newest first.
     pub entries: Vec<(ChangedEntry, Vec<LaterChange>)>,
     /// The operations that a change of names cannot undo.
     pub others: Vec<(Id, IrreversibleReason)>,

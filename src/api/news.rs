@@ -7,8 +7,24 @@ use crate::{
     id::Id,
     key::PublicKey,
     page::name::{Name, Owner},
-    time::Timestamp,
 };
+
+/// A part of the news. Some parts read the log, so a reader asks only for the parts that it shows.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub enum NewsSection {
+    /// The proposals, requests and machines of the keys' clubs. Without keys, the news for all members.
+    Clubs,
+    /// What other pages have lately decided about the keys' pages and names. Without keys, about all own pages.
+    Names,
+    /// The recent admissions and removals of the keys.
+    Membership,
+    /// The rejections of the keys' open proposals.
+    Objections,
+    /// The rejections of the keys' recent proposals that have passed nevertheless.
+    OutvotedObjections,
+    /// The recent changes that became final by an approval that one of the keys had taken back.
+    OverriddenVotes,
+}
 
 /// The current news of one club.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -48,27 +64,21 @@ pub enum NewsKind {
         result: ProposalVerdict,
         is_partial: bool,
         /// The reader is a member, and another member's proposal was decided.
-        #[serde(default)]
         is_of_others: bool,
-        /// When another member's proposal has ended, for the inbox of a client before 0.7. `None` until its seal.
-        #[serde(default)]
-        ended_at: Option<Timestamp>,
     },
     /// Different keys are proposed in place of this member's key.
     ContestedKey { member: PublicKey },
     /// A change waits for its seal, and too few machines are online. `offline` has some members whose machines are missing.
     MachineNeeded { own: Option<OwnSealingMachine>, offline: Vec<PublicKey> },
-    /// Another page has decided about the reader's page or name. Only [`crate::control::calls::links::news`] returns this, because a
-    /// client of version 0.4 cannot read it.
+    /// Another page has decided about the reader's page or name.
     Name { name: Name, event: NameEvent },
     /// A page that the reader only follows has a successor. The client makes this item.
     ReaderNews(Box<super::reader_news::SuccessorNews>),
-    /// The reader has become a member, or is none any more. Only [`crate::control::calls::membership_news`] returns this.
+    /// The reader has become a member, or is none any more.
     Membership(MembershipEvent),
-    /// A seal has counted an approval that the reader had taken back. Only [`crate::control::calls::overridden_votes`] returns this.
+    /// A seal has counted an approval that the reader had taken back.
     Overridden,
-    /// A member has rejected the reader's proposal, which can still pass or has passed. Only [`crate::control::calls::objections`] and
-    /// [`crate::control::calls::outvoted_objections`] return this.
+    /// A member has rejected the reader's proposal, which can still pass or has passed.
     Objection { ballot: Id, voter: PublicKey, reason: String },
     /// On a large page, the summary that takes the place of each [`NewsKind::Objection`].
     Objections { voters: usize },

@@ -19,19 +19,15 @@ pub struct ProposalWithSetback {
     pub page: Id,
     /// The proposal, with its id, its author and its votes.
     pub change: ChangeDetails,
-    /// The nearest setback that a client of 0.6 can decode. See [`ProposalWithSetback::exact_setback`].
     pub setback: ProposalSetback,
     /// The other proposal that has caused the setback, if it is stored here.
     pub cause: Option<ChangeDetails>,
-    #[serde(default)]
     pub parts: BatchOutcomeCounts,
 }
 
 /// What has become of the operations of a batch. Empty for an operation outside batches.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct BatchOutcomeCounts {
-    /// The exact setback of the batch.
-    pub setback: Option<ProposalSetback>,
     /// The first operations that have a setback.
     pub set_back: Vec<Id>,
     /// The number of its changes of names, and how many of them are in effect.
@@ -112,11 +108,6 @@ impl ProposedChange {
 }
 
 impl ProposalWithSetback {
-    /// The exact setback.
-    pub(crate) fn exact_setback(&self) -> ProposalSetback {
-        self.parts.setback.unwrap_or(self.setback)
-    }
-
     /// Whether these digits begin its id, or the id of one of its operations that have the setback.
     pub(crate) fn has_id_prefix(&self, prefix: &str) -> bool {
         self.parts.set_back.iter().chain([&self.change.id]).any(|id| id.has_hex_prefix(prefix))
@@ -135,15 +126,6 @@ impl ProposalWithSetback {
 }
 
 impl ProposalSetback {
-    /// The nearest setback that version 0.6 knows.
-    pub(crate) fn to_version_0_6(self) -> ProposalSetback {
-        match self {
-            ProposalSetback::Incomplete => ProposalSetback::Impossible,
-            ProposalSetback::PartlyInEffect => ProposalSetback::NeedsMoreVotes,
-            other => other,
-        }
-    }
-
     /// Whether the proposal needs nothing but votes.
     pub fn awaits_votes(self) -> bool {
         matches!(

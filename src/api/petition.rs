@@ -74,10 +74,8 @@ pub struct Petition {
     /// Whether all parts are here and fit together.
     pub(crate) is_whole: bool,
     /// How its author stands to the names. Only in a host's lists, while a request for records waits.
-    #[serde(default)]
     pub(crate) standing: Option<AuthorRelation>,
     /// Some of the other waiting requests for its names, the requests of other keys first.
-    #[serde(default)]
     pub(crate) related: Vec<mark::RelatedRequest>,
     /// The links that it asks for. Only in lists, while it waits.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -86,10 +84,8 @@ pub struct Petition {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) link_standing: Option<mark::LinkRequestStatus>,
     /// Who has sent it, if it is a zone file. Only in a host's lists, while it waits.
-    #[serde(default)]
     pub(crate) zone_sender: Option<super::zone_sender::ZoneSenderStatus>,
     /// A defeated proposal that has one of its changes. Only in a host's lists, while it waits.
-    #[serde(default)]
     pub(crate) rejected_in: Option<Id>,
 }
 
@@ -99,7 +95,6 @@ pub(crate) struct RequestPart {
     pub id: Id,
     pub owner: Owner,
     /// The state of the proposal that has taken up this petition, if this node knows it.
-    #[serde(default)]
     pub proposal_state: Option<ProposalState>,
 }
 
@@ -125,7 +120,6 @@ pub struct RequestDraft {
     pub entries: Vec<Vec<RecordSet>>,
     /// The newest date among the author's petitions on this node and her records as an owner, or 0.
     pub newest: Timestamp,
-    #[serde(default)]
     pub is_demonstration: bool,
 }
 
@@ -155,8 +149,7 @@ pub enum PetitionState {
     Refused,
     /// No participant decided in time.
     Expired,
-    /// A state that only a newer daemon knows.
-    #[serde(other)]
+    /// A host does not know the petition.
     Unknown,
 }
 

@@ -68,10 +68,8 @@ pub struct EntryDraft {
     /// The author's approved operations that are defeated, or have lost to a rival.
     pub failed: Vec<(Id, EntryDelta)>,
     /// Whether one of the included or failed operations comes from a zone file.
-    #[serde(default)]
     pub is_imported: bool,
     /// The types whose first records the included operations add, and do not set.
-    #[serde(default)]
     pub added_types: Vec<RecordType>,
     /// The author's own words for the newest included operation.
     pub reason: String,

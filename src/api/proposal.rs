@@ -84,11 +84,9 @@ pub struct Proposal {
     pub(crate) delay: Option<FinalityDelay>,
     pub(crate) quorum_warning: Option<QuorumWarning>,
     /// The batch by which people vote on it together with other names.
-    #[serde(default)]
     pub(crate) batch: Option<Id>,
     /// Whether it is no longer offered, because it would take a name from a batch that is in effect. The explanation of a
     /// name also sets it if `batch` is no longer offered.
-    #[serde(default)]
     pub(crate) is_stranded: bool,
 }
 
@@ -130,13 +128,10 @@ pub struct Batch {
     /// Its first proposals.
     pub(crate) first: Vec<Proposal>,
     /// Some of the proposals that change one of its names.
-    #[serde(default)]
     pub(crate) rivals: Vec<RivalProposal>,
     /// Whether it is no longer offered, because one of its changes has failed.
-    #[serde(default)]
     pub(crate) is_stranded: bool,
     /// The first names whose changes wait for votes. Only the list of a page's open proposals has them.
-    #[serde(default)]
     pub(crate) names: Vec<Owner>,
 }
 
@@ -184,8 +179,7 @@ pub enum ProposalState {
     Expired,
     /// A change of participants or parameters made it impossible.
     Dropped,
-    /// A state that only a newer daemon knows.
-    #[serde(other)]
+    /// The node does not know the state.
     Unknown,
 }
 
@@ -251,7 +245,6 @@ pub(crate) struct RivalProposal {
     pub author: PublicKey,
     pub subject: OperationSubject,
     /// The batch that it is a part of.
-    #[serde(default)]
     pub batch: Option<Id>,
 }
 

@@ -34,7 +34,6 @@ pub struct QuorumObstacle {
     /// Participants whose node is lost.
     pub lost: ParticipantSample,
     /// Participants who were heard lately, but whose seat is on a lost node.
-    #[serde(default)]
     pub stranded: ParticipantSample,
     /// Participants who have named no node, and how many of them the change admits.
     pub unnamed: ParticipantSample,

@@ -69,10 +69,8 @@ pub struct SeatOverview {
     /// The user's lent seats.
     pub own: Vec<OwnSeatLoan>,
     /// The user's keys whose seat cannot come to this machine, because the seal for that needs a lost node.
-    #[serde(default)]
     pub stuck: Vec<PublicKey>,
     /// When members were last heard, where the node that signs for them does not show that. Sorted.
-    #[serde(default)]
     pub heard: Vec<(RawKey, Timestamp)>,
 }
 
@@ -136,13 +134,10 @@ pub struct DepartureForecast {
     /// The first members who have vanished, and the number of all.
     pub vanished: Vec<PublicKey>,
     pub vanished_count: usize,
-    #[serde(default)]
     pub loss: DepartureKind,
     /// The first open proposals that a new loan would give enough votes.
-    #[serde(default)]
     pub passing: Vec<(Id, OperationSubject)>,
     /// Whether a new loan leads back to its lender.
-    #[serde(default)]
     pub closes_circle: bool,
 }
 

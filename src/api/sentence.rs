@@ -1,4 +1,4 @@
-//! A described change, as the released response to a review request carries it. `text` makes and renders it.
+//! A described change. `text` makes and renders it. The daemon sends it only in place of data that would exceed a message.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,7 @@ use super::{
     change::{ChangeDiff, ChangeTense},
     review::VoteSummary,
 };
-use crate::{features::music::api::review::ProposedAlbum, id::Id};
+use crate::{features::music::api::review::ProposedAlbum, id::Id, key::PublicKey};
 
 /// A piece of a sentence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,10 +17,10 @@ pub enum SentencePart {
     Name(String),
     /// Text that a user wrote. It is shown in quotation marks.
     Quoted(String),
-    /// A person, as `did:key:…`.
-    Person(String),
+    /// A person.
+    Person(PublicKey),
     /// A person as an owner: "ben's".
-    Possessive(String),
+    Possessive(PublicKey),
 }
 
 /// Words in order.
@@ -53,11 +53,11 @@ pub struct ChangeDescription {
     pub notes: Vec<DescriptionNote>,
 }
 
-/// An operation, a batch or a petition, as a voter reads it. Version 0.3 sends it in place of a [`Change`].
+/// An operation, a batch or a petition, as a voter reads it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ChangeReview {
     pub id: Id,
-    pub author: String,
+    pub author: PublicKey,
     pub tense: ChangeTense,
     pub description: ChangeDescription,
     /// The albums that it adds or changes.
@@ -67,7 +67,6 @@ pub struct ChangeReview {
     /// `None` for a petition, and if the votes on an ended proposal were not looked up.
     pub votes: Option<VoteSummary>,
     /// Whether its author no longer wants it.
-    #[serde(default)]
     pub(crate) is_taken_back: bool,
     /// Empty if the daemon sent sentences. The lines of its report are then all that can be shown.
     #[serde(skip)]

@@ -1,5 +1,6 @@
 //! The state of a node.
 
+use std::collections::HashSet;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
@@ -62,7 +63,6 @@ pub struct WaitingProposal {
     pub selector: String,
     pub id: Id,
     /// The batch that people vote on in its place.
-    #[serde(default)]
     pub batch: Option<Id>,
     pub subject: OperationSubject,
     pub cause: ProposalStateCause,
@@ -85,7 +85,20 @@ pub struct UpstreamStatus {
     pub left_out: Vec<LeftOut>,
 }
 
+impl WaitingProposal {
+    /// The id under which lists show it.
+    pub(crate) fn listed_id(&self) -> Id {
+        self.batch.unwrap_or(self.id)
+    }
+}
+
 impl NodeStatus {
+    /// The first proposals of each page that wait for votes. The first operation of a batch stands for the batch.
+    pub(crate) fn waiting_items(&self) -> Vec<&WaitingProposal> {
+        let mut seen = HashSet::new();
+        self.waiting.iter().filter(|proposal| seen.insert(proposal.listed_id())).collect()
+    }
+
     /// The number of a page's proposals that wait for votes. A batch counts once.
     pub fn count_waiting(&self, page: &str) -> usize {
         for problem in &self.problems {

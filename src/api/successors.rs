@@ -73,7 +73,6 @@ pub struct StoredSuccessor {
     /// When each member of [`SuccessorComparison::left_out`] was last seen, if that is known.
     pub last_seen: Vec<Option<Timestamp>>,
     /// The same for successors that were founded with the same name, records, roster and parameters.
-    #[serde(default)]
     pub founding: Option<Id>,
 }
 

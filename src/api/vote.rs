@@ -39,27 +39,17 @@ pub struct BallotDraft {
     /// The changes of owners' records that belong to the targets (G15).
     pub companions: Vec<OwnerRecordChange>,
     /// The targets that an approval does not cover as a whole, with the operations that it covers.
-    #[serde(default)]
     pub remainders: Vec<(Id, Vec<Id>)>,
-    #[serde(default)]
     pub cautions: Vec<VoteCaution>,
-    /// The batches that have lost a change, and whose rest an approval covers. A released client cannot read a new [`VoteCaution`].
-    #[serde(default)]
-    pub partial: Vec<Id>,
     /// The targets that their authors have taken back, each with its author.
-    #[serde(default)]
     pub taken_back: Vec<(Id, PublicKey)>,
     /// The voter's own batches that she has corrected, each with the later batch.
-    #[serde(default)]
     pub own_corrections: Vec<(Id, Id)>,
     /// The proposals in the place of replaced targets that the voter has made or has voted on.
-    #[serde(default)]
     pub(crate) replacements: Vec<BatchReplacement>,
     /// The operations that the voter has dropped from her own batches among the targets.
-    #[serde(default)]
     pub(crate) dropped: Vec<Id>,
     /// The marks in the voter's present approvals, each with the covered operations that have it.
-    #[serde(default)]
     pub(crate) marks: BTreeMap<String, Vec<Id>>,
     pub draft: Draft,
 }
@@ -79,6 +69,8 @@ pub enum VoteCaution {
     Part { target: Id, batch: Id },
     /// The author has corrected the target. An approval covers only the changes that the later batch shares with it.
     Corrected { target: Id, later: Id },
+    /// This batch has lost a change, and an approval covers its other `changes`.
+    Remainder { target: Id, changes: usize },
     /// This batch has lost a change that its rest may need, and gets no approval.
     Incomplete(Id),
     /// This operation could take a name from a batch that is in effect, and gets no approval.
@@ -92,6 +84,7 @@ impl VoteCaution {
         match self {
             VoteCaution::Part { target, .. }
             | VoteCaution::Corrected { target, .. }
+            | VoteCaution::Remainder { target, .. }
             | VoteCaution::Incomplete(target)
             | VoteCaution::WouldSplit(target)
             | VoteCaution::Conflict { target, .. } => target,
@@ -110,7 +103,6 @@ pub enum NotVotableReason {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TallyReport {
     /// Whether no other machine gets the ballots now.
-    #[serde(default)]
     pub(crate) is_unsent: bool,
     pub list: ProposalList,
     pub overview: Option<TallyOverview>,

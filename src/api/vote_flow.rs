@@ -19,7 +19,6 @@ pub struct LoanSummary {
     pub loans: Vec<OutgoingLoan>,
     pub carried: Vec<DelegatedVotes>,
     pub lock: Option<LockWarning>,
-    #[serde(default)]
     pub silent: Option<SilentVoters>,
 }
 

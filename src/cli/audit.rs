@@ -115,7 +115,7 @@ fn render_table(
         table.add_row([
             number_cell(n),
             text_cell(row.time.map_or(String::new(), |time| time.to_string())),
-            text_cell(String::from(row.kind)),
+            text_cell(row.kind.as_str()),
             text_cell(row.id.short()),
             text_cell(join_displayed(row.signers().map(|key| known.display_name(key)), ", ")),
             text_cell(row.audited(known.people())),

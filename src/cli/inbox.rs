@@ -42,7 +42,6 @@ use crate::{
         review::standing,
         shell_word::{quote_page_name, shell_quote},
     },
-    time::date,
     util::plural::join_displayed,
 };
 
@@ -296,11 +295,10 @@ impl InboxRenderer<'_> {
                 standing::describe_obstacle(obstacle, self.known.reader()).to_string()
             }
         });
-        let reader = inbox.key.to_string();
         let notices = (inbox
             .removed
             .iter()
-            .map(|removal| describe_key_removal(removal, removal.by == reader, self.known)))
+            .map(|removal| describe_key_removal(removal, removal.by == inbox.key, self.known)))
         .chain(obstacles)
         .chain(inbox.unhosted.iter().map(|page| unhosted_problem(page).to_string()))
         .chain(inbox.offered.iter().map(describe_offered_page));
@@ -426,14 +424,14 @@ fn suggest_bulk_commands(page: &PageInbox) -> Vec<String> {
 pub(crate) fn describe_key_removal(one: &Removed, has_left: bool, known: &KeyNames) -> String {
     let reason = if one.reason.is_empty() { "" } else { ": " };
     let page = display_domain(&one.page);
-    let time = date(one.time);
-    let by = known.name_or_abbreviation(&one.by);
+    let time = one.time;
+    let by = known.display_name(&one.by);
     let how = match &one.replaced_by {
         None if has_left => format!("you left {page} at {time}"),
         None => format!("you were removed from {page} at {time}, as {by} proposed"),
         Some(key) => format!(
             "your key in {page} was replaced by {} at {time}, as {by} proposed",
-            known.name_or_abbreviation(key)
+            known.display_name(key)
         ),
     };
     let after = match &one.replaced_by {

@@ -2,6 +2,7 @@
 //!
 //! JSON always has whole keys and ids, and names with their final dot.
 
+pub(crate) mod history;
 pub(crate) mod inbox;
 pub(crate) mod petitions;
 pub(crate) mod proposals;

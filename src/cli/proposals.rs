@@ -29,6 +29,7 @@ use crate::{
     },
     clock,
     governance::petition::citation::RequestCitation,
+    key::PublicKey,
     page::{change::ChangeKind, name::Owner},
     text::{
         display_domain,
@@ -451,17 +452,15 @@ fn describe_missing_voters(operation: &Proposal, known: &KeyNames) -> String {
 }
 
 /// Names of participants who have not voted; with each who is away, the delegates.
-pub(crate) fn format_missing_voters<K: ToString>(
-    awaited: &[K],
+pub(crate) fn format_missing_voters(
+    awaited: &[PublicKey],
     more: usize,
     away: &[Away],
     known: &KeyNames,
 ) -> String {
-    let name = |key: &K| {
-        let key = &key.to_string();
+    let name = |key: &PublicKey| {
         let lends = away.iter().find(|away| away.participant == *key);
-        known.name_or_abbreviation(key)
-            + &lends.map_or(String::new(), |away| format_delegates(away, known))
+        known.display_name(key) + &lends.map_or(String::new(), |away| format_delegates(away, known))
     };
     let mut names: Vec<String> = awaited.iter().map(name).collect();
     if more > 0 {
@@ -472,8 +471,8 @@ pub(crate) fn format_missing_voters<K: ToString>(
 
 /// The delegates of a participant who is away.
 fn format_delegates(away: &Away, known: &KeyNames) -> String {
-    let share = |(key, bp): &(String, u16)| {
-        format!("{} to {}", format_percent(*bp), known.name_or_abbreviation(key))
+    let share = |(key, bp): &(PublicKey, u16)| {
+        format!("{} to {}", format_percent(*bp), known.display_name(key))
     };
     format!(" (away, lends {})", away.to.iter().map(share).collect::<Vec<_>>().join(" and "))
 }
@@ -579,10 +578,7 @@ pub(crate) mod tests {
             expires_in: Some(Duration::ZERO),
             awaited: vec![away],
             awaited_more: 2,
-            awaited_away: vec![Away {
-                participant: away.to_string(),
-                to: vec![(alice.to_string(), 6000)],
-            }],
+            awaited_away: vec![Away { participant: away, to: vec![(alice, 6000)] }],
             seal_due: None,
             delay: None,
             quorum_warning: None,

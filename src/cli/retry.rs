@@ -109,7 +109,7 @@ impl SetbackJson {
         SetbackJson {
             page_id: own.page.to_string(),
             id: own.change.id.to_string(),
-            reason: own.exact_setback(),
+            reason: own.setback,
             cause: own.cause.as_ref().map(|cause| cause.id.to_string()),
             can_retry: own.can_retry(),
             operations: to_strings(&own.parts.set_back),

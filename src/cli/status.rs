@@ -19,7 +19,7 @@ use crate::{
         problem::{InternalProblem, Problem, ProblemArea, ProblemKind},
         report,
         report::{connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors},
-        status::{NodeStatus, UpstreamStatus, WAITING_PROPOSALS_MAX},
+        status::{NodeStatus, UpstreamStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
     client::{
         Attendance, Client, ErrorKind, NodeContact, Options, Result, UserStatus,
@@ -468,20 +468,20 @@ fn render_summary_and_problems(
         out += &format!("- {} more of your proposals {have}: see `djdns inbox`\n", more.len());
     }
 
-    let mut rows = status.waiting_rows(known.people());
+    let mut rows = status.waiting_items();
     if !context.details {
-        let mut followed: Vec<String> = rows.iter().map(|row| row.page.clone()).collect();
+        let mut followed: Vec<String> = rows.iter().map(|row| row.selector.clone()).collect();
         followed.dedup();
         followed.retain(|page| is_only_followed(context, attendance, page));
-        rows.retain(|row| !followed.contains(&row.page));
+        rows.retain(|row| !followed.contains(&row.selector));
     }
     for (n, waiting) in rows.iter().enumerate() {
-        if objected.iter().all(|own| own.review.id.to_string() != waiting.id) {
+        if objected.iter().all(|own| own.review.id != waiting.listed_id()) {
             out += &render_waiting_proposal(context, waiting, known)?;
         }
-        let is_last = rows.get(n + 1).is_none_or(|next| next.page != waiting.page);
-        let page = &waiting.page;
-        let listed = rows.iter().filter(|row| row.page == *page).count();
+        let is_last = rows.get(n + 1).is_none_or(|next| next.selector != waiting.selector);
+        let page = &waiting.selector;
+        let listed = rows.iter().filter(|row| row.selector == *page).count();
         let count = status.count_waiting(page).saturating_sub(listed);
         if is_last && count > 0 {
             let wait = singular_or_plural(count, "waits", "wait");
@@ -585,25 +585,26 @@ fn format_upstream_list(upstreams: &[String]) -> String {
 /// The card of a proposal that waits for votes, or with `--details` a line.
 fn render_waiting_proposal(
     context: &mut CommandContext,
-    waiting: &report::Waiting,
+    waiting: &WaitingProposal,
     known: &KeyNames,
 ) -> Result<String> {
     let keys = context.selected_or_own_keys(None).unwrap_or_default();
     let viewers: Vec<_> = keys.iter().map(crate::key::PublicKey::raw).collect();
+    let id = waiting.listed_id();
     if !context.details
-        && let Some(id) = Id::from_hex(&waiting.id)
         && let Some(review) =
-            context.fetch_reviews_for_viewers(&waiting.page, &[id], &viewers)?.get(id)
+            context.fetch_reviews_for_viewers(&waiting.selector, &[id], &viewers)?.get(id)
     {
         return Ok(TerminalCardRenderer::new(known, context.style)
-            .render_waiting_proposal(&member_batch::without_long_list(review, &waiting.page)));
+            .render_waiting_proposal(&member_batch::without_long_list(review, &waiting.selector)));
     }
     let line = format!(
-        "- {} waits for votes on {} ({}): {}. Not voted yet: {}",
-        waiting.page,
-        waiting.id.chars().take(8).collect::<String>(),
-        waiting.change,
-        waiting.reason,
+        "- {} waits for votes on {} ({}{}): {}. Not voted yet: {}",
+        waiting.selector,
+        id.short(),
+        if waiting.batch.is_some() { "a batch with: " } else { "" },
+        waiting.subject.named(known.people()),
+        waiting.cause,
         proposals::format_missing_voters(
             &waiting.awaited,
             waiting.awaited_more,

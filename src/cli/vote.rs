@@ -139,7 +139,7 @@ fn page_of_proposal(context: &mut CommandContext, word: &str) -> Result<Option<S
     match context.named_proposal(word, None) {
         Ok(place) => Ok(place.map(|place| place.selector)),
         Err(error) if error.kind() == ErrorKind::NotFound => Err(error),
-        // A daemon before 0.9 cannot search the pages. For a request, the vote names the command that decides it.
+        // For a request, the vote names the command that decides it.
         Err(error) => context.resolve_club(None).map(Some).map_err(|_| error),
     }
 }

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     api::{
-        news::{ClubNews, NewsItem, NewsKind},
+        news::{ClubNews, NewsItem, NewsKind, NewsSection},
         sentence::ChangeReview,
     },
     control::calls,
@@ -45,8 +45,7 @@ impl Client {
         let keys = self.own_keys()?;
         let mut clubs = self.renewal_news()?;
         clubs.extend(self.vote_loan_news(&keys)?);
-        clubs.extend(self.call(calls::ListNews { keys: keys.clone() })?);
-        clubs.extend(self.objection_news(&keys));
+        clubs.extend(self.fetch_news(&keys, &[NewsSection::Clubs, NewsSection::Objections])?);
         clubs.extend(self.successor_notices_for_reader(&keys)?);
         let mut waiting: Vec<_> =
             flatten_news_items(&clubs).filter(|(_, item)| item.kind.is_waiting()).collect();
@@ -68,26 +67,21 @@ impl Client {
     }
 
     fn name_decision_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
-        let mut clubs = self.call(calls::links::ListNameNews { keys: keys.to_vec() })?;
-        clubs.extend(
-            self.call_if_possible(calls::ListOverriddenVotes { keys: keys.to_vec() })
-                .unwrap_or_default(),
-        );
-        Ok(clubs)
+        self.fetch_news(keys, &[NewsSection::Names, NewsSection::OverriddenVotes])
     }
 
-    /// The objections to the open proposals of these keys. A daemon before 0.8 reports none.
-    fn objection_news(&mut self, keys: &[PublicKey]) -> Vec<ClubNews> {
-        if keys.is_empty() {
-            return Vec::new();
-        }
-        self.call_if_possible(calls::ListObjections { keys: keys.to_vec() }).unwrap_or_default()
+    pub(crate) fn fetch_news(
+        &mut self,
+        keys: &[PublicKey],
+        sections: &[NewsSection],
+    ) -> Result<Vec<ClubNews>> {
+        self.call(calls::ListNews { keys: keys.to_vec(), sections: sections.to_vec() })
     }
 
     /// A notice for each objection to the proposals of one key, or by default of the user's keys.
     pub(crate) fn objection_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
         let keys = self.selected_or_own_keys(key)?;
-        let clubs = self.objection_news(&keys);
+        let clubs = self.fetch_news(&keys, &[NewsSection::Objections])?;
         self.build_notices(&Vec::from_iter(flatten_news_items(&clubs)), &keys)
     }
 
@@ -97,7 +91,7 @@ impl Client {
         keys: &[PublicKey],
     ) -> Result<Vec<ObjectedProposal>> {
         let mut proposals = Vec::new();
-        for club in self.objection_news(keys) {
+        for club in self.fetch_news(keys, &[NewsSection::Objections])? {
             let mut ids = Vec::from_iter(club.items.iter().map(|item| item.id));
             ids.dedup();
 
@@ -166,8 +160,8 @@ impl Client {
             } else {
                 self.call(call)?.described().pop()
             };
-            let author = review.as_ref().map(|review| review.author.as_str());
-            let own = author.filter(|author| keys.iter().any(|key| key.to_string() == *author));
+            let author = review.as_ref().map(|review| review.author);
+            let own = author.filter(|author| keys.contains(author));
             let reader = ReaderContext { people: people.people(), own };
             notices.push(Notice::from_news_item(club, item, review.as_ref(), reader));
         }

@@ -78,7 +78,7 @@ pub(crate) struct UserStatus {
     /// The pages in which a key of the user no longer takes part.
     pub removed: Vec<Removed>,
     /// The ids of the removals that the removed key has proposed itself.
-    pub left: Vec<String>,
+    pub left: Vec<Id>,
     pub setbacks: Vec<ProposalWithSetback>,
     /// The pages on which the user lends or carries votes.
     pub standings: Vec<crate::api::vote_flow::LoanSummary>,
@@ -187,9 +187,9 @@ impl Client {
                 superseded.extend(own.pages.iter().flat_map(PageInbox::superseded_rows));
                 node.problems
                     .extend(own.unhosted.iter().map(|page| super::inbox::unhosted_problem(page)));
-                let author = key.file.public().to_string();
+                let author = key.file.public();
                 let own_removals = own.removed.iter().filter(|removal| removal.by == author);
-                left.extend(own_removals.map(|removal| removal.id.clone()));
+                left.extend(own_removals.map(|removal| removal.id));
                 removed.extend(own.removed);
             }
         }
@@ -201,13 +201,13 @@ impl Client {
         node.problems.retain(|problem| match &problem.kind {
             ProblemKind::VotesAwaited { selector, .. }
             | ProblemKind::RequestsWaiting { selector, .. } => {
-                removed.iter().all(|removal: &Removed| removal.page != *selector)
+                removed.iter().all(|removal: &Removed| removal.page.to_string() != *selector)
             }
             _ => true,
         });
-        let news = removed
-            .iter()
-            .map(|removal: &Removed| ProblemKind::KeyRemoved { selector: removal.page.clone() });
+        let news = removed.iter().map(|removal: &Removed| ProblemKind::KeyRemoved {
+            selector: removal.page.to_string(),
+        });
         let news = news.chain(setbacks.iter().map(setback_problem));
         node.problems.extend(news.map(|kind| Problem::new(kind).with_remedy(Remedy::ShowInbox)));
         let old_keys = self.old_key_problems().into_iter();

@@ -1,6 +1,6 @@
 //! Reads parts of a page's timeline, whose rows say who changed what, and why.
 //!
-//! These parts are remarks beside another result. A light copy and a daemon before 0.7 have none of them.
+//! These parts are remarks beside another result. A light copy has none of them.
 //!
 //! | where | which changes |
 //! |---|---|
@@ -67,7 +67,7 @@ pub(crate) fn fetch_last_changes(
     changes
 }
 
-/// The proposals that these rows of a page's history are about. `None` with a daemon before 0.8.
+/// The proposals that these rows of a page's history are about. `None` if they cannot be read.
 pub(crate) fn fetch_event_cards(
     client: &mut Client,
     page: &str,

@@ -130,7 +130,7 @@ impl Client {
         let reviews = self.fetch_reviews(page, proposals.clone())?;
         let mut lines = Vec::new();
         for review in proposals.iter().filter_map(|id| reviews.get(*id)) {
-            let reader = ReaderContext { people: people.people(), own: Some(&review.author) };
+            let reader = ReaderContext { people: people.people(), own: Some(review.author) };
             lines.push(format!("You proposed {}.", review.description.aim().line(reader)));
             let outlook = review.votes.as_ref().map_or_default(VoteSummary::outlook);
             lines.extend(outlook.iter().map(|text| text.line(reader)));

@@ -174,10 +174,7 @@ impl Client {
         signing::require_participant(self, vote.page, &vote.key.public(), &ballot.draft)?;
         let covered = self.resolve_vote_targets(vote, &ballot)?;
         let is_approval = vote.choice == Choice::Approve;
-        let mut partial = if is_approval { ballot.partial.clone() } else { Vec::new() };
-        if is_approval {
-            partial.extend(find_partly_approved_batches(&ballot));
-        }
+        let partial = if is_approval { find_partly_approved_batches(&ballot) } else { Vec::new() };
 
         let markings = find_marks_to_restore(vote, &ballot);
 
@@ -253,7 +250,7 @@ impl Client {
             match caution {
                 VoteCaution::Part { .. } => self.warn(message),
                 _ if !is_approval => {}
-                VoteCaution::Corrected { .. } => self.warn(message),
+                VoteCaution::Corrected { .. } | VoteCaution::Remainder { .. } => self.warn(message),
                 _ => self.report_omission(message),
             }
         }
@@ -264,9 +261,7 @@ impl Client {
 
         // Approvals of a replaced change could ratify it in place of its correction.
         for (target, remainder) in &ballot.remainders {
-            if ballot.partial.contains(target) {
-                self.warn(standing::warn_of_partial_vote(*target, remainder.len()));
-            } else if remainder.is_empty()
+            if remainder.is_empty()
                 && ballot.cautions.iter().all(|caution| caution.target() != *target)
             {
                 self.report_omission(omissions::describe_replaced_target(*target));
@@ -308,7 +303,7 @@ impl Client {
             }
             targets.retain(|other| other != target);
 
-            // A daemon before 0.9 names no replacements.
+            // A correction that only drops names has no replacing operation.
             if vote.choice == Choice::Withdraw {
                 self.show_note_of_kind(
                     NoteKind::Result,
@@ -442,17 +437,16 @@ fn find_marks_to_restore(vote: &VoteSpec<'_>, ballot: &BallotDraft) -> Vec<MarkR
     markings
 }
 
-/// The corrected batches of which an approval covers only the changes that they share with their corrections.
+/// The batches of which an approval covers only the changes that are left, or that they share with their corrections.
 fn find_partly_approved_batches(ballot: &BallotDraft) -> Vec<Id> {
-    let mut partial = Vec::new();
-    for caution in &ballot.cautions {
-        if let VoteCaution::Corrected { target, .. } = caution
-            && ballot.remainders.iter().any(|(id, rest)| id == target && !rest.is_empty())
-        {
-            partial.push(*target);
-        }
-    }
-    partial
+    let has_rest =
+        |target: Id| ballot.remainders.iter().any(|(id, rest)| *id == target && !rest.is_empty());
+    let partial = ballot.cautions.iter().filter_map(|caution| match *caution {
+        VoteCaution::Remainder { target, .. } => Some(target),
+        VoteCaution::Corrected { target, .. } => has_rest(target).then_some(target),
+        _ => None,
+    });
+    partial.collect()
 }
 
 /// The error of a vote on a petition.

@@ -44,7 +44,7 @@ impl Client {
 
         let known = KeyNames::load(self);
         let own = sole_key(&keys);
-        let reader = ReaderContext { people: known.people(), own: own.as_deref() };
+        let reader = ReaderContext { people: known.people(), own };
 
         let mut notices = Vec::new();
         for standing in &standings {
@@ -65,9 +65,9 @@ impl Client {
 }
 
 /// The key that sentences address as "you".
-pub(crate) fn sole_key(keys: &[PublicKey]) -> Option<String> {
+pub(crate) fn sole_key(keys: &[PublicKey]) -> Option<PublicKey> {
     match keys {
-        [only] => Some(only.to_string()),
+        [only] => Some(*only),
         _ => None,
     }
 }

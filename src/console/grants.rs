@@ -76,7 +76,5 @@ fn render_leftover_grants(
 }
 
 fn render_grant_line(console: &Console<'_>, grant: &AccessGrant, member: &PublicKey) -> Html {
-    render_untrusted_text(
-        &describe_member_grant(grant, &member.to_string()).line(console.people.reader()),
-    )
+    render_untrusted_text(&describe_member_grant(grant, *member).line(console.people.reader()))
 }

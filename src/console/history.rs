@@ -242,7 +242,7 @@ fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -
     let applied = event.seal.as_ref().map_or(&[][..], |seal| &seal.applied);
     let about = html! {
         p {
-            (render_untrusted_text(&String::from(event.kind))) " " code { (event.id.short()) }
+            (render_untrusted_text(event.kind.as_str())) " " code { (event.id.short()) }
             @if let Some(author) = &event.author { " by " (render_untrusted_text(&people.person(author))) }
             @if let Some(at) = event.time { " · " (render_timestamp(at, console.now)) }
         }

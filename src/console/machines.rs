@@ -184,7 +184,9 @@ pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus)
             html! { "Signing begins " (render_timestamp(seal.due, now)) ". " (needs) },
         ),
         _ => {
-            let names = seal.awaited.iter().map(|key| SentencePart::Possessive(key.clone()).into());
+            let names = seal.awaited.iter().filter_map(|key| {
+                Some(SentencePart::Possessive(crate::key::PublicKey::parse(key).ok()?).into())
+            });
             let awaited = words!["Waiting for ", RichText::list(names, 0, "or"), " machine. "];
             let awaited = html! { @if !seal.awaited.is_empty() { (SentenceRenderer::for_console(console).render_text(&awaited)) } };
             let bar = progress_bar("Signatures", seal.percent, 100);

@@ -102,7 +102,7 @@ pub(crate) fn describe_absences(
     let page = display_domain(page);
 
     match risk {
-        LockRisk::Growing => format!(
+        LockRisk::StrandedSeats | LockRisk::Growing => format!(
             "{page} can afford only a few more absences while these members are away: {absent_list}"
         ),
         LockRisk::NextAbsence => format!(
@@ -129,7 +129,7 @@ pub(crate) fn describe_remedy(is_locked: bool, command: &str) -> String {
 impl LockWarning {
     pub(crate) fn advice(&self, page: &Name, people: &DisplayNames) -> Advice {
         let step = match &self.step {
-            _ if self.is_early => "Ask them to switch on a machine, or to lend their vote and seat. Keep this machine on, so that it hears them".to_owned(),
+            LockRemedy::Contact => "Ask them to switch on a machine, or to lend their vote and seat. Keep this machine on, so that it hears them".to_owned(),
             LockRemedy::Remove(members) => {
                 describe_remedy(false, &format!("`{}`", absent_removal_command(page, members, people)))
             }
@@ -156,7 +156,7 @@ impl LockWarning {
     }
 
     fn fact(&self, page: &Name, people: &DisplayNames) -> String {
-        if !self.has_margin {
+        if self.risk != LockRisk::StrandedSeats {
             return describe_absences(page, self.risk, &self.absent, people);
         }
         format!(
@@ -280,9 +280,7 @@ mod tests {
                 step,
                 has_unlent_seats: false,
                 lenders_needed,
-                is_early: false,
                 stranded_seats: 0,
-                has_margin: false,
             };
             warning.advice(&Name::parse("club").unwrap(), &DisplayNames::default())
         };

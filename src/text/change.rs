@@ -86,7 +86,7 @@ pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
 
 /// Says that the author no longer wants her proposal, and who does.
 fn describe_withdrawal(change: &ChangeDetails, withdrawal: WithdrawalKind) -> DescriptionNote {
-    let author = SentencePart::Person(format_key(change.author));
+    let author = SentencePart::for_person(change.author);
     let deed = match withdrawal {
         WithdrawalKind::TakenBack => "took it back",
         WithdrawalKind::Replaced => "replaced it by a later change",
@@ -127,7 +127,7 @@ fn add_remark(page: &Name, remark: &VoterWarning, description: &mut ChangeDescri
             let verb = if *choice == Choice::Reject { "rejected" } else { "approved" };
             description.note(words![
                 "It replaces a proposal that ",
-                SentencePart::Person(voter.to_string()),
+                SentencePart::Person(*voter),
                 format!(" {verb}.")
             ]);
         }
@@ -230,7 +230,7 @@ fn warn_of_foreign_changes(
             "{} in this batch came from other members, not from ",
             format_number_with_noun(foreign, "change")
         ),
-        SentencePart::Person(format_key(change.author)),
+        SentencePart::for_person(change.author),
         ". A vote on the batch counts only for its author's changes."
     ]);
 }
@@ -263,11 +263,7 @@ fn describe_ballot(
 ) -> ChangeDescription {
     let proposals = match target {
         Some(target) => {
-            words![
-                SentencePart::Possessive(format_key(target.author)),
-                " proposal ",
-                describe(target).aim()
-            ]
+            words![SentencePart::for_owner(target.author), " proposal ", describe(target).aim()]
         }
         None => words![format_number_with_noun(votes, "proposal")],
     };
@@ -301,7 +297,7 @@ fn describe_presence(before: Option<&Presence>, after: &Presence) -> ChangeDescr
         description.clauses.push(Clause::act("take", "the lent vote back".into()));
     } else if after.away != lent {
         let shares = after.away.iter().filter_map(|(to, share)| {
-            let to = SentencePart::Person(PublicKey::admit(*to).ok()?.to_string());
+            let to = SentencePart::Person(PublicKey::admit(*to).ok()?);
             Some(words![format_percent(*share), " of the vote to ", to])
         });
         let until = match after.until {

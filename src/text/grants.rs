@@ -14,6 +14,7 @@ use crate::{
         },
         sentence::{ChangeDescription, RichText, SentencePart},
     },
+    key::PublicKey,
     page::name::Name,
     util::plural::format_count,
 };
@@ -27,8 +28,8 @@ pub(crate) fn describe(grant: &AccessGrant, people: &DisplayNames) -> String {
 }
 
 /// A grant in the list of one person, whose key is `member`.
-pub(crate) fn describe_member_grant(grant: &AccessGrant, member: &str) -> RichText {
-    let other = grant.people.first().map(ToString::to_string).filter(|key| key != member);
+pub(crate) fn describe_member_grant(grant: &AccessGrant, member: PublicKey) -> RichText {
+    let other = grant.people.first().copied().filter(|key| *key != member);
 
     match (&grant.right, other) {
         (GrantedRight::Machine { .. }, Some(other)) => {
@@ -91,13 +92,13 @@ fn describe_granted_right(grant: &AccessGrant) -> RichText {
         GrantedRight::PublicService { name } => words!["access to ", host(name), " for strangers"],
         GrantedRight::AgentTasks { agent } => {
             let sender = match grant.holder {
-                GrantHolder::Key(key) => SentencePart::Person(key.to_string()),
+                GrantHolder::Key(key) => SentencePart::Person(key),
                 _ => SentencePart::Plain("anyone".to_owned()),
             };
             words!["tasks for the agent ", SentencePart::Name(agent.clone()), " from ", sender]
         }
         GrantedRight::Pass { domain } => {
-            let whose = grant.people.first().map(|key| SentencePart::Possessive(key.to_string()));
+            let whose = grant.people.first().map(|key| SentencePart::Possessive(*key));
             words![whose.unwrap_or(SentencePart::Plain("a".to_owned())), " pass for ", host(domain)]
         }
         GrantedRight::Secret { id, name } => {
@@ -112,7 +113,7 @@ fn describe_granted_right(grant: &AccessGrant) -> RichText {
 
 /// Tells the voters on a removal what the member would keep.
 pub(crate) fn add_surviving_grants_note(
-    member: String,
+    member: PublicKey,
     lasting: &[AccessGrant],
     description: &mut ChangeDescription,
 ) {
@@ -121,7 +122,7 @@ pub(crate) fn add_surviving_grants_note(
     }
 
     let named =
-        lasting.iter().take(GRANTS_NAMED_MAX).map(|grant| describe_member_grant(grant, &member));
+        lasting.iter().take(GRANTS_NAMED_MAX).map(|grant| describe_member_grant(grant, member));
     let list = RichText::list(named, lasting.len().saturating_sub(GRANTS_NAMED_MAX), "and");
     description.warn(words![
         "Only a further vote ends what ",
@@ -133,7 +134,7 @@ pub(crate) fn add_surviving_grants_note(
 }
 
 /// Tells the voters on a removal that the list of what the member would keep may be incomplete.
-pub(crate) fn add_skipped_page_note(member: String, description: &mut ChangeDescription) {
+pub(crate) fn add_skipped_page_note(member: PublicKey, description: &mut ChangeDescription) {
     description.warn(words![
         "Very large pages were not searched for what ",
         SentencePart::Person(member),
@@ -204,7 +205,7 @@ impl GrantProblem {
         match self {
             GrantProblem::Left(RemovedMemberGrants { page, member, grants }) => {
                 let line = |grant: &AccessGrant| {
-                    describe_member_grant(grant, &member.to_string()).line(people.reader())
+                    describe_member_grant(grant, *member).line(people.reader())
                 };
                 advice!(
                     "{} is no longer a member of {}, but still holds:", people.brief_name(member), quote_page_name(page);

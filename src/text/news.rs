@@ -272,7 +272,7 @@ fn describe_news_item(
                 true => ", without a reason.".to_owned(),
                 false => format!(": {}", cut(SentencePart::Quoted(reason.clone()).into())),
             };
-            let voter = SentencePart::Person(voter.to_string());
+            let voter = SentencePart::Person(*voter);
             if review.is_some_and(ChangeReview::has_passed) {
                 return words![
                     proposal,
@@ -311,8 +311,7 @@ fn describe_news_item(
             words![proposal, verb, part, reason, objections(), undo]
         }
         NewsKind::MachineNeeded { own, offline } => {
-            let owners =
-                offline.iter().map(|key| RichText::from(SentencePart::Person(key.to_string())));
+            let owners = offline.iter().map(|key| RichText::from(SentencePart::Person(*key)));
             let other = if offline.is_empty() {
                 RichText::from("another member's machine")
             } else {

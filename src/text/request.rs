@@ -16,7 +16,6 @@ use crate::{
         zone_sender::ZoneSenderStatus,
     },
     governance::{owners::AuthorRelation, petition::request::is_zone_file_message},
-    key::PublicKey,
     page::change::ChangeKind,
 };
 
@@ -131,14 +130,10 @@ pub(crate) fn describe_partial_result(request: &Petition) -> Option<String> {
         .then(|| format!("granted for {}, but not for {}", granted.join(", "), failed.join(", ")))
 }
 
-fn person_part(key: PublicKey) -> SentencePart {
-    SentencePart::Person(key.to_string())
-}
-
 /// How the author stands to the name, and who else has requested it.
 pub(crate) fn build_request_notes(request: &Petition) -> Vec<DescriptionNote> {
     let related = request.related.iter().map(|other_request| {
-        words![other_request.id.short(), " by ", person_part(other_request.author)]
+        words![other_request.id.short(), " by ", SentencePart::Person(other_request.author)]
     });
     let related = (!request.related.is_empty()).then(|| DescriptionNote {
         text: words!["This name has other requests: ", RichText::list(related, 0, "and"), "."],
@@ -179,7 +174,7 @@ pub(super) fn zone_sender_note(sender: ZoneSenderStatus) -> DescriptionNote {
         ZoneSenderStatus::Usual => words!["The last granted zone file came from the same key."],
         ZoneSenderStatus::InsteadOf(job) => words![
             "This zone file is from another key than the last granted zone file, which came from ",
-            person_part(job),
+            SentencePart::Person(job),
             "."
         ],
         ZoneSenderStatus::First => words![
@@ -223,7 +218,7 @@ fn describe_author_relation(standing: AuthorRelation, is_zone_file: bool) -> Des
         AuthorRelation::HandsOver(heir) => {
             words![
                 "This request is from the owner, who hands the name over to ",
-                person_part(heir),
+                SentencePart::Person(heir),
                 "."
             ]
         }
@@ -242,7 +237,7 @@ fn describe_author_relation(standing: AuthorRelation, is_zone_file: bool) -> Des
         AuthorRelation::NotFromOwner(owner) => {
             words![
                 "This request is not from the owner. The name belongs to ",
-                person_part(owner),
+                SentencePart::Person(owner),
                 "."
             ]
         }

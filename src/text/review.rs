@@ -3,7 +3,7 @@
 pub(crate) mod standing;
 
 use super::{
-    change::{describe, format_key, full_name, quote_user_text},
+    change::{describe, full_name, quote_user_text},
     sentence::{ReaderContext, format_number, format_number_with_noun, words},
 };
 use crate::{
@@ -16,6 +16,7 @@ use crate::{
         sentence::{ChangeReview, RichText, SentencePart},
     },
     id::Id,
+    key::PublicKey,
     page::entry::RecordSets,
     time::lasted,
 };
@@ -39,7 +40,7 @@ impl ChangeReview {
         };
         let previews =
             previews.into_iter().map(|(owner, url)| (full_name(&page.name, &owner), url));
-        let author = format_key(author);
+        let author = PublicKey::from_prevalidated(author);
         let previews = previews.collect();
         ChangeReview {
             id,
@@ -83,35 +84,29 @@ impl ChangeReview {
     }
 
     /// The key of the person whose wish it is: its author, or after she has taken it back, a member who has approved it.
-    pub(crate) fn sponsor_key(&self) -> String {
+    pub(crate) fn sponsor_key(&self) -> PublicKey {
         match self.votes.as_ref().and_then(|votes| votes.agreed.named.first()) {
-            Some(voter) if self.is_taken_back && self.tense != ChangeTense::Wanted => {
-                voter.key.to_string()
-            }
-            _ => self.author.clone(),
+            Some(voter) if self.is_taken_back && self.tense != ChangeTense::Wanted => voter.key,
+            _ => self.author,
         }
     }
 
     /// "ann's proposal", or "ann's withdrawn proposal". The aim can follow.
     pub(crate) fn noun_phrase(&self) -> RichText {
         let noun = if self.is_taken_back { " withdrawn proposal " } else { " proposal " };
-        words![SentencePart::Possessive(self.author.clone()), noun]
+        words![SentencePart::Possessive(self.author), noun]
     }
 
     /// The keys of its author, its voters and the people in its sentences, with repeats.
-    pub(crate) fn mentioned_keys(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn mentioned_keys(&self) -> impl Iterator<Item = PublicKey> {
         let groups =
             self.votes.iter().flat_map(|votes| [&votes.agreed, &votes.against, &votes.missing]);
-        let voters = groups.flat_map(|group| &group.named).map(|voter| voter.key.to_string());
-        self.description
-            .mentioned_keys()
-            .chain([self.author.as_str()])
-            .map(str::to_owned)
-            .chain(voters)
+        let voters = groups.flat_map(|group| &group.named).map(|voter| voter.key);
+        self.description.mentioned_keys().chain([self.author]).chain(voters)
     }
 
     pub fn sentence(&self, reader: ReaderContext<'_>) -> RichText {
-        self.description.sentence(&self.sponsor_key(), self.tense, reader)
+        self.description.sentence(self.sponsor_key(), self.tense, reader)
     }
 
     /// The sentence, and then a line for each part and each note.
@@ -162,15 +157,14 @@ impl VoterGroup {
         if self.named.is_empty() {
             return format_number_with_noun(self.more, "member").into();
         }
-        let people =
-            self.named.iter().map(|voter| SentencePart::Person(voter.key.to_string()).into());
+        let people = self.named.iter().map(|voter| SentencePart::Person(voter.key).into());
         RichText::list(people, self.more, last)
     }
 }
 
 impl Voter {
     fn reason(&self) -> RichText {
-        words![SentencePart::Person(self.key.to_string()), ": ", quote_user_text(&self.reason)]
+        words![SentencePart::Person(self.key), ": ", quote_user_text(&self.reason)]
     }
 }
 
@@ -218,8 +212,7 @@ impl VoteSummary {
                 return vec!["Your vote decides: with the votes lent to you, it is enough.".into()];
             }
             Some(MissingApprovals::About { .. }) if !self.deciders.is_empty() => {
-                let people =
-                    self.deciders.iter().map(|key| SentencePart::Person(key.to_string()).into());
+                let people = self.deciders.iter().map(|key| SentencePart::Person(*key).into());
                 let people = RichText::list(people, 0, "or");
                 vec![words!["With lent votes, a vote from ", people, " would be enough."]]
             }
@@ -250,7 +243,7 @@ impl VoteSummary {
             }
             Some(MissingApprovals::Between { least, most, enough }) => {
                 let mut sentences = vec![words![votes(*least, *most), ", depending on who votes."]];
-                let people = enough.iter().map(|key| SentencePart::Person(key.to_string()).into());
+                let people = enough.iter().map(|key| SentencePart::Person(*key).into());
                 if !enough.is_empty() {
                     let of = if *least == 1 { "A vote from " } else { "Votes from " };
                     sentences.push(words![
@@ -265,7 +258,7 @@ impl VoteSummary {
         if !self.absent.is_empty() {
             let people = self.absent.iter().map(|(key, time)| {
                 let unseen = format!(" (not seen for {})", lasted(time.as_secs()));
-                words![SentencePart::Person(key.to_string()), unseen]
+                words![SentencePart::Person(*key), unseen]
             });
             let people = RichText::list(people, self.more_absent, "and");
             sentences.push(words!["It cannot pass without long absent members: ", people, "."]);
@@ -286,14 +279,7 @@ impl VoteSummary {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        key::{PublicKey, SecretKey},
-        text::people::DisplayNames,
-    };
-
-    fn key(name: &str) -> PublicKey {
-        SecretKey::from_seed(Id::hash(&[name.as_bytes()]).as_bytes()).public()
-    }
+    use crate::text::sentence::tests::{key, reader};
 
     fn group(names: &[&str], more: usize) -> VoterGroup {
         VoterGroup { named: names.iter().map(|name| Voter::new(key(name))).collect(), more }
@@ -301,9 +287,6 @@ mod tests {
 
     #[test]
     fn votes_are_described_as_people() {
-        let names = ["ben", "a", "b", "c"].map(|name| (key(name).to_string(), name.to_owned()));
-        let own = key("me").to_string();
-        let reader = ReaderContext { people: &DisplayNames::new(names), own: Some(&own) };
         let outlook = |missing: VoterGroup, least, most, enough: &[&str]| {
             let enough = enough.iter().map(|name| key(name)).collect();
             let needed = Some(MissingApprovals::Between { least, most, enough });
@@ -313,7 +296,7 @@ mod tests {
                 needed,
                 ..VoteSummary::default()
             };
-            votes.line(reader).strip_prefix("You and ben agreed. ").unwrap().to_owned()
+            votes.line(reader()).strip_prefix("You and ben agreed. ").unwrap().to_owned()
         };
         let three = || group(&["a", "b", "c"], 0);
         assert_eq!(outlook(three(), 1, 1, &[]), "1 more vote is needed, from a, b or c.");

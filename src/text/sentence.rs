@@ -4,9 +4,12 @@
 //! stay separate [`SentencePart`]s, so that a reader's names replace only real keys, and a record cannot imitate the sentence.
 
 use super::{people::DisplayNames, plain_text::sanitize};
-use crate::api::{
-    change::ChangeTense,
-    sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
+use crate::{
+    api::{
+        change::ChangeTense,
+        sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
+    },
+    key::{PublicKey, RawKey},
 };
 
 /// Joins strings, words and texts to a [`RichText`].
@@ -40,7 +43,7 @@ impl From<&str> for RichText {
 pub struct ReaderContext<'a> {
     pub people: &'a DisplayNames,
     /// The key that is addressed as "you".
-    pub own: Option<&'a str>,
+    pub own: Option<PublicKey>,
 }
 
 impl DisplayNames {
@@ -51,12 +54,26 @@ impl DisplayNames {
 }
 
 impl ReaderContext<'_> {
-    pub fn is(&self, key: &str) -> bool {
-        self.own == Some(key)
+    pub fn is(&self, key: &PublicKey) -> bool {
+        self.own == Some(*key)
     }
 }
 
 impl SentencePart {
+    /// The person with an unchecked key, or why the key is invalid.
+    pub(crate) fn for_person(key: RawKey) -> SentencePart {
+        PublicKey::admit(key)
+            .map_or_else(|refusal| SentencePart::Plain(refusal.to_string()), SentencePart::Person)
+    }
+
+    /// [`SentencePart::for_person`] as a possessive.
+    pub(crate) fn for_owner(key: RawKey) -> SentencePart {
+        PublicKey::admit(key).map_or_else(
+            |refusal| SentencePart::Plain(format!("{refusal}'s")),
+            SentencePart::Possessive,
+        )
+    }
+
     /// The word on one line, without control characters. `is_first`: it begins a sentence.
     pub fn text(&self, reader: ReaderContext<'_>, is_first: bool) -> String {
         let you = if is_first { "You" } else { "you" };
@@ -65,8 +82,8 @@ impl SentencePart {
             SentencePart::Quoted(text) => format!("“{}”", text.replace(['“', '”'], "\"")),
             SentencePart::Person(key) if reader.is(key) => you.to_owned(),
             SentencePart::Possessive(key) if reader.is(key) => format!("{you}r"),
-            SentencePart::Person(key) => reader.people.name(key),
-            SentencePart::Possessive(key) => format!("{}'s", reader.people.name(key)),
+            SentencePart::Person(key) => reader.people.person(key),
+            SentencePart::Possessive(key) => format!("{}'s", reader.people.person(key)),
         };
         sanitize(&text).replace(['\n', '\u{2028}', '\u{2029}'], " ")
     }
@@ -174,12 +191,12 @@ impl ChangeDescription {
     }
 
     /// The keys of the people whom it names, with repeats.
-    pub(crate) fn mentioned_keys(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn mentioned_keys(&self) -> impl Iterator<Item = PublicKey> {
         let clauses = self.summary.iter().chain(&self.clauses);
         let texts = clauses.flat_map(|clause| [&clause.subject, &clause.rest]);
         let texts = texts.chain(self.notes.iter().map(|note| &note.text));
         texts.flat_map(|text| &text.0).filter_map(|word| match word {
-            SentencePart::Person(key) | SentencePart::Possessive(key) => Some(key.as_str()),
+            SentencePart::Person(key) | SentencePart::Possessive(key) => Some(*key),
             SentencePart::Plain(_) | SentencePart::Name(_) | SentencePart::Quoted(_) => None,
         })
     }
@@ -197,17 +214,17 @@ impl ChangeDescription {
     /// The sentence, without a full stop. [`ChangeDescription::parts`] and the notes must be shown with it.
     pub fn sentence(
         &self,
-        author: &str,
+        author: PublicKey,
         tense: ChangeTense,
         reader: ReaderContext<'_>,
     ) -> RichText {
         let verb = match tense {
-            ChangeTense::Wants if reader.is(author) => " want ",
+            ChangeTense::Wants if reader.is(&author) => " want ",
             ChangeTense::Wants => " wants ",
             ChangeTense::Wanted => " wanted ",
             ChangeTense::Done => " ",
         };
-        let mut text = words![SentencePart::Person(author.to_owned()), verb];
+        let mut text = words![SentencePart::Person(author), verb];
         let summary = self.summary_clause();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
         for (n, clause) in clauses.iter().enumerate() {
@@ -252,11 +269,19 @@ impl ChangeDescription {
 pub(crate) mod tests {
     use super::*;
 
-    /// Calls every person by the text of the key.
+    pub(crate) fn key(name: &str) -> PublicKey {
+        crate::key::SecretKey::from_seed(crate::id::Id::hash(&[name.as_bytes()]).as_bytes())
+            .public()
+    }
+
+    /// Has the key of "me", and knows the keys of "ben", "a", "b" and "c".
     pub(crate) fn reader() -> ReaderContext<'static> {
-        static UNNAMED: std::sync::LazyLock<DisplayNames> =
-            std::sync::LazyLock::new(DisplayNames::default);
-        ReaderContext { people: &UNNAMED, own: Some("me") }
+        static PEOPLE: std::sync::LazyLock<DisplayNames> = std::sync::LazyLock::new(|| {
+            DisplayNames::new(
+                ["ben", "a", "b", "c"].map(|name| (key(name).to_string(), name.to_owned())),
+            )
+        });
+        ReaderContext { people: &PEOPLE, own: Some(key("me")) }
     }
 
     #[test]
@@ -266,8 +291,8 @@ pub(crate) mod tests {
             ChangeDescription::of(Clause::about(name("a"), "point", words!["to ", name("b")]));
         change
             .clauses
-            .push(Clause::act("remove", words![SentencePart::Possessive("me".into()), " site"]));
-        let line = |author, tense| change.sentence(author, tense, reader()).line(reader());
+            .push(Clause::act("remove", words![SentencePart::Possessive(key("me")), " site"]));
+        let line = |author, tense| change.sentence(key(author), tense, reader()).line(reader());
         assert_eq!(
             line("ben", ChangeTense::Wants),
             "ben wants a to point to b, and to remove your site"
@@ -280,7 +305,7 @@ pub(crate) mod tests {
         assert!(change.parts(ChangeTense::Wants).is_empty());
 
         change.clauses.push(Clause::act("admit", "cleo".into()));
-        let sentence = change.sentence("ben", ChangeTense::Wanted, reader());
+        let sentence = change.sentence(key("ben"), ChangeTense::Wanted, reader());
         assert_eq!(sentence.line(reader()), "ben wanted to make 3 changes");
         let parts: Vec<String> =
             change.parts(ChangeTense::Wants).iter().map(|part| part.line(reader())).collect();

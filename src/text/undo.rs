@@ -10,17 +10,12 @@ use crate::{
         sentence::{ChangeReview, RichText, SentencePart},
         undo::{UndoBlocker, UndoCandidate, UndoStep},
     },
-    key::{PublicKey, RawKey},
     page::record::RecordType,
     util::plural::singular_or_plural,
 };
 
 /// The message for a user without a proposal.
 pub(crate) const NO_PROPOSAL_MESSAGE: &str = "You have no proposal to undo";
-
-fn person_part(key: RawKey) -> SentencePart {
-    SentencePart::Person(PublicKey::admit(key).map_or_default(|key| key.to_string()))
-}
 
 impl UndoCandidate {
     /// "Your latest proposal in ourclub is to …".
@@ -93,10 +88,10 @@ impl UndoCandidate {
                 UndoBlocker::ChangedSince(_) => "It cannot be undone, because a later proposal has changed the same names.".into(),
                 UndoBlocker::HistoryMissing => "It cannot be undone here, because this machine lacks the club's earlier history.".into(),
                 UndoBlocker::Admitted(key) => {
-                    words!["It has passed. An admission is not undone: propose to remove ", person_part(*key), " instead."]
+                    words!["It has passed. An admission is not undone: propose to remove ", SentencePart::for_person(*key), " instead."]
                 }
                 UndoBlocker::Removed(key) => {
-                    words!["It has passed. To come back, ", person_part(*key), " has to join again with an invitation."]
+                    words!["It has passed. To come back, ", SentencePart::for_person(*key), " has to join again with an invitation."]
                 }
                 UndoBlocker::NotNames => "It has passed. Only changes of names, sites and music are undone: propose the opposite change instead.".into(),
             },

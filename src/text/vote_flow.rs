@@ -25,7 +25,7 @@ use crate::{
 };
 
 fn person_text(key: &PublicKey) -> RichText {
-    SentencePart::Person(key.to_string()).into()
+    SentencePart::Person(*key).into()
 }
 
 /// A share in basis points that is not zero, but may have been rounded down to zero.
@@ -46,11 +46,8 @@ impl LoanSummary {
 
 impl OutgoingLoan {
     fn summary(&self, page: &Name, is_asked: bool) -> RichText {
-        let mut text = words![
-            SentencePart::Possessive(self.lender.to_string()),
-            " vote on ",
-            display_domain(page)
-        ];
+        let mut text =
+            words![SentencePart::Possessive(self.lender), " vote on ", display_domain(page)];
         let ends = self.ends.iter().map(|(voter, part)| match *part {
             BASIS_POINTS => person_text(voter),
             part => words![person_text(voter), format!(" ({})", format_share(part))],
@@ -90,7 +87,7 @@ impl DelegatedVotes {
         let passes_on = if self.passes_on { " They are passed on with it." } else { "" };
 
         words![
-            SentencePart::Possessive(self.delegate.to_string()),
+            SentencePart::Possessive(self.delegate),
             format!(
                 " vote on {} carries {} of all votes,",
                 display_domain(page),
@@ -173,7 +170,7 @@ impl VoteFlowEvent {
 
         // A page's name keeps its case.
         let line = join_lines(&advice.to_string());
-        let begins_with_name = matches!(self, VoteFlowEvent::Lock(it) if it.risk != LockRisk::Locked && !it.has_margin);
+        let begins_with_name = matches!(self, VoteFlowEvent::Lock(warning) if matches!(warning.risk, LockRisk::Growing | LockRisk::NextAbsence));
         if begins_with_name { line } else { super::capitalize(&line) }
     }
 }
@@ -201,7 +198,7 @@ impl LentVote {
         }
 
         let parts = RichText::list(parts, 0, "and");
-        words![SentencePart::Possessive(self.lender.to_string()), " lent vote: ", parts, "."]
+        words![SentencePart::Possessive(self.lender), " lent vote: ", parts, "."]
     }
 }
 

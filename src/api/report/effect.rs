@@ -1,12 +1,9 @@
 //! Reports on what operations changed, to undo them, and on open operations that propose the same.
-//!
-//! Plain data as in [`report`](crate::api::report).
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::Rival;
 use crate::{
     governance::operation::Change,
     id::Id,
@@ -19,29 +16,12 @@ use crate::{
     util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
-/// The changes that an operation or a batch has made to a page.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Effect {
-    pub id: Id,
-    pub is_batch: bool,
-    /// A summary in one line.
-    pub change: String,
-    /// The changed entries.
-    pub entries: Vec<ChangedEntry>,
-    /// For each change of another kind, a sentence with the command that undoes it.
-    pub others: Vec<String>,
-    /// The number of operations to skip in the request for the next part.
-    pub next: Option<usize>,
-}
-
 /// An entry that an operation has changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangedEntry {
     pub owner: Owner,
     pub before: Vec<RecordSet>,
     pub after: Vec<RecordSet>,
-    /// The newest changes of the entry since, newest first.
-    pub later: Vec<Rival>,
 }
 
 /// An entry without a change.

@@ -1,42 +1,38 @@
-//! Reports on the history of a page: its events, its audit log, and decisions of the operator on forks. Plain
-//! data as in [`report`](crate::api::report).
+//! The audit log of a page, the kinds of its rows, and the operator's decisions on forks.
 
 use serde::{Deserialize, Serialize};
 
-use super::states::states;
 use crate::id::Id;
 
-states! {
-    /// The kind of an [`Event`] or an [`AuditRow`].
-    #[derive(Serialize, Deserialize)]
-    RowKind {
-        Founded = "founded",
-        Jump = "jump",
-        Operation = "operation",
-        Ballot = "ballot",
-        Batch = "batch",
-        Presence = "presence",
-        Seal = "seal",
-        Fork = "fork",
-        Decision = "decision",
-    }
+/// The kind of a row in the history of a page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum RowKind {
+    Founded,
+    Jump,
+    Operation,
+    Ballot,
+    Batch,
+    Presence,
+    Seal,
+    Fork,
+    Decision,
 }
 
-/// An event in the history of a page.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Event {
-    /// `founded`, `operation`, `ballot`, `batch`, `presence`, `seal`, `fork`, `decision`.
-    pub kind: String,
-    pub id: String,
-    pub author: Option<String>,
-    pub what: String,
-    /// When this node stored it, if known.
-    pub time: Option<u64>,
-    /// Details of a seal.
-    pub seal: Option<SealEvent>,
-    /// With `--diff`, the records that an operation removes and adds, each after `-` or `+`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub diff: Vec<String>,
+impl RowKind {
+    /// The kind in JSON, in tables and in the audit log.
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            RowKind::Founded => "founded",
+            RowKind::Jump => "jump",
+            RowKind::Operation => "operation",
+            RowKind::Ballot => "ballot",
+            RowKind::Batch => "batch",
+            RowKind::Presence => "presence",
+            RowKind::Seal => "seal",
+            RowKind::Fork => "fork",
+            RowKind::Decision => "decision",
+        }
+    }
 }
 
 /// A row of `djdns audit`.
@@ -57,35 +53,6 @@ pub struct AuditRow {
     pub by: Vec<String>,
     pub what: String,
     pub chain: String,
-}
-
-/// The effect of a seal on its page.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SealEvent {
-    pub height: u64,
-    /// The time in the seal.
-    pub time: u64,
-    /// The participants whose seats signed.
-    pub signers: Vec<String>,
-    /// The nodes that signed for these seats.
-    pub nodes: Vec<String>,
-    /// The operations and presences that the seal applied, each with its id and a summary.
-    pub applied: Vec<(String, String)>,
-    /// For a fork: the seal that this node serves instead.
-    pub contradicts: Option<Contradicted>,
-    /// Nodes that voted for two seals at this height. Known of the time since this node started.
-    #[serde(default)]
-    pub voted_twice: Vec<String>,
-}
-
-/// The seal of this node that another seal of the same height contradicts (T4).
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Contradicted {
-    pub seal: String,
-    /// The participants whose seats signed it.
-    pub signers: Vec<String>,
-    /// The nodes that signed for these seats.
-    pub nodes: Vec<String>,
 }
 
 /// The seal that the operator chose at a height (T4).

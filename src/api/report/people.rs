@@ -2,17 +2,18 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
+
 /// A page in which a key no longer takes part.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Removed {
-    pub page: String,
+    pub page: Name,
     /// The operation, its author, and when it became final.
-    pub id: String,
-    pub by: String,
-    pub time: u64,
+    pub id: Id,
+    pub by: PublicKey,
+    pub time: Timestamp,
     /// The reason that the author gave; may be empty.
     pub reason: String,
     /// The key that took its place, if the operation replaced it.
-    #[serde(default)]
-    pub replaced_by: Option<String>,
+    pub replaced_by: Option<PublicKey>,
 }

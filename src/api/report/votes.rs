@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::{Removed, peers::OfferedPage};
-use crate::limits::POWER_UNITS;
+use crate::{key::PublicKey, limits::POWER_UNITS};
 
 /// Voting power in millionths. JSON has it as a number of whole powers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,8 +28,8 @@ pub struct Waiting {
 /// An absent participant and the delegates of its ballot power, with their shares in basis points (G6).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Away {
-    pub participant: String,
-    pub to: Vec<(String, u16)>,
+    pub participant: PublicKey,
+    pub to: Vec<(PublicKey, u16)>,
 }
 
 /// An operation and its tally, also in `proposals --json` and `vote --json`.

@@ -9,7 +9,7 @@ use crate::{
         change::ChangeTense,
         history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
         proposal::ProposalState,
-        report::history::{Event, RowKind},
+        report::history::RowKind,
         request::PageSelector,
         sentence::ChangeReview,
         timeline::EventCards,
@@ -17,6 +17,7 @@ use crate::{
     cli::{
         args,
         context::CommandContext,
+        json::history::HistoryRowJson,
         output::{self, TerminalStyle, TextColor, sanitize},
         proposals::{cards::TerminalCardRenderer, render_diff_line, single},
         sentences,
@@ -67,7 +68,7 @@ impl HistoryCommand {
         let events =
             if in_parts { parts.fetch_next(context)? } else { parts.fetch_remaining(context)? };
         if context.json {
-            return output::print_json(&Vec::from_iter(events.into_iter().map(Event::from)));
+            return output::print_json(&Vec::from_iter(events.iter().map(HistoryRowJson::from)));
         }
 
         let mut listing = HistoryRenderer::new(&self.page, context.style);
@@ -118,7 +119,7 @@ fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet
     }
 
     let on_cards = cards.cards.iter().flat_map(|(_, review)| review.mentioned_keys());
-    keys.into_iter().map(PublicKey::to_string).chain(on_cards).collect_tree()
+    keys.into_iter().copied().chain(on_cards).map(|key| key.to_string()).collect_tree()
 }
 
 /// Renders the parts of a history as cards, or with `--details` as rows of one table.
@@ -129,22 +130,13 @@ struct HistoryRenderer<'a> {
     shown: HashSet<Id>,
     /// The settings of members since the last other event.
     settings_in_a_row: usize,
-    /// Whether the user knows that an older daemon sends no cards.
-    has_hinted: bool,
     /// The widest cells of earlier parts, so that no column gets narrower. `None` before the first part.
     widest: Option<[String; 5]>,
 }
 
 impl<'a> HistoryRenderer<'a> {
     fn new(page: &'a str, style: TerminalStyle) -> HistoryRenderer<'a> {
-        HistoryRenderer {
-            page,
-            style,
-            shown: HashSet::new(),
-            settings_in_a_row: 0,
-            has_hinted: false,
-            widest: None,
-        }
+        HistoryRenderer { page, style, shown: HashSet::new(), settings_in_a_row: 0, widest: None }
     }
 
     /// Removes all but the first settings of members in a row. Returns how many were removed before each remaining event.
@@ -176,9 +168,6 @@ impl<'a> HistoryRenderer<'a> {
 
         let found = timeline::fetch_event_cards(context, self.page, events);
         let has_cards = found.is_some();
-        if !has_cards && !std::mem::replace(&mut self.has_hinted, true) {
-            context.show_hint("to read proposals as sentences, run `djdns serve --restart`");
-        }
         let found = found.unwrap_or_default();
 
         let known = KeyNames::for_keys(context, self.page, &collect_mentioned_keys(events, &found));
@@ -258,7 +247,7 @@ impl<'a> HistoryRenderer<'a> {
         for (event, lines) in events.iter().zip(&mut descriptions) {
             let cells = [
                 event.time.map_or(String::new(), |time| time.to_string()),
-                event.kind.into(),
+                event.kind.as_str().to_owned(),
                 event.id.short(),
                 event.author.as_ref().map_or(String::new(), |key| known.display_name(key)),
                 lines.remove(0),
@@ -334,7 +323,7 @@ fn render_event_line(event: &HistoryRow, known: &KeyNames) -> String {
         },
         // Forks are compared by their ids.
         _ => {
-            let kind = String::from(event.kind);
+            let kind = event.kind.as_str();
             let summary = event.summary(known.people());
             join_lines(&sanitize(&format!("{kind} {}: {summary}", event.id.short())))
         }

@@ -86,9 +86,7 @@ pub(super) fn show(context: &mut CommandContext, club: &str, name: &str) -> Resu
         (false, false) => format!("{person} is not a member of {club}, and holds:\n"),
     };
     for grant in &grants.listed {
-        out += &format_list_item(
-            &describe_member_grant(grant, &member.to_string()).line(known.reader()),
-        );
+        out += &format_list_item(&describe_member_grant(grant, member).line(known.reader()));
     }
     if grants.unlisted > 0 {
         out += &format_list_item(&format!("{} more", grants.unlisted));

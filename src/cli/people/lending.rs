@@ -145,7 +145,7 @@ pub(super) fn show(context: &mut CommandContext, club: &str, key: Option<&str>) 
 
     let known = context.load_key_names();
     let own = sole_key(&keys);
-    let reader = ReaderContext { people: known.people(), own: own.as_deref() };
+    let reader = ReaderContext { people: known.people(), own };
 
     let mut out = format!(
         "{}\n{}",
@@ -210,7 +210,7 @@ pub(in crate::cli) fn render_status_lines(
     known: &KeyNames,
 ) -> String {
     let own = sole_key(keys);
-    let reader = ReaderContext { people: known.people(), own: own.as_deref() };
+    let reader = ReaderContext { people: known.people(), own };
 
     let mut out = String::new();
     for standing in standings {

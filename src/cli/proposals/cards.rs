@@ -24,9 +24,10 @@ use crate::{
         review::ReviewsById, signing::KeyNames,
     },
     clock,
+    key::PublicKey,
     limits::REVIEW_PARTS_MAX,
     text::{
-        change::{diff, format_key, own_proposal, quote_user_text},
+        change::{diff, own_proposal, quote_user_text},
         plain_text::format_list_item,
         proposal::format_state_counts,
         request,
@@ -148,7 +149,7 @@ impl<'a> TerminalCardRenderer<'a> {
             self.style,
         );
         if !petition.message.is_empty() {
-            out += &self.render_request_message(&petition.author.to_string(), &petition.message);
+            out += &self.render_request_message(petition.author, &petition.message);
         }
         let id = petition.id.short();
         let left = left(petition.expires_in.as_secs());
@@ -198,8 +199,8 @@ impl<'a> TerminalCardRenderer<'a> {
 
     /// The user's proposal that has failed or is held up, with the cause and the command that takes it further.
     pub(crate) fn render_setback(&self, own: &ProposalWithSetback) -> String {
-        let author = format_key(own.change.author);
-        let reader = ReaderContext { people: self.known.people(), own: Some(&author) };
+        let author = PublicKey::from_prevalidated(own.change.author);
+        let reader = ReaderContext { people: self.known.people(), own: Some(author) };
         let lines = own_proposal::describe_setback(own).into_iter().map(|text| text.line(reader));
         let lines = Vec::from_iter(lines).join("\n");
 
@@ -247,8 +248,8 @@ impl<'a> TerminalCardRenderer<'a> {
     }
 
     /// The text that a person wrote with a request.
-    fn render_request_message(&self, key: &str, text: &str) -> String {
-        let remark = words![SentencePart::Person(key.to_owned()), ": ", quote_user_text(text)];
+    fn render_request_message(&self, key: PublicKey, text: &str) -> String {
+        let remark = words![SentencePart::Person(key), ": ", quote_user_text(text)];
         self.render_indented_lines(TextColor::Plain, &sentences::render_text(&remark, self.known))
     }
 

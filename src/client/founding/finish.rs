@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 
 use super::{newcomer::POLL_INTERVAL, reminders::UnfinishedAdmission};
 use crate::{
-    api::news::{ClubNews, NewsKind},
+    api::news::{ClubNews, NewsKind, NewsSection},
     client::{
         Client, FoundingState, HostOptions, PresenceUpdate, Result,
         keys::{ring::Keyring, standing::is_in_sync},
@@ -194,7 +194,7 @@ impl Client {
     /// The recent admissions and removals of these keys. An admission that has just arrived is finished first, so that its
     /// notice asks for nothing.
     pub(crate) fn membership_news(&mut self, keys: &[PublicKey]) -> Result<Vec<ClubNews>> {
-        let news = self.call(calls::ListMembershipNews { keys: keys.to_vec() })?;
+        let news = self.fetch_news(keys, &[NewsSection::Membership])?;
 
         let is_unfinished = news
             .iter()
@@ -206,6 +206,6 @@ impl Client {
 
         self.finish_admissions();
         let _ = self.finish_replacements_with(None);
-        self.call(calls::ListMembershipNews { keys: keys.to_vec() })
+        self.fetch_news(keys, &[NewsSection::Membership])
     }
 }

@@ -17,6 +17,7 @@ use super::{
     settings::NoticeSettings,
 };
 use crate::{
+    api::news::NewsSection,
     api::{news::ClubNews, problem::notices::NoticeProblem, user_files::UserFile},
     client::{Client, ClientError, ErrorKind, Result, hooks::ClientHooks, petition::equal_grants},
     clock,
@@ -231,14 +232,14 @@ impl<'c> NoticeWatcher<'c> {
         if keys.is_empty() && self.login.is_some() && self.settings == NoticeSettings::default() {
             return Ok((keys, successors));
         }
-        let mut clubs = self.client.call(calls::ListNews { keys: keys.clone() })?;
+        let mut clubs = self.client.fetch_news(&keys, &[NewsSection::Clubs])?;
         clubs.extend(successors);
         clubs.extend(self.client.name_decision_news(&keys)?);
         clubs.extend(self.client.vote_loan_news(&keys)?);
         if !keys.is_empty() {
-            clubs.extend(self.client.objection_news(&keys));
-            let outvoted =
-                self.client.call_if_possible(calls::ListOutvotedObjections { keys: keys.clone() });
+            clubs.extend(self.client.fetch_news(&keys, &[NewsSection::Objections])?);
+            // An unreadable log must not hold up the other news.
+            let outvoted = self.client.fetch_news(&keys, &[NewsSection::OutvotedObjections]);
             clubs.extend(outvoted.unwrap_or_default());
             clubs.extend(self.client.membership_news(&keys)?);
             clubs.extend(self.client.renewal_news()?);

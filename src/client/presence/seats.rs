@@ -169,10 +169,6 @@ impl Client {
                 loss,
             })
             .ok()??;
-        // A daemon of version 0.5 knows only departures.
-        if departure.loss != loss {
-            return None;
-        }
         Some(
             crate::text::seats::describe_departure(&departure, KeyNames::load(self).people())
                 .to_string(),

@@ -142,7 +142,6 @@ impl Client {
                 return Ok(RetryOutcome::Members(proposed));
             }
             _ => {
-                // A daemon before 0.9 knows no additions.
                 let author =
                     PublicKey::admit(failed.change.author).map_err(ClientError::refused)?;
                 let call = calls::plan::ListAddedTypes {
@@ -150,7 +149,7 @@ impl Client {
                     author,
                     proposal: failed.change.id,
                 };
-                let added_types = self.call_if_possible(call).unwrap_or_default();
+                let added_types = self.call(call)?;
                 return retry_name_changes(self, &proposer, &changes, &added_types, yes);
             }
         };

@@ -116,7 +116,7 @@ impl RevertPlan {
         let describe = |kept: &OverwrittenRecords| {
             let later = kept.later.first()?;
             Some(words![
-                SentencePart::Possessive(later.author.to_string()),
+                SentencePart::Possessive(later.author),
                 " change of ",
                 domain_name_part(&self.plan.page.name, &kept.owner),
                 format!(" ({})", later.id.short())
@@ -316,7 +316,7 @@ mod tests {
     }
 
     fn changed(before: &str, after: &str) -> ChangedEntry {
-        ChangedEntry { owner: www(), before: sets(before), after: sets(after), later: Vec::new() }
+        ChangedEntry { owner: www(), before: sets(before), after: sets(after) }
     }
 
     #[test]
@@ -369,12 +369,7 @@ mod tests {
     fn a_link_is_not_undone_by_a_change_of_names() {
         let mut link = Vec::new();
         entry::link_page_id(&mut link, Id::hash(&[b"ff"])).unwrap();
-        let linking = ChangedEntry {
-            owner: www(),
-            before: Vec::new(),
-            after: link.clone(),
-            later: Vec::new(),
-        };
+        let linking = ChangedEntry { owner: www(), before: Vec::new(), after: link.clone() };
         let reversal =
             RevertDiff::new(&[(linking, Vec::new())], BTreeMap::from([(www(), link)]), &ct());
         assert_eq!((reversal.entries.len(), reversal.kept.len()), (0, 1));

@@ -51,7 +51,7 @@ pub(crate) fn render_vote_weight_chart(
                 } }
                 tbody {
                     @for carrier in &carriers.strongest {
-                        @let key = carrier.key.to_string();
+                        @let key = carrier.key;
                         tr {
                             th scope="row" {
                                 (render_untrusted_text(&voice.person_name(&key)))

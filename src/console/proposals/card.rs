@@ -25,6 +25,7 @@ use crate::{
     },
     governance::owners::owned_name_for_record,
     hooks::Features,
+    key::PublicKey,
     page::name::Owner,
     text::{request, review::standing, sentence::words},
     time::left,
@@ -58,7 +59,6 @@ impl CardRenderer<'_, '_> {
                 (batch.author, format!("{} changes", batch.size()), diffs)
             }
         };
-        let author = &author.to_string();
         let expires_in = item.expires_in();
         let votes = review.and_then(|review| review.votes.as_ref());
         let own = votes.map_or(&[][..], |votes| &votes.own);
@@ -75,12 +75,12 @@ impl CardRenderer<'_, '_> {
         html! {
             article .card .proposal id={ "p" (id.short()) } tabindex="-1" {
                 header {
-                    (avatar(&voice.person_name(&review.map_or_else(|| author.clone(), ChangeReview::sponsor_key))))
+                    (avatar(&voice.person_name(&review.map_or(author, ChangeReview::sponsor_key))))
                     div {
                         h3 {
                             @match review {
                                 Some(review) => { (voice.render_proposal_sentence(review)) }
-                                None => { (render_untrusted_text(&voice.person_name(author))) ": " (render_untrusted_text(&summary)) }
+                                None => { (render_untrusted_text(&voice.person_name(&author))) ": " (render_untrusted_text(&summary)) }
                             }
                         }
                         p .dim .small {
@@ -138,8 +138,8 @@ impl CardRenderer<'_, '_> {
     }
 
     /// The link by which the user corrects her own proposal of names.
-    fn render_correction_link(&self, item: VotableItem<'_>, author: &str) -> Html {
-        if self.place.seats.iter().all(|seat| seat.key != author) {
+    fn render_correction_link(&self, item: VotableItem<'_>, author: PublicKey) -> Html {
+        if self.place.seats.iter().all(|seat| seat.public != author) {
             return html! {};
         }
 
@@ -165,7 +165,7 @@ impl CardRenderer<'_, '_> {
         html! {
             @for rival in item.rivals() {
                 (notice(StatusTone::Dim, "", html! { p {
-                    (voice.render_text(&words!["This conflicts with ", SentencePart::Possessive(rival.author.to_string()), " "]))
+                    (voice.render_text(&words!["This conflicts with ", SentencePart::Possessive(rival.author), " "]))
                     a href={ "#p" (rival.listed_id().short()) } {
                         "proposal "
                         @match self.reviews.get(rival.listed_id()) {

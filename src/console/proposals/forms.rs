@@ -37,7 +37,6 @@ fn render_target_fields(place: VotingContext<'_>, id: &str) -> Html {
 pub(crate) fn render_own_votes(voice: SentenceRenderer<'_>, own: &[(PublicKey, Choice)]) -> Html {
     html! {
         @for (key, choice) in own {
-            @let key = &key.to_string();
             @let (tone, symbol, verb) = match choice {
                 Choice::Approve => (StatusTone::Good, Icon::Check, " approved this"),
                 _ => (StatusTone::Bad, Icon::Cross, " rejected this"),

@@ -39,7 +39,6 @@ pub(crate) fn render_tally(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> 
 }
 
 fn render_voter_name(voice: SentenceRenderer<'_>, key: &PublicKey) -> Html {
-    let key = &key.to_string();
     html! { @if voice.is_own_key(key) { "you" } @else { (render_untrusted_text(&voice.person_name(key))) } }
 }
 

@@ -9,6 +9,7 @@ use crate::{
         markup::{StatusTone, render_sentence, sentence_case},
         ui::{collapsible, notice},
     },
+    key::PublicKey,
     text::{advice::Advice, people::DisplayNames, sentence::ReaderContext},
 };
 
@@ -19,7 +20,7 @@ pub(crate) struct SentenceRenderer<'v>(ReaderContext<'v>);
 impl<'v> SentenceRenderer<'v> {
     pub(crate) fn for_console(console: &Console<'v>) -> SentenceRenderer<'v> {
         let own = match console.keys {
-            Some([only]) => Some(&*only.key),
+            Some([only]) => Some(only.public),
             _ => None,
         };
         SentenceRenderer(ReaderContext { people: console.people, own })
@@ -29,13 +30,13 @@ impl<'v> SentenceRenderer<'v> {
         SentenceRenderer(ReaderContext { people, ..self.0 })
     }
 
-    pub(crate) fn is_own_key(self, key: &str) -> bool {
+    pub(crate) fn is_own_key(self, key: &PublicKey) -> bool {
         self.0.is(key)
     }
 
     /// A person's name, also the user's.
-    pub(crate) fn person_name(self, key: &str) -> String {
-        self.0.people.name(key)
+    pub(crate) fn person_name(self, key: &PublicKey) -> String {
+        self.0.people.person(key)
     }
 
     /// Users' text has its own direction, so that it cannot reorder the sentence around it.
@@ -91,9 +92,10 @@ mod tests {
 
     #[test]
     fn text_in_a_record_stays_text() {
-        let people = DisplayNames::new([("did:key:z1".to_owned(), "ann".to_owned())]);
+        let ann = crate::text::sentence::tests::key("ann");
+        let people = DisplayNames::new([(ann.to_string(), "ann".to_owned())]);
         let quoted = SentencePart::Quoted("<b>did:key:z1\u{202e}".to_owned());
-        let text = words![SentencePart::Person("did:key:z1".to_owned()), " adds ", quoted];
+        let text = words![SentencePart::Person(ann), " adds ", quoted];
         assert_eq!(
             SentenceRenderer(people.reader()).render_text(&text).into_string(),
             "<bdi>ann</bdi> adds <bdi class=\"named\">“&lt;b&gt;did:key:z1\u{fffd}”</bdi>"

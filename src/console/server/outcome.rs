@@ -70,7 +70,7 @@ pub(crate) fn describe_refused_request(client: &mut Client, page: &str, id: Id) 
     let message = describe_outcome(client, page, id, "You refused the request.", &|review| {
         words![
             "You refused ",
-            SentencePart::Possessive(review.author.clone()),
+            SentencePart::Possessive(review.author),
             " request ",
             review.description.aim(),
             "."
@@ -107,8 +107,8 @@ fn describe_outcome(
     let Some(review) = reviews.get(id) else { return plain.to_owned() };
     let known = KeyNames::load(client);
     let keys = client.keys().unwrap_or_default();
-    let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key.to_string());
-    let reader = ReaderContext { people: known.people(), own: own.as_deref() };
+    let own = keys.first().filter(|_| keys.len() == 1).map(|own| own.key);
+    let reader = ReaderContext { people: known.people(), own };
     let outlook = review.votes.as_ref().map_or_default(VoteSummary::outlook);
     let state = match review.tense {
         ChangeTense::Done => "The change has enough votes and is in effect.".to_owned(),

@@ -1,13 +1,9 @@
 //! The calls about the links between pages.
 
 use crate::{
-    api::{
-        links::{CheckedLink, NewLink, ParentPage},
-        news::ClubNews,
-    },
+    api::links::{CheckedLink, NewLink, ParentPage},
     control::call::declare_calls,
     id::Id,
-    key::PublicKey,
     page::name::Name,
 };
 
@@ -20,6 +16,4 @@ declare_calls! {
     ListLinkBeacons { parent: String, page: Id, invitation: Option<String> } -> Vec<String>;
     /// Checks links, and waits some seconds for peers that have their pages.
     CheckLinks { parent: String, links: Vec<NewLink> } -> Vec<CheckedLink>;
-    /// What other pages have lately decided about the pages and names of these keys. Without keys, about all own pages.
-    ListNameNews { keys: Vec<PublicKey> } -> Vec<ClubNews>;
 }

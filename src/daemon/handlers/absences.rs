@@ -347,8 +347,10 @@ impl Absences {
             || votes.approve - u128::from(strongest_vote) < needed_votes
         {
             LockRisk::NextAbsence
-        } else if is_growing || stranded_seats > 0 {
+        } else if is_growing {
             LockRisk::Growing
+        } else if stranded_seats > 0 {
+            LockRisk::StrandedSeats
         } else {
             return None;
         };
@@ -364,7 +366,9 @@ impl Absences {
         let is_early = !needs_machines && (gone.is_empty() || is_lost && gone != away);
         let lenders_needed =
             if is_lost && !is_early { self.count_lenders_needed(page, &away) } else { 0 };
-        let step = if needs_machines || is_early {
+        let step = if is_early {
+            LockRemedy::Contact
+        } else if needs_machines {
             LockRemedy::ReplaceMachines
         } else if lenders_needed > 0 {
             LockRemedy::Renew(self.0.keys().copied().filter(|key| !is_present(key)).collect())
@@ -377,16 +381,7 @@ impl Absences {
         let has_unlent_seats = absent
             .iter()
             .any(|(key, _)| page.is_away(key) && !has_lent_seat(page, key) && !is_present(key));
-        Some(LockWarning {
-            absent,
-            risk,
-            step,
-            has_unlent_seats,
-            lenders_needed,
-            is_early,
-            stranded_seats,
-            has_margin: risk == LockRisk::Growing && !is_growing,
-        })
+        Some(LockWarning { absent, risk, step, has_unlent_seats, lenders_needed, stranded_seats })
     }
 
     fn sum_seat_power(&self, page: &Governance) -> SeatPower {
@@ -486,10 +481,11 @@ fn warning_to_problem(page: &Governance, warning: LockWarning) -> Problem {
         LockRemedy::Renew(without) => {
             Some(Remedy::RenewPage { selector: page.to_string(), without: without.clone() })
         }
-        LockRemedy::Vote | LockRemedy::ReplaceMachines => None,
+        LockRemedy::Contact | LockRemedy::Vote | LockRemedy::ReplaceMachines => None,
     };
 
-    if remedy.is_none() || warning.risk == LockRisk::Growing || warning.lenders_needed > 0 {
+    let has_margin = matches!(warning.risk, LockRisk::StrandedSeats | LockRisk::Growing);
+    if remedy.is_none() || has_margin || warning.lenders_needed > 0 {
         return Problem::from(InternalProblem::Absences { page, warning }).with_remedy(remedy);
     }
     let is_stuck = warning.risk == LockRisk::Locked;
@@ -550,7 +546,8 @@ mod tests {
                 .with_gone_threshold(gone_after)
                 .lockout_warning(&club)
                 .unwrap()
-                .is_early
+                .step
+                == LockRemedy::Contact
         };
         assert!(is_early(29, Some(ABSENCE_LONG_AFTER)) && is_early(90, None));
         assert!(!is_early(30, Some(ABSENCE_LONG_AFTER)));
@@ -627,7 +624,7 @@ mod tests {
         assert_eq!(risk(&club, &[2], 30), None);
 
         let warning = warning(&club, &[1], 30, &[]).unwrap();
-        assert_eq!((warning.stranded_seats, warning.has_margin), (2, true));
+        assert_eq!((warning.stranded_seats, warning.risk), (2, LockRisk::StrandedSeats));
         assert!(matches!(warning.step, LockRemedy::Remove(members) if members.len() == 3));
     }
 

@@ -112,7 +112,7 @@ pub(crate) fn report_effect(
         bytes += estimate_entry_bytes(&before) + estimate_entry_bytes(&changed.after);
         let before = before.into_vec();
         let after = changed.after.into_vec();
-        let entry = ChangedEntry { owner: changed.owner, before, after, later: Vec::new() };
+        let entry = ChangedEntry { owner: changed.owner, before, after };
         let blocking = list_blocking_changes(page, &versions, &entry, id);
         effect.entries.push((entry, blocking));
     }

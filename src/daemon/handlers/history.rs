@@ -132,7 +132,7 @@ fn add_row_details(
     row
 }
 
-/// Bytes of a row in a message, as data or as a released event (about).
+/// Bytes of a row in a message (about).
 fn estimate_row_bytes(row: &HistoryRow) -> usize {
     let (applied, keys) = row.seal.as_ref().map_or((0, 0), |seal| {
         (seal.applied.len(), seal.signed.signers.len() + seal.signed.nodes.len())
@@ -167,7 +167,7 @@ pub(crate) fn read_audit_rows(
             number,
             time: row.time.map(|time| time.0),
             cause: row.cause,
-            kind: row.kind.into(),
+            kind: row.kind.as_str().to_owned(),
             id: row.id.to_string(),
             by,
             what,

@@ -3,7 +3,6 @@
 use super::{
     Api,
     link_checks::{check_links, look_up_linked_pages, proposed_link},
-    name_news,
     registry::Handlers,
     resolve,
 };
@@ -45,7 +44,6 @@ pub(super) fn register(handlers: &mut Handlers) {
         look_up_linked_pages(cx.api, &links, LookupPurpose::Signing);
         Ok(check_links(cx.api, parent.as_ref(), links))
     });
-    handlers.add(|cx, calls::ListNameNews { keys }| name_news::collect_news(cx.node, &keys));
 }
 
 fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> ParentPage {

@@ -8,7 +8,7 @@ use std::{
 };
 
 use super::{
-    Api, absences,
+    Api, absences, membership_news, name_news, objections, overridden_votes,
     people::own_proposals,
     petitions,
     quorum::{NodeAttendance, SeatAvailability},
@@ -17,7 +17,10 @@ use super::{
 };
 use crate::{
     api::{
-        news::{ClubNews, NewsItem, NewsKind, OwnSealingMachine, ProposalVerdict, RequestOutcome},
+        news::{
+            ClubNews, NewsItem, NewsKind, NewsSection, OwnSealingMachine, ProposalVerdict,
+            RequestOutcome,
+        },
         petition::{Petition, PetitionState},
         proposal::ProposalState,
         request::Failure,
@@ -57,18 +60,19 @@ pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::AwaitChange { known, milliseconds }| {
         Ok(await_change(cx.node, known, milliseconds))
     });
-    handlers.add(|cx, calls::ListNews { keys }| collect_news(cx.api, &keys));
-    handlers.add(|cx, calls::ListMembershipNews { keys }| {
-        Ok(super::membership_news::collect_news(cx.node, &keys))
-    });
-    handlers.add(|cx, calls::ListObjections { keys }| {
-        Ok(super::objections::collect_news(cx.node, &keys))
-    });
-    handlers.add(|cx, calls::ListOutvotedObjections { keys }| {
-        super::objections::collect_outvoted(cx.node, &keys)
-    });
-    handlers.add(|cx, calls::ListOverriddenVotes { keys }| {
-        Ok(super::overridden_votes::collect_news(cx.node, &keys))
+    handlers.add(|cx, calls::ListNews { keys, sections }| {
+        let mut clubs = Vec::new();
+        for section in sections {
+            clubs.extend(match section {
+                NewsSection::Clubs => collect_news(cx.api, &keys)?,
+                NewsSection::Names => name_news::collect_news(cx.node, &keys)?,
+                NewsSection::Membership => membership_news::collect_news(cx.node, &keys),
+                NewsSection::Objections => objections::collect_news(cx.node, &keys),
+                NewsSection::OutvotedObjections => objections::collect_outvoted(cx.node, &keys)?,
+                NewsSection::OverriddenVotes => overridden_votes::collect_news(cx.node, &keys),
+            });
+        }
+        Ok(clubs)
     });
 }
 
@@ -260,9 +264,9 @@ fn news_for_open_operation(
     if !is_author && !own.is_empty() {
         return match page.state(open) {
             State::Ratified | State::Passed if page.find_blocking_operation(open).is_none() => {
-                news_for_non_author(ProposalVerdict::Accepted, None)
+                news_for_non_author(ProposalVerdict::Accepted)
             }
-            State::Defeated => news_for_non_author(ProposalVerdict::Rejected, None),
+            State::Defeated => news_for_non_author(ProposalVerdict::Rejected),
             _ => is_asked.then_some(NewsKind::Vote),
         };
     }
@@ -301,21 +305,15 @@ fn news_for_ended_operation(
         Outcome::AuthorGone(_) | Outcome::Impossible(_) => ProposalVerdict::Dropped,
     };
     if !is_author && !own.is_empty() {
-        let seal = page.known_seals().find(|head| head.height == ended.outcome.height());
-        return news_for_non_author(result, seal.map(|head| Timestamp(head.time)));
+        return news_for_non_author(result);
     }
     news_for_verdict(result, ended.tally, is_author)
 }
 
 /// Only its author hears of a proposal that has ended without a decision.
-fn news_for_non_author(result: ProposalVerdict, ended_at: Option<Timestamp>) -> Option<NewsKind> {
+fn news_for_non_author(result: ProposalVerdict) -> Option<NewsKind> {
     let is_decision = matches!(result, ProposalVerdict::Accepted | ProposalVerdict::Rejected);
-    is_decision.then_some(NewsKind::Decided {
-        result,
-        is_partial: false,
-        is_of_others: true,
-        ended_at,
-    })
+    is_decision.then_some(NewsKind::Decided { result, is_partial: false, is_of_others: true })
 }
 
 /// An author learns of a failure as a setback, and knows the result of a vote that needed no other member.
@@ -330,7 +328,6 @@ fn news_for_verdict(
         result,
         is_partial: false,
         is_of_others: false,
-        ended_at: None,
     })
 }
 

@@ -25,7 +25,7 @@ use crate::{
         tally::{self, Tally},
     },
     id::Id,
-    key::{PublicKey, RawKey},
+    key::PublicKey,
     limits::{OPERATION_LIFE, POWER_UNITS},
     node::{Node, recovery::forks, sealing::decision::SealWaitReason},
     page::entry::RecordSets,
@@ -347,9 +347,12 @@ fn list_votes(proposal: &Open) -> impl Iterator<Item = (&PublicKey, &Cast)> {
 fn report_away_delegates(page: &Governance, key: &PublicKey) -> Option<Away> {
     let presence = page.presence(key).and_then(Statement::as_presence);
     let presence = presence.filter(|_| page.is_away(key))?;
-    let delegate = |key: &RawKey| PublicKey::admit(*key).map_or_default(|k| k.to_string());
-    let to = presence.away.iter().map(|(key, share)| (delegate(key), *share)).collect();
-    Some(Away { participant: key.to_string(), to })
+    let to = presence
+        .away
+        .iter()
+        .filter_map(|(key, share)| Some((PublicKey::admit(*key).ok()?, *share)))
+        .collect();
+    Some(Away { participant: *key, to })
 }
 
 /// The largest page whose missing voters are listed by name (choice: a longer list is not read).

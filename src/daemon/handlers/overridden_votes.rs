@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use super::{superseded::read_last_choices, survey};
+use super::{last_votes::read_last_choices, survey};
 use crate::{
     api::news::{ClubNews, NewsItem, NewsKind},
     governance::{

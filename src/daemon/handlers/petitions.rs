@@ -9,9 +9,11 @@ use std::cmp::Reverse;
 use super::{
     Api, absences, batch, link_checks,
     marks::annotate_requests,
-    operations, petition_changes,
+    operations,
+    people::own_proposals::superseded,
+    petition_changes,
     quorum::{NodeAttendance, SeatAvailability},
-    removed, superseded, survey,
+    removed, survey,
 };
 use crate::{
     api::{

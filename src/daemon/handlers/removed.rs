@@ -17,6 +17,7 @@ use crate::{
     limits::{REMOVALS_SOUGHT_MAX, SUPERSEDED_TOLD},
     node::Node,
     store::Cursor,
+    time::Timestamp,
     util::collect::CollectTree as _,
 };
 
@@ -43,12 +44,12 @@ pub(crate) fn find_recent_removal(
     };
     let (time, operation, successor) = sealed.take(REMOVALS_SOUGHT_MAX).find_map(removal)?;
     Some(Removed {
-        page: page.page().name().to_string(),
-        id: operation.id().to_string(),
-        by: operation.author().to_string(),
-        time,
+        page: page.page().name().clone(),
+        id: operation.id(),
+        by: operation.author(),
+        time: Timestamp(time),
         reason: find_author_reason(node, page, &operation),
-        replaced_by: successor.map(|key| key.to_string()),
+        replaced_by: successor,
     })
 }
 

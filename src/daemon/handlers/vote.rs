@@ -114,7 +114,6 @@ fn prepare_ballot(
         companions,
         remainders: coverage.remainders,
         cautions: coverage.cautions,
-        partial: coverage.partial,
         taken_back: coverage.taken_back,
         own_corrections: coverage.own_corrections,
         replacements: coverage.replacements,

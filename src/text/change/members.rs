@@ -1,12 +1,13 @@
 //! Describes a batch that admits or removes many people as one change.
 
-use super::{domain_name_part, format_key, roster::add_forecast_notes};
+use super::{domain_name_part, roster::add_forecast_notes};
 use crate::{
     api::{
         change::{ActiveRemovedMembers, ChangeDetails, OperationEffect},
         sentence::{ChangeDescription, Clause, RichText, SentencePart},
     },
     governance::operation::RosterChange,
+    key::PublicKey,
     page::name::Owner,
     text::{
         grants, member_batch, seats,
@@ -43,7 +44,7 @@ pub(super) fn describe(
         _ => return None,
     };
     let page = domain_name_part(&change.page.name, &Owner::apex());
-    let names = people.iter().map(|key| RichText::from(SentencePart::Person(format_key(*key))));
+    let names = people.iter().map(|key| RichText::from(SentencePart::for_person(*key)));
     let names = RichText::list(names, 0, "and");
 
     let mut description =
@@ -65,10 +66,14 @@ pub(super) fn describe(
         description.note("Anyone can choose any name. If in doubt, compare the keys.");
     }
     for (key, outlook) in &outlooks {
-        grants::add_surviving_grants_note(format_key(*key), &outlook.lasting, &mut description);
+        grants::add_surviving_grants_note(
+            PublicKey::from_prevalidated(*key),
+            &outlook.lasting,
+            &mut description,
+        );
     }
     if let Some((key, _)) = outlooks.iter().find(|(_, outlook)| outlook.has_skipped_page) {
-        grants::add_skipped_page_note(format_key(*key), &mut description);
+        grants::add_skipped_page_note(PublicKey::from_prevalidated(*key), &mut description);
     }
     if let Some(departure) = &first.departure {
         seats::add_departure_notes(departure, &mut description);
@@ -86,7 +91,7 @@ fn note_not_vanished(
         return;
     }
 
-    let names = named.iter().map(|key| RichText::from(SentencePart::Person(key.to_string())));
+    let names = named.iter().map(|key| RichText::from(SentencePart::Person(*key)));
     let names = RichText::list(names, count.saturating_sub(named.len()), "and");
     let verb = singular_or_plural(*count, "has", "have");
     description.warn(words![

@@ -1,6 +1,6 @@
 //! Explains to authors why a proposal has failed, or needs more than they expect.
 
-use super::{describe, format_key};
+use super::describe;
 use crate::{
     api::{
         people::{BatchOutcomeCounts, ProposalSetback, ProposalWithSetback},
@@ -14,16 +14,12 @@ use crate::{
 pub(crate) fn describe_setback(own: &ProposalWithSetback) -> Vec<RichText> {
     let cause = match &own.cause {
         Some(cause) => {
-            words![
-                SentencePart::Possessive(format_key(cause.author)),
-                " proposal ",
-                describe(cause).aim()
-            ]
+            words![SentencePart::for_owner(cause.author), " proposal ", describe(cause).aim()]
         }
         None => "another proposal".into(),
     };
     let votes = own.change.votes.as_ref();
-    let (result, reason) = match own.exact_setback() {
+    let (result, reason) = match own.setback {
         ProposalSetback::NeedsMoreVotes => (
             "needs more votes than before",
             words!["The votes were counted again when ", cause, " became final."],
@@ -109,7 +105,7 @@ fn describe_batch_progress(own: &ProposalWithSetback) -> Option<RichText> {
 /// The command that takes a proposal further, if there is one.
 pub(crate) fn suggest_remedy(own: &ProposalWithSetback) -> Option<String> {
     let id = own.change.id.short();
-    if own.exact_setback() == ProposalSetback::PartlyInEffect {
+    if own.setback == ProposalSetback::PartlyInEffect {
         let page = own.change.page.name.to_string();
         return Some(format!(
             "To complete it, another member runs: `djdns vote {} {id}`",

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{
-    diff::format_rdata, display_domain_ascii, domain_name_part, format_key, quote_user_text,
-};
+use super::{diff::format_rdata, display_domain_ascii, domain_name_part, quote_user_text};
 use crate::{
     api::{
         change::{EntryChange, EntryEffect, PageContext},
@@ -346,7 +344,7 @@ impl<'a> EntryDescriber<'a> {
     /// A node by the participant who hosts the page on it.
     fn describe_machine(&self, node: &PublicKey) -> RichText {
         match self.effect.hosts.iter().find(|(host, _)| *host == node.raw()) {
-            Some((_, owner)) => words![SentencePart::Possessive(format_key(*owner)), " machine"],
+            Some((_, owner)) => words![SentencePart::for_owner(*owner), " machine"],
             None => {
                 format!("a machine that hosts this page for no member ({})", node.stub()).into()
             }

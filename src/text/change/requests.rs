@@ -1,6 +1,6 @@
 //! Describes who asked for a change, and changes of the owners of names (G13, G15).
 
-use super::{domain_name_part, format_key, quote_user_text};
+use super::{domain_name_part, quote_user_text};
 use crate::{
     api::{
         change::{CitedRequests, EntryChange, RequestObjection, RequestOrigin},
@@ -10,7 +10,7 @@ use crate::{
         corrections::REPLACED_REASON,
         owners::{OwnerRecord, owned_name_for_record},
     },
-    key::{PublicKey, RawKey},
+    key::PublicKey,
     limits::REVIEW_VALUES_MAX,
     page::{entry::RecordSets, name::Name},
     text::{
@@ -39,16 +39,15 @@ pub(super) fn describe(page: &Name, requests: &CitedRequests, description: &mut 
         ));
     }
     if !requests.by_rule.is_empty() {
-        let voters =
-            RichText::list(requests.by_rule.iter().map(|key| person_part(*key).into()), 0, "and");
+        let voters = RichText::list(
+            requests.by_rule.iter().map(|key| SentencePart::for_person(*key).into()),
+            0,
+            "and",
+        );
         let machines =
             singular_or_plural(requests.by_rule.len(), "The machine of ", "The machines of ");
         description.note(words![machines, voters, " voted by rule, without a person."]);
     }
-}
-
-fn person_part(key: RawKey) -> SentencePart {
-    SentencePart::Person(format_key(key))
 }
 
 /// "The request by zoe for shop.ourclub was refused by ben: “…”".
@@ -63,11 +62,16 @@ fn describe_objection(page: &Name, objection: &RequestObjection) -> DescriptionN
     } else if refused_by == requester {
         words![" was withdrawn."]
     } else {
-        words![" was refused by ", person_part(*refused_by), ": ", quote_user_text(reason)]
+        words![
+            " was refused by ",
+            SentencePart::for_person(*refused_by),
+            ": ",
+            quote_user_text(reason)
+        ]
     };
 
     DescriptionNote {
-        text: words!["The request by ", person_part(*requester), subject, end],
+        text: words!["The request by ", SentencePart::for_person(*requester), subject, end],
         is_warning: true,
     }
 }
@@ -77,7 +81,7 @@ fn describe_request_origin(page: &Name, request: &RequestOrigin) -> DescriptionN
     let RequestOrigin { requester, names, words: message, from_owner, claimed_by, .. } = request;
     let start = match claimed_by {
         None => words!["Requested by "],
-        Some(voter) => words!["According to ", person_part(*voter), ", requested by "],
+        Some(voter) => words!["According to ", SentencePart::for_person(*voter), ", requested by "],
     };
     let listed =
         names.iter().take(REVIEW_VALUES_MAX).map(|owner| domain_name_part(page, owner).into());
@@ -87,8 +91,13 @@ fn describe_request_origin(page: &Name, request: &RequestOrigin) -> DescriptionN
     let check = if claimed_by.is_none() { "signature checked" } else { "not checked" };
     let marks: Vec<&str> = mark.into_iter().chain([check]).collect();
     let end = if message.is_empty() { words!["."] } else { words![": ", quote_user_text(message)] };
-    let text =
-        words![start, person_part(*requester), listed, format!(" ({})", marks.join(", ")), end];
+    let text = words![
+        start,
+        SentencePart::for_person(*requester),
+        listed,
+        format!(" ({})", marks.join(", ")),
+        end
+    ];
     DescriptionNote { text, is_warning: *from_owner == Some(false) }
 }
 
@@ -100,7 +109,7 @@ pub(super) fn describe_owner_change(page: &Name, entry: &EntryChange) -> Option<
         sets @ [_] => OwnerRecord::from_record_sets(sets).map(|record| Some(record.key)),
         _ => None,
     };
-    let person = |key: PublicKey| person_part(key.raw());
+    let person = |key: PublicKey| SentencePart::for_person(key.raw());
     Some(ChangeDescription::of(match (key(entry.before.as_ref()?)?, key(&entry.after)?) {
         (None, None) => return None,
         (None, Some(new)) => Clause::act("record", words![person(new), " as the owner of ", owned]),

@@ -1,7 +1,7 @@
 //! Describes changes of participants, rules and links, and what they do to the number of votes that changes need (G4).
 
 use super::{
-    abbreviate_key, domain_name_part, format_key,
+    abbreviate_key, domain_name_part,
     records::{format_exact_duration, warn_of_link},
 };
 use crate::{
@@ -13,6 +13,7 @@ use crate::{
         sentence::{ChangeDescription, Clause, RichText, SentencePart},
     },
     governance::operation::{RosterChange, SetLink},
+    key::PublicKey,
     key::RawKey,
     page::{genesis::Parameters, name::Owner},
     text::{
@@ -38,7 +39,7 @@ pub(super) fn describe_link_change(page: &PageContext, link: &SetLink) -> Change
 
 pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeDescription {
     let name = domain_name_part(&change.page.name, &Owner::apex());
-    let person = |key: RawKey| SentencePart::Person(format_key(key));
+    let person = |key: RawKey| SentencePart::for_person(key);
     let is_open = effect.outlook.is_some();
     let mut description = match &effect.change {
         RosterChange::Add(new) => {
@@ -51,7 +52,7 @@ pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeD
             if is_open {
                 description.note(words![
                     "Anyone can choose any name. If in doubt, ask whether ",
-                    SentencePart::Possessive(format_key(new.key)),
+                    SentencePart::for_owner(new.key),
                     format!(" key begins with {}", abbreviate_key(new.key))
                 ]);
             }
@@ -69,18 +70,18 @@ pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeD
         }
         RosterChange::SetPower(new) => {
             let old = effect.old_power.map(|old| format!(" from {}", format_number(old as usize)));
-            let whose = SentencePart::Possessive(format_key(new.key));
+            let whose = SentencePart::for_owner(new.key);
             let to = format!(" to {}", format_number(new.power as usize));
             let rest = words![whose, " vote power", old.unwrap_or_default(), to];
             ChangeDescription::of(Clause::act("change", rest))
         }
         // The member's name now belongs to the new key.
         RosterChange::Replace(keys) if matches!(change.tense, ChangeTense::Done) => {
-            let member = SentencePart::Possessive(format_key(keys.new));
+            let member = SentencePart::for_owner(keys.new);
             ChangeDescription::of(Clause::act("replace", words![member, " key"]))
         }
         RosterChange::Replace(keys) => {
-            let old = SentencePart::Possessive(format_key(keys.old));
+            let old = SentencePart::for_owner(keys.old);
             let new = abbreviate_key(keys.new);
             let rest = words![old.clone(), format!(" key with the new key {new}")];
             let mut description = ChangeDescription::of(Clause::act("replace", rest));
@@ -99,9 +100,13 @@ pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeD
     };
     if let Some(outlook) = &effect.outlook {
         if let RosterChange::Remove(key) = &effect.change {
-            grants::add_surviving_grants_note(format_key(*key), &outlook.lasting, &mut description);
+            grants::add_surviving_grants_note(
+                PublicKey::from_prevalidated(*key),
+                &outlook.lasting,
+                &mut description,
+            );
             if outlook.has_skipped_page {
-                grants::add_skipped_page_note(format_key(*key), &mut description);
+                grants::add_skipped_page_note(PublicKey::from_prevalidated(*key), &mut description);
             }
         }
         if let Some(departure) = &outlook.departure {
@@ -143,7 +148,7 @@ pub(crate) fn warn_of_duplicate_name(name: &str) -> String {
 
 /// A request to take the place of a lost key.
 pub(super) fn describe_rejoin_request(change: &ChangeDetails, lost: RawKey) -> ChangeDescription {
-    let whose = SentencePart::Possessive(format_key(lost));
+    let whose = SentencePart::for_owner(lost);
     let page = domain_name_part(&change.page.name, &Owner::apex());
     let mut description =
         ChangeDescription::of(Clause::act("replace", words![whose.clone(), " lost key in ", page]));
@@ -171,12 +176,12 @@ pub(super) fn add_forecast_notes(outlook: &RosterForecast, description: &mut Cha
         ));
     }
     if let Some(founder) = outlook.founder {
-        let founder = SentencePart::Possessive(format_key(founder));
+        let founder = SentencePart::for_owner(founder);
         description.note(words!["Until the founding ends, only ", founder, " vote decides."]);
     }
     if let Some((key, share)) = outlook.share {
         let share = format!(" vote then has {} of all vote power.", format_percent(share));
-        description.note(words![SentencePart::Possessive(format_key(key)), share]);
+        description.note(words![SentencePart::for_owner(key), share]);
     }
     add_threshold_notes(&outlook.thresholds, description);
 }

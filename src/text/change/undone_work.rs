@@ -23,7 +23,7 @@ const HEADLINE_PEOPLE_MAX: usize = 2;
 pub(crate) fn format_authors(undone: &[UndoneWork]) -> RichText {
     let authors = authors(undone);
     let named = authors.iter().take(HEADLINE_PEOPLE_MAX);
-    let named = named.map(|key| RichText::from(SentencePart::Person(key.to_string())));
+    let named = named.map(|key| RichText::from(SentencePart::Person(*key)));
     RichText::list(named, authors.len().saturating_sub(HEADLINE_PEOPLE_MAX), "and")
 }
 
@@ -50,7 +50,7 @@ pub(crate) fn describe_by_author(page: &Name, undone: &[UndoneWork]) -> Vec<Rich
         let places =
             own.iter().take(REVIEW_VALUES_MAX).map(|work| describe_name_or_files(page, work));
         texts.push(words![
-            SentencePart::Possessive(author.to_string()),
+            SentencePart::Possessive(*author),
             singular_or_plural(own.len(), " change of ", " changes of "),
             RichText::list(places, own.len().saturating_sub(REVIEW_VALUES_MAX), "and")
         ]);

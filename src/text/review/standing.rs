@@ -77,6 +77,11 @@ pub(crate) fn describe_vote_caution(caution: VoteCaution, page: &str) -> String 
              To read it: `djdns proposals {page} --batch {}`",
             later.short()
         ),
+        VoteCaution::Remainder { changes, .. } => format!(
+            "your vote covers only {} of {target}, because its other changes were withdrawn or have failed\n\
+             Its author can propose the missing changes again",
+            format_count(changes, "change")
+        ),
         VoteCaution::Incomplete(_) => format!(
             "{target} got no vote, because one of its changes was withdrawn or has failed\n\
              Only a part of the batch would take effect. Its author can propose it again"
@@ -91,16 +96,6 @@ pub(crate) fn describe_vote_caution(caution: VoteCaution, page: &str) -> String 
             rival.short()
         ),
     }
-}
-
-/// The warning about an approval that covers only the rest of a batch.
-pub(crate) fn warn_of_partial_vote(batch: Id, changes: usize) -> String {
-    format!(
-        "your vote covers only {} of {}, because its other changes were withdrawn or have failed\n\
-         Its author can propose the missing changes again",
-        format_count(changes, "change"),
-        batch.short()
-    )
 }
 
 /// The failure of a command whose approval covers only a part of these batches.
@@ -233,7 +228,10 @@ pub(crate) fn describe_awaited_signatures(
     if seal.awaited.is_empty() {
         text = text.and(". They wait for the machines of other members");
     } else {
-        let owners = seal.awaited.iter().map(|key| SentencePart::Possessive(key.clone()).into());
+        let owners = seal
+            .awaited
+            .iter()
+            .filter_map(|key| Some(SentencePart::Possessive(PublicKey::parse(key).ok()?).into()));
         text = words![text, ". They wait for ", RichText::list(owners, 0, "or"), " machine"];
     }
     Some(text.line(reader))

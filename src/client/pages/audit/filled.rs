@@ -111,7 +111,7 @@ impl<'a> ExportMatcher<'a> {
         }
 
         let place = self.fetched.remove(filed.id.as_str())?;
-        if filed.kind == String::from(RowKind::Jump) {
+        if filed.kind == RowKind::Jump.as_str() {
             self.match_replaced_snapshot(filed, place)
         } else {
             self.match_moved_statement(filed, place)
@@ -122,8 +122,7 @@ impl<'a> ExportMatcher<'a> {
     fn match_replaced_snapshot(&mut self, filed: &AuditRow, seal: usize) -> Option<AuditRow> {
         let filled = self.rows.get(self.next.unwrap_or(seal)..=seal)?;
         let is_of_snapshot = |row: &AuditRow| row.time == filed.time && is_backfilled(row);
-        if filled.last()?.kind != String::from(RowKind::Seal) || !filled.iter().all(is_of_snapshot)
-        {
+        if filled.last()?.kind != RowKind::Seal.as_str() || !filled.iter().all(is_of_snapshot) {
             return None;
         }
 
@@ -136,7 +135,7 @@ impl<'a> ExportMatcher<'a> {
     fn match_moved_statement(&mut self, filed: &AuditRow, place: usize) -> Option<AuditRow> {
         let row = &self.rows[place];
         let is_earlier = self.next.is_none_or(|next| self.is_older && place < next);
-        if !is_earlier || row.kind == String::from(RowKind::Seal) {
+        if !is_earlier || row.kind == RowKind::Seal.as_str() {
             return None;
         }
 
@@ -147,7 +146,7 @@ impl<'a> ExportMatcher<'a> {
 
 /// Whether a row has filled a hole. Such a row has the time of the snapshot that it replaces.
 fn is_backfilled(row: &AuditRow) -> bool {
-    let is_kind = |kind: RowKind| row.kind == String::from(kind);
+    let is_kind = |kind: RowKind| row.kind == kind.as_str();
     row.cause == String::from(Cause::Fetched)
         && !is_kind(RowKind::Founded)
         && !is_kind(RowKind::Jump)
@@ -206,7 +205,7 @@ mod tests {
                 number,
                 time: Some(1_700_000_000 + time),
                 cause: (*cause).to_owned(),
-                kind: (*kind).into(),
+                kind: kind.as_str().to_owned(),
                 id: (*id).to_owned(),
                 by: Vec::new(),
                 what: format!("about {id}, in short"),

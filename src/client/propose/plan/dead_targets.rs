@@ -26,7 +26,7 @@ pub(super) fn warn_of_dangling_references(
         return;
     }
 
-    // The change is made already, and a daemon of 0.6 does not know this call.
+    // The change is made already, so this remark must not fail.
     let call = calls::plan::ListReferences { page: plan.page.id, targets };
     let mut found = client.call_if_possible(call).unwrap_or_default();
     found.retain(|reference| survives_changes(reference, plan, changes));

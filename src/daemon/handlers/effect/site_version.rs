@@ -82,7 +82,7 @@ pub(super) fn find_by_prefix(
         set: vec![RecordType::SITE],
         removed: Vec::new(),
     };
-    let entry = ChangedEntry { owner, before, after: served.into_vec(), later: Vec::new() };
+    let entry = ChangedEntry { owner, before, after: served.into_vec() };
     Ok(Some(SiteVersionMatch::Earlier(Box::new(AppliedChanges {
         page: page.page().name().clone(),
         id: newest,

@@ -4,6 +4,7 @@
 
 mod batches;
 mod settled;
+pub(in crate::daemon::handlers) mod superseded;
 
 use std::{
     cell::{OnceCell, RefCell},
@@ -19,7 +20,7 @@ use crate::{
         request::Failure,
     },
     daemon::handlers::{
-        Api, operations::read_statement, review, superseded::read_last_choices, survey,
+        Api, last_votes::read_last_choices, operations::read_statement, review, survey,
     },
     governance::{
         BlockingOperation, Fault, Governance, Proposal, State, agenda,
@@ -74,14 +75,7 @@ pub(in crate::daemon::handlers) fn list_setbacks(
             continue;
         }
         let reported = ReportedHeights::read(node, &id);
-        let history = ProposalHistory {
-            node,
-            page: &page,
-            old_height: reported.long_reported_height(node.timestamp()),
-            roster: OnceCell::new(),
-            pending_roster_changes: OnceCell::new(),
-            last_vote_count: RefCell::new(None),
-        };
+        let history = ProposalHistory::new(node, &page, &reported);
         let failed = history.recently_ended().filter(|(_, ended)| has_failed(ended));
         if let Some(newest) = failed.map(|(_, ended)| ended.outcome.height()).max() {
             reported.record_and_save(node, &id, newest);
@@ -104,13 +98,7 @@ pub(in crate::daemon::handlers) fn list_setbacks(
             let cause = row.cause.and_then(change);
             // A co-author reads and retries the proposal as her own.
             let change = ChangeDetails { author, ..change(row.id)? };
-            Some(ProposalWithSetback {
-                page: id,
-                change,
-                setback: row.setback.to_version_0_6(),
-                cause,
-                parts,
-            })
+            Some(ProposalWithSetback { page: id, change, setback: row.setback, cause, parts })
         }));
     }
     Ok(all)
@@ -144,8 +132,33 @@ struct VoteCount {
     tally: Tally,
 }
 
-impl ProposalHistory<'_> {
+impl<'a> ProposalHistory<'a> {
+    fn new(
+        node: &'a Node,
+        page: &'a Governance,
+        reported: &ReportedHeights,
+    ) -> ProposalHistory<'a> {
+        ProposalHistory {
+            node,
+            page,
+            old_height: reported.long_reported_height(node.timestamp()),
+            roster: OnceCell::new(),
+            pending_roster_changes: OnceCell::new(),
+            last_vote_count: RefCell::new(None),
+        }
+    }
+
     fn list_setbacks(&self, author: &PublicKey) -> Vec<GroupedSetback> {
+        let mut joined = self.group_by_batch(author, &self.list_rows(author));
+
+        // A failure is easier to understand before its consequences.
+        joined.order_by_key(|group| group.row.setback == ProposalSetback::ParentFailed);
+        joined.truncate(SUPERSEDED_TOLD_MAX);
+        joined
+    }
+
+    /// The setback of each operation, also if it is settled.
+    fn list_rows(&self, author: &PublicKey) -> Vec<SetbackRow> {
         let mut rows = self.list_open_setbacks(author);
         let mut failed = self.list_failed_operations(author);
 
@@ -161,12 +174,7 @@ impl ProposalHistory<'_> {
             return Vec::new();
         }
         self.mark_settled_rows(author, &mut rows);
-
-        // A failure is easier to understand before its consequences.
-        let mut joined = self.group_by_batch(author, &rows);
-        joined.order_by_key(|group| group.row.setback == ProposalSetback::ParentFailed);
-        joined.truncate(SUPERSEDED_TOLD_MAX);
-        joined
+        rows
     }
 
     /// The setbacks of the open operations of which this key is the author or a co-author.

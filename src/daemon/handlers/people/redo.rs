@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::{
     api::{change::EntryChange, people::ProposedChange, request::Failure},
-    daemon::handlers::superseded::read_last_choices,
+    daemon::handlers::last_votes::read_last_choices,
     governance::{
         BlockingOperation, Governance, agenda::is_in_effect, ballot::Choice, history::Outcome,
         operation::Change, statement::Statement,

@@ -7,7 +7,7 @@ use crate::{
         plan::{EntryDraft, RetainedOperation},
         undo::strip_undo_mark,
     },
-    daemon::handlers::{entry_version::find_records_at_version, superseded::read_last_votes},
+    daemon::handlers::{entry_version::find_records_at_version, last_votes::read_last_votes},
     governance::{
         BlockingOperation, Governance, Proposal, State,
         agenda::{self, AgendaItem},

@@ -18,7 +18,7 @@ use crate::{
 
 /// The members who have vanished, without those whose removal the author has approved.
 ///
-/// A released client names no author, and refuses a long batch. So it gets only the first members.
+/// Without an author, the caller only looks whether there are any, and gets the first members.
 pub(super) fn list_gone_members(
     api: Api<'_>,
     page: &Governance,

@@ -29,7 +29,6 @@ const RIVALS_EXAMINED_MAX: usize = 100;
 pub(super) struct VoteCoverage {
     pub remainders: Vec<(Id, Vec<Id>)>,
     pub cautions: Vec<VoteCaution>,
-    pub partial: Vec<Id>,
     pub taken_back: Vec<(Id, PublicKey)>,
     pub own_corrections: Vec<(Id, Id)>,
     pub replacements: Vec<BatchReplacement>,
@@ -90,8 +89,9 @@ impl VoteCoverage {
         }
 
         if item.is_stranded() {
-            self.remainders.push((item.id(), viable_batch_operations(node, item)));
-            self.partial.push(item.id());
+            let rest = viable_batch_operations(node, item);
+            self.cautions.push(VoteCaution::Remainder { target: item.id(), changes: rest.len() });
+            self.remainders.push((item.id(), rest));
             return;
         }
 

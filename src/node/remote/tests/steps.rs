@@ -2,7 +2,6 @@
 
 use super::{network::TestNetwork, *};
 use crate::{
-    api::report::Superseded,
     daemon::handlers::{Api, attestations, proposal_list, upload::import_and_report},
     governance::chain::certificate_chain::{Standpoint, climb},
     limits::SUPERSEDED_TOLD,
@@ -338,22 +337,19 @@ fn authors_see_that_an_operation_was_superseded() {
         let raw = key(who).public().raw();
         let inbox = Api::offline(&home.node).list_inbox(raw, home.node.timestamp()).unwrap();
         let pages = inbox.pages.into_iter();
-        pages.flat_map(|page| page.superseded_rows()).collect::<Vec<Superseded>>()
+        pages.flat_map(|page| page.superseded).collect::<Vec<_>>()
     };
-    let lost = home.pass(&id, 201, &[])[0].id().to_string();
+    let lost = home.pass(&id, 201, &[])[0].id();
     clock.fetch_add(1, Ordering::Relaxed);
-    let won = home.pass(&id, 202, &[2, 3])[0].id().to_string();
+    let won = home.pass(&id, 202, &[2, 3])[0].id();
     let check = |home: &Home, height: Option<u64>| {
         let rows = inbox_of(home, 1);
+        assert_eq!(rows.iter().map(|row| (&row.id, &row.by)).collect::<Vec<_>>(), [(&lost, &won)]);
         assert_eq!(
-            rows.iter().map(|row| (&row.id, &row.by.id)).collect::<Vec<_>>(),
-            [(&lost, &won)]
+            (rows[0].sealed.map(|(height, _)| height), rows[0].by_author),
+            (height, Some(key(1).public()))
         );
-        assert_eq!(
-            (rows[0].height, rows[0].by.author.clone()),
-            (height, key(1).public().to_string())
-        );
-        assert_eq!(inbox_of(home, 2), []);
+        assert!(inbox_of(home, 2).is_empty());
     };
     check(&home, None);
     clock.fetch_add(61, Ordering::Relaxed);
@@ -361,7 +357,7 @@ fn authors_see_that_an_operation_was_superseded() {
     check(&home, Some(3));
     check(&home.again(), Some(3));
     clock.fetch_add(SUPERSEDED_TOLD.as_secs() + 1, Ordering::Relaxed);
-    assert_eq!(inbox_of(&home, 1), []);
+    assert!(inbox_of(&home, 1).is_empty());
 }
 
 /// T6, T7: the node's own newest seal is dated ahead, and no other node can attest it before that

@@ -59,8 +59,7 @@ impl ProposalHistory<'_> {
             });
             let Some(first) = first else { continue };
 
-            let mut parts = self.summarize_batch_parts(author, &batch, &members, rows);
-            parts.setback = Some(first.setback);
+            let parts = self.summarize_batch_parts(author, &batch, &members, rows);
             joined[place] = GroupedSetback { row: SetbackRow { id: batch.id(), ..*first }, parts };
             joined.retain(|group| !is_part(group));
         }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{ProposalHistory, SetbackRow};
 use crate::{
     api::report::effect::fingerprint,
-    daemon::handlers::{entry_version::find_records_at_version, superseded::read_last_choices},
+    daemon::handlers::{entry_version::find_records_at_version, last_votes::read_last_choices},
     governance::{
         BlockingOperation, Proposal, State,
         ballot::Choice,

@@ -34,5 +34,5 @@ pub(super) fn filter_mentioned_in_change(
 
     let review = ChangeReview::of(change.clone());
     let people = Vec::from_iter(review.mentioned_keys());
-    replaced.iter().filter(|key| people.contains(&key.old.to_string())).copied().collect()
+    replaced.iter().filter(|key| people.contains(&key.old)).copied().collect()
 }

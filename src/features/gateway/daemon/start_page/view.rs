@@ -145,9 +145,8 @@ fn render_greeting(member: &MemberSection) -> Html {
 
 fn render_pending_votes(member: &MemberSection) -> Html {
     let list = |waiting: &PendingVotes| {
-        let own = member.key.to_string();
         let mut reader = waiting.people.reader();
-        reader.own = Some(&own);
+        reader.own = Some(member.key);
         html! {
             ul .card .votes {
                 @for (club, review) in &waiting.votes {
