@@ -76,18 +76,4 @@ impl Client {
         }
         states
     }
-
-    /// Whether a connected peer runs a version that knows neither lent seats nor endorsed successors.
-    pub(crate) fn has_peer_before_0_5(&mut self) -> bool {
-        let minor_version = |program: &str| {
-            program.strip_prefix("djdns/0.")?.split('.').next()?.parse::<u32>().ok()
-        };
-        self.peers().is_ok_and(|peers| {
-            peers
-                .connected
-                .iter()
-                .filter_map(|peer| minor_version(&peer.program))
-                .any(|minor| minor < 5)
-        })
-    }
 }

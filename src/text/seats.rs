@@ -35,9 +35,6 @@ pub(crate) const DEPARTURE_QUESTION: &str = "Continue?";
 pub(crate) const CONCENTRATION_EXPLANATION: &str = "A machine that signs for over 30 % of the power can stall \
     the page. With 40 % it can fork the page, and with 70 % it can make anything final.";
 
-pub(crate) const OLD_VERSION_WARNING: &str = "Machines with djdns 0.4 do not know that a seat is lent. Their \
-    services and agents take the delegate's machine for one of yours.";
-
 /// A node as the subject of a sentence.
 fn describe_node(node: &NodePower, people: &DisplayNames) -> String {
     match &node.owner {

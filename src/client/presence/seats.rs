@@ -299,9 +299,6 @@ impl Client {
     pub(super) fn report_seat_loan(&mut self, loan: &SeatLoan, has_end: bool) {
         let known = KeyNames::load(self);
         self.show_note(text::describe_seat_lent(&loan.target, has_end, known.people()));
-        if self.has_peer_before_0_5() {
-            self.show_note(text::OLD_VERSION_WARNING);
-        }
     }
 }
 
