@@ -6,6 +6,10 @@ pub mod api {
     pub mod failure {
         pub use crate::api::failure::{Failure, FailureKind};
     }
+
+    pub mod status {
+        pub use crate::api::status::NodeStatus;
+    }
 }
 
 pub mod beacon {
@@ -29,6 +33,10 @@ pub mod config {
 }
 
 pub mod control {
+    pub mod call {
+        pub use crate::control::call::Call;
+    }
+
     pub mod calls {
         pub use crate::control::calls::*;
     }
@@ -306,6 +314,10 @@ pub mod page {
 
     pub mod trie {
         pub use crate::page::trie::{Fetch, Path, Trie};
+    }
+
+    pub mod trie_codec {
+        pub use crate::page::trie_codec::{read, write};
     }
 
     pub mod zonefile {

@@ -119,7 +119,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
         }
     };
     std::thread::spawn(visit_http_servers).join().expect("each server responds");
-    daemon.ask(&djdns::control::request::Request::Status).expect("it answers");
+    daemon.status();
     wait_for_rest();
 }
 

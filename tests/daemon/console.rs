@@ -8,20 +8,18 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use djdns::{
-    control::request::{Answer, Request},
-    testing::{
-        clock,
-        page::{
-            RawPage,
-            name::{Name, Owner},
-        },
+use djdns::testing::{
+    clock,
+    control::calls::ImportStagedPage,
+    page::{
+        RawPage,
+        name::{Name, Owner},
     },
 };
 
 use crate::support::{
     browser::Browser,
-    daemon::{Daemon, Home, program},
+    daemon::{Daemon, Home, call, program},
     people::{self, staging},
 };
 
@@ -222,10 +220,7 @@ fn the_console_compares_before_it_replaces() {
     ann.open("found");
     ann.press("found", &[("name", "ourclub")]);
     ann.press("trust", &[]);
-    let anchors = || {
-        let Ok(Answer::Status(status)) = daemon.ask(&Request::Status) else { panic!("no status") };
-        status.anchors
-    };
+    let anchors = || daemon.status().anchors;
     let before = anchors();
     ann.open("found");
     ann.press("found", &[("name", "ourclub")]);
@@ -315,10 +310,9 @@ fn play(home: &Home, ann: &mut Person, ben: &mut Person) {
 
 /// The body of a page at the daemon's own address, and the milliseconds until it was there.
 fn shown(daemon: &Daemon, place: &str) -> (String, u64) {
-    let Ok(Answer::Status(status)) = daemon.ask(&Request::Status) else { panic!("no status") };
-    let address = status.http.expect("HTTP is on");
+    let address = daemon.status().http.expect("HTTP is on");
     let begun = clock::ticks();
-    let mut stream = TcpStream::connect(&address).expect("it listens");
+    let mut stream = TcpStream::connect(address).expect("it listens");
     write!(stream, "GET /{place} HTTP/1.1\r\nHost: {address}\r\n\r\n").expect("loopback");
     let mut said = String::new();
     stream.read_to_string(&mut said).expect("an answer");
@@ -343,9 +337,8 @@ fn large_pages_are_shown_at_once() {
     };
     let mut client = daemon.client();
     let mut hand_over = |page: RawPage| {
-        for request in [staging(page), Request::Commit] {
-            client.ask(&request, &mut |_, _, _| {}).expect("the page is accepted");
-        }
+        call(&mut client, &staging(page)).expect("the page is staged");
+        call(&mut client, &ImportStagedPage).expect("the page is accepted");
     };
     hand_over(people::found("names.", (0..names).map(address)).1);
     hand_over(people::found_by("people.", people::crowd(participants), []).1);

@@ -7,9 +7,10 @@ use std::{
 };
 
 use djdns::{
-    control::request::{Answer, Request},
+    client::ProblemArea,
     testing::{
         api::failure::FailureKind,
+        control::calls::{ListPages, ReadPage, SubmitStatements},
         id::Id,
         page::{
             name::{Name, Owner},
@@ -25,14 +26,11 @@ use crate::support::{
 
 /// The id of this demonstration page.
 fn page(daemon: &Daemon, name: &str) -> Id {
-    match daemon.ask(&Request::Page { page: name.to_owned() }) {
-        Ok(Answer::Page(page)) => Id::from_hex(&page.summary.page_id).expect("an id"),
-        other => panic!("{name}: {other:?}"),
-    }
+    daemon.call(&ReadPage { page: name.to_owned() }).expect(name).summary.page_id
 }
 
 /// Alice proposes an address for a new name of `ct.`; she and Bob approve it.
-fn ratify(slot: u32, owner: &str, page: &Id) -> Request {
+fn ratify(slot: u32, owner: &str, page: &Id) -> SubmitStatements {
     let owner = Owner::parse(owner, &Name::parse("ct.").expect("a name")).expect("a name");
     let parent = origin_version(page, &owner);
     let statement = proposal(page, "alice", slot, &owner, parent, ADDRESS);
@@ -47,15 +45,18 @@ const ADDRESS: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 7);
 fn a_killed_daemon(home: &Home) -> Id {
     let daemon = home.start();
     let page = page(&daemon, "ct.");
-    daemon.ask(&ratify(0, "kept", &page)).expect("it is ratified");
+    daemon.submit(&ratify(0, "kept", &page)).expect("it is ratified");
     daemon.kill();
     page
 }
 
 fn expect_notice(daemon: &Daemon, words: &[&str]) {
     let is_it = |text: &String| words.iter().all(|word| text.contains(word));
-    let Ok(Answer::Status(status)) = daemon.ask(&Request::Status) else { panic!("no status") };
-    assert!(status.notices.iter().any(is_it), "{words:?} in {:?}", status.notices);
+    let mut problems = daemon.status().problems;
+    problems
+        .retain(|problem| matches!(problem.area(), ProblemArea::Storage | ProblemArea::General));
+    let notices: Vec<String> = problems.iter().map(ToString::to_string).collect();
+    assert!(notices.iter().any(is_it), "{words:?} in {notices:?}");
     assert!(daemon.said.iter().any(is_it), "{words:?} in {:?}", daemon.said);
 }
 
@@ -122,8 +123,8 @@ fn a_damaged_log_stops_its_own_page_only() {
     let daemon = home.start();
     expect_notice(&daemon, &["is not available", "is damaged at byte", &page.to_string()]);
     assert_eq!(daemon.resolver().addresses("kept.ct."), [] as [Ipv4Addr; 0]);
-    let Ok(Answer::Pages(pages)) = daemon.ask(&Request::Pages) else { panic!("no pages") };
-    let names: Vec<&str> = pages.iter().map(|page| page.name.as_str()).collect();
+    let pages = daemon.call(&ListPages).expect("it lists its pages");
+    let names: Vec<String> = pages.iter().map(|page| page.name.to_string()).collect();
     assert_eq!(names, [".", "ct.", "ff.ct.", "music.ct."], "its genesis still reads");
     let damaged: Vec<bool> = pages.iter().map(|page| page.damaged.is_some()).collect();
     assert_eq!(damaged, [false, true, false, false]);
@@ -148,19 +149,19 @@ fn a_full_disk_refuses_changes_and_answers_go_on() {
     let resolver = daemon.resolver();
     let mut ratified = 1;
     let refusal = loop {
-        match daemon.ask(&ratify(ratified, &format!("name-{ratified}"), &page)) {
-            Ok(_) => ratified += 1,
+        match daemon.submit(&ratify(ratified, &format!("name-{ratified}"), &page)) {
+            Ok(()) => ratified += 1,
             Err(failure) => break failure,
         }
         assert!(ratified < 100, "the limit is never met");
     };
     assert_eq!(refusal.kind, FailureKind::Refused);
     assert!(refusal.message.contains("the disk is full: nothing was changed"), "{refusal}");
-    let Ok(Answer::Status(status)) = daemon.ask(&Request::Status) else { panic!("no status") };
-    assert!(status.health.starts_with("the disk is full"), "{}", status.health);
+    let health = daemon.health();
+    assert!(health.starts_with("the disk is full"), "{health}");
     daemon.shows("disk is full, so changes are refused");
     let full = length();
-    let refused = daemon.ask(&ratify(ratified, "again", &page)).expect_err("it is still full");
+    let refused = daemon.submit(&ratify(ratified, "again", &page)).expect_err("it is still full");
     assert!(refused.message.contains("the disk is full"), "{refused}");
     assert_eq!(length(), full, "a refused change leaves nothing behind");
     let check = |resolver: &Resolver| {
@@ -175,6 +176,6 @@ fn a_full_disk_refuses_changes_and_answers_go_on() {
     daemon.kill();
     let daemon = home.start();
     check(&daemon.resolver());
-    daemon.ask(&ratify(ratified, "again", &page)).expect("there is room again");
+    daemon.submit(&ratify(ratified, "again", &page)).expect("there is room again");
     assert_eq!(daemon.resolver().addresses("again.ct."), [ADDRESS]);
 }

@@ -2,20 +2,18 @@
 
 use std::{fs, net::Ipv4Addr, os::unix::fs::PermissionsExt, path::PathBuf};
 
-use djdns::{
-    control::request::{Answer, Request},
-    testing::{
-        id::Id,
-        limits::IMAGE_NAMES_MIN,
-        page::{
-            name::{Name, Owner},
-            origin_version,
-        },
+use djdns::testing::{
+    control::calls::{ForgetPage, ImportStagedPage, ReadLog, ReadPage, TrustPage},
+    id::Id,
+    limits::IMAGE_NAMES_MIN,
+    page::{
+        name::{Name, Owner},
+        origin_version,
     },
 };
 
 use crate::support::{
-    daemon::{Daemon, Home},
+    daemon::{Daemon, Home, call},
     people::{address, approval, found, proposal, staging, submission},
 };
 
@@ -28,9 +26,9 @@ fn a_large_page(daemon: &Daemon) -> Id {
     let (page, raw) = found("large.", (0..IMAGE_NAMES_MIN).map(|n| (owner(n), address(n as u32))));
     let mut client = daemon.client();
     let id = page.id();
-    for request in [staging(raw), Request::Commit, Request::Join { name, page: id }] {
-        client.ask(&request, &mut |_, _, _| {}).expect("it is taken");
-    }
+    call(&mut client, &staging(raw)).expect("it is staged");
+    call(&mut client, &ImportStagedPage).expect("it is imported");
+    call(&mut client, &TrustPage { name, page: id }).expect("it is trusted");
     id
 }
 
@@ -39,18 +37,12 @@ fn image(home: &Home, page: &Id) -> PathBuf {
 }
 
 fn entries(daemon: &Daemon) -> usize {
-    match daemon.ask(&Request::Page { page: "large.".to_owned() }) {
-        Ok(Answer::Page(page)) => page.summary.entries,
-        other => panic!("{other:?}"),
-    }
+    daemon.call(&ReadPage { page: "large.".to_owned() }).expect("it is here").summary.entries
 }
 
 /// The daemon's log.
 fn said(daemon: &Daemon) -> String {
-    match daemon.ask(&Request::Log { from: 0, wait: false }) {
-        Ok(Answer::Log(part)) => format!("{part:?}"),
-        other => panic!("{other:?}"),
-    }
+    format!("{:?}", daemon.call(&ReadLog { from: 0, wait: false }).expect("it has a log"))
 }
 
 #[test]
@@ -72,7 +64,7 @@ fn a_restart_answers_from_images_before_logs_are_read() {
     let owner = Owner::parse("new", &name).expect("a name");
     let change = proposal(&page, "alice", 0, &owner, origin_version(&page, &owner), ADDRESS);
     let ballots = ["alice", "bob"].map(|person| approval(&page, person, 1, &change.id()));
-    daemon.ask(&submission(&[&change, &ballots[0], &ballots[1]])).expect("it is ratified");
+    daemon.submit(&submission(&[&change, &ballots[0], &ballots[1]])).expect("it is ratified");
     daemon.kill();
 
     // An image that lacks the change is not used. After loading, a thread of low priority may already have written a newer one.
@@ -86,9 +78,7 @@ fn a_restart_answers_from_images_before_logs_are_read() {
     assert_eq!(daemon.resolver().addresses("new.large."), [ADDRESS]);
     assert_eq!(entries(&daemon), IMAGE_NAMES_MIN);
     assert!(said(&daemon).contains(WORDS), "{}", said(&daemon));
-    daemon
-        .ask(&Request::Forget { page: page.to_string(), untrust: true })
-        .expect("it is let go of");
+    daemon.call(&ForgetPage { page: page.to_string(), untrust: true }).expect("it is let go of");
     assert!(!image(&home, &page).exists());
     assert!(daemon.terminate().success());
     let daemon = home.start();

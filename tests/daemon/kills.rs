@@ -4,10 +4,7 @@
 
 use std::{sync::mpsc, thread, time::Duration};
 
-use djdns::{
-    control::request::{Answer, Request},
-    testing::{id::Id, page::name::Name},
-};
+use djdns::testing::{control::calls::ListPages, id::Id, page::name::Name};
 
 use super::load::{Founder, Moderator, Worker};
 use crate::support::daemon::{Daemon, Home};
@@ -102,10 +99,8 @@ fn a_killed_first_start_is_finished_by_the_next() {
 
 /// The demonstration's root and the pages that it links.
 fn pages(daemon: &Daemon) -> Vec<(Name, Id)> {
-    let Ok(Answer::Pages(pages)) = daemon.ask(&Request::Pages) else { panic!("no pages") };
-    let page = |name: &str, id: &str| Some((Name::parse(name).ok()?, Id::from_hex(id)?));
-    let linked = pages.iter().filter(|page| page.linked);
-    linked.map(|found| page(&found.name, &found.page_id).expect("a page")).collect()
+    let pages = daemon.call(&ListPages).expect("it lists its pages");
+    pages.into_iter().filter(|page| page.linked).map(|page| (page.name, page.page_id)).collect()
 }
 
 /// A pseudo-random number that is the same on every run (splitmix64).

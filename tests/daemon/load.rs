@@ -7,10 +7,15 @@ use std::{
 };
 
 use djdns::{
-    control::request::{Answer, Request},
+    client::{Choice, Proposal, ProposalState},
     testing::{
-        api::{failure::FailureKind, report::OperationReport},
-        control::client::Client,
+        api::failure::{Failure, FailureKind},
+        control::{
+            calls::{
+                FindBatch, FindProposal, ImportStagedPage, ListProposals, ReadPage, TrustPage,
+            },
+            client::Client,
+        },
         governance::statement::Statement,
         id::Id,
         limits::{BATCH_SLOTS, OPEN_OPERATIONS_DEFAULT},
@@ -22,7 +27,7 @@ use djdns::{
 };
 
 use crate::support::{
-    daemon::{Daemon, Resolver, ask},
+    daemon::{Daemon, Resolver, call, submit},
     people::{
         address as address_of, approval, batch, found, proposal, public, staging, submission,
     },
@@ -31,10 +36,10 @@ use crate::support::{
 /// The daemon ended before it acknowledged.
 pub struct Gone;
 
-/// Sends a request. `Gone` is the only failure that a killed daemon may cause.
-fn say(client: &mut Client, request: &Request) -> Result<Answer, Gone> {
-    match ask(client, request) {
-        Ok(answer) => Ok(answer),
+/// `Gone` is the only failure that a killed daemon may cause.
+fn unless_gone<T>(result: Result<T, Failure>) -> Result<T, Gone> {
+    match result {
+        Ok(reply) => Ok(reply),
         Err(failure) if failure.kind == FailureKind::Unreachable => Err(Gone),
         Err(failure) => panic!("{failure}"),
     }
@@ -150,7 +155,7 @@ impl Moderator {
         let (page, statement) = self.propose();
         let [own, second] = self.approvals(&page, &statement.id());
         self.newest().is_one = true;
-        say(client, &submission(&[&statement, &own, &second]))?;
+        unless_gone(submit(client, &submission(&[&statement, &own, &second])))?;
         self.newest().is_acknowledged = true;
         self.newest().approvals = [Approval::Acknowledged; 2];
         Ok(1)
@@ -160,10 +165,10 @@ impl Moderator {
     fn one_by_one(&mut self, client: &mut Client) -> Result<usize, Gone> {
         let (page, statement) = self.propose();
         let approvals = self.approvals(&page, &statement.id());
-        say(client, &submission(&[&statement]))?;
+        unless_gone(submit(client, &submission(&[&statement])))?;
         self.newest().is_acknowledged = true;
         for (n, approval) in approvals.iter().enumerate() {
-            say(client, &submission(&[approval]))?;
+            unless_gone(submit(client, &submission(&[approval])))?;
             self.newest().approvals[n] = Approval::Acknowledged;
         }
         Ok(3)
@@ -183,7 +188,7 @@ impl Moderator {
         let from = self.proposed.len() - 2;
         self.proposed[from..].iter_mut().for_each(|change| change.is_one = true);
         self.batches += 1;
-        say(client, &submission(&[&one, &two, &both, &own, &second]))?;
+        unless_gone(submit(client, &submission(&[&one, &two, &both, &own, &second])))?;
         for change in &mut self.proposed[from..] {
             change.is_acknowledged = true;
             change.approvals = [Approval::Acknowledged; 2];
@@ -191,14 +196,14 @@ impl Moderator {
         Ok(1)
     }
 
-    fn check_change(&self, change: &Proposed, found: Option<&OperationReport>) {
+    fn check_change(&self, change: &Proposed, found: Option<&Proposal>) {
         let Some(report) = found else {
             assert!(!change.is_acknowledged, "{} was acknowledged and is missing", change.name);
             return;
         };
         let has_approved = |person: &str| {
-            let voter = public(person).to_string();
-            report.ballots.iter().any(|ballot| ballot.voter == voter && ballot.choice == "approve")
+            let voter = public(person);
+            report.votes.iter().any(|vote| vote.voter == voter && vote.choice == Choice::Approve)
         };
         for (person, approval) in self.people.iter().zip(change.approvals) {
             if approval == Approval::Acknowledged || change.is_one {
@@ -206,7 +211,7 @@ impl Moderator {
             }
         }
         if self.people.iter().all(|person| has_approved(person)) {
-            assert_eq!(report.state, "ratified", "{}: {}", change.name, report.reason);
+            assert_eq!(report.state, ProposalState::Ratified, "{}: {}", change.name, report.reason);
         }
     }
 
@@ -240,28 +245,25 @@ impl Worker for Moderator {
 
     fn check(&mut self, daemon: &Daemon) {
         let mut client = daemon.client();
-        let mut reports: HashMap<String, OperationReport> = HashMap::new();
+        let mut reports: HashMap<Id, Proposal> = HashMap::new();
         for (_, page) in &self.pages {
-            let request = Request::Proposals { page: page.to_string(), all: true, after: 0 };
-            let Ok(Answer::Proposals { operations: mut found, batches, .. }) =
-                ask(&mut client, &request)
-            else {
-                panic!("{request:?}")
-            };
-            for batch in batches {
-                let (page, prefix) = (page.to_string(), batch.id);
-                found.extend(operations(&mut client, &Request::Batch { page, prefix }));
+            let all = ListProposals { page: page.to_string(), all: true, after: 0 };
+            let list = call(&mut client, &all).expect("the page is there");
+            let mut found = list.proposals;
+            for batch in list.batches {
+                let batch = FindBatch { page: page.to_string(), prefix: batch.id.to_string() };
+                found.extend(call(&mut client, &batch).expect("it is listed").proposals);
             }
-            reports.extend(found.into_iter().map(|found| (found.id.clone(), found)));
+            reports.extend(found.into_iter().map(|found| (found.id, found)));
         }
         for change in &self.proposed {
-            self.check_change(change, reports.get(&change.id.to_string()));
+            self.check_change(change, reports.get(&change.id));
         }
         let new = self.proposed.iter_mut().filter(|change| !change.is_checked_by_id);
         for change in new.filter(|change| change.is_acknowledged) {
             let (page, prefix) = (change.page.to_string(), change.id.to_string());
-            let found = operations(&mut client, &Request::Proposal { page, prefix }).count();
-            assert_eq!(found, 1, "{} is not found by its id", change.name);
+            let found = call(&mut client, &FindProposal { page, prefix }).expect(&change.name);
+            assert_eq!(found.proposals.len(), 1, "{} is not found by its id", change.name);
             change.is_checked_by_id = true;
         }
         self.check_served(&daemon.resolver());
@@ -278,13 +280,6 @@ impl Proposed {
 
 fn owner_of(name: &str, page: &Name) -> Owner {
     Name::parse(name).and_then(|name| name.relative_to(page)).expect("a name of the page")
-}
-
-fn operations(client: &mut Client, request: &Request) -> impl Iterator<Item = OperationReport> {
-    match ask(client, request) {
-        Ok(Answer::Proposals { operations, .. }) => operations.into_iter(),
-        other => panic!("{request:?}: {other:?}"),
-    }
 }
 
 /// Founds pages and trusts them.
@@ -328,11 +323,11 @@ impl Worker for Founder {
             is_trusted: false,
         });
         let founded = self.founded.last_mut().expect("it was pushed");
-        say(client, &staging(raw))?;
-        say(client, &Request::Commit)?;
+        unless_gone(call(client, &staging(raw)))?;
+        unless_gone(call(client, &ImportStagedPage))?;
         founded.is_acknowledged = true;
         let name = Name::parse(&name).expect("a name");
-        say(client, &Request::Join { name, page })?;
+        unless_gone(call(client, &TrustPage { name, page }))?;
         founded.is_trusted = true;
         Ok(2)
     }
@@ -340,7 +335,7 @@ impl Worker for Founder {
     fn check(&mut self, daemon: &Daemon) {
         let (mut client, resolver) = (daemon.client(), daemon.resolver());
         for founded in &self.founded {
-            let page = ask(&mut client, &Request::Page { page: founded.page.to_string() });
+            let page = call(&mut client, &ReadPage { page: founded.page.to_string() });
             assert!(page.is_ok() || !founded.is_acknowledged, "{}: {page:?}", founded.name);
             if founded.is_trusted {
                 let www = resolver.addresses(&format!("www.{}", founded.name));

@@ -11,7 +11,7 @@ use crate::support::{
     daemon::{Home, PATIENCE, program},
     tools::tool,
 };
-use djdns::control::request::{Answer, Request};
+use djdns::client::ProblemArea;
 
 #[test]
 #[ignore = "needs an optimised program: tests/run heavy"]
@@ -28,9 +28,11 @@ fn an_unread_log_stops_nothing() {
         [&[0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0][..], &labels, b"\x04test\0\0\x01\0\x01"].concat();
     let client = UdpSocket::bind("127.0.0.1:0").expect("a port is free");
     client.set_read_timeout(Some(PATIENCE)).expect("a time");
-    let is_dropping = || match daemon.ask(&Request::Status) {
-        Ok(Answer::Status(status)) => status.doors.concat().contains("log lines were dropped"),
-        other => panic!("{other:?}"),
+    let is_dropping = || {
+        daemon.status().problems.iter().any(|problem| {
+            problem.area() == ProblemArea::Daemon
+                && problem.to_string().contains("log lines were dropped")
+        })
     };
     for round in 0.. {
         for _ in 0..500 {

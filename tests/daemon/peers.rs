@@ -7,10 +7,7 @@ use std::{
 };
 
 use crate::support::daemon::{Daemon, Home, PATIENCE, back_off, program};
-use djdns::{
-    control::request::{Answer, Request},
-    testing::{beacon::Beacon, clock, key::SecretKey},
-};
+use djdns::testing::{beacon::Beacon, clock, control::calls::ListPeers, key::SecretKey};
 
 mod crowded;
 mod flow;
@@ -54,8 +51,8 @@ impl Node {
             command.args(["--peer", peer]);
         }
         let daemon = self.home.start_as(&mut command);
-        let Ok(Answer::Peers(report)) = daemon.ask(&Request::Peers) else { panic!("no peers") };
-        self.reached_at = report.listening[0].clone();
+        let peers = daemon.call(&ListPeers).expect("peers are on");
+        self.reached_at = peers.network.listening[0].to_string();
         self.daemon = Some(daemon);
     }
 

@@ -3,7 +3,12 @@
 use std::{
     fs::{self, File},
     io::{self, Read, Write},
-    os::unix::net::{UnixListener, UnixStream},
+    net::Shutdown,
+    os::unix::{
+        net::{UnixListener, UnixStream},
+        process::CommandExt,
+    },
+    path::PathBuf,
     process::{Output, Stdio},
     sync::{Arc, Mutex},
     thread,
@@ -11,60 +16,121 @@ use std::{
 };
 
 use djdns::{
-    client::{Client, ClientError, Options, ProblemKind},
-    control::request::Request,
-    testing::page::entry::Rdata,
+    client::ClientError,
+    testing::{control::calls::StagePage, page::entry::Rdata},
 };
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::commands::{command, run, terminal, text};
-use crate::support::daemon::{Home, ask, program};
+use crate::support::daemon::{Daemon, Home, call, program};
+
+/// A message to the daemon.
+#[derive(Debug, PartialEq, Eq, Deserialize)]
+enum Request {
+    #[serde(rename = "Status")]
+    Greeting,
+    Call {
+        name: String,
+    },
+}
 
 type Requests = Arc<Mutex<Vec<Request>>>;
 
-/// Stands between commands and the daemon, and records the requests. As an `older` daemon, it closes the connection on a request
-/// that version 0.4 does not know.
-fn intercept(home: &Home, older: bool) -> Requests {
+const OLDER: &str = "0.9.0";
+const NEWER: &str = "999.0.0";
+
+/// Stands between commands and the daemon, and records the requests.
+fn intercept(home: &Home) -> Requests {
+    start_relay(home, bind_relay(home), None)
+}
+
+/// Starts a daemon behind a relay that puts this version into the greeting.
+#[expect(unsafe_code, reason = "only `pre_exec` runs code in the daemon's process")]
+fn start_as_version(home: &Home, version: &'static str) -> (Daemon, Requests) {
+    let listener = bind_relay(home);
+
+    // Commands signal the process that has last called `listen` on their socket (unix(7)), which must not be this test.
+    let shared = listener.try_clone().expect("a descriptor is free");
+    let mut serve = home.serve();
+    // SAFETY: the closure makes one system call, and allocates nothing.
+    unsafe { serve.pre_exec(move || Ok(rustix::net::listen(&shared, 128)?)) };
+    let daemon = home.start_as(&mut serve);
+
+    (daemon, start_relay(home, listener, Some(version)))
+}
+
+fn relay_socket(home: &Home) -> PathBuf {
+    home.data_dir().with_file_name("relay.sock")
+}
+
+fn bind_relay(home: &Home) -> UnixListener {
+    UnixListener::bind(relay_socket(home)).expect("the path is free")
+}
+
+fn start_relay(home: &Home, listener: UnixListener, version: Option<&'static str>) -> Requests {
     let socket = home.data_dir().join("control.sock");
     let real = socket.with_file_name("real.sock");
     fs::rename(&socket, &real).expect("the daemon has a socket");
-    let listener = UnixListener::bind(socket).expect("the path is free");
+    fs::rename(relay_socket(home), socket).expect("the path is free");
 
     let requests = Requests::default();
     let recorded = requests.clone();
-    thread::spawn(move || {
-        for client in listener.incoming().flatten() {
-            let daemon = UnixStream::connect(&real).expect("the daemon runs");
+    thread::spawn(move || -> io::Result<()> {
+        loop {
+            let (client, _) = listener.accept()?;
+            let daemon = UnixStream::connect(&real)?;
+            let (from_daemon, to_client) = (daemon.try_clone()?, client.try_clone()?);
+
             let recorded = recorded.clone();
-            thread::spawn(move || relay(client, daemon, older, &recorded));
+            thread::spawn(move || {
+                relay(client, daemon, |message| {
+                    let request = rmp_serde::from_slice(message).expect("it is a request");
+                    recorded.lock().expect("no thread has panicked").push(request);
+                })
+            });
+            thread::spawn(move || {
+                relay(from_daemon, to_client, |message| {
+                    if let Some(version) = version {
+                        replace_version(message, version);
+                    }
+                })
+            });
         }
     });
     requests
 }
 
+/// Passes messages in one direction until the connection ends.
 fn relay(
-    mut client: UnixStream,
-    mut daemon: UnixStream,
-    older: bool,
-    requests: &Requests,
+    mut from: UnixStream,
+    mut to: UnixStream,
+    mut inspect: impl FnMut(&mut Vec<u8>),
 ) -> io::Result<()> {
-    let mut from_daemon = daemon.try_clone()?;
-    let mut to_client = client.try_clone()?;
-    thread::spawn(move || io::copy(&mut from_daemon, &mut to_client));
-
     let mut length = [0; 4];
-    while client.read_exact(&mut length).is_ok() {
+    while from.read_exact(&mut length).is_ok() {
         let mut message = vec![0; u32::from_be_bytes(length) as usize];
-        client.read_exact(&mut message)?;
+        from.read_exact(&mut message)?;
 
-        let request = rmp_serde::from_slice(&message).expect("it is a request");
-        if older && matches!(request, Request::Internal(_)) {
-            break;
-        }
-        requests.lock().expect("no thread has panicked").push(request);
-        daemon.write_all(&[&length[..], &message].concat())?;
+        inspect(&mut message);
+        to.write_all(&[&(message.len() as u32).to_be_bytes()[..], &message].concat())?;
     }
-    daemon.shutdown(std::net::Shutdown::Both)
+    to.shutdown(Shutdown::Both)
+}
+
+/// Changes the version in a greeting, and leaves other replies alone.
+fn replace_version(message: &mut Vec<u8>, version: &str) {
+    let Ok(mut reply) = rmp_serde::from_slice::<Value>(message) else { return };
+    let Some(field) = reply.pointer_mut("/Done/Ok/Status/version") else { return };
+    *field = version.into();
+    *message = rmp_serde::to_vec_named(&reply).expect("it encodes");
+}
+
+#[track_caller]
+fn assert_only_greetings(requests: &Requests) {
+    let requests = requests.lock().expect("no thread has panicked");
+    assert!(!requests.is_empty());
+    assert!(requests.iter().all(|request| *request == Request::Greeting), "{requests:?}");
 }
 
 fn succeed(home: &Home, arguments: &[&str]) -> String {
@@ -79,65 +145,21 @@ fn status(home: &Home) -> Value {
 
 const PROPOSE: [&str; 8] = ["set", "--page", "ff.ct", "www", "A", "192.0.2.1", "--as", "alice"];
 
-#[test]
-fn an_older_daemon_gets_no_change() {
-    let home = Home::new();
-    let _daemon = home.start();
-    let requests = intercept(&home, true);
-
-    let refused = run(&home, &PROPOSE);
-    let message = text(&refused.stderr);
-    assert_eq!(refused.status.code(), Some(1), "{message}");
-    assert!(
-        message.contains("older version") && message.contains("`djdns serve --restart`"),
-        "{message}"
-    );
-
-    let requests = requests.lock().unwrap();
-    assert!(requests.iter().all(|request| matches!(request, Request::Status)), "{requests:?}");
+/// The message of a command that fails with the exit code 1.
+fn fail(home: &Home, arguments: &[&str]) -> String {
+    let Output { status, stderr, .. } = run(home, arguments);
+    assert_eq!(status.code(), Some(1), "{arguments:?}: {}", text(&stderr));
+    text(&stderr)
 }
 
-#[test]
-fn an_older_daemon_still_reports_its_status() {
-    let home = Home::new();
-    let daemon = home.start();
-    intercept(&home, true);
-
-    let shown = succeed(&home, &["status"]);
-    assert!(shown.lines().next().unwrap().contains("older version"), "{shown}");
-    assert!(
-        shown.contains("djdns serve --restart") && !shown.contains("running, process"),
-        "{shown}"
-    );
-    let shown = succeed(&home, &["status", "--details"]);
-    assert!(shown.contains(&format!("running, process {}", daemon.pid())), "{shown}");
-    assert_eq!(status(&home)["dns"][0], daemon.dns().to_string());
-
-    succeed(&home, &["key", "new", "ann"]);
-    let mut bare = home.program(&program());
-    let welcome =
-        bare.env("DJDNS_DATA_DIR", home.data_dir()).stderr(Stdio::piped()).output().unwrap();
-    assert!(text(&welcome.stderr).contains("djdns serve --restart"), "{}", text(&welcome.stderr));
-
-    let mut options = Options::default();
-    options.data_dir = Some(home.data_dir());
-    let mut client = Client::new(options);
-    let problems = client.status().unwrap().problems().to_vec();
-    assert!(problems.iter().any(|problem| matches!(problem.kind, ProblemKind::OlderDaemon { .. })));
-    assert!(matches!(client.proposals("ff.ct", false), Err(ClientError::OlderDaemon)));
-}
-
-#[test]
-fn the_restart_is_offered_once_at_a_terminal() {
-    let home = Home::new();
-    let _daemon = home.start();
-    intercept(&home, true);
-
+/// What a terminal shows while a proposal fails. A question gets a no.
+fn fail_at_a_terminal(home: &Home) -> String {
     let (ours, theirs) = terminal();
     let mut ours = File::from(ours);
-    ours.write_all(b"n\n").unwrap();
-    let mut propose = command(&home, &PROPOSE);
-    let ended = propose.stdin(theirs.try_clone().unwrap()).stderr(theirs).status().unwrap();
+    ours.write_all(b"n\n").expect("the terminal is open");
+    let mut propose = command(home, &PROPOSE);
+    propose.stdin(theirs.try_clone().expect("a descriptor is free")).stderr(theirs);
+    let ended = propose.status().expect("the program starts");
     drop(propose);
 
     let mut shown = Vec::new();
@@ -145,7 +167,70 @@ fn the_restart_is_offered_once_at_a_terminal() {
     let _ = ours.read_to_end(&mut shown);
     let shown = text(&shown);
     assert_eq!(ended.code(), Some(1), "{shown}");
+    shown
+}
+
+#[test]
+fn an_older_daemon_gets_only_the_greeting() {
+    let home = Home::new();
+    succeed(&home, &["key", "new", "ann"]);
+    let (daemon, requests) = start_as_version(&home, OLDER);
+
+    for arguments in [&PROPOSE[..], &["status"], &["status", "--details"], &["status", "--json"]] {
+        let message = fail(&home, arguments);
+        assert!(
+            message.contains("older version") && message.contains("`djdns serve --restart`"),
+            "{message}"
+        );
+    }
+
+    let mut bare = home.program(&program());
+    let welcome =
+        bare.env("DJDNS_DATA_DIR", home.data_dir()).stderr(Stdio::piped()).output().unwrap();
+    assert!(text(&welcome.stderr).contains("djdns serve --restart"), "{}", text(&welcome.stderr));
+
+    let mut client = daemon.library();
+    assert!(matches!(client.status(), Err(ClientError::OlderDaemon)));
+    assert!(matches!(client.proposals("ff.ct", false), Err(ClientError::OlderDaemon)));
+    assert_only_greetings(&requests);
+}
+
+#[test]
+fn the_restart_is_offered_once_at_a_terminal() {
+    let home = Home::new();
+    let (_daemon, requests) = start_as_version(&home, OLDER);
+
+    let shown = fail_at_a_terminal(&home);
     assert_eq!(shown.matches("Restart the daemon now?").count(), 1, "{shown}");
+    assert_only_greetings(&requests);
+}
+
+/// The restart would be a downgrade.
+#[test]
+fn a_newer_daemon_is_never_offered_a_restart() {
+    let home = Home::new();
+    let (_daemon, requests) = start_as_version(&home, NEWER);
+
+    for message in [fail(&home, &PROPOSE), fail(&home, &["status"]), fail_at_a_terminal(&home)] {
+        assert!(message.contains(NEWER) && message.contains("newer"), "{message}");
+        assert!(!message.to_lowercase().contains("restart"), "{message}");
+    }
+    assert_only_greetings(&requests);
+}
+
+#[test]
+fn a_daemon_of_any_version_is_checked_and_stopped() {
+    for version in [OLDER, NEWER] {
+        let home = Home::new();
+        let (daemon, requests) = start_as_version(&home, version);
+
+        let shown = succeed(&home, &["status", "--check"]);
+        assert!(shown.contains(&daemon.dns().to_string()), "{version}: {shown}");
+
+        succeed(&home, &["serve", "--stop"]);
+        assert!(daemon.wait().success(), "{version}");
+        assert_only_greetings(&requests);
+    }
 }
 
 #[test]
@@ -195,7 +280,7 @@ fn a_vote_takes_at_most_five_requests() {
         |name| succeed(&home, &["set", "--page", page, name, "A", "192.0.2.1", "--no-vote"]);
     let ids = ["a", "b", "c"].map(propose);
     let [first, second, third] = ids.each_ref().map(|id| id.trim());
-    let requests = intercept(&home, false);
+    let requests = intercept(&home);
 
     for vote in [&["vote", page, first][..], &["vote", page, second, third, "--details"]] {
         let shown = succeed(&home, vote);
@@ -230,7 +315,7 @@ fn a_command_connects_again_after_a_pause() {
     succeed(&home, &["set", "--page", page, "old", "A", "192.0.2.1"]);
     let file = home.data_dir().with_file_name("names.zone");
     fs::write(&file, "nas A 192.0.2.20\n").unwrap();
-    let requests = intercept(&home, false);
+    let requests = intercept(&home);
 
     // The command asks before it deletes `old`.
     let (ours, theirs) = terminal();
@@ -249,18 +334,18 @@ fn a_command_connects_again_after_a_pause() {
     assert!(zone.contains("192.0.2.20") && !zone.contains("192.0.2.1\n"), "{zone}");
 }
 
-fn stage(genesis: Option<&[u8]>) -> Request {
+fn stage(genesis: Option<&[u8]>) -> StagePage {
     let genesis = genesis.map(|bytes| Rdata(bytes.into()));
-    Request::Stage { genesis, entries: Vec::new(), said: Vec::new() }
+    StagePage { genesis, entries: Vec::new(), said: Vec::new() }
 }
 
 #[test]
 fn an_upload_does_not_go_on_in_a_new_connection() {
     let home = Home::new();
     let daemon = home.start();
-    daemon.ask(&stage(Some(b"genesis"))).unwrap();
+    daemon.call(&stage(Some(b"genesis"))).unwrap();
 
-    let failure = daemon.ask(&stage(None)).unwrap_err();
+    let failure = daemon.call(&stage(None)).unwrap_err();
     assert!(failure.message.contains("was interrupted"), "{failure}");
 }
 
@@ -272,9 +357,9 @@ fn only_an_upload_keeps_an_idle_connection() {
     let daemon = home.start();
     let mut idle = daemon.client();
     let mut uploading = daemon.client();
-    ask(&mut uploading, &stage(Some(b"genesis"))).unwrap();
+    call(&mut uploading, &stage(Some(b"genesis"))).unwrap();
 
     thread::sleep(djdns::testing::limits::CONTROL_IDLE + Duration::from_secs(5));
-    assert!(ask(&mut idle, &Request::Status).is_err());
-    ask(&mut uploading, &stage(None)).unwrap();
+    assert!(idle.greet().is_err());
+    call(&mut uploading, &stage(None)).unwrap();
 }

@@ -31,13 +31,13 @@ use djdns::testing::{
         rdata,
         rdata::Style,
         trie::Path,
+        trie_codec,
     },
     store::{Cursor, PetitionBox, Record},
     sync::{
         delta_codec::Common,
         message::{Notice, Part, Parts, PetitionAnswer, Request, StatementsRequest},
         outbox::Sent,
-        trie_codec,
     },
 };
 

@@ -16,8 +16,16 @@ use hickory_proto::{
 use rustix::process::{Pid, Signal, kill_process};
 
 use djdns::{
-    control::request::{Answer, Request},
-    testing::{api::failure::Failure, clock, control::client::Client},
+    client::Options,
+    testing::{
+        api::{failure::Failure, status::NodeStatus},
+        clock,
+        control::{
+            call::Call,
+            calls::{ReadStatus, SubmitStatements},
+            client::Client,
+        },
+    },
 };
 
 /// The longest that a test waits for a daemon.
@@ -198,8 +206,13 @@ impl Daemon {
     }
 
     /// Sends a signal and waits. Returns its exit status.
-    pub fn stop_with(mut self, signal: Signal) -> ExitStatus {
+    pub fn stop_with(self, signal: Signal) -> ExitStatus {
         self.signal(signal);
+        self.wait()
+    }
+
+    /// Waits until it has ended. Returns its exit status.
+    pub fn wait(mut self) -> ExitStatus {
         self.child.wait().expect("it has ended")
     }
 
@@ -209,17 +222,35 @@ impl Daemon {
         client.expect("the daemon listens")
     }
 
-    pub fn ask(&self, request: &Request) -> Result<Answer, Failure> {
-        ask(&mut self.client(), request)
+    pub fn call<C: Call>(&self, arguments: &C) -> Result<C::Reply, Failure> {
+        call(&mut self.client(), arguments)
+    }
+
+    pub fn submit(&self, submission: &SubmitStatements) -> Result<(), Failure> {
+        submit(&mut self.client(), submission)
+    }
+
+    pub fn status(&self) -> NodeStatus {
+        self.call(&ReadStatus).expect("it reports its status")
+    }
+
+    /// The library's client, with a folder of keys beside the data.
+    pub fn library(&self) -> djdns::client::Client {
+        let keys = self.data_dir.with_file_name("keys");
+        djdns::client::Client::new(Options::default().data_dir(&self.data_dir).key_dir(keys))
+    }
+
+    /// The first line of `djdns status`.
+    pub fn health(&self) -> String {
+        self.library().status().expect("it reports its status").health
     }
 
     /// Checks that `/health` and the console's first view have these words.
     #[track_caller]
     pub fn shows(&self, words: &str) {
-        let Ok(Answer::Status(status)) = self.ask(&Request::Status) else { panic!("no status") };
-        let address = status.http.expect("it serves HTTP");
+        let address = self.status().http.expect("it serves HTTP");
         for path in ["/health", "/"] {
-            let mut stream = TcpStream::connect(&address).expect("it listens");
+            let mut stream = TcpStream::connect(address).expect("it listens");
             stream.set_read_timeout(Some(PATIENCE)).expect("a time");
             write!(stream, "GET {path} HTTP/1.1\r\nHost: {address}\r\n\r\n").expect("loopback");
             let mut response = String::new();
@@ -255,8 +286,13 @@ impl Drop for Daemon {
     }
 }
 
-pub fn ask(client: &mut Client, request: &Request) -> Result<Answer, Failure> {
-    client.ask(request, &mut |_, _, _| {})
+pub fn call<C: Call>(client: &mut Client, arguments: &C) -> Result<C::Reply, Failure> {
+    client.call(arguments, &mut |_, _, _| {})
+}
+
+/// Submits statements that the rules of their page allow.
+pub fn submit(client: &mut Client, submission: &SubmitStatements) -> Result<(), Failure> {
+    call(client, submission).map(|admitted| admitted.expect("the page admits them"))
 }
 
 /// Asks DNS questions over UDP.

@@ -4,25 +4,23 @@
 
 use std::net::Ipv4Addr;
 
-use djdns::{
-    control::request::Request,
-    testing::{
-        demo,
-        governance::{
-            ballot::{Ballot, Batch, Choice},
-            operation::{Change, Operation, SetEntry},
-            statement::{Body, Statement},
-        },
-        id::Id,
-        key::{PublicKey, SecretKey},
-        page::{
-            Page, RawPage,
-            entry::{Rdata, RecordSet, RecordSets},
-            genesis::{Parameters, RawGenesis},
-            name::{Name, Owner},
-            record::RecordType,
-            roster_rows,
-        },
+use djdns::testing::{
+    control::calls::{StagePage, SubmitStatements},
+    demo,
+    governance::{
+        ballot::{Ballot, Batch, Choice},
+        operation::{Change, Operation, SetEntry},
+        statement::{Body, Statement},
+    },
+    id::Id,
+    key::{PublicKey, SecretKey},
+    page::{
+        Page, RawPage,
+        entry::{Rdata, RecordSet, RecordSets},
+        genesis::{Parameters, RawGenesis},
+        name::{Name, Owner},
+        record::RecordType,
+        roster_rows,
     },
 };
 
@@ -75,9 +73,9 @@ fn sign(page: &Id, body: Body, key: &SecretKey) -> Statement {
     Statement::sign(page, body, key).expect("it is well formed")
 }
 
-pub fn submission(statements: &[&Statement]) -> Request {
+pub fn submission(statements: &[&Statement]) -> SubmitStatements {
     let bytes = |statement: &&Statement| Rdata(statement.bytes().into());
-    Request::Submit { statements: statements.iter().map(bytes).collect() }
+    SubmitStatements { statements: statements.iter().map(bytes).collect() }
 }
 
 /// A page with these addresses, moderated by all people of the demonstration.
@@ -121,9 +119,9 @@ pub fn found_by(
     Page::found(genesis, entries).expect("the contents are in order")
 }
 
-/// The request that hands over a founded page. [`Request::Commit`] follows.
-pub fn staging(raw: RawPage) -> Request {
-    Request::Stage {
+/// The call that hands over a founded page. `ImportStagedPage` follows.
+pub fn staging(raw: RawPage) -> StagePage {
+    StagePage {
         genesis: Some(Rdata(raw.genesis.into())),
         entries: raw.entries.into_iter().map(Rdata).collect(),
         said: Vec::new(),

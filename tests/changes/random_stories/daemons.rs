@@ -6,9 +6,9 @@ use std::{
     time::Duration,
 };
 
-use djdns::{
-    control::request::{Answer, Request},
-    testing::clock,
+use djdns::testing::{
+    clock,
+    control::calls::{FindPetition, ListPeers, ListProposals, ReadPage},
 };
 use serde_json::Value;
 
@@ -61,8 +61,8 @@ impl Daemons {
         }
 
         let daemon = home.start_as(&mut command);
-        let Ok(Answer::Peers(report)) = daemon.ask(&Request::Peers) else { panic!("no peers") };
-        self.machines[machine].running = Some((daemon, report.listening[0].clone()));
+        let address = daemon.call(&ListPeers).unwrap().network.listening[0];
+        self.machines[machine].running = Some((daemon, address.to_string()));
     }
 
     /// The running daemons among the first machines.
@@ -90,27 +90,27 @@ impl Daemons {
 
 /// `None` until a daemon has the page.
 fn height(daemon: &Daemon) -> Option<u64> {
-    match daemon.ask(&Request::Page { page: "ourclub".to_owned() }) {
-        Ok(Answer::Page(report)) if report.summary.awaited.is_none() => Some(report.summary.height),
-        _ => None,
-    }
+    let page = daemon.call(&ReadPage { page: "ourclub".to_owned() }).ok()?.summary;
+    page.awaited.is_none().then_some(page.height)
 }
 
 /// A daemon's height, and the votes on its open proposals. The control socket is much cheaper than a command.
 fn view(daemon: &Daemon) -> Option<(u64, Vec<String>)> {
     let height = height(daemon)?;
-    let request = Request::Proposals { page: "ourclub".to_owned(), all: false, after: 0 };
-    let Ok(Answer::Proposals { batches, operations, .. }) = daemon.ask(&request) else {
-        return None;
-    };
+    let list =
+        daemon.call(&ListProposals { page: "ourclub".to_owned(), all: false, after: 0 }).ok()?;
 
     let mut lines = Vec::new();
-    for it in operations {
-        lines.push(format!("{} {} {:?}", it.id, it.state, [it.approve, it.reject]));
+    for it in list.proposals {
+        lines.push(format!("{} {:?} {:?}", it.id, it.state, [it.approving, it.rejecting]));
     }
-    for it in batches {
-        let votes = [it.approve_least, it.approve_most, it.reject_least, it.reject_most];
-        lines.push(format!("{} {:?} {votes:?}", it.id, it.states));
+    for it in list.batches {
+        // Only the serialised batch shows its ranges of power.
+        let fields = serde_json::to_value(&it).unwrap();
+        lines.push(format!(
+            "{} {:?} {} {}",
+            it.id, it.states, fields["approving"], fields["rejecting"]
+        ));
     }
     lines.sort();
     Some((height, lines))
@@ -185,9 +185,9 @@ impl Machines for Daemons {
     }
 
     fn deliver(&mut self, request: &str) {
-        let request = Request::Petition { prefix: request.to_owned() };
+        let request = FindPetition { prefix: request.to_owned() };
         self.wait_until("the delivery of a request", |all| {
-            all.online(all.members()).any(|daemon| daemon.ask(&request).is_ok())
+            all.online(all.members()).any(|daemon| daemon.call(&request).is_ok())
         });
     }
 

@@ -4,6 +4,7 @@
 use std::thread::JoinHandle;
 
 use djdns::testing::{
+    control::calls::{ImportStagedPage, StagePage},
     demo,
     id::Id,
     limits::{
@@ -26,7 +27,7 @@ use djdns::testing::{
 use tokio::sync::oneshot;
 
 use super::*;
-use crate::support::people;
+use crate::support::{daemon::call, people};
 use attacks::Target;
 
 mod attacks;
@@ -113,17 +114,17 @@ impl Town {
         let (page, raw) = large_page();
         let id = page.id();
         let mut client = one.daemon.as_ref().unwrap().client();
-        let mut say = |request| crate::support::daemon::ask(&mut client, &request).unwrap();
-        say(Request::Stage {
+        let mut stage = |part: StagePage| call(&mut client, &part).unwrap();
+        stage(StagePage {
             genesis: Some(Rdata(raw.genesis.into())),
             entries: Vec::new(),
             said: Vec::new(),
         });
         for entries in raw.entries.chunks(8) {
             let entries = entries.iter().map(|entry| Rdata(entry.clone())).collect();
-            say(Request::Stage { genesis: None, entries, said: Vec::new() });
+            stage(StagePage { genesis: None, entries, said: Vec::new() });
         }
-        say(Request::Commit);
+        call(&mut client, &ImportStagedPage).unwrap();
         one.types(&["page", "join", "club", &id.to_string(), "--replace"]);
         for who in ["demo:alice", "demo:bob"] {
             one.types(&["host", "club", "--as", who]);

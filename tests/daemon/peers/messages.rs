@@ -4,15 +4,13 @@
 
 use std::{fs, time::Duration};
 
-use djdns::{
-    control::{
-        agents::{AgentAnswer, AgentRequest},
-        request::{Answer, Request},
-    },
-    testing::clock,
+use djdns::testing::{
+    clock,
+    features::agents::calls::{ListAgents, SendMessage},
 };
 
 use super::Node;
+use crate::support::daemon::call;
 
 /// Bytes of memory of a process.
 fn memory(pid: u32) -> u64 {
@@ -42,16 +40,11 @@ fn thousands_of_messages_reach_one_agent() {
     let mut client = daemons[0].client();
     for n in 0..count {
         let (from, to) = (None, "modeller.lab".to_owned());
-        let request = AgentRequest::Send { from, to, text: format!("message {n}") };
-        let sent = client.ask(&Request::Agent(request), &mut |_, _, _| {});
-        assert!(matches!(sent, Ok(Answer::Agent(AgentAnswer::Delivery(_)))), "{sent:?}");
+        let message = SendMessage { from, to, text: format!("message {n}") };
+        call(&mut client, &message).expect("it is sent");
     }
     let sent = clock::ticks() - begun;
-    let unread = || {
-        let listed = daemons[1].ask(&Request::Agent(AgentRequest::List));
-        let Ok(Answer::Agent(AgentAnswer::Agents(agents))) = listed else { panic!("{listed:?}") };
-        agents[0].unread
-    };
+    let unread = || daemons[1].call(&ListAgents).expect("it has an agent")[0].unread;
     while unread() < count {
         assert!(clock::ticks() - begun < 300_000, "{} of {count} have arrived", unread());
         clock::pause(Duration::from_millis(20));

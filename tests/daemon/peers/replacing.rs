@@ -7,14 +7,11 @@ use std::{
     process::Stdio,
 };
 
-use djdns::{
-    control::request::{Answer, Request},
-    testing::api::report::Anchor,
-};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{Node, ZONE};
 use crate::daemon::commands::{command, terminal};
+use djdns::testing::{control::calls::CreateInvitation, id::Id, page::name::Name};
 
 /// The address of `www` in the page in use, and in the new page.
 const OLD: &str = "192.0.2.80";
@@ -32,19 +29,14 @@ impl Node {
 
     /// An invitation to a page, whether or not a node hosts it.
     pub(super) fn invites(&self, page: &str) -> String {
-        let request = Request::Invite { page: page.to_owned() };
-        let Ok(Answer::Invitation { line, .. }) =
-            self.daemon.as_ref().expect("it runs").ask(&request)
-        else {
-            panic!("no invitation")
-        };
+        let daemon = self.daemon.as_ref().expect("it runs");
+        let (line, _) =
+            daemon.call(&CreateInvitation { page: page.to_owned() }).expect("the page is here");
         line
     }
 
-    fn anchors(&self) -> Vec<Anchor> {
-        let status = self.daemon.as_ref().expect("it runs").ask(&Request::Status);
-        let Ok(Answer::Status(status)) = status else { panic!("no status") };
-        status.anchors
+    fn anchors(&self) -> Vec<(Name, Id)> {
+        self.daemon.as_ref().expect("it runs").status().anchors
     }
 
     /// Unlike [`Node::answers`] this does not retry.

@@ -9,14 +9,11 @@ use rustix::process::Signal;
 
 use super::primary::{PATIENCE, SECRET, axfr, count, key, messages, signed};
 use crate::support::daemon::{Daemon, Home, program};
-use djdns::{
-    control::request::{Answer, Request},
-    testing::{
-        api::report::Status,
-        clock,
-        dns::transfer::{Algorithm, Key, tsig},
-        page::name::Name,
-    },
+use djdns::testing::{
+    clock,
+    control::calls::{ReadLog, ReadStats},
+    dns::transfer::{Algorithm, Key, tsig},
+    page::name::Name,
 };
 
 /// A daemon that notifies this secondary of its pages.
@@ -130,12 +127,12 @@ fn logged(daemon: &Daemon, words: &str) -> String {
     let (mut log, mut from, begun) = (String::new(), 0, clock::ticks());
     while !log.contains(words) {
         assert!(clock::ticks() - begun < PATIENCE.as_millis() as u64, "no `{words}`: {log}");
-        let Ok(Answer::Log(part)) = daemon.ask(&Request::Log { from, wait: true }) else {
-            panic!("it has a log")
-        };
+        let part = daemon.call(&ReadLog { from, wait: true }).expect("it has a log");
         from = part.next;
-        let lines = part.lines.iter().map(|line| format!("{} {}\n", line.level, line.message));
-        log.extend(lines);
+        for line in part.lines {
+            let level = serde_json::json!(line.level);
+            log += &format!("{} {}\n", level.as_str().expect("a word"), line.message);
+        }
     }
     log
 }
@@ -164,23 +161,19 @@ fn failed_notifications_are_logged_and_counted() {
     ask(&signed(axfr(&page), key(), now - 1000));
     ask(&signed(axfr(&Name::parse("no.page").expect("a name")), key(), now));
     ask(&axfr(&page));
-    let sum = |status: &Status| {
-        let mirrors = status.mirrors.as_ref().expect("there is a key");
-        (mirrors[0].pages, mirrors[0].troubles.clone())
+    let sum = || {
+        let secondary = daemon.status().secondaries.expect("there is a key").remove(0);
+        (secondary.pages, Vec::from_iter(secondary.problems.iter().map(ToString::to_string)))
     };
-    let status = || match daemon.ask(&Request::Status) {
-        Ok(Answer::Status(status)) => status,
-        answer => panic!("{answer:?}"),
-    };
-    let (pages, troubles) = sum(&status());
+    let (pages, troubles) = sum();
     assert_eq!((pages, troubles.len()), (1, 1), "{troubles:?}");
     assert!(
         troubles[0]
             .contains("refused to transfer ff.ct. to 127.0.0.1: its request has no TSIG signature")
     );
-    assert!(status().health.contains("something needs attention"), "{}", status().health);
+    assert!(daemon.health().contains("something needs attention"), "{}", daemon.health());
     ask(&signed(axfr(&page), key(), now));
-    assert_eq!(sum(&status()), (1, vec![]));
+    assert_eq!(sum(), (1, vec![]));
     let log =
         logged(&daemon, &format!("info the secondary {address} accepts NOTIFY for 1 of 4 pages"));
     assert!(
@@ -204,7 +197,7 @@ fn failed_notifications_are_logged_and_counted() {
             .count()
     };
     assert_eq!((0..=clock::now() - now).map(is_behind).sum::<usize>(), 1, "{log}");
-    let Ok(Answer::Stats(stats)) = daemon.ask(&Request::Stats) else { panic!("it counts") };
+    let stats = daemon.call(&ReadStats).expect("it counts");
     let numbers = stats.mirrors.expect("there is a key");
     assert_eq!((numbers.transfers["axfr"], numbers.refused["other-secret"]), (1, 2));
 }
