@@ -38,6 +38,7 @@ mod member;
 mod network;
 mod people;
 mod replacing;
+mod reports;
 mod rng;
 pub mod scale;
 pub mod scenario;
@@ -50,6 +51,7 @@ use lines::SlowLinks;
 use member::SimulatedNode;
 use network::Connectivity;
 pub use people::Crowd;
+use reports::{ConnectionObservations, ReportDelivery};
 use rng::SeededRng;
 use scenario::{Deed, Expectation, Scenario, When};
 
@@ -112,6 +114,8 @@ enum ScheduledEvent {
         ask: AskId,
         request: Vec<u8>,
     },
+    /// A report arrives, unless it is lost.
+    Report(ReportDelivery),
     /// The request has timed out.
     Late {
         to: usize,
@@ -129,6 +133,8 @@ enum ScheduledEvent {
     /// Checks an expectation, given by its index in the scenario.
     Expected(usize),
     Tick,
+    /// The engines learn what their drivers see of the network.
+    Observation,
     /// Moves bytes on the slow lines.
     LineStep,
     /// Closes connections that have reached their idle timeout.
@@ -146,6 +152,7 @@ struct ScenarioWorld<'s> {
     sequence: u64,
     connectivity: Connectivity,
     lines: SlowLinks,
+    observations: ConnectionObservations,
     /// Arrival time of the last notice from one node to another, which keeps notices in order.
     ordered: BTreeMap<(usize, usize), u64>,
     /// Unanswered requests.
@@ -185,6 +192,7 @@ impl<'s> ScenarioWorld<'s> {
             sequence: 0,
             connectivity: Connectivity::new(members.len()),
             lines: SlowLinks::default(),
+            observations: ConnectionObservations::default(),
             members,
             ordered: BTreeMap::new(),
             asked: BTreeSet::new(),
@@ -298,6 +306,7 @@ impl<'s> ScenarioWorld<'s> {
         }
         self.schedule_event(SEAL_CHECK_INTERVAL_MS, ScheduledEvent::Tick);
         self.schedule_event(IDLE_TIMEOUT_MS, ScheduledEvent::Fade);
+        self.observe_connections();
         Ok(())
     }
 
@@ -336,6 +345,7 @@ impl<'s> ScenarioWorld<'s> {
             ScheduledEvent::Request { from, life, to, ask, request } => {
                 self.handle_request(from, life, to, ask, &request);
             }
+            ScheduledEvent::Report(delivery) => self.deliver_report(delivery)?,
             ScheduledEvent::Late { to, life, ask } => {
                 if self.asked.remove(&(to, ask)) && self.members[to].life == life {
                     let answer = Err(AskFailed::TimedOut);
@@ -361,6 +371,7 @@ impl<'s> ScenarioWorld<'s> {
                 self.replace_statements();
                 self.schedule_event(SEAL_CHECK_INTERVAL_MS, ScheduledEvent::Tick);
             }
+            ScheduledEvent::Observation => self.observe_connections(),
             ScheduledEvent::LineStep => self.advance_slow_links(),
             ScheduledEvent::Fade => {
                 self.close_broken_connections();

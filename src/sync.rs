@@ -8,12 +8,16 @@
 //! pages, and ids of new statements. So all received data was requested, has a size limit, and has one peer that is
 //! accountable for it. A page is named only to peers that know it already (N21).
 
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    beacon::Beacon,
+    beacon::{Beacon, web_address::WebAddress},
     governance::{
         Governance,
         chain::certificate_chain::CertificateChain,
@@ -90,12 +94,12 @@ mod want_list;
 pub use book::Heard;
 pub use book::{BeaconOutcome, Book, BookRefusal, Candidate, Known, Lie, Link, Source};
 pub(crate) use book::{NetworkGroup, WebAddressBook, WebAddressSource};
-pub(crate) use dialling::{DialAction, NetworkFacts, SourceReport};
+pub(crate) use dialling::{NetworkFacts, SourceReport};
 pub use engine::SyncEngine;
 pub(crate) use failure_log::FLOW_TARGET;
 pub(crate) use ladder::{
     HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, PARTS_BYTES, decode_proofs,
-    local_seat_excerpts, respond as respond_to_ladder,
+    decode_underlying_request, local_seat_excerpts,
 };
 pub(crate) use link_hosts::{HostlessPage, LinkedPageHosts, SealSigners};
 pub(crate) use masking::Direction;
@@ -268,6 +272,16 @@ pub enum Output {
     },
     /// Connect to one of these addresses, best first. With a key, accept only the node with that key.
     Connect { addresses: Vec<SocketAddr>, key: Option<PublicKey> },
+    /// Meet a node through its doorbell (D8).
+    Ring(Candidate),
+    /// Open a stream (N17). A follower comes with the IP address at which it was seen.
+    Stream { address: WebAddress, source: WebAddressSource, ip: Option<IpAddr> },
+    /// Try to replace the relay or the stream of a peer by UDP.
+    Upgrade { peer: PublicKey, addresses: Vec<SocketAddr> },
+    /// Find the addresses of a host name in a page (D6). They come back as [`Input::FoundAt`].
+    Resolve { name: Name, port: u16 },
+    /// Send an encoded report, and repeat it if it is lost (N19).
+    Report { peer: PublicKey, report: Vec<u8> },
     /// Close a connection, and send the reason.
     Close { peer: PublicKey, why: String },
     /// Report an event.

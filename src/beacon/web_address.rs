@@ -15,7 +15,7 @@ const WORD_PREFIX: &str = "WEB:";
 /// Has no credentials, no query, and no character that a shell or a terminal interprets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub(crate) struct WebAddress(Uri);
+pub struct WebAddress(Uri);
 
 impl WebAddress {
     /// Whether a text is meant as a URL, valid or not.

@@ -1,26 +1,21 @@
-//! Shows the network to the engine's dialling, and carries out the calls that it decides on (N19).
+//! Shows the network to the engine's dialling, resolves the host names that it asks for, and carries its reports (N19).
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use tokio::time::sleep;
 
-use super::{PeersContext, ability::RequestFamily, doorbell::DialTarget, web};
+use super::{PeersContext, ability::RequestFamily, web};
 use crate::{
     key::PublicKey,
     limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
     page::{codec, name::Name},
-    sync::{DialAction, How, Input, NetworkFacts, SourceReport, SyncEngine},
+    sync::{How, Input, NetworkFacts, SourceReport, SyncEngine},
     time::Tick,
     util::collect::CollectTree as _,
 };
 
-/// The interval of observations while there are peers, and the shortest pause after an event (choice).
-const OBSERVATION_INTERVAL: Duration = Duration::from_secs(3);
+/// The shortest pause between observations, after an event (choice).
 const OBSERVATION_PAUSE_MIN: Duration = Duration::from_millis(250);
-/// The bytes between two observations that show a transfer (choice: more than a handshake or a change takes).
-const BUSY_THRESHOLD_BYTES: u64 = 24 * 1024;
-/// Attempts to deliver a report (choice: the peer may be busy).
-const REPORT_ATTEMPTS: usize = 3;
 
 #[derive(Default)]
 pub(super) struct ConnectionObserver {
@@ -45,7 +40,7 @@ impl ConnectionObserver {
         let Some(network) = shared.network() else { return };
         let peers = network.peers();
         self.observed_at = now;
-        self.due_at = if peers.is_empty() { Tick::NEVER } else { now + OBSERVATION_INTERVAL };
+        self.due_at = if peers.is_empty() { Tick::NEVER } else { now + NetworkFacts::INTERVAL };
 
         let mut facts = NetworkFacts {
             is_reachable: !peers.is_empty() && shared.reachability().is_likely_reachable(),
@@ -58,7 +53,10 @@ impl ConnectionObserver {
         for peer in &peers {
             let bytes = peer.bytes_in + peer.bytes_out;
             self.bytes.insert(peer.key, bytes);
-            if before.get(&peer.key).is_some_and(|before| bytes >= before + BUSY_THRESHOLD_BYTES) {
+            if before
+                .get(&peer.key)
+                .is_some_and(|before| bytes >= before + NetworkFacts::BUSY_BYTES)
+            {
                 facts.busy.insert(peer.key);
             }
             if peer.silent >= NETWORK_SILENT {
@@ -73,31 +71,7 @@ impl ConnectionObserver {
     }
 }
 
-pub(super) fn execute_call(shared: &Arc<PeersContext>, call: DialAction) {
-    let runtime = &shared.runtime;
-    let shared = shared.clone();
-    match call {
-        DialAction::Ring(node) => {
-            shared.start_rendezvous(DialTarget { addresses: node.addresses, key: node.key }, false);
-        }
-        DialAction::Stream(address, source, ip) => {
-            drop(
-                runtime.spawn(
-                    async move { web::dial_web_address(&shared, address, source, ip).await },
-                ),
-            );
-        }
-        DialAction::Upgrade(key, addresses) => {
-            drop(runtime.spawn(shared.try_upgrade_to_udp(key, addresses)));
-        }
-        DialAction::Resolve(name, port) => {
-            drop(runtime.spawn(resolve_peer_name(shared, name, port)));
-        }
-        DialAction::Report(peer, report) => drop(runtime.spawn(send_report(shared, peer, report))),
-    }
-}
-
-async fn resolve_peer_name(shared: Arc<PeersContext>, name: Name, port: u16) {
+pub(super) async fn resolve_peer_name(shared: Arc<PeersContext>, name: Name, port: u16) {
     let found = shared.resolve_host_addresses(&name, port).await;
     let found = found
         .inspect_err(|why| tracing::debug!(why, "the name of a host does not resolve"))
@@ -110,9 +84,9 @@ async fn resolve_peer_name(shared: Arc<PeersContext>, name: Name, port: u16) {
     }
 }
 
-async fn send_report(shared: Arc<PeersContext>, peer: PublicKey, report: Vec<u8>) {
+pub(super) async fn send_report(shared: Arc<PeersContext>, peer: PublicKey, report: Vec<u8>) {
     let accepted = codec::encode(&true);
-    for _ in 0..REPORT_ATTEMPTS {
+    for _ in 0..SourceReport::ATTEMPTS {
         let response = shared
             .request_if_supported(
                 &peer,

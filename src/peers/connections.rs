@@ -105,7 +105,7 @@ impl ConnectionHandler for PeerConnectionHandler {
         let shared = &self.0;
 
         match RequestKind::from_request(&request)? {
-            RequestKind::Sync => {
+            RequestKind::Sync | RequestKind::Ladder => {
                 shared.on_hosts_request(&request);
                 let handed = shared.handed.load();
                 sync::answer(&peer.key, peer.address, &request, &*shared.node, &handed)
@@ -125,7 +125,6 @@ impl ConnectionHandler for PeerConnectionHandler {
                     |page: &_, position| read_genesis_entries(&shared.node, page, position);
                 sync::proofs::respond(&peer.key, &request, &*shared.node, &founding)
             }
-            RequestKind::Ladder => sync::respond_to_ladder(&request, &*shared.node),
             RequestKind::Report => super::calls::receive_report(shared, peer.key, &request),
             RequestKind::Relay => None,
             RequestKind::LastHeard => shared.node.serve_last_seen_request(&request),

@@ -16,12 +16,14 @@ use super::{
     PeersContext,
     calls::{self, ConnectionObserver},
     current_moment,
+    doorbell::DialTarget,
     engine_request::EngineRequest,
     known_peers::load_address_book,
     page_beacons,
     queue::EngineJob,
     search_log::SearchLog,
     wanted::FetchReason,
+    web,
 };
 use crate::{
     clock,
@@ -173,9 +175,6 @@ impl SyncDriver {
         if self.engine.has_outputs() || self.engine.wake_at().map(Tick).is_some_and(|at| at <= now)
         {
             self.handle_input(Input::Wake);
-        }
-        for call in self.engine.take_dial_actions() {
-            calls::execute_call(&self.shared, call);
         }
 
         self.release_arrived_pages();
@@ -398,6 +397,26 @@ impl PeersContext {
                     tracing::debug!(why, "cannot connect");
                     self.queue.push_input(Input::ConnectFailed { key, addresses, why });
                 });
+            }
+            Output::Ring(node) => {
+                self.start_rendezvous(
+                    DialTarget { addresses: node.addresses, key: node.key },
+                    false,
+                );
+            }
+            Output::Stream { address, source, ip } => {
+                let runtime = self.runtime.clone();
+                runtime
+                    .spawn(async move { web::dial_web_address(&self, address, source, ip).await });
+            }
+            Output::Upgrade { peer, addresses } => {
+                self.runtime.clone().spawn(self.try_upgrade_to_udp(peer, addresses));
+            }
+            Output::Resolve { name, port } => {
+                self.runtime.clone().spawn(calls::resolve_peer_name(self, name, port));
+            }
+            Output::Report { peer, report } => {
+                self.runtime.clone().spawn(calls::send_report(self, peer, report));
             }
             Output::Close { peer, why } => network.close(&peer, &why),
             Output::Event(event) => self.record_engine_event(event),

@@ -3,7 +3,6 @@
 use super::PeersContext;
 use crate::{
     id::Id,
-    limits::LIGHT_COPY_THRESHOLD_BYTES,
     node::Node,
     random,
     store::files,
@@ -28,9 +27,6 @@ impl PeersContext {
     pub(crate) fn new_engine(&self, known: Book) -> SyncEngine {
         let [seed, ..] = random::words();
         let mut engine = SyncEngine::with_book(self.node.key(), seed, self.own_beacon(), known);
-        engine.enable_light_copies(LIGHT_COPY_THRESHOLD_BYTES);
-        engine.enable_ladder_parts();
-        engine.enable_dial_actions();
         engine.set_inbound_capacity(self.settings.inbound_limit());
 
         *engine.web_addresses_mut() =

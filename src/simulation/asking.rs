@@ -8,6 +8,7 @@ use super::{
 use crate::{
     beacon::{Verified, beacons_of, beacons_of_link},
     dns::{Answer, Query, View},
+    id::Id,
     page::name::Name,
     sync::{Input, Want},
 };
@@ -53,21 +54,23 @@ impl ScenarioWorld<'_> {
         Ok(())
     }
 
-    /// The node's DNS view, with all pages without a parent as anchors.
-    fn dns_view_with_anchors(&self, n: usize) -> View {
-        let view = self.members[n].node.as_ref().map(|node| View::clone(&node.view().load()));
-        let trusted = self.pages.iter().filter(|(name, _)| {
-            self.scenario.pages.get(*name).is_some_and(|plan| plan.above.is_none())
-        });
-        trusted.fold(view.unwrap_or_default(), |view, (name, id)| {
-            match Name::parse(&self.scenario.pages[name].name) {
-                Ok(name) => view.with_anchor(&name, *id),
-                Err(_) => view,
-            }
+    /// The pages that all nodes trust, with their names: those without a parent.
+    pub(super) fn anchors(&self) -> impl Iterator<Item = (&str, Id)> {
+        self.pages.iter().filter_map(|(page, id)| {
+            let plan = self.scenario.pages.get(page).filter(|plan| plan.above.is_none())?;
+            Some((plan.name.as_str(), *id))
         })
     }
 
-    fn node_has_page(&self, n: usize, id: &crate::id::Id) -> bool {
+    fn dns_view_with_anchors(&self, n: usize) -> View {
+        let view = self.members[n].node.as_ref().map(|node| View::clone(&node.view().load()));
+        self.anchors().fold(view.unwrap_or_default(), |view, (name, id)| match Name::parse(name) {
+            Ok(name) => view.with_anchor(&name, id),
+            Err(_) => view,
+        })
+    }
+
+    fn node_has_page(&self, n: usize, id: &Id) -> bool {
         self.members[n].node.as_ref().is_some_and(|node| node.page(id).is_some())
     }
 

@@ -23,7 +23,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     page::{codec, entry::Rdata, trie::Trie},
     sync::{
-        LocalPage, Refused, Replica, Sealed, Stashed, Verdict,
+        LocalPage, Refused, Replica, Sealed, Stashed, Verdict, decode_underlying_request,
         delta_codec::{self, Common},
         message::{Notice, PetitionAnswer, Request},
     },
@@ -145,7 +145,7 @@ impl ByzantineBehaviour {
         answer: &mut Vec<u8>,
         chance: &mut SeededRng,
     ) -> Option<bool> {
-        let asked = Request::decode(request).ok()?;
+        let asked = decode_underlying_request(request)?;
         let packed = match &asked {
             Request::Statements(named) => Some(named.page),
             _ => None,

@@ -129,6 +129,9 @@ impl ScenarioWorld<'_> {
     pub(super) fn advance_slow_links(&mut self) {
         let connectivity = &self.connectivity;
         let carried = self.lines.advance(|from, to| connectivity.can_reach(from, to));
+        for (&(from, to), &bytes) in &carried {
+            self.observations.record_traffic(from, to, bytes);
+        }
 
         let now = Tick(self.now());
         for ((asker, _), transfer) in &mut self.lines.transfers {

@@ -79,6 +79,19 @@ impl ScenarioWorld<'_> {
                 }
             }
             Output::Connect { addresses, key } => self.connect(n, &addresses, key),
+            Output::Report { peer, report } => {
+                if let Some(&to) = self.keys.get(&peer) {
+                    self.send_report(n, to, report);
+                }
+            }
+            // All nodes have private addresses, for which the daemon rings no doorbell (D8).
+            Output::Ring(_) => {}
+            Output::Stream { .. } | Output::Upgrade { .. } | Output::Resolve { .. } => {
+                let name = &self.members[n].name;
+                self.failure.get_or_insert(format!(
+                    "{name} calls by a way that this network does not have: {output:?}"
+                ));
+            }
             Output::Close { peer, .. } => {
                 if let Some(&other) = self.keys.get(&peer) {
                     self.disconnect(n, other);
@@ -136,6 +149,7 @@ impl ScenarioWorld<'_> {
         if is_slow {
             self.lines.begin_response(from, ask, answer);
         } else {
+            self.observations.record_traffic(from, to, (request.len() + answer.len()) as u64);
             self.send(from, Input::Answered { ask, answer: Ok(answer) });
         }
     }

@@ -3,7 +3,7 @@
 //! Discovery only offers addresses. [`policy`] says for each page whether it has the sources that this node's role needs,
 //! and every call that no person has asked for follows from that.
 //!
-//! `peers::calls` shows the network to the engine, and carries out its calls. The simulator runs the same code. `peers::call_pauses` paces
+//! `peers::calls` shows the network to the engine, as `simulation::reports` does in the simulator. `peers::call_pauses` paces
 //! the calls to absent nodes, which ring when they return. To QUIC all ways are one socket: `network::relay::switch` sends each packet by
 //! UDP, through a relay, or into a WebSocket of `network::stream`.
 //!
@@ -41,7 +41,4 @@ pub(super) use self::{
     seat_schedule::SeatDialSchedule,
     state::{DiallerState, PeerLinkState},
 };
-pub(crate) use self::{
-    report::SourceReport,
-    state::{DialAction, NetworkFacts},
-};
+pub(crate) use self::{report::SourceReport, state::NetworkFacts};

@@ -14,7 +14,6 @@ use super::{
     error::SyncError,
     failure_log::FailureLog,
     host_search::HostSearches,
-    light::light_store,
     light_copy::{CopyPolicy, LightStore},
     long_responses,
     message::{Follow, Hello, Notice, Request},
@@ -173,7 +172,7 @@ impl SyncEngine {
 
     /// Adds all held pages.
     fn add_stored_pages(&mut self, replica: &dyn Replica) {
-        let light = light_store(&self.manager, replica).map(LightStore::light_pages);
+        let light = replica.light_store().map(LightStore::light_pages);
         for id in replica.pages().into_iter().chain(light.into_iter().flatten()) {
             self.pages.entry(id).or_insert_with(|| PageSync::new(id)).seat_calls.is_chosen =
                 replica.is_chosen(&id);
@@ -306,7 +305,7 @@ impl SyncEngine {
     }
 
     fn has_light_copy(&self, id: &Id, replica: &dyn Replica) -> bool {
-        light_store(&self.manager, replica).is_some_and(|store| store.light_copy(id).is_some())
+        replica.light_store().is_some_and(|store| store.light_copy(id).is_some())
     }
 
     /// Requests the bucket of a key in a light copy (N12). The next [`Input::Wake`] sends the requests.
@@ -326,16 +325,6 @@ impl SyncEngine {
                 .is_some_and(|page| page.light.has_light_copy() && !page.context.peers.is_empty())
         });
         copies
-    }
-
-    /// Lets pages be light copies (N12), if the replica can store them. A page for a query is one above so many bytes.
-    pub(crate) fn enable_light_copies(&mut self, threshold_bytes: u64) {
-        self.manager.light_threshold_bytes = Some(threshold_bytes);
-    }
-
-    /// Requests large ladders in parts (N20). Drivers that were written for earlier releases expect only a [`Request`].
-    pub(crate) fn enable_ladder_parts(&mut self) {
-        self.manager.has_ladder_parts = true;
     }
 
     /// Begins the lookup of a page, or replaces its terms. The next input sends the requests.

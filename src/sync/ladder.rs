@@ -12,7 +12,7 @@ use std::{collections::BTreeSet, time::Duration};
 use self::fetch::LadderFailure;
 pub(crate) use self::{
     fetch::{HeadsOutcome, LadderFetch, local_seat_excerpts},
-    message::{HeadsRequest, LadderRequest, decode_proofs},
+    message::{HeadsRequest, LadderRequest, decode_proofs, decode_underlying_request},
     serve::{PARTS_BYTES, respond},
 };
 pub(super) use self::{

@@ -15,7 +15,7 @@ use std::{
 };
 
 use super::{
-    Event, Pace, Replica,
+    Event, Pace,
     context::PageContext,
     error::SyncError,
     light_copy::{APEX_WILDCARD, CopyPolicy, LightCopy, LightStore},
@@ -48,14 +48,6 @@ use crate::{
 };
 
 mod participants;
-
-/// The store of light copies, if this engine may use it.
-pub(crate) fn light_store<'r>(
-    manager: &PeerManager,
-    replica: &'r dyn Replica,
-) -> Option<&'r dyn LightStore> {
-    replica.light_store().filter(|_| manager.light_threshold_bytes.is_some())
-}
 
 /// Chooses the peers of a poll. The first has reported the newest seal, because stuck peers could fill a poll. The others are
 /// random, because that peer could withhold the next seal.
@@ -189,10 +181,7 @@ impl LightSync {
             _ if offer.genesis.raw().name.is_root() => false,
             CopyPolicy::Light => true,
             CopyPolicy::BySize
-                if is_on_demand
-                    && manager
-                        .light_threshold_bytes
-                        .is_some_and(|max| offer.fetched_bytes > max) =>
+                if is_on_demand && offer.fetched_bytes > LIGHT_COPY_THRESHOLD_BYTES =>
             {
                 true
             }

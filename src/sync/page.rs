@@ -18,7 +18,7 @@ use super::{
     error::SyncError,
     fork_search, future_seals,
     ladder::LadderSync,
-    light::{LightSync, SnapshotNextStep, light_store},
+    light::{LightSync, SnapshotNextStep},
     message::{
         CertificatesRequest, News, Notice, OpenAnswer, Parts, Request, Standing, StatementsRequest,
     },
@@ -145,7 +145,7 @@ impl PageSync {
             self.update_known_seal(replica);
         }
         if let Some(store) =
-            light_store(manager, replica).filter(|_| held.is_none() || self.light.has_light_copy())
+            replica.light_store().filter(|_| held.is_none() || self.light.has_light_copy())
         {
             self.light.advance(pulls, &mut self.context, manager, store);
         }
@@ -284,9 +284,7 @@ impl PageSync {
         if !self.snapshot.is_active() && !page.peers.is_empty() {
             self.snapshot.begin(0, replica.stashed(&page.id));
         }
-        if let Some((offer, store)) =
-            self.snapshot.target_offer().zip(light_store(manager, replica))
-        {
+        if let Some((offer, store)) = self.snapshot.target_offer().zip(replica.light_store()) {
             match self.light.choose_light_or_full(&offer, page, manager, store) {
                 SnapshotNextStep::Continue => {}
                 SnapshotNextStep::Wait => return,
@@ -700,7 +698,7 @@ impl PageSync {
     ) {
         let page = &mut self.context;
         if self.light.take_pending_request(peer, request)
-            && let Some(store) = light_store(manager, replica)
+            && let Some(store) = replica.light_store()
         {
             return self.light.on_items(peer, request, items, page, manager, store);
         }

@@ -160,10 +160,6 @@ pub(crate) struct PeerManager {
     pub gone: Vec<PublicKey>,
     /// The last page that has exceeded its size limit, with that limit.
     pub too_large: Option<(Id, u64)>,
-    /// The size above which a page for a query is a light copy (N12). `None` if there are no light copies.
-    pub light_threshold_bytes: Option<u64>,
-    /// Whether the driver sends requests for ladders in parts (N20).
-    pub has_ladder_parts: bool,
     /// The transfers of ladders so far, of all pages.
     pub ladder_transfers: u64,
     /// Whether a request has found no peer with capacity, since the engine has last cleared this.
@@ -259,8 +255,6 @@ impl PeerManager {
             orphaned: Vec::new(),
             gone: Vec::new(),
             too_large: None,
-            light_threshold_bytes: None,
-            has_ladder_parts: false,
             ladder_transfers: 0,
             were_peers_busy: false,
         }
@@ -663,8 +657,7 @@ impl PeerManager {
 
     /// Whether a peer is asked for ladders in parts (N20).
     pub(crate) fn serves_ladder_parts(&self, key: &PublicKey) -> bool {
-        self.has_ladder_parts
-            && self.peers.get(key).is_some_and(|peer| !peer.is_without_ladder_parts)
+        self.peers.get(key).is_some_and(|peer| !peer.is_without_ladder_parts)
     }
 
     /// Records a failed request. Requests that were under way together and timed out count once, because a short outage

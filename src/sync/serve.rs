@@ -1,4 +1,4 @@
-//! Answers requests of peers from local storage (N3, N5, D5, G13).
+//! Answers requests of peers from local storage (N3, N5, N20, D5, G13).
 //!
 //! It remembers of a peer only the ids that it has shown. Each answer has a size limit. A page that is not shared is answered like one that is
 //! not held.
@@ -13,13 +13,14 @@ use super::{
     LocalPage, Moment, Replica,
     audience::Audience,
     delta_codec::{self, Common},
-    ladder::full_ladder_response,
+    ladder::{self, full_ladder_response},
     link_hosts::LinkedPageHosts,
     masking::Direction,
     message::{
         OpenAnswer, Parts, Request, Standing, StatementsRequest, WindowRequest, write_items,
     },
     named_nodes::NamedNodes,
+    request_kind::RequestKind,
     seal_delta,
     seals::{batch_operations, statement_kind},
 };
@@ -106,6 +107,10 @@ pub fn answer(
     replica: &dyn Replica,
     handed: &Handed,
 ) -> Option<Vec<u8>> {
+    if RequestKind::Ladder.matches(request) {
+        return ladder::respond(request, replica);
+    }
+
     let request = Request::decode(request).ok()?;
     let held = request.page().and_then(|page| replica.held(&page));
     Some(match &request {

@@ -19,8 +19,8 @@ use crate::{
         BEACON_LIFE, DOORBELL_POLL_INTERVAL, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX,
     },
     sync::{
-        Book, DialAction, Event, Handed, How, Input, Moment, NetworkFacts, Output, SourceReport,
-        SyncEngine, answer,
+        Book, Event, Handed, How, Input, Moment, NetworkFacts, Output, SourceReport, SyncEngine,
+        answer,
         message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
     },
     time::to_millis,
@@ -89,7 +89,6 @@ impl ScaleNode {
     /// Tells the engine what the daemon's driver would tell it.
     fn update_engine_like_driver(&mut self) {
         if let Some(engine) = &mut self.engine {
-            engine.enable_dial_actions();
             engine.set_network_facts(NetworkFacts {
                 is_reachable: self.is_reachable,
                 ..NetworkFacts::default()
@@ -450,7 +449,6 @@ impl ScaleNetwork {
             return self.handle_input_as_attacker(n, &input);
         };
         let outputs = engine.handle(moment_at(now), input, &node.replica);
-        let calls = engine.take_dial_actions();
         if let Some(at) = engine.wake_at()
             && at < node.wakes_at
         {
@@ -465,36 +463,6 @@ impl ScaleNetwork {
             self.nodes[n].arrival = Some(ChangeArrival { hops: hops.unwrap_or(0), at: now });
         }
         outputs.into_iter().for_each(|output| self.execute_output(n, output));
-        calls.into_iter().for_each(|call| self.execute_call(n, call));
-    }
-
-    fn execute_call(&mut self, from: usize, call: DialAction) {
-        match call {
-            DialAction::Report(peer, report) => {
-                if let Some(&to) = self.keys.get(&peer) {
-                    // The response is one more packet.
-                    let bytes = report.len() + size_on_wire(1) as usize;
-                    self.send_message(
-                        from,
-                        to,
-                        (bytes, false),
-                        ScaleEvent::Report { from, to, report },
-                    );
-                }
-            }
-            DialAction::Ring(callee) => {
-                let polls =
-                    |to: &usize| !self.nodes[*to].is_reachable && !self.nodes[*to].is_settled();
-                if let Some(to) = self.node_at(&callee.addresses).filter(polls) {
-                    self.schedule_event(
-                        to_millis(DOORBELL_POLL_INTERVAL),
-                        ScaleEvent::Joined { from, to },
-                    );
-                }
-            }
-            // This network has no relays, streams or host names.
-            DialAction::Stream(..) | DialAction::Upgrade(..) | DialAction::Resolve(..) => {}
-        }
     }
 
     fn node_at(&self, addresses: &[SocketAddr]) -> Option<usize> {
@@ -560,6 +528,23 @@ impl ScaleNetwork {
                     }
                 }
             }
+            Output::Ring(callee) => {
+                let polls =
+                    |to: &usize| !self.nodes[*to].is_reachable && !self.nodes[*to].is_settled();
+                if let Some(to) = self.node_at(&callee.addresses).filter(polls) {
+                    let wait = to_millis(DOORBELL_POLL_INTERVAL);
+                    self.schedule_event(wait, ScaleEvent::Joined { from: n, to });
+                }
+            }
+            // This network has no relays, streams or host names.
+            Output::Stream { .. } | Output::Upgrade { .. } | Output::Resolve { .. } => {}
+            Output::Report { peer, report } => {
+                if let Some(&to) = self.keys.get(&peer) {
+                    // The response is one more packet.
+                    let size = (report.len() + size_on_wire(1) as usize, false);
+                    self.send_message(n, to, size, ScaleEvent::Report { from: n, to, report });
+                }
+            }
             Output::Close { peer, .. } => {
                 if let Some(&other) = self.keys.get(&peer) {
                     self.disconnect_nodes(n, other);
@@ -598,6 +583,6 @@ impl ScaleNetwork {
         report.status.is_reachable = true;
         report.status.is_needed = true;
         report.status.distances.push((self.page.id, 1));
-        self.execute_call(n, DialAction::Report(*peer, report.encode()));
+        self.execute_output(n, Output::Report { peer: *peer, report: report.encode() });
     }
 }

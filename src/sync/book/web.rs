@@ -15,7 +15,7 @@ const PAGE_LIST_LIFETIME: Duration = Duration::from_secs(900);
 
 /// Who has named an address, from the least to the most trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum WebAddressSource {
+pub enum WebAddressSource {
     Stranger,
     /// A stranger with a page in common, whose host name led to its own machine.
     Follower,

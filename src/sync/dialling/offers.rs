@@ -2,13 +2,13 @@
 
 use std::net::SocketAddr;
 
-use super::{policy::PeerDemand, state::DialAction};
+use super::policy::PeerDemand;
 use crate::{
     beacon::{Beacon, scope::is_global},
     id::Id,
     key::PublicKey,
     sync::{
-        How,
+        How, Output,
         book::{BeaconOutcome, Candidate, Source},
         engine::SyncEngine,
     },
@@ -32,7 +32,7 @@ impl SyncEngine {
         }
         // The DHT is asked only for the beacons of missing nodes. The page may have found other sources meanwhile.
         if how == How::Dht && !self.has_only_unneeded_seats(&key) {
-            self.dialler.push_action(DialAction::Ring(Candidate {
+            self.manager.push_output(Output::Ring(Candidate {
                 key: Some(key),
                 addresses: beacon.addresses().to_vec(),
             }));
@@ -58,8 +58,8 @@ impl SyncEngine {
     pub(crate) fn on_dht_announcement(&mut self, page: &Id, address: SocketAddr) {
         self.on_address_discovered(address, How::Dht);
         if self.pages.get(page).is_none_or(|page| page.supply.wants_hole_punching()) {
-            self.dialler
-                .push_action(DialAction::Ring(Candidate { key: None, addresses: vec![address] }));
+            self.manager
+                .push_output(Output::Ring(Candidate { key: None, addresses: vec![address] }));
         }
     }
 
@@ -69,7 +69,7 @@ impl SyncEngine {
             let key = beacon.key();
             let addresses = beacon.addresses().to_vec();
             if addresses.iter().any(|address| address.is_ipv4() && is_global(address.ip())) {
-                self.dialler.push_action(DialAction::Ring(Candidate { key: Some(key), addresses }));
+                self.manager.push_output(Output::Ring(Candidate { key: Some(key), addresses }));
             } else if !self.manager.peers.contains_key(&key)
                 && self.manager.connection_refusal_reason(&key).is_none()
             {
@@ -84,11 +84,12 @@ impl SyncEngine {
         if self.is_passive_reader() {
             return;
         }
-        for (key, known) in self.manager.book.nodes().filter(|(key, _)| is_member(key)) {
-            self.dialler.push_action(DialAction::Ring(Candidate {
-                key: Some(*key),
-                addresses: known.addresses(),
-            }));
+        let members = self.manager.book.nodes().filter(|(key, _)| is_member(key));
+        let members: Vec<Candidate> = members
+            .map(|(key, known)| Candidate { key: Some(*key), addresses: known.addresses() })
+            .collect();
+        for member in members {
+            self.manager.push_output(Output::Ring(member));
         }
     }
 

@@ -56,6 +56,9 @@ tagged! {
 }
 
 impl SourceReport {
+    /// Attempts to deliver a report (choice: the peer may be busy).
+    pub(crate) const ATTEMPTS: usize = 3;
+
     pub(crate) fn encode(self) -> Vec<u8> {
         codec::encode(&RawRequest::Report(self))
     }

@@ -6,7 +6,7 @@ use super::{
     policy::LocalPageRole,
     referrals::RecentReader,
     report::{NO_DISTANCE, Referral, SourceReport, SourceStatus},
-    state::{DialAction, ReferralRequest},
+    state::ReferralRequest,
 };
 use crate::{
     beacon::Beacon,
@@ -15,7 +15,7 @@ use crate::{
     limits::*,
     page::entry::Rdata,
     sync::{
-        How, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath,
+        How, Output, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath,
         peer_manager::ConnectedPeer,
     },
     util::backoff::Backoff,
@@ -24,16 +24,13 @@ use crate::{
 impl SyncEngine {
     /// Reports to each peer whose last report is outdated. `common` has the pages of each peer.
     pub(super) fn send_reports(&mut self, common: &BTreeMap<PublicKey, Vec<Id>>) {
-        if self.dialler.calls.is_none() {
-            return;
-        }
         self.plan_referral_requests();
 
         let keys: Vec<PublicKey> = self.manager.peers.keys().copied().collect();
         for key in keys {
             if let Some(report) = self.due_report(&key, common.get(&key).map_or(&[], Vec::as_slice))
             {
-                self.dialler.push_action(DialAction::Report(key, report.encode()));
+                self.manager.push_output(Output::Report { peer: key, report: report.encode() });
             }
         }
     }

@@ -2,12 +2,12 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    mem::{replace, take},
+    mem::replace,
 };
 
 use super::{
     policy::{LocalPageRole, PeerDemand, SourcePeer, SourceSummary, choose_sources_to_keep},
-    state::{DialAction, NetworkFacts},
+    state::NetworkFacts,
 };
 use crate::{
     beacon::scope::is_global,
@@ -23,15 +23,6 @@ use crate::{
 };
 
 impl SyncEngine {
-    /// Promises that the driver carries out [`SyncEngine::take_dial_actions`].
-    pub(crate) fn enable_dial_actions(&mut self) {
-        self.dialler.calls.get_or_insert_default();
-    }
-
-    pub(crate) fn take_dial_actions(&mut self) -> Vec<DialAction> {
-        self.dialler.calls.as_mut().map_or_default(take)
-    }
-
     /// Takes what the driver sees of the network.
     pub(crate) fn set_network_facts(&mut self, facts: NetworkFacts) {
         let now = self.manager.now.tick();
@@ -189,8 +180,7 @@ impl SyncEngine {
 
         for (key, peer) in &self.manager.peers {
             let ties = &peer.ties;
-            let lacks_report =
-                self.dialler.calls.is_some() && peer.outbound && ties.received.is_none();
+            let lacks_report = peer.outbound && ties.received.is_none();
             let is_undecided = lacks_report
                 && !self
                     .dialler

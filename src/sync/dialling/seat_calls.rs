@@ -9,17 +9,16 @@ use std::{
     time::Duration,
 };
 
-use super::{policy::LocalPageRole, state::DialAction, turnover::pick_lowest_ranked};
+use super::{policy::LocalPageRole, turnover::pick_lowest_ranked};
 use crate::{
     beacon::{Beacon, find_host_names, find_web_addresses},
     id::Id,
     key::PublicKey,
     limits::*,
     sync::{
-        How, Pace, Replica,
+        How, Output, Pace, Replica,
         book::{Known, WebAddressSource},
         engine::SyncEngine,
-        light::light_store,
         message::Request,
         named_nodes::NamedBy,
         peer_manager::ConnectedPeer,
@@ -135,7 +134,7 @@ impl SyncEngine {
             if node == self.manager.me || self.manager.peers.contains_key(&node) {
                 continue;
             }
-            self.dialler.push_action(DialAction::Resolve(name, port));
+            self.manager.push_output(Output::Resolve { name, port });
 
             // The network or the resolver may not be up yet.
             if page.supply.sources == 0 {
@@ -150,7 +149,7 @@ impl SyncEngine {
         let trusted = self.dialler.facts.trusted.iter().filter_map(|id| self.pages.get(id));
         let mut names = trusted.flat_map(|page| &page.seat_calls.host_names);
         if let Some((_, name, port)) = names.find(|(node, ..)| node == key).cloned() {
-            self.dialler.push_action(DialAction::Resolve(name, port));
+            self.manager.push_output(Output::Resolve { name, port });
         }
     }
 
@@ -303,7 +302,7 @@ impl SyncEngine {
             known.chain(named).filter(|key| seating.names(key)).collect_tree();
 
         // A light copy knows no seats, but referrals name hosts, and its seal names the signers.
-        let copy = light_store(&self.manager, replica).and_then(|store| store.light_copy(id));
+        let copy = replica.light_store().and_then(|store| store.light_copy(id));
         hosts.extend(copy.iter().flat_map(|copy| copy.seal.signing_nodes()));
         hosts.extend(calls.hosts.iter().map(Beacon::key));
 

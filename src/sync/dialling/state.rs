@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
-    net::{IpAddr, SocketAddr},
+    net::SocketAddr,
     time::Duration,
 };
 
@@ -12,26 +12,9 @@ use crate::{
     id::Id,
     key::PublicKey,
     limits::*,
-    page::name::Name,
-    sync::book::{Candidate, WebAddressSource},
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
-
-/// An action for the driver, beside the released [`Output`](crate::sync::Output).
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum DialAction {
-    /// Meet a node through its doorbell (D8).
-    Ring(Candidate),
-    /// Open a stream (N17). A follower comes with the IP address at which it was seen.
-    Stream(WebAddress, WebAddressSource, Option<IpAddr>),
-    /// Try to replace the relay or the stream of a peer by UDP.
-    Upgrade(PublicKey, Vec<SocketAddr>),
-    /// Find the addresses of a host name in a page (D6).
-    Resolve(Name, u16),
-    /// Send an encoded report.
-    Report(PublicKey, Vec<u8>),
-}
 
 /// What only the driver can see.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -52,11 +35,16 @@ pub(crate) struct NetworkFacts {
     pub web_address: Option<WebAddress>,
 }
 
+impl NetworkFacts {
+    /// The interval at which the driver observes the network while there are peers (choice).
+    pub(crate) const INTERVAL: Duration = Duration::from_secs(3);
+    /// The bytes between two observations that show a transfer (choice: more than a handshake or a change takes).
+    pub(crate) const BUSY_BYTES: u64 = 24 * 1024;
+}
+
 pub(crate) struct DiallerState {
     pub(super) demand: PeerDemand,
     pub(super) facts: NetworkFacts,
-    /// `None` with a driver that knows only the released outputs.
-    pub(super) calls: Option<Vec<DialAction>>,
     /// When the sources of all pages are assessed next.
     pub review_at: Tick,
     /// Connection attempts, by their first address, with their timeouts.
@@ -95,7 +83,7 @@ pub(crate) struct PeerLinkState {
     /// The pause that this node asks for, if the peer only visits it.
     pub(super) visitor_pause: Option<Duration>,
     pub(super) busy_at: Option<Tick>,
-    /// The peer's newest status, and its number. Nodes before 0.7 send none.
+    /// The peer's newest status, and its number.
     pub(super) received: Option<SourceStatus>,
     pub(super) received_sequence: u64,
     pub(super) sent: Option<SourceStatus>,
@@ -143,7 +131,6 @@ impl DiallerState {
         DiallerState {
             demand: PeerDemand::default(),
             facts: NetworkFacts::default(),
-            calls: None,
             review_at: Tick::START,
             connecting: BTreeMap::new(),
             connect_at: Tick::START,
@@ -159,12 +146,6 @@ impl DiallerState {
             is_crowded: false,
             visits: VecDeque::new(),
             recent_readers: RecentReaders::default(),
-        }
-    }
-
-    pub(super) fn push_action(&mut self, call: DialAction) {
-        if let Some(calls) = &mut self.calls {
-            calls.push(call);
         }
     }
 

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::{policy::LocalPageRole, state::DialAction};
+use super::policy::LocalPageRole;
 use crate::{
     beacon::{scope::is_global, web_address::WebAddress},
     id::Id,
     key::PublicKey,
     limits::*,
     sync::{
-        How,
+        How, Output,
         book::{WebAddressBook, WebAddressEntry, WebAddressSource},
         engine::SyncEngine,
         introduction::ConnectionPath,
@@ -26,7 +26,7 @@ impl SyncEngine {
         &mut self.manager.book.web
     }
 
-    /// Takes the result of a [`DialAction::Stream`], or of the user's own call.
+    /// Takes the result of an [`Output::Stream`], or of the user's own call.
     pub(crate) fn on_stream_result(
         &mut self,
         address: &WebAddress,
@@ -66,11 +66,12 @@ impl SyncEngine {
                 if entry.source == WebAddressSource::User { since } else { since + WEB_DIAL_AFTER };
             if self.dialler.check_due_or_schedule(earliest.max(entry.retry_at()), now) {
                 entry.is_dialled = true;
-                self.dialler.push_action(DialAction::Stream(
-                    entry.address.clone(),
-                    entry.source,
-                    entry.verified_ip,
-                ));
+                let stream = Output::Stream {
+                    address: entry.address.clone(),
+                    source: entry.source,
+                    ip: entry.verified_ip,
+                };
+                self.manager.push_output(stream);
             }
         }
     }

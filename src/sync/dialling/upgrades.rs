@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 
-use super::state::{DialAction, UpgradeRetry};
+use super::state::UpgradeRetry;
 use crate::{
     beacon::Beacon,
     key::PublicKey,
     limits::{RELAY_DIRECT_RETRY_FIRST, RELAY_DIRECT_RETRY_MAX},
-    sync::{book::Known, engine::SyncEngine, introduction::ConnectionPath},
+    sync::{Output, book::Known, engine::SyncEngine, introduction::ConnectionPath},
     util::{backoff::Backoff, collect::CollectTree as _},
 };
 
@@ -53,7 +53,7 @@ impl SyncEngine {
             *retry = UpgradeRetry { addresses, tried_at: now, attempts: attempts + 1 };
             self.dialler.review_at =
                 self.dialler.review_at.min(now + backoff.nth_delay(attempts + 1));
-            self.dialler.push_action(DialAction::Upgrade(key, targets));
+            self.manager.push_output(Output::Upgrade { peer: key, addresses: targets });
         }
     }
 

@@ -10,13 +10,14 @@ use crate::{
         compact::{GenericProof, ProofHead},
     },
     id::Id,
-    limits::{CHAIN_PROOF_BYTES_MAX, LADDER_RUNGS_MAX},
+    limits::{CHAIN_PROOF_BYTES_MAX, LADDER_RUNGS_MAX, REQUEST_BYTES_MAX},
     page::{
         codec::{self, CodecRefusal, tagged},
         entry::Rdata,
         excerpt_parts::MissingSubtree,
         trie::Path,
     },
+    sync::message::{CertificatesRequest, Request},
 };
 
 /// The parts in one request (choice: with the longest paths, it still fits the limit of a request).
@@ -93,6 +94,19 @@ impl HeadsResponse {
             return Err(too_long());
         }
         decode_proofs(&items).map(HeadsResponse::Whole)
+    }
+}
+
+/// Decodes a request of the engine. A request for heads stands for [`Request::Chain`], and a small ladder has the same response to both.
+///
+/// `None` for a request for parts, and for a malformed request.
+pub(crate) fn decode_underlying_request(bytes: &[u8]) -> Option<Request> {
+    match codec::decode(bytes, REQUEST_BYTES_MAX) {
+        Ok(LadderRequest::Heads(HeadsRequest { page, above, .. })) => {
+            Some(Request::Chain(CertificatesRequest { page, height: above }))
+        }
+        Ok(LadderRequest::Parts(_)) => None,
+        Err(_) => Request::decode(bytes).ok(),
     }
 }
 

@@ -6,7 +6,6 @@ use crate::{
     sync::{
         LocalPage, Pace, Replica,
         ladder::{LadderOutcome, decode_proofs, local_seat_excerpts},
-        light::light_store,
         message::{CertificatesRequest, Request},
         peer_manager::{PeerManager, RequestEncoding},
     },
@@ -24,7 +23,7 @@ impl PageSync {
             self.ladder.drop_retained_excerpts();
         }
 
-        let store = light_store(manager, replica).filter(|_| held.is_none());
+        let store = replica.light_store().filter(|_| held.is_none());
         let copy = store.and_then(|store| store.light_copy(&self.context.id));
         self.context.ladder.foot = copy.as_ref().map(|copy| copy.seal.proof_base_height());
 
@@ -89,7 +88,7 @@ impl PageSync {
         let page = &mut self.context;
 
         if self.light.take_pending_request(&peer, &Request::Chain(above))
-            && let Some(store) = light_store(manager, replica)
+            && let Some(store) = replica.light_store()
         {
             return self.light.on_chain(&peer, above, proofs, page, manager, store);
         }

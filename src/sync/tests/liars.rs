@@ -328,9 +328,6 @@ fn a_false_part_is_fetched_from_another_peer() {
     };
 
     for (lie, word) in [(false_part, "a part of"), (cut_part, "invalid certificate proof")] {
-        check_with(70, true, word, |town| {
-            town.houses[1].ladder_lie = lie;
-            town.houses[3].sync.enable_ladder_parts();
-        });
+        check_with(70, true, word, |town| town.houses[1].ladder_lie = lie);
     }
 }

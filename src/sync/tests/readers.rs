@@ -20,8 +20,7 @@ use crate::{
     limits::*,
     page::{entry::Rdata, name::Name},
     sync::{
-        DialAction, How, Input, NetworkFacts, Output, Replica, SourceReport, WebAddressSource,
-        answer,
+        How, Input, NetworkFacts, Output, Replica, SourceReport, WebAddressSource, answer,
         dialling::Referral,
         introduction::STREAM_PORT,
         message::{Follow, Notice, Standing},
@@ -29,18 +28,16 @@ use crate::{
 };
 
 impl Lone {
-    fn driven() -> Lone {
-        let mut lone = Lone::new();
-        lone.house.sync.enable_dial_actions();
-        lone
-    }
-
-    /// Lets time pass. Returns the calls since the last time.
-    fn wait(&mut self, span: u64) -> Vec<DialAction> {
+    /// Lets time pass. Returns the outputs of the timers.
+    fn wait(&mut self, span: u64) -> Vec<Output> {
         let end = self.ticks + span;
-        self.until(span, |_| None::<()>);
+        let mut outputs = Vec::new();
+        while let Some(at) = self.house.sync.wake_at().filter(|at| *at <= end) {
+            self.ticks = self.ticks.max(at);
+            outputs.extend(self.input(Input::Wake));
+        }
         self.ticks = end;
-        self.house.sync.take_dial_actions()
+        outputs
     }
 
     /// Lets a second pass, in which the peers respond with this node's first page. Returns the called nodes.
@@ -82,7 +79,7 @@ impl Lone {
 
 /// A node that reads a linked page, and is connected with the first of its two hosts.
 fn guest() -> (Lone, [Beacon; 2]) {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     let hosts = [remote(0), remote(1)];
     let page = lone.page();
     lone.seat(0, &hosts[0]);
@@ -128,7 +125,7 @@ fn a_queried_page_is_checked_at_another_host() {
 #[test]
 fn a_reader_leaves_the_host_that_is_behind() {
     for stuck in [0, 1] {
-        let mut lone = Lone::driven();
+        let mut lone = Lone::new();
         let id = lone.page();
         let hosts = [remote(0), remote(1)];
         let old = Standing::of(&lone.house.shelf.held(&id).unwrap());
@@ -163,7 +160,7 @@ fn a_reader_leaves_the_host_that_is_behind() {
 /// D6 accepts: a host whose address in dynamic DNS has changed, without a wait for the next reading of the page.
 #[test]
 fn a_host_name_is_resolved_for_each_call() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     let host = remote(0);
     let id = lone.page();
     let mut presence = Presence::new(person(0).public().raw(), 1);
@@ -178,7 +175,7 @@ fn a_host_name_is_resolved_for_each_call() {
     lone.wait(2 * MINUTE);
 
     lone.input(Input::Left { peer: host.key() });
-    let resolution = DialAction::Resolve(Name::parse("home.example").unwrap(), 31415);
+    let resolution = Output::Resolve { name: Name::parse("home.example").unwrap(), port: 31415 };
     assert!(lone.wait(10_000).contains(&resolution));
 }
 
@@ -186,7 +183,7 @@ fn a_host_name_is_resolved_for_each_call() {
 /// N19 refuses: further strangers for that club.
 #[test]
 fn a_club_adds_only_its_own_connections() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
 
     // The page with the lower id is the page that the node reads.
     let club: Governance = (4..).map(page).find(|club| club.page().id() > lone.page()).unwrap();
@@ -214,9 +211,9 @@ fn a_club_adds_only_its_own_connections() {
     assert_eq!(lone.house.sync.slow_keepalive_peers(), readers.iter().map(Beacon::key).collect());
 }
 
-fn streams(calls: Vec<DialAction>) -> Vec<WebAddress> {
+fn streams(calls: Vec<Output>) -> Vec<WebAddress> {
     let address =
-        |call| if let DialAction::Stream(address, ..) = call { Some(address) } else { None };
+        |call| if let Output::Stream { address, .. } = call { Some(address) } else { None };
     calls.into_iter().filter_map(address).collect()
 }
 
@@ -228,7 +225,7 @@ fn web(n: usize) -> WebAddress {
 /// N19 refuses: further hosts and readers, and any meeting, introduction or relay for a stranger.
 #[test]
 fn a_reader_keeps_a_host_and_three_readers() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     let nodes: Vec<Beacon> = (0..8).map(remote).collect();
     for (n, node) in nodes.iter().enumerate() {
         if n < 2 {
@@ -249,7 +246,7 @@ fn a_reader_keeps_a_host_and_three_readers() {
     let stranger = remote(99);
     lone.house.sync.on_dht_announcement(&page, stranger.addresses()[0]);
     assert!(!lone.house.sync.may_dial_indirectly(Some(&stranger.key()), stranger.addresses()));
-    assert_eq!(lone.house.sync.take_dial_actions(), []);
+    assert!(!lone.house.sync.has_outputs());
     assert_eq!(lone.until(40 * MINUTE, called), None);
     assert_eq!(
         lone.until(40 * MINUTE, called),
@@ -261,7 +258,7 @@ fn a_reader_keeps_a_host_and_three_readers() {
 /// N19 refuses: to rest among readers that have only each other.
 #[test]
 fn one_source_has_to_be_nearer_to_a_host() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     (0..4).for_each(|n| lone.source(&remote(n), HOST_DISTANCE_MAX));
     lone.wait(MINUTE);
     assert!(!lone.house.sync.is_passive_reader() && lone.house.sync.seeks_hosts(&lone.page()));
@@ -274,7 +271,7 @@ fn one_source_has_to_be_nearer_to_a_host() {
 
 #[test]
 fn a_member_leaves_no_peer_and_relaxes_no_member() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     lone.seat(0, &beacon(0));
     lone.seat(1, &remote(0));
     (0..6).for_each(|n| lone.source(&remote(n), 1));
@@ -286,7 +283,7 @@ fn a_member_leaves_no_peer_and_relaxes_no_member() {
 /// N19 accepts: the referral and the pause of a full host.
 #[test]
 fn a_full_host_names_other_nodes_and_a_pause() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     let host = remote(2000);
     lone.seat(0, &host);
     (0..4).for_each(|n| lone.source(&remote(n), 1));
@@ -316,7 +313,7 @@ fn a_full_host_names_other_nodes_and_a_pause() {
 /// N19 refuses: a forged beacon in a referral, and a report beyond its limits.
 #[test]
 fn bad_reports_are_refused() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     let liar = remote(0);
     let forged =
         Referral { page: lone.page(), hosts: Vec::new(), readers: vec![Rdata([0; 99].into())] };
@@ -339,7 +336,7 @@ fn bad_reports_are_refused() {
 /// N17 refuses: a stranger's address in that case.
 #[test]
 fn a_page_dials_whatever_other_peers_there_are() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     lone.connect(&remote(0), true);
     lone.house.sync.web_addresses_mut().add(web(9), WebAddressSource::Stranger);
     (0..3).for_each(|n| lone.house.sync.web_addresses_mut().add(web(n), WebAddressSource::Club));
@@ -361,10 +358,10 @@ fn a_page_dials_whatever_other_peers_there_are() {
 /// N11 accepts: a direct attempt soon after an address has changed, and otherwise about one an hour.
 #[test]
 fn direct_attempts_back_off_until_a_new_address() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     lone.join(1, ([192, 0, 2, 1], 0).into(), true);
     let attempts = |lone: &mut Lone, span| {
-        lone.wait(span).iter().filter(|call| matches!(call, DialAction::Upgrade(..))).count()
+        lone.wait(span).iter().filter(|call| matches!(call, Output::Upgrade { .. })).count()
     };
 
     assert_eq!(attempts(&mut lone, 200_000), 4);
@@ -376,7 +373,7 @@ fn direct_attempts_back_off_until_a_new_address() {
 
 #[test]
 fn a_recommended_inbound_peer_is_not_replaced() {
-    let mut lone = Lone::driven();
+    let mut lone = Lone::new();
     let host = remote(2000);
     lone.seat(0, &host);
     lone.source(&host, 0);

@@ -18,8 +18,8 @@ use crate::{
     key::SecretKey,
     page::codec,
     sync::{
-        SyncEngine,
-        ladder::{self, LadderRequest},
+        SourceReport, SyncEngine,
+        ladder::{LadderRequest, decode_underlying_request},
         page_rate::wire_bytes_with_overhead,
     },
 };
@@ -69,6 +69,7 @@ pub(crate) struct Town {
 enum Delivery {
     Input(usize, Input),
     Request { from: usize, to: usize, ask: AskId, request: Vec<u8>, until: u64 },
+    Report { from: usize, to: usize, report: SourceReport },
     Joined(usize, usize),
 }
 
@@ -177,12 +178,16 @@ impl Town {
         (1..self.houses.len()).for_each(|b| self.join(b - 1, b));
     }
 
+    /// The time by the clocks of a house.
+    fn now(&self, at: usize) -> Moment {
+        let unix = self.unix().saturating_add_signed(self.houses[at].clock_off);
+        Moment { unix, ticks: self.ticks }
+    }
+
     /// Passes an input to a house.
     pub(crate) fn input(&mut self, at: usize, input: Input) {
-        let unix = self.unix();
-        let ticks = self.ticks;
+        let now = self.now(at);
         let house = &mut self.houses[at];
-        let now = Moment { unix: unix.saturating_add_signed(house.clock_off), ticks };
         *house.shelf.now.borrow_mut() = now.unix;
         let outputs = house.sync.handle(now, input, &house.shelf);
         outputs.into_iter().for_each(|output| self.output(at, output));
@@ -228,6 +233,16 @@ impl Town {
                     }
                 }
             }
+            Output::Report { peer, report } => {
+                let to = self.who(&peer);
+                let report = SourceReport::decode(&report).unwrap();
+                self.post(40, Delivery::Report { from: at, to, report });
+            }
+            // A town has no doorbells, relays, streams or host names.
+            Output::Ring(_)
+            | Output::Stream { .. }
+            | Output::Upgrade { .. }
+            | Output::Resolve { .. } => {}
             Output::Close { peer, why } => {
                 let other = self.who(&peer);
                 self.houses[at].closed.push((other, why));
@@ -241,6 +256,15 @@ impl Town {
     fn deliver(&mut self, delivery: Delivery) {
         match delivery {
             Delivery::Joined(a, b) => self.join(a, b),
+            Delivery::Report { from, to, report } => {
+                if self.is_linked(from, to) {
+                    let now = self.now(to);
+                    let sender = self.houses[from].key.public();
+                    self.houses[to].sync.set_now(now);
+                    self.houses[to].sync.on_report(&sender, report);
+                    self.input(to, Input::Wake);
+                }
+            }
             Delivery::Input(at, input) => {
                 if let Input::Told { peer, .. } = &input {
                     let from = self.who(peer);
@@ -256,15 +280,17 @@ impl Town {
                 }
                 let asker = self.houses[from].key.public();
                 let house = &self.houses[to];
-                if let Ok(read) = codec::decode(&request, request.len()) {
-                    let response = ladder::respond(&request, &house.shelf).unwrap();
-                    let answer = Ok((house.ladder_lie)(&read, response));
-                    return self.post(40, Delivery::Input(from, Input::Answered { ask, answer }));
-                }
-
                 let given = answer(&asker, address(from), &request, &house.shelf, &house.handed);
-                let read = Request::decode(&request).unwrap();
-                let mut given = Some(given.expect("the request has an answer"));
+                let mut given = given.expect("the request has an answer");
+                if let Ok(read) = codec::decode(&request, request.len()) {
+                    given = (house.ladder_lie)(&read, given);
+                }
+                let Some(read) = decode_underlying_request(&request) else {
+                    let answer = Ok(given);
+                    return self.post(40, Delivery::Input(from, Input::Answered { ask, answer }));
+                };
+
+                let mut given = Some(given);
                 if let Some(lie) = &house.lie {
                     given = lie(&read, given.unwrap());
                 }

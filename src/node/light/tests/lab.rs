@@ -19,7 +19,6 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::LIGHT_COPY_THRESHOLD_BYTES,
     node::{Node, env::Environment, log::replay::PageLog},
     page::{
         Page, RawPage,
@@ -118,9 +117,7 @@ fn open(disk: &FakeDisk, number: u8, clock: &Arc<AtomicU64>) -> Arc<Node> {
 }
 
 fn engine(node: &Node) -> SyncEngine {
-    let mut engine = SyncEngine::new(node.key(), 1, None);
-    engine.enable_light_copies(LIGHT_COPY_THRESHOLD_BYTES);
-    engine
+    SyncEngine::new(node.key(), 1, None)
 }
 
 impl Lab {
@@ -167,13 +164,15 @@ impl Lab {
         lab
     }
 
-    /// The same, but a query has brought the page, and every page counts as too large to be whole.
+    /// The same, but a query has brought the page, and the user has not chosen its copy.
     pub(crate) fn with_unchosen_light_copy(records: Vec<Record>) -> Lab {
         let mut lab = Lab::new(1, records);
-        lab.engine.enable_light_copies(0);
         lab.host(0, 1);
+        // The choice stands in for a size that would take long to build.
+        lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
         lab.connect(0);
         lab.want(Want::Resolve);
+        lab.node.set_light_choice(&lab.page, None).unwrap();
         assert!(lab.node.has_light_copy(&lab.page));
         lab
     }
@@ -289,7 +288,8 @@ impl Lab {
             Output::Ask { ask, peer, request: bytes, .. } => {
                 let peer = self.peers.iter().position(|node| node.key() == peer).unwrap();
                 let from = SocketAddr::from(([10, 9, 0, 1], 1));
-                let request = Request::decode(&bytes).unwrap();
+                let request =
+                    sync::decode_underlying_request(&bytes).expect("the ladders are small");
                 if self.has_small_pages
                     && let Some(page) = self.engine.small_page_for_request(ask, &*self.node)
                 {
@@ -339,7 +339,13 @@ impl Lab {
                 self.closed.push(peer);
                 None
             }
-            Output::Tell { .. } => None,
+            // The peers have no engines, and only respond.
+            Output::Tell { .. }
+            | Output::Report { .. }
+            | Output::Ring(_)
+            | Output::Stream { .. }
+            | Output::Upgrade { .. }
+            | Output::Resolve { .. } => None,
         }
     }
 

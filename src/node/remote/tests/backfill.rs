@@ -25,7 +25,6 @@ pub(super) fn source_of(home: &Home) -> impl FnMut(Vec<u8>, usize) -> Option<Vec
     let founding = |page: &Id, position| read_genesis_entries(&home.node, page, position);
     move |request, bytes_max| {
         proofs::respond(&key(99).public(), &request, &*home.node, &founding)
-            .or_else(|| crate::sync::respond_to_ladder(&request, &*home.node))
             .or_else(|| released_source_of(home)(request, bytes_max))
     }
 }

@@ -9,7 +9,10 @@ use super::{Home, Id};
 use crate::{
     key::PublicKey,
     page::name::Name,
-    sync::{Event, Input, Moment, Output, SyncEngine, Want, answer, message::Request},
+    sync::{
+        Event, Input, Moment, Output, SourceReport, SyncEngine, Want, answer,
+        decode_underlying_request, message::Request,
+    },
 };
 
 pub(crate) struct Member {
@@ -120,9 +123,13 @@ impl TestNetwork {
             Output::Ask { ask, peer, request, .. } => {
                 let member = &self.members[self.who(&peer)];
                 let handed = member.sync.handed();
-                let mut asked = Request::decode(&request).unwrap();
+                let mut asked = decode_underlying_request(&request).expect("the ladders are small");
                 (self.members[at].asks)(&mut asked);
-                let given = answer(&me, address(at), &asked.encode(), &*member.home.node, &handed);
+                let sent = match asked {
+                    Request::Chain(_) => request.clone(),
+                    _ => asked.encode(),
+                };
+                let given = answer(&me, address(at), &sent, &*member.home.node, &handed);
                 let mut given = given.expect("what is asked can be answered");
                 (member.answers)(&asked, &mut given);
                 self.members[at].bytes += request.len() + given.len();
@@ -137,6 +144,16 @@ impl TestNetwork {
                 let why = "unreachable".to_owned();
                 self.queue.push_back((at, Input::ConnectFailed { key, addresses, why }));
             }
+            Output::Report { peer, report } => {
+                let to = self.who(&peer);
+                let member = &mut self.members[to];
+                member.sync.set_now(Moment { unix: member.home.node.now(), ticks: self.ticks });
+                member.sync.on_report(&me, SourceReport::decode(&report).unwrap());
+            }
+            Output::Ring(_)
+            | Output::Stream { .. }
+            | Output::Upgrade { .. }
+            | Output::Resolve { .. } => {}
             Output::Close { peer, .. } => {
                 let other = self.who(&peer);
                 self.links.remove(&(at.min(other), at.max(other)));
