@@ -98,12 +98,12 @@ pub(crate) use dialling::{NetworkFacts, SourceReport};
 pub use engine::SyncEngine;
 pub(crate) use failure_log::FLOW_TARGET;
 pub(crate) use ladder::{
-    HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, PARTS_BYTES, decode_proofs,
-    decode_underlying_request, local_seat_excerpts,
+    HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, PARTS_BYTES, decode_underlying_request,
+    local_seat_excerpts,
 };
 pub(crate) use link_hosts::{HostlessPage, LinkedPageHosts, SealSigners};
 pub(crate) use masking::Direction;
-pub(crate) use page_lookup::LookupTerms;
+pub use page_lookup::LookupTerms;
 pub(crate) use peer_state::is_seal_due;
 pub use reconcile::{open_set, open_set_with};
 pub(crate) use response_meter::ResponseProgress;
@@ -111,8 +111,7 @@ pub use serve::{Handed, answer};
 #[cfg(test)]
 pub(crate) use small_page::SmallPage;
 pub(crate) use small_page::{
-    RESPONSE_BYTES_MAX as SMALL_PAGE_RESPONSE_BYTES_MAX, encode_request as small_page_request,
-    respond as small_page_response,
+    RESPONSE_BYTES_MAX as SMALL_PAGE_RESPONSE_BYTES_MAX, respond as small_page_response,
 };
 pub(crate) use stall::Stall;
 
@@ -171,7 +170,7 @@ pub enum Input {
     /// A local statement or seal has changed a page, or a page was added or removed. Peers have to be notified.
     Changed { page: Id },
     /// A page is wanted that is not held (N2). The search ends with the page, a failure, or [`Input::Unwant`].
-    Want { page: Id, name: Name, beacons: Vec<Beacon>, why: Want },
+    Want { page: Id, terms: LookupTerms, beacons: Vec<Beacon> },
     /// A page is not wanted any more. A held page stays.
     Unwant { page: Id },
     /// The operator chose how to follow a page (N8).
@@ -200,17 +199,6 @@ pub enum AskFailed {
     Oversize,
     #[error("it does not understand the request")]
     NotUnderstood,
-}
-
-/// Why a page is wanted (N2).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Want {
-    /// A DNS query needs a name in it.
-    Resolve,
-    /// A held page links to it, and its subpages are followed (U1).
-    Link,
-    /// The operator joined it.
-    Anchor,
 }
 
 /// How a page is followed (N8).

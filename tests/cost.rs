@@ -22,7 +22,7 @@ use djdns::{
     node::env::Environment,
     page::name::Name,
     store::{disk::RealDisk, fake::FakeDisk},
-    sync::{self, Input, Moment, Output, SyncEngine, Want},
+    sync::{self, Input, LookupTerms, Moment, Output, SyncEngine},
 };
 use support::{
     daemon::{Home, program},
@@ -103,7 +103,8 @@ impl Pair {
             (n, Input::Joined { peer, address, outbound: n == 1 })
         };
         let name = Name::parse("bench").unwrap();
-        let want = Input::Want { page, name, beacons: Vec::new(), why: Want::Anchor };
+        let want =
+            Input::Want { page, terms: LookupTerms::for_chosen_page(name), beacons: Vec::new() };
         let inputs = [joined(0), joined(1), (1, want)];
         let mut pair = Pair { nodes, engines, page };
         pair.sync(inputs);

@@ -517,7 +517,7 @@ impl PeersContext {
         }
     }
 
-    /// A keeper before 0.7 names a page, and counts every file of the response as a copy. So it is not told of caches.
+    /// Which of these files this node has whole, also in its cache.
     fn build_inventory_response(&self, files: &InventoryOf) -> Inventory {
         let offer = Features::content_offer(&self.node, &files.page);
         let stored = self.node.content().map_or_default(ContentStore::claims_for_peers);
@@ -525,7 +525,7 @@ impl PeersContext {
         let (heads, _) = files.roots.0.as_chunks::<8>();
         let mut held = Pieces::none(heads.len() as u32);
         for (position, head) in (0..).zip(heads) {
-            if stored.get(head).is_some_and(|claim| claim.is_promise() || files.page == Id::ZERO) {
+            if stored.contains_key(head) {
                 held.insert(position);
             }
         }

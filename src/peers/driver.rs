@@ -367,8 +367,7 @@ impl PeersContext {
                     bytes: request,
                     answer_bytes_max,
                     patience,
-                    small_page: engine.small_page_for_request(ask, &*self.node),
-                    with_proof: engine.proof_request_for(ask, &*self.node),
+                    small_page: engine.small_page_request(ask, &*self.node),
                 };
                 self.runtime.clone().spawn(async move { request.run(&self, &network).await });
             }

@@ -7,28 +7,25 @@ use tokio::{sync::oneshot, time::sleep};
 use super::{PeersContext, ability::RequestFamily, queue::EngineJob};
 use crate::{
     clock,
-    id::Id,
     key::PublicKey,
     limits::{ASK_PATIENCE, REQUEST_PROGRESS_INTERVAL},
     network::{AskError, Network, ProgressCallback},
     sync::{
         AskFailed, AskId, Input, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX,
-        small_page_request,
+        request_kind::RequestKind,
     },
     util::mutex::lock,
 };
 
-/// An [`Output::Ask`](crate::sync::Output::Ask), with the newer requests that are tried in its place.
+/// An [`Output::Ask`](crate::sync::Output::Ask), with the request that is tried first.
 pub(super) struct EngineRequest {
     pub ask: AskId,
     pub peer: PublicKey,
     pub bytes: Vec<u8>,
     pub answer_bytes_max: usize,
     pub patience: Duration,
-    /// The page that is requested whole, in place of its genesis (N16).
-    pub small_page: Option<Id>,
-    /// The request whose ladder passes through the known seal (T9).
-    pub with_proof: Option<Vec<u8>>,
+    /// The request for the whole page, in place of its genesis (N16).
+    pub small_page: Option<Vec<u8>>,
 }
 
 impl EngineRequest {
@@ -57,29 +54,14 @@ impl EngineRequest {
             return job;
         }
 
-        let EngineRequest { ask, peer, bytes, answer_bytes_max, patience, with_proof, .. } = self;
+        let EngineRequest { ask, peer, bytes, answer_bytes_max, patience, .. } = self;
         let tag = bytes.get(1).copied();
         let sent = bytes.len();
         let asked = clock::ticks();
 
-        let answer = if let Some(first) = with_proof
-            && let Some(response) = shared
-                .request_if_supported_with_progress(
-                    &peer,
-                    RequestFamily::Proofs,
-                    first,
-                    answer_bytes_max,
-                    patience,
-                    on_progress,
-                )
-                .await
-        {
-            Ok(response)
-        } else {
-            network
-                .request_with_progress(&peer, bytes, answer_bytes_max, patience, on_progress)
-                .await
-        };
+        let answer = network
+            .request_with_progress(&peer, bytes, answer_bytes_max, patience, on_progress)
+            .await;
         if let Ok(response) = &answer {
             // benches/light.py counts round trips by this line.
             let received = response.len();
@@ -96,11 +78,15 @@ impl EngineRequest {
         shared: &PeersContext,
         on_progress: ProgressCallback<'_>,
     ) -> Option<EngineJob> {
-        let page = self.small_page?;
+        let request = self.small_page.take()?;
         let peer = self.peer;
-        let send = |family, request| {
-            let bytes_max = SMALL_PAGE_RESPONSE_BYTES_MAX;
-            shared.request_if_supported_with_progress(
+        let family = match RequestKind::from_request(&request)? {
+            RequestKind::Proofs => RequestFamily::Proofs,
+            _ => RequestFamily::SmallPages,
+        };
+        let bytes_max = SMALL_PAGE_RESPONSE_BYTES_MAX;
+        let response = shared
+            .request_if_supported_with_progress(
                 &peer,
                 family,
                 request,
@@ -108,17 +94,9 @@ impl EngineRequest {
                 ASK_PATIENCE,
                 on_progress,
             )
-        };
+            .await?;
 
-        let response = if let Some(request) = self.with_proof.take()
-            && let Some(response) = send(RequestFamily::Proofs, request).await
-        {
-            response
-        } else {
-            send(RequestFamily::SmallPages, small_page_request(page)).await?
-        };
-
-        tracing::debug!(%peer, page = %page.short(), bytes = response.len(), "received a page in one response");
+        tracing::debug!(%peer, bytes = response.len(), "received a page in one response");
         (!response.is_empty()).then_some(EngineJob::SmallPage(self.ask, response))
     }
 }

@@ -18,8 +18,7 @@ use crate::{
     store::files,
     sync::{
         HeadsOutcome, HeadsRequest, HostlessPage, LadderFetch, LadderRequest, PARTS_BYTES,
-        SealSigners, decode_proofs,
-        message::{CertificatesRequest, Request},
+        SealSigners, message::Request,
     },
 };
 
@@ -99,11 +98,7 @@ impl PeersContext {
         };
 
         let heads = HeadsRequest { page, above: 0, through: Vec::new(), has_seats: false };
-        let Some(response) = ask(LadderRequest::Heads(heads).encode()).await else {
-            let chain = Request::Chain(CertificatesRequest { page, height: 0 });
-            let items = self.request_items(peer, chain).await?;
-            return spawn_blocking(move || decode_proofs(&items).ok()).await.ok()?;
-        };
+        let response = ask(LadderRequest::Heads(heads).encode()).await?;
 
         let begun = spawn_blocking(move || LadderFetch::begin(page, &response, Vec::new()));
         let mut fetch = match begun.await.ok()?.ok()? {

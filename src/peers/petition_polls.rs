@@ -1,6 +1,6 @@
 //! Asks the hosts of pages about undecided petitions, so that a decision is known everywhere within seconds (G13).
 //!
-//! One request 32 covers all petitions to a page. A host of version 0.3 gets request 12 for the newest petitions instead.
+//! One request 32 covers all petitions to a page. Request 12 then fetches the outcomes that have changed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -35,10 +35,6 @@ use crate::{
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// A requester without a connection to a host tries to connect in one of so many rounds (choice: twice a minute).
 const ROUNDS_PER_CONNECT_ATTEMPT: u64 = 3;
-/// The sent and the received petitions about which a host of version 0.3 is asked (choice: as many as it takes from one
-/// address, and from one key).
-const OLD_HOST_SENT_PETITIONS_MAX: usize = 16;
-const OLD_HOST_RECEIVED_PETITIONS_MAX: usize = 4;
 
 /// For each host and page, a digest of the host's mark and of the received petitions that it was last asked about.
 type LastPollDigests = Arc<Mutex<BTreeMap<(PublicKey, Id), Id>>>;
@@ -112,12 +108,7 @@ impl PeersContext {
                 }
             }
             self.send_objections(host, &poll.objections, &delivered).await;
-            if self.poll_page(host, &poll, &marks).await.is_none() {
-                let sent = poll.sent.iter().take(OLD_HOST_SENT_PETITIONS_MAX);
-                let newest = sent.chain(poll.received.iter().take(OLD_HOST_RECEIVED_PETITIONS_MAX));
-                self.request_petition_outcomes(host, poll.page.id(), newest.copied().collect())
-                    .await;
-            }
+            self.poll_page(host, &poll, &marks).await;
         }
     }
 
@@ -147,7 +138,7 @@ impl PeersContext {
         }
     }
 
-    /// `None` if the host does not answer request 32.
+    /// `None` if the host does not respond. The next round asks it again.
     async fn poll_page(
         self: &Arc<Self>,
         host: PublicKey,

@@ -26,7 +26,7 @@ use crate::{
         name::Owner,
         record::RecordType,
     },
-    sync::{Input, Want},
+    sync::{Input, LookupTerms},
     util::collect::CollectTree as _,
 };
 
@@ -114,7 +114,7 @@ impl ScenarioWorld<'_> {
             Deed::Fetch { node, page } => {
                 for n in self.nodes_of_plan(node) {
                     self.wanted.insert((n, page.clone()));
-                    self.request_page(n, page, Want::Anchor);
+                    self.request_page(n, page, LookupTerms::for_chosen_page);
                 }
                 Ok(())
             }

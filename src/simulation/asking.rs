@@ -10,7 +10,7 @@ use crate::{
     dns::{Answer, Query, View},
     id::Id,
     page::name::Name,
-    sync::{Input, Want},
+    sync::{Input, LookupTerms},
 };
 
 impl ScenarioWorld<'_> {
@@ -49,7 +49,7 @@ impl ScenarioWorld<'_> {
         }
         let named = self.pages.iter().find(|(_, id)| Some(**id) == lacking);
         if let Some(page) = named.map(|(page, _)| page.clone()) {
-            self.request_page(n, &page, Want::Resolve);
+            self.request_page(n, &page, LookupTerms::for_query);
         }
         Ok(())
     }
@@ -75,7 +75,7 @@ impl ScenarioWorld<'_> {
     }
 
     /// Makes a node request a page, with the beacons that the page above has.
-    pub(super) fn request_page(&mut self, n: usize, page: &str, why: Want) {
+    pub(super) fn request_page(&mut self, n: usize, page: &str, terms: fn(Name) -> LookupTerms) {
         let plan = &self.scenario.pages[page];
         let (Some(id), Ok(name)) = (self.pages.get(page).copied(), Name::parse(&plan.name)) else {
             return;
@@ -90,14 +90,14 @@ impl ScenarioWorld<'_> {
             beacons.extend(beacons_of(&above, verified));
             beacons
         });
-        self.deliver_input(n, Input::Want { page: id, name, beacons, why });
+        self.deliver_input(n, Input::Want { page: id, terms: terms(name), beacons });
     }
 
     /// Repeats the page requests of a node after its restart.
     pub(super) fn repeat_page_requests(&mut self, n: usize) {
         let wanted = self.wanted.iter().filter(|(node, _)| *node == n);
         for page in wanted.map(|(_, page)| page.clone()).collect::<Vec<_>>() {
-            self.request_page(n, &page, Want::Anchor);
+            self.request_page(n, &page, LookupTerms::for_chosen_page);
         }
     }
 }

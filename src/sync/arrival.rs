@@ -1,8 +1,13 @@
 //! What the driver asks about pages that are being fetched: for queries that wait (N2), and for followed trees (N14).
 
 use super::{
-    AskId, Replica, engine::SyncEngine, light_copy::CopyPolicy, message::Request,
-    page_lookup::PageLookup, proof_request::ProofRequest, small_page::SmallPage,
+    AskId, Replica,
+    engine::SyncEngine,
+    light_copy::CopyPolicy,
+    message::Request,
+    page_lookup::PageLookup,
+    proof_request::ProofRequest,
+    small_page::{self, SmallPage},
 };
 use crate::id::Id;
 
@@ -27,27 +32,17 @@ impl SyncEngine {
         Some(self.manager.too_large.take_if(|(page, _)| page == id)?.1)
     }
 
-    /// The page of a request for a genesis, if the driver may request the whole page in its place (N16).
-    pub(crate) fn small_page_for_request(&self, ask: AskId, replica: &dyn Replica) -> Option<Id> {
-        let Request::Genesis(id) = self.manager.plain_request(ask)? else { return None };
-        Some(*id).filter(|id| self.accepts_small_page(id, replica))
-    }
-
-    /// The request that the driver sends first, so that the ladder in the response passes through the known seal (T9).
+    /// The request for the whole page, if the driver may send it in place of a request for the genesis (N16).
     ///
-    /// Its response has the format of the original request, or of [`SyncEngine::small_page_for_request`].
-    pub(crate) fn proof_request_for(&self, ask: AskId, replica: &dyn Replica) -> Option<Vec<u8>> {
-        let request = self.manager.plain_request(ask)?;
-        let page = &self.pages.get(&request.page()?)?.context;
-        let height = page.known_seal.filter(|_| page.local.is_none())?.height;
+    /// The ladder in its response passes through the known seal, if there is one (T9).
+    pub(crate) fn small_page_request(&self, ask: AskId, replica: &dyn Replica) -> Option<Vec<u8>> {
+        let Request::Genesis(id) = self.open_request(ask)? else { return None };
+        let page = &self.pages.get(id).filter(|_| self.accepts_small_page(id, replica))?.context;
 
-        let request = match request {
-            Request::Chain(above) if above.height == 0 => {
-                ProofRequest::Ladder((page.id, vec![height]))
-            }
-            _ => ProofRequest::SmallPage((self.small_page_for_request(ask, replica)?, height)),
-        };
-        Some(request.encode())
+        Some(match page.known_seal.filter(|_| page.local.is_none()) {
+            Some(known) => ProofRequest::SmallPage((*id, known.height)).encode(),
+            None => small_page::encode_request(*id),
+        })
     }
 
     /// Light copies and the user's limits decide between the steps of a download.
@@ -60,7 +55,7 @@ impl SyncEngine {
             && policy != Some(CopyPolicy::Light)
     }
 
-    /// Takes the response to the request of [`SyncEngine::small_page_for_request`]. The next input continues the sync.
+    /// Takes the response to [`SyncEngine::small_page_request`]. The next input continues the sync.
     pub(crate) fn on_small_page(&mut self, ask: AskId, response: &[u8], replica: &dyn Replica) {
         let Some(asked) = self.manager.remove_request(ask) else { return };
         let Request::Genesis(id) = asked.request else { return };

@@ -131,9 +131,6 @@ impl PageContext {
         if self.ladder.is_busy {
             return false;
         }
-        if !manager.serves_ladder_parts(peer) {
-            return self.send_rate_limited(peer, request, None, manager);
-        }
 
         let through = match above.height {
             0 => self.known_seal.filter(|_| self.local.is_none()).map(|known| known.height),

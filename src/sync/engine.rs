@@ -6,8 +6,7 @@ use std::{
 };
 
 use super::{
-    AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Stall, Want,
-    Wish,
+    AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Stall, Wish,
     book::Book,
     context::PageContext,
     dialling::DiallerState,
@@ -197,8 +196,7 @@ impl SyncEngine {
             Input::Answered { ask, answer } => self.on_response(ask, answer, replica),
             Input::Misbehaved { peer, .. } => self.manager.penalize(&peer, Penalty::Misbehaved),
             Input::Changed { page } => self.on_page_changed(page, replica),
-            Input::Want { page, name, beacons, why } => {
-                let mut terms = LookupTerms::from_want(name, why);
+            Input::Want { page, mut terms, beacons } => {
                 if let Some(lookup) = self.page_lookup(&page) {
                     terms.merge(&lookup.terms);
                 }
@@ -584,11 +582,11 @@ impl SyncEngine {
         }
     }
 
-    /// Every page that is held or wanted, with why it is wanted if it is not held, and how many connected peers have it.
-    pub fn sources(&self) -> Vec<(Id, Option<Want>, usize)> {
+    /// Every page that is held or wanted, with the terms of its lookup if it is not held, and how many connected peers have it.
+    pub fn sources(&self) -> Vec<(Id, Option<LookupTerms>, usize)> {
         let pages = self.pages.iter().map(|(id, page)| (id, &page.context));
-        let why = |page: &PageContext| page.lookup.as_ref().map(|lookup| lookup.terms.to_want());
-        pages.map(|(id, page)| (*id, why(page), page.source_peers().count())).collect()
+        let terms = |page: &PageContext| page.lookup.as_ref().map(|lookup| lookup.terms.clone());
+        pages.map(|(id, page)| (*id, terms(page), page.source_peers().count())).collect()
     }
 
     /// The pages that have not caught up with a node that has a seat for long.

@@ -10,8 +10,7 @@ use std::collections::BTreeSet;
 use self::searches::HostSearchState;
 pub(super) use self::searches::HostSearches;
 use super::{
-    How, Pace, Replica, Want, book::Known, engine::SyncEngine, message::Request,
-    named_nodes::NamedBy,
+    How, Pace, Replica, book::Known, engine::SyncEngine, message::Request, named_nodes::NamedBy,
 };
 use crate::{
     beacon::Beacon,
@@ -124,7 +123,7 @@ impl SyncEngine {
         }
 
         // This node may host the parent itself. Its kept subpages have a search of their own in the DHT (U1).
-        if self.page_lookup(id).is_some_and(|lookup| lookup.terms.to_want() != Want::Link) {
+        if self.page_lookup(id).is_some_and(|lookup| !lookup.terms.is_for_subpage()) {
             self.handed.link_hosts().on_page_wanted(id, self.manager.now.tick());
         }
         let remembered = self.handed.link_hosts().host_beacons(id);

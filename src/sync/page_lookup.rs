@@ -1,6 +1,6 @@
 //! The search for a page that is wanted and not held (N2): its reason, its timeouts, and its genesis.
 
-use super::{Want, error::SyncError, peer_manager::PeerManager};
+use super::{error::SyncError, peer_manager::PeerManager};
 use crate::{
     beacon::Beacon,
     id::Id,
@@ -12,7 +12,7 @@ use crate::{
 
 /// What a lookup accepts, for all reasons for which its page is wanted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LookupTerms {
+pub struct LookupTerms {
     pub name: Name,
     /// Whether the page may have another name: links disagree (P6), or an endorsement has only its id (G16).
     pub takes_any_name: bool,
@@ -26,15 +26,27 @@ pub(crate) struct LookupTerms {
 }
 
 impl LookupTerms {
-    /// The terms of [`Input::Want`](super::Input::Want).
-    pub(crate) fn from_want(name: Name, why: Want) -> LookupTerms {
+    /// The terms of a page in which a query needs a name.
+    pub fn for_query(name: Name) -> LookupTerms {
         LookupTerms {
             name,
             takes_any_name: false,
-            bytes_max: (why == Want::Resolve).then_some(ASKED_PAGE_BYTES_MAX),
-            needs_whole: why == Want::Anchor,
-            is_queried: why == Want::Resolve,
-            is_lasting: why != Want::Resolve,
+            bytes_max: Some(ASKED_PAGE_BYTES_MAX),
+            needs_whole: false,
+            is_queried: true,
+            is_lasting: false,
+        }
+    }
+
+    /// The terms of a page that the user wants whole, whatever its size.
+    pub fn for_chosen_page(name: Name) -> LookupTerms {
+        LookupTerms {
+            name,
+            takes_any_name: false,
+            bytes_max: None,
+            needs_whole: true,
+            is_queried: false,
+            is_lasting: true,
         }
     }
 
@@ -47,13 +59,9 @@ impl LookupTerms {
         self.is_lasting |= other.is_lasting;
     }
 
-    /// The nearest released reason.
-    pub(crate) fn to_want(&self) -> Want {
-        match (self.needs_whole, self.is_lasting) {
-            (true, _) => Want::Anchor,
-            (false, true) => Want::Link,
-            (false, false) => Want::Resolve,
-        }
+    /// Whether the page is wanted as the subpage of a hosted page (U1), and for no reason that needs it whole.
+    pub(super) fn is_for_subpage(&self) -> bool {
+        self.is_lasting && !self.needs_whole
     }
 
     /// Whether a person wants the whole page, whatever its size.
@@ -173,20 +181,16 @@ mod tests {
 
     #[test]
     fn pages_wanted_by_queries_have_a_size_limit() {
-        let check = |why, chosen, expect: Option<u64>| {
+        let check = |terms: fn(Name) -> LookupTerms, chosen, expect: Option<u64>| {
             let mut page = PageContext::new(Id::ZERO);
-            page.lookup = Some(PageLookup::new(
-                LookupTerms::from_want(Name::root(), why),
-                Vec::new(),
-                Tick::START,
-            ));
+            page.lookup = Some(PageLookup::new(terms(Name::root()), Vec::new(), Tick::START));
             page.policy = Wish { pace: Pace::Live, bytes_max: chosen, bytes_per_second_max: None };
             assert_eq!(page.bytes_max(), expect);
         };
-        check(Want::Resolve, None, Some(ASKED_PAGE_BYTES_MAX));
-        check(Want::Resolve, Some(5), Some(5));
-        check(Want::Resolve, Some(u64::MAX), Some(u64::MAX));
-        check(Want::Anchor, None, None);
-        check(Want::Anchor, Some(5), Some(5));
+        check(LookupTerms::for_query, None, Some(ASKED_PAGE_BYTES_MAX));
+        check(LookupTerms::for_query, Some(5), Some(5));
+        check(LookupTerms::for_query, Some(u64::MAX), Some(u64::MAX));
+        check(LookupTerms::for_chosen_page, None, None);
+        check(LookupTerms::for_chosen_page, Some(5), Some(5));
     }
 }

@@ -14,12 +14,6 @@ use crate::{
     util::{backoff::Backoff, sort::CompactSort as _},
 };
 
-/// Whether a greeting names a release before 0.8. Finding that out by a request would cost a round trip.
-fn predates_ladder_parts(program: &str) -> bool {
-    let minor = program.strip_prefix("djdns/0.").and_then(|rest| rest.split('.').next());
-    minor.and_then(|minor| minor.parse::<u32>().ok()).is_some_and(|minor| minor < 8)
-}
-
 impl SyncEngine {
     /// Handles the greeting of a peer.
     pub(super) fn on_greeting(&mut self, key: &PublicKey, hello: &Hello, replica: &dyn Replica) {
@@ -44,7 +38,6 @@ impl SyncEngine {
         peer.is_named.get_or_insert_with(is_named);
         peer.greeted = true;
         peer.program = hello.program.clone();
-        peer.is_without_ladder_parts |= predates_ladder_parts(&hello.program);
         peer.seen_as = hello
             .seen_as
             .read()

@@ -60,10 +60,6 @@ pub(crate) struct ConnectedPeer {
     pub in_flight: usize,
     /// When it last gave something new.
     pub gave_news_at: Option<Tick>,
-    /// Whether it does not know the votes on seals: its version predates them. It is not asked again.
-    is_without_rounds: bool,
-    /// The same for ladders in parts (N20).
-    pub is_without_ladder_parts: bool,
     /// The maximum of concurrent requests: halved after each timeout, one more after each answer.
     share: usize,
     /// Consecutive timeouts.
@@ -457,11 +453,6 @@ impl PeerManager {
         self.peers.get(peer).and_then(|peer| peer.round_trip).unwrap_or_default()
     }
 
-    /// A request that is under way in its own encoding.
-    pub(crate) fn plain_request(&self, ask: AskId) -> Option<&Request> {
-        Some(&self.asks.get(&ask).filter(|asked| asked.form == RequestEncoding::Plain)?.request)
-    }
-
     /// Peers with late answers, and when the oldest of these requests was sent.
     pub(crate) fn late_peers(&self) -> BTreeMap<PublicKey, Tick> {
         let mut late: BTreeMap<PublicKey, Tick> = BTreeMap::new();
@@ -537,8 +528,6 @@ impl PeerManager {
             faults: BTreeMap::new(),
             in_flight: 0,
             gave_news_at: None,
-            is_without_rounds: false,
-            is_without_ladder_parts: false,
             share: ASKS_PER_PEER_MAX,
             silences: 0,
             round_trip: None,
@@ -650,16 +639,6 @@ impl PeerManager {
         self.peers.get_mut(key).into_iter().for_each(ConnectedPeer::record_response);
     }
 
-    /// Whether a peer participates in the exchange of votes on seals.
-    pub(crate) fn exchanges_seal_votes(&self, key: &PublicKey) -> bool {
-        self.peers.get(key).is_some_and(|peer| !peer.is_without_rounds)
-    }
-
-    /// Whether a peer is asked for ladders in parts (N20).
-    pub(crate) fn serves_ladder_parts(&self, key: &PublicKey) -> bool {
-        self.peers.get(key).is_some_and(|peer| !peer.is_without_ladder_parts)
-    }
-
     /// Records a failed request. Requests that were under way together and timed out count once, because a short outage
     /// affects all of them.
     pub(crate) fn on_request_failed(&mut self, asked: &OpenRequest, failed: AskFailed) {
@@ -673,16 +652,7 @@ impl PeerManager {
                 }
             }
             AskFailed::Unreachable => self.penalize(&asked.peer, Penalty::Unreachable),
-            AskFailed::Oversize => {}
-            AskFailed::NotUnderstood => {
-                let Some(peer) = self.peers.get_mut(&asked.peer) else { return };
-                match asked.form {
-                    RequestEncoding::Plain => peer.is_without_rounds = true,
-                    RequestEncoding::Heads | RequestEncoding::Parts(_) => {
-                        peer.is_without_ladder_parts = true;
-                    }
-                }
-            }
+            AskFailed::Oversize | AskFailed::NotUnderstood => {}
         }
     }
 

@@ -9,7 +9,6 @@ use super::{
     Replica,
     delta_codec::{self, Common},
     ladder::{HEIGHTS_MAX, full_ladder_response},
-    message::Request,
     proof_request::ProofRequest,
     small_page,
 };
@@ -72,9 +71,4 @@ fn seals_response(page: &Id, mut next: Id, above: u64, replica: &dyn Replica) ->
         records.push(bytes);
     }
     delta_codec::pack(records.iter().map(Vec::as_slice), Common::page(page))
-}
-
-/// Sends a request that all versions understand.
-fn send_request(request: &Request, source: PeerRequestFn) -> Option<Vec<u8>> {
-    source(request.encode(), request.answer_bytes_max())
 }

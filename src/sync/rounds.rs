@@ -29,8 +29,7 @@ pub(crate) fn exchange_seal_votes(
     manager: &mut PeerManager,
     replica: &dyn Replica,
 ) {
-    let peers: Vec<PublicKey> =
-        page.peers.keys().filter(|peer| manager.exchanges_seal_votes(peer)).copied().collect();
+    let peers: Vec<PublicKey> = page.peers.keys().copied().collect();
     replica.note_page_peers(&page.id, &peers);
 
     let Some(open) = replica.run_rounds(&page.id) else {
@@ -60,7 +59,7 @@ pub(crate) fn exchange_seal_votes(
         let is_concerned = needs_carriers
             || manager.named.has_seat(&page.id, peer)
             || replica.round_news(&page.id, peer) == News::Own;
-        if is_concerned && manager.exchanges_seal_votes(peer) {
+        if is_concerned {
             send_if_due(peer, &open, page, manager, replica);
         }
     }

@@ -74,10 +74,9 @@ impl PeersService {
             // The runtime of the peers drives their connections.
             asking.spawn_on(
                 async move {
-                    let asked =
-                        timeout(CONTENT_ASKED_EVERY, shared.request_file_inventory(key, &roots));
+                    let asked = timeout(CONTENT_ASKED_EVERY, shared.count_peer_files(key, &roots));
                     let had = if is_able { asked.await.ok().flatten() } else { None };
-                    (key, address, had.map_or(0, |had| had.claims.len()))
+                    (key, address, had.unwrap_or(0))
                 },
                 &self.shared.runtime,
             );
@@ -241,12 +240,7 @@ impl PeersContext {
             let asker = shared.clone();
             let roots = roots.clone();
             shared.runtime.spawn(async move {
-                let asked = async {
-                    match asker.request_copy_claims(peer, page, &roots).await {
-                        Some(keeper) => Some(keeper),
-                        None => asker.request_file_inventory(peer, &roots).await,
-                    }
-                };
+                let asked = asker.request_copy_claims(peer, page, &roots);
                 timeout(patience, asked).await.ok().flatten()
             })
         };
@@ -259,7 +253,7 @@ impl PeersContext {
         keepers
     }
 
-    /// Asks a peer which of these files it keeps. `None` for a peer before 0.7.
+    /// Asks a peer which of these files it keeps. `None` without a valid response.
     async fn request_copy_claims(
         &self,
         peer: PublicKey,
@@ -287,18 +281,17 @@ impl PeersContext {
         Some(keeper)
     }
 
-    /// Asks a peer of any version which of these files it has. No share is left to such a peer, since it may count caches as copies.
-    async fn request_file_inventory(&self, peer: PublicKey, roots: &[Id]) -> Option<ReplicaHolder> {
-        let mut keeper = ReplicaHolder::new(peer, 0);
+    /// Asks a peer how many of these files it has, whether it keeps them or not.
+    async fn count_peer_files(&self, peer: PublicKey, roots: &[Id]) -> Option<usize> {
+        let mut count = 0;
         for part in roots.chunks(CONTENT_INVENTORY_MAX) {
             let request = Request::Inventory(inventory_request(Id::ZERO, part));
             let answer = self.send_content_request(&peer, &request).await?;
             let answer: Inventory = codec::decode(&answer, request.answer_bytes_max()).ok()?;
             let held = Pieces::read(&answer.held.0, part.len() as u32)?;
-            let here = part.iter().enumerate().filter(|(n, _)| held.has(*n as u32));
-            keeper.claims.extend(here.map(|(_, root)| (*root, FileClaim::Unspecified)));
+            count += (0..part.len() as u32).filter(|position| held.has(*position)).count();
         }
-        Some(keeper)
+        Some(count)
     }
 }
 

@@ -29,10 +29,6 @@ pub(crate) fn address_at_gateway(gateway: &SecretKey, visitor: &[u8]) -> Ipv6Add
 /// The address that a sharing node gives the visitor for whom a gateway has stated an address. The gateway cannot choose the
 /// result, so it cannot pass for a local user, or have another node banned.
 pub(crate) fn address_behind_gateway(gateway: &RawKey, stated: Ipv6Addr) -> Ipv6Addr {
-    // A gateway of version 0.4 states its own address for every visitor.
-    if stated == visitor_address(gateway) {
-        return stated;
-    }
     address_from_hash(&Id::hash(&[b"djdns forwarded visitor", &gateway.0, &stated.octets()]))
 }
 
@@ -64,9 +60,6 @@ mod tests {
             assert_ne!(given, stated);
             assert_eq!(given.octets()[0], 0x3d);
         }
-
-        let own = visitor_address(&gateway);
-        assert_eq!(address_behind_gateway(&gateway, own), own);
     }
 
     #[test]

@@ -138,7 +138,6 @@ impl<'n> Backfill<'n> {
                 given(wanted).or_else(|| in_snapshot(wanted)).or_else(|| logged(wanted))
             },
             source,
-            seal_ids: &self.holes.seal_ids,
             free_bytes: fetch_bytes_max(node, &id),
             // The new log is written beside the old log, and has its records too.
             free_space: self.available_bytes().saturating_sub(node.store.bytes(&id).unwrap_or(0)),
@@ -317,7 +316,6 @@ pub(crate) fn fetch_history_up_to(
         genesis: &Genesis::decode(&genesis).ok()?,
         local: &|_| None,
         source,
-        seal_ids: &BTreeMap::new(),
         free_bytes: fetch_bytes_max(node, page).min(limit),
         free_space: node.space_for_page(page),
     };

@@ -1,6 +1,6 @@
 //! Finds the holes that snapshots have left in a log (N18).
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use crate::{
     api::{request::Failure, trust::HistoryGap},
@@ -20,8 +20,6 @@ use crate::{
 pub(crate) struct LogHoles {
     /// Lowest first.
     pub list: Vec<HistoryGap>,
-    /// The ids of the seals in the snapshots' windows.
-    pub(super) seal_ids: BTreeMap<u64, Id>,
     /// The records of the seals of which a snapshot has both the contents and the certificate.
     pub(super) records: HashMap<Id, Vec<u8>>,
 }
@@ -69,8 +67,6 @@ impl LogHoles {
 
         for (seal, contents) in window.seals {
             let id = seal.id();
-            self.seal_ids.insert(seal.height, id);
-
             if let Some(proof) = proofs.iter().find(|proof| proof.seal.height == seal.height)
                 && proof.seal == seal
             {

@@ -13,7 +13,7 @@ use crate::{
     node::retention::{QUERIED_PAGE_LIMITS, policy::RetentionLimits},
     page::{codec, entry::Rdata, record::RecordType},
     peers::{PeersOptions, PeersService, load_address_book},
-    sync::{Event, Input, Pace, Want, Wish, message::Request},
+    sync::{Event, Input, LookupTerms, Pace, Wish, message::Request},
     time::Timestamp,
 };
 
@@ -136,7 +136,7 @@ fn a_page_that_was_never_sealed_is_sampled() {
     let mut lab = Lab::new(1, hosts(2000));
     lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
     lab.connect(0);
-    lab.want(Want::Anchor);
+    lab.want(LookupTerms::for_chosen_page);
     lab.wait(1);
     assert_eq!((lab.ask("n7.ct").as_str(), lab.height()), ("NOERROR 7", 0));
     assert!(lab.node.light_copy(&lab.page).unwrap().buckets.leaves().len() < 1500);
@@ -189,7 +189,7 @@ fn a_replaced_node_cannot_lead_a_light_copy() {
     lab.change(0, "n1", Some(101));
     lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
     lab.connect(0);
-    lab.want(Want::Anchor);
+    lab.want(LookupTerms::for_chosen_page);
     // The second peer seals a different history from the genesis, with an earlier presence.
     hide_known_seal(&mut lab, 1);
     lab.host(1, 1);
@@ -204,7 +204,7 @@ fn a_replaced_node_cannot_lead_a_light_copy() {
     // Nor does its whole page replace the light copy.
     lab.run(Input::Left { peer: lab.peers[0].key() });
     lab.node.set_light_choice(&lab.page, Some(false)).unwrap();
-    lab.want(Want::Anchor);
+    lab.want(LookupTerms::for_chosen_page);
     lab.wait(700);
     assert!(lab.node.page(&lab.page).is_none());
 }
@@ -258,7 +258,7 @@ fn a_light_copy_stops_at_a_fork() {
         assert_eq!(lab.ask("n1.ct"), "NOERROR 1 stale");
         // The whole page replaces the light copy, and has seen only one history so far.
         lab.node.set_light_choice(&lab.page, Some(false)).unwrap();
-        lab.want(Want::Anchor);
+        lab.want(LookupTerms::for_chosen_page);
         lab.wait(5);
         assert_eq!((trouble(&lab), lab.ask("n1.ct").as_str()), (None, "NOERROR 101"));
     }
@@ -276,7 +276,7 @@ fn a_page_of_a_local_participant_becomes_whole() {
             lab.node.set_light_choice(&lab.page, choice).unwrap();
             lab.restart();
             lab.connect(0);
-            lab.want(Want::Resolve);
+            lab.want(LookupTerms::for_query);
             lab.wait(5);
             assert_eq!(lab.ask("n7.ct"), "NOERROR 7");
             assert_ne!(lab.node.has_light_copy(&lab.page), lab.node.page(&lab.page).is_some());
@@ -339,7 +339,7 @@ fn each_peer_sees_its_own_share_of_the_buckets() {
     let mut lab = Lab::new(3, hosts(6000));
     lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
     (0..3).for_each(|peer| lab.connect(peer));
-    lab.want(Want::Anchor);
+    lab.want(LookupTerms::for_chosen_page);
     lab.wait(1);
     (0..40).for_each(|n| assert_eq!(lab.ask(&format!("n{n}.ct")), format!("NOERROR {n}")));
     let mut peers: BTreeMap<u8, BTreeSet<usize>> = BTreeMap::new();
@@ -358,7 +358,7 @@ fn a_silent_peer_is_passed_over() {
     let mut lab = Lab::new(2, hosts(3000));
     lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
     (0..2).for_each(|peer| lab.connect(peer));
-    lab.want(Want::Anchor);
+    lab.want(LookupTerms::for_chosen_page);
     lab.wait(1);
     lab.faults[0] = Some(Box::new(|_, _| None));
     lab.exchanges.clear();
@@ -390,9 +390,9 @@ fn only_large_pages_for_queries_become_light() {
         assert_eq!(lab.ask("n3.ct"), "NOERROR 3");
         (lab.node.has_light_copy(&lab.page), lab.node.page(&lab.page).is_some())
     };
-    assert_eq!(fetched(&mut Lab::new(1, hosts(900)), Want::Resolve), (false, true));
+    assert_eq!(fetched(&mut Lab::new(1, hosts(900)), LookupTerms::for_query), (false, true));
     let mut lab = Lab::new(1, large(LIGHT_COPY_THRESHOLD_BYTES));
-    assert_eq!(fetched(&mut lab, Want::Resolve), (true, false));
+    assert_eq!(fetched(&mut lab, LookupTerms::for_query), (true, false));
     let buckets = lab.node.light_copy(&lab.page).unwrap().buckets;
     assert!(buckets.iter().all(|(_, bucket)| bucket.bytes <= BUCKET_BYTES_MAX));
     assert!(!lab.node.store.has(&lab.page));
@@ -400,7 +400,7 @@ fn only_large_pages_for_queries_become_light() {
         lab.node.set_light_copies_allowed(false) && lab.node.store.list_light_files().is_empty()
     );
     lab.run(Input::Left { peer: lab.peers[0].key() });
-    assert_eq!(fetched(&mut lab, Want::Resolve), (false, true));
+    assert_eq!(fetched(&mut lab, LookupTerms::for_query), (false, true));
 }
 
 #[test]
@@ -410,7 +410,7 @@ fn a_page_changes_between_light_and_whole() {
     assert!(refusal.contains("light copy") && refusal.contains("page follow ct --whole"));
     lab.change(0, "n1", Some(101));
     lab.node.set_light_choice(&lab.page, Some(false)).unwrap();
-    lab.want(Want::Anchor);
+    lab.want(LookupTerms::for_chosen_page);
     lab.wait(5);
     let whole = lab.node.page(&lab.page).unwrap();
     assert!(!lab.node.has_light_copy(&lab.page) && lab.node.store.list_light_files().is_empty());

@@ -27,7 +27,7 @@ use crate::{
     network::{Network, Peer},
     peers::{PeersContext, doorbell::DialTarget, lock, reachability::is_global},
     random,
-    sync::{How, Input, Replica, Want},
+    sync::{How, Input, LookupTerms, Replica},
     util::collect::CollectTree as _,
 };
 
@@ -38,7 +38,7 @@ impl PeersContext {
             let sources = engine
                 .sources()
                 .into_iter()
-                .map(|(page, why, count)| (page, why, count, engine.seeks_hosts(&page)));
+                .map(|(page, terms, count)| (page, terms, count, engine.seeks_hosts(&page)));
             (engine.peers(), sources.collect::<Vec<_>>(), engine.wants_relay_peers())
         })?;
         let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect_tree();
@@ -48,9 +48,9 @@ impl PeersContext {
         let mut counts = BTreeMap::new();
         let mut announced = Vec::new();
         let mut sought = Vec::new();
-        for (page, why, count, seeks_hosts) in sources {
+        for (page, terms, count, seeks_hosts) in sources {
             // The parents' hosts lead to the pages of a tree, which may be thousands (N14).
-            if !is_page_in_use(why, kept.get(&page).copied())
+            if !is_page_in_use(terms.as_ref(), kept.get(&page).copied())
                 || self.node.is_chosen_only_by_tree(&page)
             {
                 continue;
@@ -262,10 +262,10 @@ impl PeersContext {
     }
 }
 
-/// Whether a person uses a page: it is wanted for this reason, or kept for this one.
-fn is_page_in_use(wanted: Option<Want>, kept: Option<Kept>) -> bool {
+/// Whether a person uses a page: it is wanted on these terms, or kept for this reason.
+fn is_page_in_use(wanted: Option<&LookupTerms>, kept: Option<Kept>) -> bool {
     match wanted {
-        Some(wanted) => wanted != Want::Resolve,
+        Some(terms) => terms.is_lasting,
         None => !matches!(kept, None | Some(Kept::Asked | Kept::Hosted | Kept::Demonstration)),
     }
 }
@@ -273,12 +273,15 @@ fn is_page_in_use(wanted: Option<Want>, kept: Option<Kept>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::page::name::Name;
 
     /// D3 refuses: pages that only DNS queries want, and demonstrations.
     #[test]
     fn only_pages_that_a_person_uses_are_looked_for() {
-        assert!(is_page_in_use(Some(Want::Anchor), None) && is_page_in_use(Some(Want::Link), None));
-        assert!(!is_page_in_use(Some(Want::Resolve), None) && !is_page_in_use(None, None));
+        let chosen = LookupTerms::for_chosen_page(Name::root());
+        let queried = LookupTerms::for_query(Name::root());
+        assert!(is_page_in_use(Some(&chosen), None));
+        assert!(!is_page_in_use(Some(&queried), None) && !is_page_in_use(None, None));
         for (kept, expect) in [
             (Kept::Trusted, true),
             (Kept::Way, true),

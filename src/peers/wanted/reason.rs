@@ -38,20 +38,17 @@ impl PageDemand {
 
 impl FetchReason {
     pub(crate) fn demand_for_page(self, Lacking { page, name }: Lacking) -> PageDemand {
-        let is_queried = matches!(self, FetchReason::Query | FetchReason::Parent);
-        let bytes_max = match self {
-            FetchReason::Comparison | FetchReason::Chosen => None,
-            FetchReason::Subpage => Some(KEPT_SUBPAGE_BYTES_MAX),
-            _ => Some(ASKED_PAGE_BYTES_MAX),
-        };
+        let whole = LookupTerms::for_chosen_page(name);
+        let bytes_max = Some(ASKED_PAGE_BYTES_MAX);
 
-        let terms = LookupTerms {
-            name,
-            takes_any_name: self == FetchReason::Successor,
-            bytes_max,
-            needs_whole: !is_queried && self != FetchReason::Subpage,
-            is_queried,
-            is_lasting: !is_queried,
+        let terms = match self {
+            FetchReason::Query | FetchReason::Parent => LookupTerms::for_query(whole.name),
+            FetchReason::Subpage => {
+                LookupTerms { needs_whole: false, bytes_max: Some(KEPT_SUBPAGE_BYTES_MAX), ..whole }
+            }
+            FetchReason::Tree => LookupTerms { bytes_max, ..whole },
+            FetchReason::Successor => LookupTerms { takes_any_name: true, bytes_max, ..whole },
+            FetchReason::Comparison | FetchReason::Chosen => whole,
         };
         PageDemand { page, terms }
     }

@@ -401,17 +401,8 @@ impl SyncEngine {
         let next = self.manager.jittered_deadline(VISIT_PAUSE_MAX);
         calls.ask_at = next;
 
-        // Referrals name only reachable readers, and hosts before 0.7 send none.
-        let supply = page.supply;
-        let has_reports = connected
-            .iter()
-            .filter_map(|key| self.manager.peers.get(key))
-            .any(|peer| peer.ties.received.is_some());
-        let is_wanted = if has_reports {
-            !supply.has_host && !supply.receives_updates()
-        } else {
-            supply.has_enough
-        };
+        // Referrals name only reachable readers, and a page that has no way to a host needs the others too.
+        let is_wanted = !page.supply.has_host && !page.supply.receives_updates();
         if is_live
             && is_wanted
             && let Some(peer) = self.manager.choose_best_peer(connected)

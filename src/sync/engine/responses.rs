@@ -6,12 +6,8 @@ use crate::{
     key::PublicKey,
     page::entry::Rdata,
     sync::{
-        AskFailed, AskId, Replica, ResponseProgress,
-        delta_codec::Common,
-        long_responses,
-        message::Request,
-        peer_manager::{OpenRequest, RequestEncoding},
-        rounds, seal_delta,
+        AskFailed, AskId, Replica, ResponseProgress, delta_codec::Common, long_responses,
+        message::Request, peer_manager::OpenRequest, rounds, seal_delta,
     },
 };
 
@@ -71,18 +67,6 @@ impl SyncEngine {
                         self.manager.ban_for_false_data(&asked.peer, "its response was too long");
                     }
                     failed => self.manager.on_request_failed(&asked, failed),
-                }
-
-                // The request was sent before the greeting of an older peer had arrived.
-                if (failed, asked.form) == (AskFailed::NotUnderstood, RequestEncoding::Heads)
-                    && let Some(page) = asked.request.page().and_then(|id| self.pages.get_mut(&id))
-                    && page.context.send_request(
-                        &asked.peer,
-                        asked.request.clone(),
-                        &mut self.manager,
-                    )
-                {
-                    return;
                 }
                 self.dispatch_response(&asked, None, replica);
             }

@@ -10,7 +10,7 @@ use crate::{
     limits::{LIGHT_FETCH_BUCKETS_MAX, LIGHT_FULL_FETCH_RETRY_DELAY, MISS_SOUGHT},
     page::{Page, participant_key, trie},
     sync::{
-        LookupTerms, Want,
+        LookupTerms,
         context::PageContext,
         light_copy::{CopyPolicy, LightCopy, LightStore},
         page_lookup::PageLookup,
@@ -75,22 +75,20 @@ impl LightSync {
             return;
         }
         let keys = store.own_keys();
-        let reason = |key: &PublicKey| {
+        let has_signed = |key: &PublicKey| {
             let seat = copy.buckets.leaves().get(&participant_key(key))?;
-            // Anyone can list any key. Only the user's signature lifts the size limit of pages for queries.
-            Some(if has_signed_presence(seat, key, &page.id) {
-                Want::Anchor
-            } else {
-                Want::Resolve
-            })
+            Some(has_signed_presence(seat, key, &page.id))
         };
-        if let Some(why) = keys.iter().filter_map(reason).max() {
+        if let Some(has_signed) = keys.iter().filter_map(has_signed).max() {
+            // Anyone can list any key. Only the user's signature lifts the size limit of pages for queries.
+            let name = copy.name.clone();
+            let terms = if has_signed {
+                LookupTerms::for_chosen_page(name)
+            } else {
+                LookupTerms::for_query(name)
+            };
             self.whole_at = manager.jittered_deadline(LIGHT_FULL_FETCH_RETRY_DELAY);
-            page.lookup = Some(PageLookup::new(
-                LookupTerms::from_want(copy.name.clone(), why),
-                Vec::new(),
-                manager.now.tick(),
-            ));
+            page.lookup = Some(PageLookup::new(terms, Vec::new(), now));
             return;
         }
         // New keys may have moved the other keys in the list. The next poll starts again from the first key.

@@ -5,7 +5,7 @@ use crate::{
     key::PublicKey,
     sync::{
         LocalPage, Pace, Replica,
-        ladder::{LadderOutcome, decode_proofs, local_seat_excerpts},
+        ladder::{LadderOutcome, local_seat_excerpts},
         message::{CertificatesRequest, Request},
         peer_manager::{PeerManager, RequestEncoding},
     },
@@ -47,27 +47,10 @@ impl PageSync {
         replica: &dyn Replica,
     ) {
         let page = &mut self.context;
-        match form {
-            RequestEncoding::Heads => self.ladder.on_heads(*peer, above, response, page, manager),
-            RequestEncoding::Parts(transfer) => {
-                self.ladder.on_parts(transfer, response, page, manager);
-            }
-            RequestEncoding::Plain => {
-                let proofs = response.and_then(|response| {
-                    let items = Request::Chain(above).read_items(response);
-                    let proofs = items.and_then(|items| Ok(decode_proofs(&items)?));
-                    let lied = |why| {
-                        manager
-                            .ban_for_false_data(peer, format!("invalid certificate proof: {why}"));
-                    };
-                    proofs.map_err(lied).ok()
-                });
-                self.dispatch_ladder_outcome(
-                    LadderOutcome { peer: *peer, above, proofs },
-                    manager,
-                    replica,
-                );
-            }
+        if let RequestEncoding::Parts(transfer) = form {
+            self.ladder.on_parts(transfer, response, page, manager);
+        } else {
+            self.ladder.on_heads(*peer, above, response, page, manager);
         }
         self.dispatch_ladder_outcomes(manager, replica);
     }

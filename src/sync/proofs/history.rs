@@ -5,23 +5,18 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::{
-    GenesisEntriesChunk, PeerRequestFn, ProofRequest, SEALS_BYTES, SEALS_MAX, send_request,
-};
+use super::{GenesisEntriesChunk, PeerRequestFn, ProofRequest, SEALS_BYTES, SEALS_MAX};
 use crate::{
     governance::{
         covered::BatchCoverage, known_seal::KnownSeal, seal::SealRecord, statement::Statement,
     },
     id::Id,
     key::KnownKeys,
-    limits::{PIECE_SHOWN_BYTES_MAX, RECORD_OVERHEAD_BYTES, SEAL_BYTES_MAX, STATEMENTS_IDS_MAX},
-    page::{
-        Page, RawPage, codec, entry::Entry, entry_key, genesis::Genesis, trie::Trie, trie_codec,
-    },
+    limits::{RECORD_OVERHEAD_BYTES, SEAL_BYTES_MAX, STATEMENTS_IDS_MAX},
+    page::{Page, RawPage, codec, entry::Entry, entry_key, genesis::Genesis, trie::Trie},
     sync::{
         delta_codec::{self, Common, statement_id},
         message::{Request, StatementsRequest},
-        small_page::{self, SmallPage},
     },
     util::sort::CompactSort as _,
 };
@@ -48,8 +43,6 @@ pub(crate) struct HistoryCollector<'a> {
     /// Finds a seal or a statement that need not be requested.
     pub local: &'a dyn Fn(&Id) -> Option<Vec<u8>>,
     pub source: PeerRequestFn<'a>,
-    /// The ids of seals by height, as far as windows show them. Peers before 0.7 send only the seals whose ids they get.
-    pub seal_ids: &'a BTreeMap<u64, Id>,
     /// The bytes that may still be received.
     pub free_bytes: u64,
     /// The disk space that the history may still take.
@@ -127,24 +120,16 @@ impl HistoryCollector<'_> {
         let mut records: Vec<SealRecord> =
             items.iter().filter_map(|item| SealRecord::decode(item).ok()).collect();
         records.order_by_key(|record| record.seal.height);
-
-        // A response by ids has gaps if it was full.
-        let gap = records.windows(2).rposition(|pair| pair[1].seal.previous != pair[0].seal.id());
-        Ok(records.split_off(gap.map_or(0, |gap| gap + 1)))
+        Ok(records)
     }
 
     fn request_seals(&mut self, above: u64, next: KnownSeal) -> Result<Vec<Vec<u8>>, CollectError> {
         let page = self.genesis.id();
         let bytes_max = SEAL_BYTES_MAX + 2 * SEALS_BYTES;
         let request = ProofRequest::Seals((page, next.id, above));
-        if let Some(response) = (self.source)(request.encode(), bytes_max) {
-            let items = delta_codec::unpack(&response, Common::page(&page), bytes_max, SEALS_MAX);
-            return self.charge_size_limit(items.map_err(|_| CollectError::Missing)?);
-        }
-
-        let below = self.seal_ids.range(above + 1..next.height).rev().take(SEALS_MAX / 8);
-        let ids = below.map(|(_, id)| *id).chain([next.id]).collect();
-        self.request_by_ids(ids)
+        let response = (self.source)(request.encode(), bytes_max).ok_or(CollectError::Missing)?;
+        let items = delta_codec::unpack(&response, Common::page(&page), bytes_max, SEALS_MAX);
+        self.charge_size_limit(items.map_err(|_| CollectError::Missing)?)
     }
 
     fn collect_statements(
@@ -201,7 +186,8 @@ impl HistoryCollector<'_> {
         ids.dedup();
 
         let request = Request::Statements(StatementsRequest { page, ids });
-        let response = send_request(&request, self.source).ok_or(CollectError::Missing)?;
+        let response = (self.source)(request.encode(), request.answer_bytes_max())
+            .ok_or(CollectError::Missing)?;
         let items = request.read_packed(&response, |_| Some(Common::page(&page)));
         let items = items.map_err(|_| CollectError::Missing)?;
         self.charge_size_limit(items.into_iter().map(|item| item.0.into_vec()).collect())
@@ -251,20 +237,10 @@ impl HistoryCollector<'_> {
     fn request_genesis_entries(&mut self, position: u64) -> Option<(Vec<Vec<u8>>, u64)> {
         let page = self.genesis.id();
         let request = ProofRequest::Founding((page, position));
-        if let Some(response) = (self.source)(request.encode(), SEAL_BYTES_MAX) {
-            let (entries, next): GenesisEntriesChunk =
-                codec::decode(&response, SEAL_BYTES_MAX).ok()?;
-            let next = if entries.is_empty() { 0 } else { next };
-            return Some((entries.into_iter().map(|entry| entry.0.into_vec()).collect(), next));
-        }
-
-        // A peer of 0.6 sends only its present state.
-        let response =
-            (self.source)(small_page::encode_request(page), small_page::RESPONSE_BYTES_MAX)?;
-        let state = SmallPage::decode(&page, &response)?.state.pop()?;
-        let leaves = trie_codec::read_leaves(&state.0, PIECE_SHOWN_BYTES_MAX).ok()?;
-        let entries = leaves.iter().filter_map(|(_, value)| founding_entry(&value.0));
-        Some((entries.map(<[u8]>::to_vec).collect(), 0))
+        let response = (self.source)(request.encode(), SEAL_BYTES_MAX)?;
+        let (entries, next): GenesisEntriesChunk = codec::decode(&response, SEAL_BYTES_MAX).ok()?;
+        let next = if entries.is_empty() { 0 } else { next };
+        Some((entries.into_iter().map(|entry| entry.0.into_vec()).collect(), next))
     }
 
     /// `None` unless these entries give the state root of the genesis.

@@ -31,11 +31,8 @@ pub(crate) fn fetch_ladder(
     let through: Vec<u64> = seals.iter().map(|seal| seal.height).collect();
     let bytes_max = Request::Chain(CertificatesRequest { page, height: 0 }).answer_bytes_max();
 
-    // A peer before 0.8 knows only the second request. Its response has the form of a small ladder.
-    let heads =
-        HeadsRequest { page, above: 0, through: through.clone(), has_seats: !seats.is_empty() };
-    let response = source(LadderRequest::Heads(heads).encode(), bytes_max)
-        .or_else(|| source(ProofRequest::Ladder((page, through)).encode(), bytes_max))?;
+    let heads = HeadsRequest { page, above: 0, through, has_seats: !seats.is_empty() };
+    let response = source(LadderRequest::Heads(heads).encode(), bytes_max)?;
 
     let ladder = match LadderFetch::begin(page, &response, seats.to_vec()).ok()? {
         HeadsOutcome::Whole(ladder) => ladder,

@@ -1,7 +1,7 @@
 //! A page that is fetched while its host changes it (N2).
 
 use super::{people::*, town::*};
-use crate::sync::{Input, Want};
+use crate::sync::Input;
 
 #[test]
 fn a_seal_during_the_arrival_hides_no_name() {
@@ -15,7 +15,7 @@ fn a_seal_during_the_arrival_hides_no_name() {
         statements.iter().for_each(|statement| town.houses[0].shelf.say(statement));
         town.join(1, 0);
         town.run(1000);
-        town.input(1, Input::Want { page: id, name: name(), beacons: vec![], why: Want::Link });
+        town.input(1, Input::Want { page: id, terms: subpage_terms(name()), beacons: vec![] });
 
         // A busy host serves its new state before it announces the seal.
         for millisecond in 0..5000 {
@@ -54,7 +54,7 @@ fn a_page_is_passed_on_only_with_its_open_statements() {
         town.run(1000);
 
         // The node in the middle fetches from a slow host, and the last node asks at any moment of that download.
-        let want = || Input::Want { page: id, name: name(), beacons: vec![], why: Want::Link };
+        let want = || Input::Want { page: id, terms: subpage_terms(name()), beacons: vec![] };
         town.houses[0].lag = 500;
         town.input(1, want());
         town.run(delay * 100);

@@ -7,7 +7,7 @@ use crate::{
     id::Id,
     page::{codec, entry::Rdata},
     sync::{
-        Input, Replica, Want,
+        Input, Replica,
         delta_codec::{self, Common, SharedEntryVersions},
         ladder::{LadderRequest, tests::as_heads},
         message::{Request, write_items},
@@ -101,7 +101,7 @@ fn check_with(seals: u64, is_new: bool, word: &str, make_liar: impl FnOnce(&mut 
     town.join(3, 1);
     if is_new {
         let name = name();
-        town.input(3, Input::Want { page: id, name, beacons: vec![], why: Want::Link });
+        town.input(3, Input::Want { page: id, terms: subpage_terms(name), beacons: vec![] });
     }
     town.run(1500);
     town.join(3, 2);

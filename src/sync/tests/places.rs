@@ -17,7 +17,7 @@ use crate::{
     key::{PublicKey, SecretKey},
     limits::*,
     sync::{
-        How, Input, NetworkFacts, Output, Replica, Want,
+        How, Input, LookupTerms, NetworkFacts, Output, Replica,
         message::{Follow, Notice, Request, Standing, write_items},
     },
 };
@@ -106,7 +106,11 @@ fn named_nodes_get_in_among_strangers() {
     lone.seat(0, &named[0]);
     lone.seat(1, &named[1]);
     let beacons = vec![named[2].clone()];
-    lone.input(Input::Want { page: Id::ZERO, name: name(), beacons, why: Want::Anchor });
+    lone.input(Input::Want {
+        page: Id::ZERO,
+        terms: LookupTerms::for_chosen_page(name()),
+        beacons,
+    });
     lone.input(Input::Found { beacon: named[3].clone(), how: How::Told });
     lone.input(Input::FoundAt { address: named[4].addresses()[0], how: How::Told });
     for node in &named[1..] {
@@ -128,7 +132,7 @@ fn one_page_cannot_keep_all_inbound_places() {
     let mut lone = Lone::new();
     let crowd: Vec<Beacon> = (0..=PEERS_MAX).map(remote).collect();
     let beacons = crowd.clone();
-    lone.input(Input::Want { page: Id::ZERO, name: name(), beacons, why: Want::Resolve });
+    lone.input(Input::Want { page: Id::ZERO, terms: LookupTerms::for_query(name()), beacons });
     let refused: Vec<PublicKey> =
         crowd.iter().filter_map(|caller| lone.connect(caller, false)).collect();
     assert_eq!(refused, []);

@@ -11,13 +11,14 @@ use crate::{
     limits::*,
     page::name::Name,
     sync::{
-        Book, Event, Input, Moment, Output, Pace, Replica, SyncEngine, Want, Wish, message::Request,
+        Book, Event, Input, LookupTerms, Moment, Output, Pace, Replica, SyncEngine, Wish,
+        message::Request,
     },
 };
 
 fn want(town: &mut Town, at: usize, page: Id, name: Name) {
     let beacons = vec![beacon(0)];
-    town.input(at, Input::Want { page, name, beacons, why: Want::Link });
+    town.input(at, Input::Want { page, terms: subpage_terms(name), beacons });
 }
 
 fn is_same(town: &Town, a: usize, b: usize, page: &Governance) -> bool {
@@ -335,7 +336,7 @@ fn the_search_for_a_missing_page_ends() {
     town.join(0, 1);
     let page = Id::hash(&[b"nowhere"]);
     let name = name();
-    town.input(0, Input::Want { page, name, beacons: vec![], why: Want::Resolve });
+    town.input(0, Input::Want { page, terms: LookupTerms::for_query(name), beacons: vec![] });
     town.run(90_000);
     let why = "no peer has it".to_owned();
     assert!(town.said(0, &Event::GaveUp { page, why }));

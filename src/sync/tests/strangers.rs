@@ -7,7 +7,7 @@ use crate::{
     limits::TELL_AGAIN,
     page::codec,
     sync::{
-        Event, Input, Output, Want, answer,
+        Event, Input, LookupTerms, Output, answer,
         message::{Follow, Notice, Request, Standing},
     },
 };
@@ -27,7 +27,7 @@ fn names_page(messages: &[Vec<u8>], page: &Id) -> bool {
 }
 
 fn want(page: Id) -> Input {
-    Input::Want { page, name: name(), beacons: Vec::new(), why: Want::Anchor }
+    Input::Want { page, terms: LookupTerms::for_chosen_page(name()), beacons: Vec::new() }
 }
 
 fn follow(peer: PublicKey, page: Id) -> Input {

@@ -16,9 +16,9 @@ use crate::{
     beacon::Beacon,
     id::Id,
     key::SecretKey,
-    page::codec,
+    page::{codec, name::Name},
     sync::{
-        SourceReport, SyncEngine,
+        LookupTerms, SourceReport, SyncEngine,
         ladder::{LadderRequest, decode_underlying_request},
         page_rate::wire_bytes_with_overhead,
     },
@@ -86,6 +86,11 @@ pub(crate) fn address(n: usize) -> SocketAddr {
 
 pub(crate) fn beacon(n: usize) -> Beacon {
     Beacon::sign(&node_key(n), &[address(n)], BEGIN + 86_400).unwrap()
+}
+
+/// The terms on which a host wants a subpage, without their size limit.
+pub(crate) fn subpage_terms(name: Name) -> LookupTerms {
+    LookupTerms { needs_whole: false, ..LookupTerms::for_chosen_page(name) }
 }
 
 impl Town {

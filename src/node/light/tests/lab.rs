@@ -31,8 +31,8 @@ use crate::{
     },
     store::fake::{Bytes, FakeDisk, Names, Survival},
     sync::{
-        self, AskFailed, Event, Handed, How, Input, Moment, Output, SourceReport, SyncEngine, Want,
-        message::Request,
+        self, AskFailed, Event, Handed, How, Input, LookupTerms, Moment, Output, SourceReport,
+        SyncEngine, message::Request,
     },
 };
 
@@ -159,7 +159,7 @@ impl Lab {
         lab.host(0, 1);
         lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
         lab.connect(0);
-        lab.want(Want::Anchor);
+        lab.want(LookupTerms::for_chosen_page);
         assert!(lab.node.has_light_copy(&lab.page));
         lab
     }
@@ -171,7 +171,7 @@ impl Lab {
         // The choice stands in for a size that would take long to build.
         lab.node.set_light_choice(&lab.page, Some(true)).unwrap();
         lab.connect(0);
-        lab.want(Want::Resolve);
+        lab.want(LookupTerms::for_query);
         lab.node.set_light_choice(&lab.page, None).unwrap();
         assert!(lab.node.has_light_copy(&lab.page));
         lab
@@ -246,8 +246,8 @@ impl Lab {
         self.engine.on_report(&key, report);
     }
 
-    pub(crate) fn want(&mut self, why: Want) {
-        self.run(Input::Want { page: self.page, name: name("ct"), beacons: Vec::new(), why });
+    pub(crate) fn want(&mut self, terms: fn(Name) -> LookupTerms) {
+        self.run(Input::Want { page: self.page, terms: terms(name("ct")), beacons: Vec::new() });
     }
 
     /// Lets time pass, with the timers of the node.
@@ -291,9 +291,8 @@ impl Lab {
                 let request =
                     sync::decode_underlying_request(&bytes).expect("the ladders are small");
                 if self.has_small_pages
-                    && let Some(page) = self.engine.small_page_for_request(ask, &*self.node)
+                    && let Some(whole) = self.engine.small_page_request(ask, &*self.node)
                 {
-                    let whole = sync::small_page_request(page);
                     let response =
                         sync::small_page_response(&self.node.key(), &whole, &*self.peers[peer])
                             .unwrap();

@@ -21,7 +21,7 @@ fn height(lab: &Lab) -> Option<u64> {
 fn only_a_small_page_takes_one_request() {
     for (names, is_small) in [(300, true), (3000, false)] {
         let mut lab = lab(names);
-        lab.want(Want::Resolve);
+        lab.want(LookupTerms::for_query);
 
         lab.exchanges.retain(|exchange| {
             !matches!(
@@ -52,7 +52,7 @@ fn after_a_false_page_the_next_peer_is_asked() {
     for (n, forge) in forgeries.into_iter().enumerate() {
         let mut lab = lab(50);
         lab.forge = Some(forge);
-        lab.want(Want::Anchor);
+        lab.want(LookupTerms::for_chosen_page);
         assert!(height(&lab).is_none() && lab.engine.refuses(&lab.peers[0].key()).is_some(), "{n}");
 
         lab.host(1, 1);
@@ -67,7 +67,7 @@ fn a_strangers_old_page_waits_for_a_host() {
     let mut lab = Lab::new(2, hosts(50));
     lab.has_small_pages = true;
     lab.host(0, 1);
-    lab.want(Want::Resolve);
+    lab.want(LookupTerms::for_query);
     lab.engine.set_parent_page(&lab.page, Some(Id::ZERO));
 
     lab.connect(1);

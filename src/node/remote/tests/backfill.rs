@@ -23,16 +23,12 @@ use crate::{
 /// Responds as the daemon of this node would.
 pub(super) fn source_of(home: &Home) -> impl FnMut(Vec<u8>, usize) -> Option<Vec<u8>> {
     let founding = |page: &Id, position| read_genesis_entries(&home.node, page, position);
-    move |request, bytes_max| {
-        proofs::respond(&key(99).public(), &request, &*home.node, &founding)
-            .or_else(|| released_source_of(home)(request, bytes_max))
-    }
-}
-
-/// Responds only to the requests that all versions understand.
-fn released_source_of(home: &Home) -> impl FnMut(Vec<u8>, usize) -> Option<Vec<u8>> {
+    let peer = key(99).public();
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 1));
-    move |request, _| answer(&key(99).public(), address, &request, &*home.node, &Handed::default())
+    move |request, _| {
+        proofs::respond(&peer, &request, &*home.node, &founding)
+            .or_else(|| answer(&peer, address, &request, &*home.node, &Handed::default()))
+    }
 }
 
 /// Carries a whole bundle or a snapshot from one node to another.
@@ -96,13 +92,6 @@ fn check_whole(member: &Home, id: &Id) {
 fn holes_fill_from_a_peer() {
     let (sealer, member, id) = with_two_holes();
     fill(&member, &id, &mut source_of(&sealer));
-    check_whole(&member, &id);
-}
-
-#[test]
-fn holes_fill_from_a_released_peer() {
-    let (sealer, member, id) = with_two_holes();
-    fill(&member, &id, &mut released_source_of(&sealer));
     check_whole(&member, &id);
 }
 
@@ -181,7 +170,6 @@ fn a_history_has_a_size_limit() {
         genesis: page.page().genesis(),
         local: &|_| None,
         source: &mut source_of(&sealer),
-        seal_ids: &Default::default(),
         free_bytes: 5000,
         free_space: u64::MAX,
     };

@@ -13,7 +13,7 @@ use crate::{
     page::entry::RecordSets,
     peers::{PeersOptions, PeersService, load_address_book},
     runtime::SharedRuntime,
-    sync::{Input, Pace, Want},
+    sync::{Input, LookupTerms, Pace},
 };
 
 const BELOW: usize = 6;
@@ -89,7 +89,8 @@ impl Scenario {
             assert_eq!(lacking, page);
             let name = Name::parse(&format!("c{n}.ct")).unwrap();
             let beacons = vec![];
-            self.network.input(1, Input::Want { page, name, beacons, why: Want::Resolve });
+            self.network
+                .input(1, Input::Want { page, terms: LookupTerms::for_query(name), beacons });
             self.network.run(60);
         }
         assert_eq!(self.lacks(&name), None);

@@ -10,7 +10,7 @@ use crate::{
     key::PublicKey,
     page::name::Name,
     sync::{
-        Event, Input, Moment, Output, SourceReport, SyncEngine, Want, answer,
+        Event, Input, LookupTerms, Moment, Output, SourceReport, SyncEngine, answer,
         decode_underlying_request, message::Request,
     },
 };
@@ -95,7 +95,10 @@ impl TestNetwork {
     /// Requests a page on a node.
     pub(crate) fn want(&mut self, at: usize, page: Id, name: &str) {
         let name = Name::parse(name).unwrap();
-        self.input(at, Input::Want { page, name, beacons: vec![], why: Want::Anchor });
+        self.input(
+            at,
+            Input::Want { page, terms: LookupTerms::for_chosen_page(name), beacons: vec![] },
+        );
     }
 
     /// Handles an input of a node, and everything that follows from it.
