@@ -122,7 +122,7 @@ fn a_hundred_nodes_end_equal() {
 #[test]
 #[ignore = "computes for long: tests/run heavy"]
 fn a_change_costs_less_than_flooding() {
-    let costs = scale::costs(100, 1).unwrap();
+    let (costs, _) = scale::measure_costs(100, 1).unwrap();
     for change in [&costs.ballot, &costs.seal] {
         assert_eq!((change.reached, change.received_again), (100, 0), "{change:?}");
         assert!(change.hops_max <= 12 && change.seconds_last < 10.0, "{change:?}");

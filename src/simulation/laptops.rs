@@ -29,21 +29,8 @@ pub(crate) const PARTICIPANTS_MAX: u32 = 100;
 /// Days after which a run without a seal is given up.
 pub(crate) const DAYS_MAX: u64 = 365;
 
-/// Seeds for the released rule. Many of its runs last all days, and take a hundred times as long.
-const RELEASED_SEEDS_MAX: u64 = 100;
-
 const HOUR: u64 = 3_600_000;
 const DAY: u64 = 24 * HOUR;
-
-/// The rules that the nodes follow.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(crate) enum SealingRuleVersion {
-    #[serde(rename = "current")]
-    Current,
-    /// Short timers only, and votes of other nodes are lost at a shutdown.
-    #[serde(rename = "0c1850e")]
-    Released,
-}
 
 /// The setting of the simulation.
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -55,7 +42,6 @@ pub(crate) struct LaptopSimConfig {
     pub liars: u32,
     /// Participants whose laptops are never on.
     pub lost: u32,
-    pub rule: SealingRuleVersion,
 }
 
 /// The results of all seeds of one setting.
@@ -81,9 +67,7 @@ pub(crate) fn configs_to_compare(participants: u32) -> Vec<LaptopSimConfig> {
     let mut settings = Vec::new();
     for mailbox in [false, true] {
         for &(liars, lost) in troubles {
-            let setting = |rule| LaptopSimConfig { participants, mailbox, liars, lost, rule };
-            settings
-                .extend([SealingRuleVersion::Current, SealingRuleVersion::Released].map(setting));
+            settings.push(LaptopSimConfig { participants, mailbox, liars, lost });
         }
     }
     settings
@@ -91,11 +75,6 @@ pub(crate) fn configs_to_compare(participants: u32) -> Vec<LaptopSimConfig> {
 
 /// Runs consecutive seeds on all cores.
 pub(crate) fn run_seeds(setting: LaptopSimConfig, first: u64, seeds: u64) -> LaptopSimReport {
-    let seeds = if setting.rule == SealingRuleVersion::Released {
-        seeds.min(RELEASED_SEEDS_MAX)
-    } else {
-        seeds
-    };
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let mut runs: Vec<(Option<u64>, bool, u64)> = thread::scope(|scope| {
         let share = |core: usize| {
@@ -153,9 +132,7 @@ impl LaptopWorld {
             quorum: quorum(7000, total),
             turns: (1..).zip((0..count).map(|n| Some(machine_key(n)))).collect(),
         };
-        let machines = (0..=count)
-            .map(|n| SimulatedLaptop::new(machine_key(n), setting.rule, n < 2))
-            .collect();
+        let machines = (0..=count).map(|n| SimulatedLaptop::new(machine_key(n), n < 2)).collect();
         let on = setting.mailbox.then_some(count).into_iter().collect_tree();
         LaptopWorld {
             setting,
@@ -301,10 +278,7 @@ mod tests {
     fn laptops_decide_every_height_once() {
         let is_full = std::env::var_os("DJDNS_FULL").is_some();
         for (participants, seeds) in [(5, 40), (20, 3)] {
-            for setting in configs_to_compare(participants)
-                .into_iter()
-                .filter(|setting| setting.rule == SealingRuleVersion::Current)
-            {
+            for setting in configs_to_compare(participants) {
                 let report = run_seeds(setting, 1, if is_full { 10_000 } else { seeds });
                 assert!(report.forks.is_empty() && report.undecided == 0, "{report:?}");
             }
@@ -314,24 +288,7 @@ mod tests {
     #[test]
     #[ignore = "takes minutes: tests/run slow"]
     fn too_many_liars_cause_a_fork() {
-        let setting = LaptopSimConfig {
-            participants: 5,
-            mailbox: false,
-            liars: 3,
-            lost: 0,
-            rule: SealingRuleVersion::Current,
-        };
+        let setting = LaptopSimConfig { participants: 5, mailbox: false, liars: 3, lost: 0 };
         assert!(!run_seeds(setting, 1, 500).forks.is_empty());
-    }
-
-    #[test]
-    #[ignore = "takes minutes: tests/run slow"]
-    fn the_released_rule_takes_much_longer() {
-        let median = |rule| {
-            let setting =
-                LaptopSimConfig { participants: 5, mailbox: false, liars: 0, lost: 0, rule };
-            run_seeds(setting, 1, 20).median_days.unwrap_or(DAYS_MAX as f64)
-        };
-        assert!(median(SealingRuleVersion::Released) > 3.0 * median(SealingRuleVersion::Current));
     }
 }

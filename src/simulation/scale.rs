@@ -47,6 +47,7 @@ pub struct Report {
     pub sybil: Sybil,
     /// The command that repeats the run.
     pub again: String,
+    pub loads: LoadByNodeKind,
 }
 
 /// The costs of the network for its nodes while all are honest.
@@ -65,7 +66,7 @@ pub struct Costs {
 
 /// All bytes of a node in both directions, with handshakes, keep-alives and discovery.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct NodeTrafficLoad {
+pub struct NodeTrafficLoad {
     pub peers: u64,
     pub idle_bytes_per_day: u64,
     /// A proposal, a second ballot and the seal. The proposal counts as a ballot.
@@ -74,18 +75,10 @@ pub(crate) struct NodeTrafficLoad {
 
 /// The median load of each kind of node.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct LoadByNodeKind {
+pub struct LoadByNodeKind {
     pub reader: NodeTrafficLoad,
     pub reachable_reader: NodeTrafficLoad,
     pub host: NodeTrafficLoad,
-}
-
-/// A report with the figures for which the released type has no field.
-#[derive(Serialize)]
-pub(crate) struct FullReport {
-    #[serde(flatten)]
-    pub report: Report,
-    pub loads: LoadByNodeKind,
 }
 
 /// Runs the simulation. Its parts do not depend on each other, so each has a thread.
@@ -93,26 +86,22 @@ pub(crate) struct FullReport {
 /// # Errors
 /// The failure, as a sentence.
 pub fn run(nodes: usize, seed: u64) -> Result<Report, String> {
-    run_with_full_report(nodes, seed).map(|full| full.report)
-}
-
-pub(crate) fn run_with_full_report(nodes: usize, seed: u64) -> Result<FullReport, String> {
     let (costs, eclipse, sybil) = thread::scope(|scope| {
-        let costs = scope.spawn(|| measure_costs_and_loads(nodes, seed));
+        let costs = scope.spawn(|| measure_costs(nodes, seed));
         let sybil = scope.spawn(|| sybil(nodes, seed));
         let eclipse = eclipse(nodes.min(ECLIPSE_NODES_MAX), ECLIPSE_KEYS, seed);
         (unwrap_thread_result(costs.join()), eclipse, unwrap_thread_result(sybil.join()))
     });
     let (costs, loads) = costs?;
-    let report = Report {
+    Ok(Report {
         nodes,
         seed,
         costs,
         eclipse: eclipse?,
         sybil: sybil?,
         again: scale_replay_command(nodes, seed),
-    };
-    Ok(FullReport { report, loads })
+        loads,
+    })
 }
 
 /// The result of a thread. Its panic goes on in this one.
@@ -124,11 +113,7 @@ fn unwrap_thread_result<T>(joined: thread::Result<T>) -> T {
 ///
 /// # Errors
 /// The failure, as a sentence.
-pub fn costs(nodes: usize, seed: u64) -> Result<Costs, String> {
-    measure_costs_and_loads(nodes, seed).map(|(costs, _)| costs)
-}
-
-fn measure_costs_and_loads(nodes: usize, seed: u64) -> Result<(Costs, LoadByNodeKind), String> {
+pub fn measure_costs(nodes: usize, seed: u64) -> Result<(Costs, LoadByNodeKind), String> {
     let mut network = ScaleNetwork::new(nodes, seed)?;
     network.put_readers_behind_routers();
     network.start_honest_nodes();

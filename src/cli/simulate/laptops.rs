@@ -7,7 +7,7 @@ use crate::{
         table::{TextTable, number_cell, text_cell},
     },
     client::{ClientError, Result},
-    simulation::laptops::{self, DAYS_MAX, LaptopSimReport, SealingRuleVersion},
+    simulation::laptops::{self, DAYS_MAX, LaptopSimReport},
 };
 
 /// Measures pages with these numbers of participants.
@@ -41,7 +41,6 @@ fn build_table(reports: &[LaptopSimReport]) -> TextTable {
         "mailbox",
         "dishonest",
         "lost",
-        "rule",
         "median days",
         "worst days",
         "no seal",
@@ -58,7 +57,6 @@ fn build_table(reports: &[LaptopSimReport]) -> TextTable {
             text_cell(if setting.mailbox { "yes" } else { "no" }),
             number_cell(setting.liars),
             number_cell(setting.lost),
-            text_cell(if setting.rule == SealingRuleVersion::Current { "current" } else { "0.2" }),
             days(*median_days),
             days(*worst_days),
             number_cell(format!("{undecided} of {seeds}")),

@@ -7,26 +7,23 @@ use crate::{
         table::{TextTable, number_cell, text_cell},
     },
     client::{ClientError, Result},
-    simulation::scale::{self, FullReport, LoadByNodeKind, Report, Spread},
+    simulation::scale::{self, LoadByNodeKind, Report, Spread},
 };
 
 /// Measures networks with these numbers of nodes.
 pub(crate) fn run(nodes: &[u32], seed: u64, context: &mut CommandContext) -> Result<()> {
-    let run = |nodes: &u32| {
-        scale::run_with_full_report(*nodes as usize, seed).map_err(ClientError::refused)
-    };
-    let full = nodes.iter().map(run).collect::<Result<Vec<FullReport>>>()?;
+    let run = |nodes: &u32| scale::run(*nodes as usize, seed).map_err(ClientError::refused);
+    let reports = nodes.iter().map(run).collect::<Result<Vec<Report>>>()?;
     if context.json {
-        return output::print_json(&full);
+        return output::print_json(&reports);
     }
 
-    let reports: Vec<Report> = full.iter().map(|full| full.report.clone()).collect();
     let tables = [
         build_propagation_table(&reports),
         build_idle_traffic_table(&reports),
         build_eclipse_table(&reports),
         build_sybil_table(&reports),
-        build_node_load_table(&full),
+        build_node_load_table(&reports),
     ];
     let tables = tables.map(|(title, table)| format!("{title}\n{}", table.render(context.style)));
     context.print_paged(&tables.join("\n"))
@@ -119,9 +116,10 @@ fn build_sybil_table(reports: &[Report]) -> (&'static str, TextTable) {
     ("Nine of ten nodes withhold a change, and occupied all connection slots first", table)
 }
 
-fn build_node_load_table(reports: &[FullReport]) -> (&'static str, TextTable) {
+fn build_node_load_table(reports: &[Report]) -> (&'static str, TextTable) {
     let mut table = TextTable::new(["nodes", "median", "peers", "idle MB a day", "change kB"]);
-    for FullReport { report, loads: LoadByNodeKind { reader, reachable_reader, host } } in reports {
+    for report in reports {
+        let LoadByNodeKind { reader, reachable_reader, host } = &report.loads;
         for (name, load) in [
             ("reader behind a router", reader),
             ("reachable reader", reachable_reader),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use super::SealingRuleVersion;
 use crate::{
     governance::{
         rounds::{Action, Electorate, Judgement, Proposed, Rounds, Vote, waiting::OnlineNodes},
@@ -37,7 +36,6 @@ impl ConsensusMessage {
 }
 
 pub(crate) struct SimulatedLaptop {
-    rule: SealingRuleVersion,
     rounds: Rounds,
     messages: BTreeSet<ConsensusMessage>,
     /// Whether `rounds` has to be rebuilt from what was stored.
@@ -48,10 +46,10 @@ pub(crate) struct SimulatedLaptop {
 }
 
 impl SimulatedLaptop {
-    pub(crate) fn new(key: RawKey, rule: SealingRuleVersion, has_change: bool) -> SimulatedLaptop {
+    pub(crate) fn new(key: RawKey, has_change: bool) -> SimulatedLaptop {
         let rounds = Rounds::new(key);
         let messages = BTreeSet::new();
-        SimulatedLaptop { rule, rounds, messages, was_off: false, has_change, has_seal: false }
+        SimulatedLaptop { rounds, messages, was_off: false, has_change, has_seal: false }
     }
 
     pub(crate) fn messages(&self) -> impl Iterator<Item = ConsensusMessage> {
@@ -72,21 +70,8 @@ impl SimulatedLaptop {
         (present, proposed)
     }
 
-    /// Forgets what is not stored. The released rule stores only the journal.
+    /// Stops the machine. It keeps its messages, and the next start rebuilds the rounds from them.
     pub(crate) fn shut_down(&mut self) {
-        let me = self.rounds.me();
-        let valid = self.rounds.memory().valid;
-        let is_in_journal = |message: &ConsensusMessage| match message {
-            ConsensusMessage::Vote(Vote { round, step, seal }, node) => {
-                *node == me
-                    || *step == Step::Prevote
-                        && valid.is_some_and(|valid| Some(valid) == seal.map(|seal| (*round, seal)))
-            }
-            ConsensusMessage::Proposal { .. } => false,
-        };
-        if self.rule == SealingRuleVersion::Released {
-            self.messages.retain(is_in_journal);
-        }
         self.was_off = true;
     }
 
@@ -125,9 +110,7 @@ impl SimulatedLaptop {
             is_changed |=
                 !self.messages.contains(message) && self.store_if_useful(message, electorate);
         }
-        if self.rule == SealingRuleVersion::Current {
-            self.rounds.record_online_nodes(online, now / 1000, electorate);
-        }
+        self.rounds.record_online_nodes(online, now / 1000, electorate);
         if self.has_change && electorate.power.contains_key(&me) {
             self.rounds.start(now);
         }
