@@ -438,11 +438,34 @@ mod tests {
     use super::*;
     use crate::key::SecretKey;
 
+    fn peer(n: u8) -> PublicKey {
+        SecretKey::from_seed(&[n; 32]).public()
+    }
+
+    /// N4 accepts: a statement from a later announcer, if the first one leaves or denies it.
+    /// N4 refuses: to remember more announcers than the limit.
+    #[test]
+    fn further_announcers_take_over() {
+        let id = Id::hash(&[b"a statement"]);
+        let last = ANNOUNCERS_MAX as u8;
+        let mut want_list = WantList::default();
+        for announcer in (1..=last + 1).flat_map(|n| [peer(n); 2]) {
+            assert!(want_list.insert(id, &announcer));
+        }
+        assert_eq!(want_list.rows[&id].announcers.len(), ANNOUNCERS_MAX);
+
+        want_list.on_peer_left(&peer(1));
+        want_list.end_request(&peer(2), &[id], true);
+        let remaining: BTreeMap<PublicKey, Vec<Id>> =
+            (3..=last).map(|n| (peer(n), vec![id])).collect();
+        assert_eq!(want_list.requestable_by_peer(Tick::START), remaining);
+        assert_eq!(want_list.shares, BTreeMap::from([(peer(3), 1)]));
+    }
+
     /// N4 accepts: the announcements of a new peer, while others have filled the list.
     /// N4 refuses: more rows for one peer than its share.
     #[test]
     fn invented_ids_take_no_space_from_others() {
-        let peer = |n: u8| SecretKey::from_seed(&[n; 32]).public();
         let mut want_list = WantList::default();
         let mut next = 0u32;
         let mut announce = |want_list: &mut WantList, from: u8, count: usize| {

@@ -420,6 +420,47 @@ fn a_node_that_has_rested_prevotes_only_once() {
     assert!(voter.rounds.is_open());
 }
 
+/// S3 accepts: the proposal of the round's proposer.
+/// S3 refuses: the proposal of any other node, which must not take its place either.
+#[test]
+fn only_the_proposers_proposal_counts() {
+    let mut voter = Voter::new(1, Memory::default());
+    let uncalled = Proposed { round: 0, valid_round: None, seal: seal(2) };
+    voter.rounds.proposal(node(2), uncalled, &voter.electorate);
+    assert_eq!(voter.step(0), []);
+
+    voter.receive_proposal(None, seal(1));
+    assert_eq!(voter.step(0), [Action::Vote(prevote(0, Some(seal(1))))]);
+}
+
+/// S3 refuses: a new or a repeated proposal in the turn of another node.
+#[test]
+fn a_node_proposes_only_in_its_turn() {
+    for proposer in [0, 1] {
+        let voter = Voter::new(proposer, Memory::default());
+        assert_eq!(voter.rounds.is_to_propose(&voter.electorate), proposer == 0);
+
+        let valid = Some((0, seal(1)));
+        let mut voter = Voter::new(proposer, Memory { round: 1, locked: None, valid });
+        let proposes = voter.step(0).iter().any(|action| matches!(action, Action::Propose(_)));
+        assert_eq!(proposes, proposer == 0);
+    }
+}
+
+/// S3 refuses: to rest while a seal may be decided elsewhere, because the other nodes may need this node's votes for it.
+#[test]
+fn a_node_with_a_lock_or_a_valid_seal_does_not_rest() {
+    let earlier = Some((0, seal(1)));
+    for (locked, valid) in [(None, None), (earlier, None), (None, earlier)] {
+        let mut voter = Voter::new(1, Memory { round: 1, locked, valid });
+        voter.rounds.rest();
+
+        let goes_on = locked.or(valid).is_some();
+        assert_eq!(voter.step(60_000) == [Action::Vote(prevote(1, None))], goes_on);
+        assert_eq!(voter.rounds.is_open(), goes_on);
+    }
+}
+
 /// S3 accepts: a quorum of prevotes that is completed after its round, because another node may be locked by it.
 #[test]
 fn a_proposer_repeats_the_seal_of_a_late_quorum() {
