@@ -92,7 +92,7 @@ fn minutes_to_soft(lending: &Lending, looks: &[(f64, u32)]) -> Option<u32> {
     let mut flow = Flow::new(lending);
     looks.iter().find_map(|(day, who)| {
         flow.cast(lending, *who, Some(Choice::Approve));
-        let eligible = flow.tally().is_eligible(Track::One, &parameters, lending.participants());
+        let eligible = flow.tally().is_eligible(Track::One, &parameters, PARTICIPANTS as usize);
         eligible.then_some((day * MINUTES_PER_DAY).round() as u32)
     })
 }

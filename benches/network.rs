@@ -106,7 +106,13 @@ struct Nodes {
 impl Nodes {
     async fn new() -> Nodes {
         let open = |n| {
-            let options = Options::new(key(n), vec![local()], system::ticks);
+            let options = Options {
+                key: key(n),
+                listen: vec![local()],
+                sockets: Vec::new(),
+                ticks: system::ticks,
+                bounds: Default::default(),
+            };
             Network::open(options, Arc::new(Giver)).expect("it listens")
         };
         let (asks, answers) = (open(1), open(2));

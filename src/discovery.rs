@@ -55,10 +55,6 @@ pub struct Sighting {
 /// The callback for new nodes, changed beacons, and again for known nodes from time to time. It must not block.
 pub type SightingCallback = Arc<dyn Fn(Sighting) + Send + Sync>;
 
-/// The previous name of [`SightingCallback`].
-#[deprecated(note = "renamed to `SightingCallback`")]
-pub type Found = SightingCallback;
-
 /// Why one of the two methods does not work. The other one continues.
 #[derive(Debug, thiserror::Error)]
 pub enum DiscoveryError {

@@ -81,12 +81,6 @@ pub use queries::Ratified;
 pub use ratification::{Fault, State};
 pub use roster::RosterChangeRefusal;
 
-#[doc(hidden)]
-pub use self::{
-    attestations as field, history as past, lending as flow, node_power as seating,
-    snapshot as jump,
-};
-
 use ballot::Choice;
 use evidence::UncountedStatements;
 use history::{Outcome, Past};

@@ -75,9 +75,6 @@ mod transfer;
 pub mod upnp;
 pub mod wire;
 
-#[doc(hidden)]
-pub use self::{ConnectionHandler as Door, upnp as mapping};
-
 /// Takes how much of an answer has arrived.
 pub(crate) type ProgressCallback<'a> = &'a (dyn Fn(ResponseProgress) + Sync);
 
@@ -144,13 +141,6 @@ pub struct Options {
     /// A monotonic clock, in milliseconds.
     pub ticks: fn() -> u64,
     pub bounds: Bounds,
-}
-
-impl Options {
-    /// Listens on these addresses, with the default bounds.
-    pub fn new(key: SecretKey, listen: Vec<SocketAddr>, ticks: fn() -> u64) -> Options {
-        Options { key, listen, sockets: Vec::new(), ticks, bounds: Bounds::default() }
-    }
 }
 
 /// Statistics of one connection.
@@ -465,7 +455,7 @@ pub fn quic(
 
 /// The QUIC limits for a peer. Connections survive a change of address (RFC 9000 section 9).
 fn build_transport_config(bounds: &Bounds) -> TransportConfig {
-    // Both timers are only a fallback for `keep_alive`. A released peer has a shorter timeout, and sends keep-alives itself.
+    // Both timers are only a fallback for `keep_alive`.
     let longest = NETWORK_KEEP_ALIVE + RELAXED_KEEP_ALIVE_EXTRA + NETWORK_HEARD_EVERY;
     let idle = VarInt::from_u32(
         bounds.idle.saturating_add(longest).as_millis().min(u128::from(u32::MAX)) as u32,

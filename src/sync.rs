@@ -90,8 +90,6 @@ mod timers;
 pub(crate) mod transfer_timeout;
 mod want_list;
 
-#[expect(deprecated, reason = "the name in version 0.2")]
-pub use book::Heard;
 pub use book::{BeaconOutcome, Book, BookRefusal, Candidate, Known, Lie, Link, Source};
 pub(crate) use book::{NetworkGroup, WebAddressBook, WebAddressSource};
 pub(crate) use dialling::{NetworkFacts, SourceReport};
@@ -115,16 +113,8 @@ pub(crate) use small_page::{
 };
 pub(crate) use stall::Stall;
 
-#[doc(hidden)]
-pub use crate::page::trie_codec;
-
 pub mod outbox;
 pub(crate) mod petition_stages;
-
-#[doc(hidden)]
-pub use self::{Replica as Ledger, delta_codec as pack, trie_codec as parts};
-#[deprecated(note = "renamed to `SyncEngine`")]
-pub type Sync = SyncEngine;
 
 use message::PetitionAnswer;
 
@@ -315,10 +305,6 @@ pub struct LocalPage {
     pub open: Arc<Trie>,
 }
 
-/// The previous name of [`LocalPage`].
-#[deprecated(note = "renamed to `LocalPage`")]
-pub type Held = LocalPage;
-
 /// A seal, with statements that it lists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sealed {
@@ -332,7 +318,7 @@ pub struct Sealed {
 pub struct FetchedParts {
     /// Their leaves.
     pub leaves: Fetched,
-    /// The same parts as peers sent them ([`trie_codec`]).
+    /// The same parts as peers sent them ([`trie_codec`](crate::page::trie_codec)).
     pub encoded: Vec<Rdata>,
 }
 
@@ -506,7 +492,6 @@ pub trait Replica {
     }
 
     /// Whether the last parts or snapshot of this page were refused because the page does not fit in this machine's memory.
-    #[doc(hidden)]
     fn exceeds_memory(&self, _page: &Id) -> bool {
         false
     }
@@ -527,11 +512,9 @@ pub trait Replica {
     fn note_peer_time(&self, _time: u64) {}
 
     /// Notes the connected peers that hold a page, on which the timers of its next seal depend (S3).
-    #[doc(hidden)]
     fn note_page_peers(&self, _page: &Id, _peers: &[PublicKey]) {}
 
     /// Notes for each peer of a page whether its open statements are here (S4). Returns whether the next seal waits for them.
-    #[doc(hidden)]
     fn note_synced_peers(&self, _page: &Id, _peers: &[(PublicKey, bool)]) -> bool {
         false
     }
@@ -560,48 +543,39 @@ pub trait Replica {
     }
 
     /// The bytes that a page takes on the disk, with its history.
-    #[doc(hidden)]
     fn disk_bytes(&self, _page: &Id) -> u64 {
         0
     }
 
     /// Statements that stored seals of a page list and that are missing from its log (T3), and the unknown parents of open
     /// operations (G10). [`Replica::admit`] takes them.
-    #[doc(hidden)]
     fn missing_statements(&self, _page: &Id) -> Vec<Id> {
         Vec::new()
     }
 
     /// The light copies (N12). None: this storage has only whole pages.
-    #[doc(hidden)]
     fn light_store(&self) -> Option<&dyn light_copy::LightStore> {
         None
     }
 
     /// The seal from which a missing page or a light copy has to be proved (T9).
-    #[doc(hidden)]
     fn known_seal(&self, _page: &Id, _name: &Name) -> Option<KnownSeal> {
         None
     }
 
     /// Notes that a peer has a missing page, and has not proved that seal.
-    #[doc(hidden)]
     fn note_unproved(&self, _page: &Id, _name: &Name, _known: KnownSeal) {}
 
     /// Notes that a peer has asked for a ladder through the seal at this height (T9).
-    #[doc(hidden)]
     fn note_wanted_seal(&self, _page: &Id, _height: u64) {}
 
     /// Notes that no peer has anything more for a page.
-    #[doc(hidden)]
     fn note_in_step(&self, _page: &Id) {}
 
     /// Notes the peers that have nothing more for a page, whenever that holds for all of its peers (S5).
-    #[doc(hidden)]
     fn note_peers_in_step(&self, _page: &Id, _peers: &mut dyn Iterator<Item = &PublicKey>) {}
 
     /// Notes that a peer did not have a page, and fetches it from here (S5).
-    #[doc(hidden)]
     fn note_fetched_by(&self, _page: &Id, _peer: &PublicKey) {}
 
     /// Takes what a peer says about the next seal of a page. For a request, returns what the peer is missing.

@@ -8,7 +8,8 @@ mod timestamp;
 
 use time::{Date, Month, Time, UtcDateTime};
 
-pub(crate) use self::tick::{MonotonicClock, Tick};
+pub use self::tick::MonotonicClock;
+pub(crate) use self::tick::Tick;
 pub use self::timestamp::Timestamp;
 use crate::util::plural::format_count;
 

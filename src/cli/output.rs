@@ -292,19 +292,15 @@ fn format_for_stderr(message: &str) -> String {
 }
 
 /// The log filter for `-v` and `djdns logs`. Of h2 and hickory only errors: a client that resets its requests or sends
-/// malformed ones could fill the log with warnings, and the validator's warnings have queried names. Of mainline nothing: djdns
-/// says itself whether it has joined the DHT.
-const DEFAULT_LOG_FILTER: &str =
-    "djdns=info,warn,h2=error,hickory_proto=error,hickory_net=error,mainline=off";
+/// malformed ones could fill the log with warnings, and the validator's warnings have queried names.
+const DEFAULT_LOG_FILTER: &str = "djdns=info,warn,h2=error,hickory_proto=error,hickory_net=error";
 
 /// Sends the log to standard error, and lines of [`DEFAULT_LOG_FILTER`] to `kept`, whatever the verbosity.
 pub(crate) fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
     let level = match (quiet, verbose) {
-        (true, _) => "error,mainline=off",
+        (true, _) => "error",
         // The query log is off unless the configuration turns it on: then it is shown.
-        (_, 0) => {
-            "warn,h2=error,hickory_proto=error,hickory_net=error,mainline=off,djdns::query=info"
-        }
+        (_, 0) => "warn,h2=error,hickory_proto=error,hickory_net=error,djdns::query=info",
         (_, 1) => &format!("{DEFAULT_LOG_FILTER},{}=debug", flow::LOG_TARGET),
         _ => "djdns=trace,info",
     };

@@ -5,7 +5,6 @@
 
 use std::{
     collections::BTreeSet,
-    hash::{BuildHasher, RandomState},
     io,
     net::{SocketAddr, SocketAddrV4, UdpSocket},
     sync::Arc,
@@ -35,7 +34,8 @@ pub mod topic;
 
 use driver::{EngineDriver, JobHandle};
 use engine::DhtEngine;
-pub(crate) use engine::{DhtRole, JobPriority};
+pub use engine::DhtRole;
+pub(crate) use engine::JobPriority;
 use krpc::{KrpcBody, KrpcQuery, MutableItem};
 use lookup::RespondingNode;
 pub(crate) use routing::DhtKey;
@@ -47,42 +47,16 @@ pub use crate::beacon::scope::is_public;
 /// The salt of the item with a node's beacon (BEP 44).
 const BEACON_SALT: &[u8] = b"djdns/1";
 
-/// The settings of a [`Dht`].
-pub struct DhtOptions {
-    pub address: SocketAddrV4,
-    /// Nodes that are asked first. None: this node begins a DHT.
-    pub nodes: Vec<SocketAddrV4>,
-    /// Whether it answers queries, because other nodes can reach it.
-    pub serves: bool,
-    /// A monotonic clock, in milliseconds.
-    pub ticks: fn() -> u64,
-}
-
 /// A running node of the DHT, stopped when dropped.
 #[derive(Clone)]
 pub struct Dht(Arc<EngineDriver>);
 
 impl Dht {
-    /// Binds the socket, and begins to join.
+    /// Binds the socket. Nothing is sent before the first lookup. IPv6 has a DHT of its own (BEP 32).
     ///
     /// # Errors
     /// If the address cannot be bound.
-    pub fn start(options: &DhtOptions) -> io::Result<Dht> {
-        // These options cannot carry a seed, as the daemon passes to `bind`. The keys of a hash map are random and secret.
-        let keys = RandomState::new();
-        let seed = Id::hash(&[&keys.hash_one(0).to_le_bytes(), &keys.hash_one(1).to_le_bytes()]);
-        let role = if options.serves { DhtRole::Server } else { DhtRole::Client };
-        let dht = Dht::bind(options.address.into(), role, seed, MonotonicClock(options.ticks))?;
-        dht.set_bootstrap_nodes(options.nodes.iter().copied().map(SocketAddr::V4).collect());
-        dht.0.start_detached_job(|engine, now| {
-            let own = engine.routing_table().own_id();
-            engine.start_lookup(own, KrpcQuery::FindNode(own), JobPriority::Urgent, now);
-        });
-        Ok(dht)
-    }
-
-    /// Binds the socket. Nothing is sent before the first lookup. IPv6 has a DHT of its own (BEP 32).
-    pub(crate) fn bind(
+    pub fn bind(
         address: SocketAddr,
         role: DhtRole,
         seed: Id,
@@ -93,7 +67,7 @@ impl Dht {
     }
 
     /// Replaces the nodes through which [`Dht::has_joined`] joins.
-    pub(crate) fn set_bootstrap_nodes(&self, entries: Vec<SocketAddr>) {
+    pub fn set_bootstrap_nodes(&self, entries: Vec<SocketAddr>) {
         self.0.with_engine(|engine| engine.set_bootstrap_nodes(entries));
     }
 

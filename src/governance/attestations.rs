@@ -42,10 +42,6 @@ pub struct Attestations {
     said: OrdMap<Id, Attestation>,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `Attestations`")]
-pub type Field = Attestations;
-
 /// The attestations of one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct NodeAttestations {

@@ -33,9 +33,6 @@ use crate::{
 pub mod certificate_chain;
 pub(crate) mod compact;
 
-#[doc(hidden)]
-pub use certificate_chain as ladder;
-
 /// A trusted seal, or the genesis, and the state that it names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Known {

@@ -1,6 +1,6 @@
 //! Pages that are being founded: the founder decides alone until all friends have joined (G14).
 //!
-//! Nothing but the roster marks such a page, so every node recognises it, and nodes of older versions keep it in sync.
+//! Nothing but the roster marks such a page, so every node recognises it.
 
 use super::{
     Governance, Proposal,

@@ -165,11 +165,6 @@ impl Lending {
         self.rows.iter().map(|(who, rows)| (*who, rows))
     }
 
-    /// Number of participants.
-    pub fn participants(&self) -> usize {
-        self.powers.len()
-    }
-
     /// The own power of a participant and the power that reaches her while no ballot is cast, in units.
     pub(super) fn own_plus_borrowed_power(&self, who: u32) -> u128 {
         self.ballot_weight(who, &self.incoming_power(who))

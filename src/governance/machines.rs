@@ -28,7 +28,7 @@ const STAMPS_ENTRY_PREFIX: &str = "changed:";
 pub(crate) struct MachineLane(u16);
 
 impl MachineLane {
-    /// The lane of a machine that is not listed. Of 256 slots, it starts at the same slot as version 0.3.
+    /// The lane of a machine that is not listed.
     pub(crate) fn for_unlisted_machine(
         page: &Id,
         participant: &RawKey,

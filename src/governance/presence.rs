@@ -144,7 +144,7 @@ impl Presence {
     }
 }
 
-/// How the row with a participant's name begins. Version 0.1 nodes keep it among the beacons and ignore it.
+/// How the row with a participant's name begins. It is among the beacons.
 const NAME_ROW_PREFIX: &str = "name:";
 
 /// Whether a text can be a person's name. Controls, marks that change the direction of writing, and what looks like a key are

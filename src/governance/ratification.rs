@@ -138,7 +138,7 @@ impl Governance {
         })
     }
 
-    /// [`Governance::find_sealable_chain`] of a proposer that holds back no addition, such as a node of version 0.4.
+    /// [`Governance::find_sealable_chain`] of a proposer that holds back no addition. That rule binds no voter.
     pub(super) fn find_chain_with_additions(&self, register: &Register) -> Vec<Id> {
         self.find_chain_on_both_tracks(register, |proposal| !self.is_early_handover(proposal))
     }

@@ -134,12 +134,6 @@ pub fn quorum(track2_bp: u16, total: u64) -> u64 {
     (u64::from(track2_bp) * total).div_ceil(u64::from(BASIS_POINTS))
 }
 
-/// The least power whose votes in a later round show that one's own round is over: `T - q + 1`
-/// (S3).
-pub fn round_skip(track2_bp: u16, total: u64) -> u64 {
-    total - quorum(track2_bp, total) + 1
-}
-
 impl Seal {
     /// The seal's id.
     pub fn id(&self) -> Id {
@@ -544,9 +538,6 @@ mod tests {
                 assert!(reaches(q.into(), bp, total.into()), "{bp} {total}");
                 assert!(!reaches(u128::from(q) - 1, bp, total.into()), "{bp} {total}");
                 assert!(q <= total);
-                // The rest cannot commit another seal, and skipping a round takes one more than can
-                // be missing from a quorum.
-                assert_eq!(round_skip(bp, total), total - q + 1);
                 // Two quorums overlap in at least 2q - T: this much must lie for a fork.
                 assert!(2 * q - total >= 1, "{bp} {total}");
             }

@@ -322,7 +322,7 @@ impl Governance {
         match self.find_disputed_registers(contents, &|_| None).first() {
             Some(Register::Entry(owner)) => Err(SealRefusal::Register(format!("`{owner}`"))),
             Some(Register::Roster) => Err(SealRefusal::Register("the participants".to_owned())),
-            // Nodes before 0.8 refuse the certified seal if they remember what such a statement is about.
+            // S4 forbids such a statement in a new seal, and nodes of 0.9 prevote by the same rule.
             None => {
                 needless.map_or(Ok(()), |id| Err(SealRefusal::Statement(id, Refusal::Outranked)))
             }

@@ -122,17 +122,6 @@ pub enum Trust {
 }
 
 impl Window {
-    /// Collects the window of a page. `seal` finds a seal and the statements it lists, `statement`
-    /// a sealed operation. The window ends where one is not found, and is refused if that is too
-    /// early.
-    pub fn gather(
-        page: &Page,
-        seal: &dyn Fn(&Id) -> Option<(Seal, Contents)>,
-        statement: &dyn Fn(&Id) -> Option<Statement>,
-    ) -> Window {
-        Window::gather_with_byte_limit(page, usize::MAX, seal, statement)
-    }
-
     /// Bytes beyond which a window is long enough, however young its oldest seal is.
     pub(crate) const SUFFICIENT_BYTES: usize = WINDOW_BYTES_MAX - SEAL_BYTES_MAX;
 
@@ -141,8 +130,10 @@ impl Window {
         self.seals.iter().map(|(_, contents)| estimate_seal_bytes(contents)).sum()
     }
 
-    /// [`Window::gather`] that also ends once it has more than `enough` bytes.
-    pub(crate) fn gather_with_byte_limit(
+    /// Collects the window of a page. `seal` finds a seal and the statements that it lists, `statement` a sealed operation.
+    ///
+    /// The window ends once it has more than `enough` bytes, or where something is not found. It is refused if that is too early.
+    pub(crate) fn gather(
         page: &Page,
         enough: usize,
         seal: &dyn Fn(&Id) -> Option<(Seal, Contents)>,
@@ -358,7 +349,7 @@ fn estimate_seal_bytes(contents: &Contents) -> usize {
     SEAL_BYTES + contents.ids().count() * 34
 }
 
-/// The bytes of proofs up to which a passage has the form that all versions read (choice: 10,000 participants).
+/// The bytes of proofs up to which a passage has its proofs in full (choice: 10,000 participants).
 const PLAIN_PASSAGE_BYTES_MAX: usize = 64 * MIB;
 /// The first byte of a passage with compact proofs (N20): MessagePack's header of an array with three elements.
 const COMPACT_PASSAGE_TAG: u8 = 0x93;

@@ -15,8 +15,7 @@ use crate::key::RawKey;
 
 /// A text among the beacons of a presence: the node that spoke for the seat is lost, and the new one votes at once.
 ///
-/// If the old node still runs, both may vote at one height. Version 0.1 ignores this text, like any text that is
-/// not a beacon.
+/// If the old node still runs, both may vote at one height.
 pub const OLD_NODE_LOST: &str = "old-node-lost";
 
 /// The node that speaks for a seat.

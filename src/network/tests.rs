@@ -128,7 +128,13 @@ fn node_with(n: u8, how: How) -> Node {
         preferred: how.preferred,
     };
     let listen = how.listen.unwrap_or("127.0.0.1:0").parse().unwrap();
-    let mut options = Options::new(secret(n), vec![listen], ticks);
+    let mut options = Options {
+        key: secret(n),
+        listen: vec![listen],
+        sockets: Vec::new(),
+        ticks,
+        bounds: Default::default(),
+    };
     options.bounds = how.bounds;
     let network = Network::open(options, Arc::new(witness)).unwrap();
     Node { network, key: secret(n).public(), events, gate }

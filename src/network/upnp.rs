@@ -165,15 +165,6 @@ pub struct Mapping {
 }
 
 impl Mapping {
-    /// Maps a UDP socket of this machine by UPnP, in a task of the current tokio runtime. IPv4 only. For a socket on
-    /// the unspecified address, the address towards the router is used.
-    pub fn keep(socket: SocketAddr, routers: Routers) -> Mapping {
-        // Only PCP needs the secret. Without a clock, only the first few restarts of the router cause a renewal.
-        let settings = MappingSettings { routers, port: None, secret: [0; 32], ticks: || 0 };
-        let v4 = Some(MappingTarget { inside: socket, router: None });
-        Mapping::start(settings, MappingTargets { v4, v6: None })
-    }
-
     /// Maps the targets by any protocol, in a task of the current tokio runtime.
     pub(crate) fn start(settings: MappingSettings, targets: MappingTargets) -> Mapping {
         let [(v4, state), (v6, pinhole)] = [(); 2].map(|()| watch::channel(State::Asking));

@@ -514,7 +514,7 @@ impl Node {
         };
         // A single participant signs on the newest seal, so the shortest valid window loses nothing (N13).
         let enough = if page.roster().len() == 1 { Window::SUFFICIENT_BYTES } else { usize::MAX };
-        Window::gather_with_byte_limit(page, enough, &seal, &statement)
+        Window::gather(page, enough, &seal, &statement)
     }
 }
 

@@ -1,6 +1,6 @@
-//! Remembers which connected peers understand requests that are newer than version 0.1.
+//! Remembers which connected peers understand each family of requests. That is how a node learns that a peer of 0.9 lacks a new request.
 //!
-//! Nodes of version 0.1 close a connection with too many requests that they do not understand. So each peer gets one
+//! A node closes a connection with too many requests that it does not understand. So each peer gets one
 //! request of a family first, and others only once it has answered that one.
 
 use std::{

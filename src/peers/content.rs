@@ -195,14 +195,6 @@ impl PeersService {
         &self.shared.transfers
     }
 
-    /// Begins to fetch a content, unless that is running already.
-    pub fn fetch_content(&self, track: &Track, pin: Pin) -> Arc<ContentTransfer> {
-        let download = self.start_or_join_download(track, pin);
-        let transfer = download.transfer.clone();
-        self.shared.runtime.spawn(async move { download.wait_until_stored(Duration::MAX).await });
-        transfer
-    }
-
     /// The fetch of a content, if one is running.
     pub fn transfer(&self, content: &Id) -> Option<Arc<ContentTransfer>> {
         lock(&self.shared.transfers.running).get(content).cloned()

@@ -31,7 +31,7 @@ const LAST_SEEN_ROUND_INTERVAL: Duration = Duration::from_secs(60);
 const PEERS_PER_ROUND_MAX: usize = 4;
 /// For how long a search waits for its slowest peer (choice: 1 MB at 64 kbit/s).
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(150);
-/// The peers that a search asks (choice: some of them may have version 0.4, or withhold attestations).
+/// The peers that a search asks (choice: some of them may withhold attestations).
 const SEARCHED_PEERS_MAX: usize = 16;
 /// How long a person waits for a page or a response (choice: a few round trips).
 const USER_WAIT_TIMEOUT: Duration = Duration::from_secs(2);

@@ -96,7 +96,6 @@ impl EngineRequest {
             )
             .await?;
 
-        tracing::debug!(%peer, bytes = response.len(), "received a page in one response");
         (!response.is_empty()).then_some(EngineJob::SmallPage(self.ask, response))
     }
 }

@@ -17,7 +17,7 @@ use crate::{
     id::Id,
     limits::{
         ASKED_PAGE_BYTES_MAX, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PAGES_ON_THE_WAY_MAX,
-        MISS_PATIENCE, PEERS_LOOK_PATIENCE,
+        PEERS_LOOK_PATIENCE,
     },
     node::{Progress, known_seals, successors::successor_size_limit},
     page::Page,
@@ -61,12 +61,8 @@ impl Drop for PageWaiterGuard<'_> {
 }
 
 impl PeersService {
-    /// Waits for a page as a query does. Must not be called on a thread of a runtime.
-    pub fn fetch_now(&self, lacking: &Lacking) -> bool {
-        self.fetch_page_with_timeout(lacking, MISS_PATIENCE)
-    }
-
-    fn fetch_page_with_timeout(&self, lacking: &Lacking, limit: Duration) -> bool {
+    /// Waits for a page as a query does, for at most `limit`. Must not be called on a thread of a runtime.
+    pub(crate) fn fetch_page_with_timeout(&self, lacking: &Lacking, limit: Duration) -> bool {
         if !self.is_worth_waiting(lacking) {
             return false;
         }

@@ -59,6 +59,7 @@ impl SyncEngine {
     pub(crate) fn on_small_page(&mut self, ask: AskId, response: &[u8], replica: &dyn Replica) {
         let Some(asked) = self.manager.remove_request(ask) else { return };
         let Request::Genesis(id) = asked.request else { return };
+        tracing::debug!(peer = %asked.peer, page = %id.short(), bytes = response.len(), "received a page in one response");
         self.manager.record_response(&asked.peer);
         self.dirty.insert(id);
 

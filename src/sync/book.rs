@@ -28,7 +28,7 @@ use crate::{
     limits::*,
     sync::introduction::ConnectionPath,
     time::{Tick, to_millis},
-    util::{backoff::Backoff, collect::CollectTree as _, sort::CompactSort as _},
+    util::{backoff::Backoff, collect::CollectTree as _},
 };
 
 pub use file::BookRefusal;
@@ -126,10 +126,6 @@ pub enum BeaconOutcome {
     /// It is this node, it sent false data before, or there is no capacity.
     Ignored,
 }
-
-/// The previous name of [`BeaconOutcome`].
-#[deprecated(note = "renamed to `BeaconOutcome`")]
-pub type Heard = BeaconOutcome;
 
 /// A node to connect to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -406,14 +402,9 @@ impl Book {
         }
     }
 
-    /// Chooses up to `count` nodes to connect to. Together with `links` they are spread over discovery methods and
-    /// networks.
-    pub fn candidates(&mut self, links: &[Link], count: usize, now: Moment) -> Vec<Candidate> {
-        self.candidates_matching(links, count, now, |_, _| true)
-    }
-
-    /// [`Book::candidates`] among the nodes that are wanted, by their key and an address.
-    pub(crate) fn candidates_matching(
+    /// Chooses up to `count` nodes to connect to, among those that are wanted by their key and an address. Together with `links` they are
+    /// spread over discovery methods and networks.
+    pub fn candidates(
         &mut self,
         links: &[Link],
         count: usize,
@@ -457,17 +448,6 @@ impl Book {
         });
         let tries = nodes.map(|(_, known)| known.tries).chain(places.map(|(_, place)| place.tries));
         tries.map(|tries| tries.next).filter(|next| *next > now.tick()).min()
-    }
-
-    /// Beacons to pass on to a peer (D5): valid ones of nodes that were reached, the latest first.
-    pub fn to_hand_on(&self, peer: &PublicKey, count: usize, now: Moment) -> Vec<Beacon> {
-        let mut met: Vec<(u64, &Beacon)> = Vec::new();
-        for (key, known) in &self.met {
-            let beacon = known.beacon.as_ref().filter(|beacon| !beacon.is_expired(now.unix));
-            met.extend(beacon.filter(|_| key != peer).map(|beacon| (known.met, beacon)));
-        }
-        met.order_by_key(|(at, beacon)| (std::cmp::Reverse(*at), beacon.key()));
-        met.into_iter().take(count).map(|(_, beacon)| beacon.clone()).collect()
     }
 
     fn count_connection(&self, link: &Link, spread: &mut ConnectionDiversity) {

@@ -1,4 +1,4 @@
-//! Reasons why a page is not synced. `text::error::sync` has their sentences, which the released [`super::Event`] carries.
+//! Reasons why a page is not synced. `text::error::sync` has their sentences, which [`super::Event`] carries.
 
 use crate::{governance::light_seal::LightProofError, id::Id, page::name::Name};
 

@@ -154,8 +154,7 @@ pub struct SealsRequest {
     pub whole: bool,
     /// Open batches that the requester has. The answer is compressed against their lists. Sorted; at most
     /// [`SEALS_BATCHES_MAX`]. [`Id::ZERO`] among them is none: the requester reads certificates that leave out seats
-    /// (S1). Nor is the id of its newest seal: it reads answers that build on that seal (N4). Version 0.1 ignores
-    /// both.
+    /// (S1). Nor is the id of its newest seal: it reads answers that build on that seal (N4).
     pub batches: Vec<Id>,
 }
 
@@ -190,7 +189,7 @@ pub struct WindowRequest {
 pub struct StatementsRequest {
     pub page: Id,
     /// Sorted; at most [`STATEMENTS_IDS_MAX`]. [`Id::ZERO`] among them is none: a seal lists the others, so operations
-    /// may come without their signatures (S1). Version 0.1 ignores it.
+    /// may come without their signatures (S1).
     pub ids: Vec<Id>,
 }
 
@@ -558,26 +557,6 @@ fn check_rows<T: Ord>(rows: &[T], max: usize) -> Result<(), MessageRefusal> {
     }
     Ok(())
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `CertificatesRequest`")]
-pub type Above = CertificatesRequest;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `SealsRequest`")]
-pub type Next = SealsRequest;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `WindowRequest`")]
-pub type At = WindowRequest;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `StatementsRequest`")]
-pub type Named = StatementsRequest;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `PetitionStateRequest`")]
-pub type Fate = PetitionStateRequest;
 
 #[cfg(test)]
 mod tests;

@@ -22,7 +22,6 @@ use crate::{
     key::{PublicKey, RawKey},
     limits::*,
     page::{
-        Page,
         codec::{self, CodecRefusal},
         entry::Rdata,
     },
@@ -250,18 +249,6 @@ impl Outbox {
         unheard.map(|row| row.tries.reset_host(host)).filter(|was_late| *was_late).count() > 0
     }
 
-    /// Takes the answer of a host; `None`: there is no valid one. Returns whether the row has changed and is to be
-    /// stored.
-    pub fn told(
-        &mut self,
-        errand: &Errand,
-        answer: Option<PetitionAnswer>,
-        page: &Page,
-        now: u64,
-    ) -> bool {
-        self.record_answer(errand, answer, |refusal| refusal.judge(page).is_ok(), now)
-    }
-
     /// Takes the stage that a host claims for a petition. Returns whether the host has a new answer to request 12.
     pub(crate) fn record_host_stage(
         &mut self,
@@ -297,8 +284,10 @@ impl Outbox {
         !is_same
     }
 
-    /// [`Outbox::told`] without the whole page. `may_refuse` checks the author of a refusal.
-    pub(crate) fn record_answer(
+    /// Takes the answer of a host; `None`: there is no valid one. `may_refuse` checks the author of a refusal.
+    ///
+    /// Returns whether the row has changed and is to be stored.
+    pub fn record_answer(
         &mut self,
         errand: &Errand,
         answer: Option<PetitionAnswer>,

@@ -1,6 +1,6 @@
 //! The table of all requests between peers, by their tags.
 //!
-//! A request is the array `[tag, body]`. A released tag never changes. A new request takes a row here and in `protocol.md`.
+//! A request is the array `[tag, body]`. A tag never changes. A new request takes a row here and in `protocol.md`.
 
 /// The part of the protocol that a request belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,8 +1,8 @@
 //! Writes and reads the answer to a request for seals (N4).
 //!
 //! A requester names its newest seal, the base. A peer of the same history then leaves out what follows from the state
-//! there, and the signatures of [covered](crate::governance::covered) operations. Version 0.1 nodes name no
-//! base and ignore one, so they send and get everything.
+//! there, and the signatures of [covered](crate::governance::covered) operations. A request without a base
+//! gets everything.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -260,7 +260,7 @@ mod tests {
     use super::*;
     use crate::{governance::seal::Commit, id::Kind, key::RawKey, key::SecretKey};
 
-    /// S1 accepts: a request from version 0.1, which gets the newest certificate with all seats.
+    /// S1 accepts: a request without a base, which gets the newest certificate with all seats.
     #[test]
     fn released_programs_get_all_seats() {
         let id = Id::hash(&[b"x"]);

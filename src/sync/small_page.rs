@@ -8,7 +8,6 @@ use super::{
     LocalPage, Replica,
     ladder::{build_ladder_via_heights, expanded_bytes},
     message::Standing,
-    trie_codec,
 };
 use crate::{
     governance::covered::is_covered,
@@ -19,6 +18,7 @@ use crate::{
         codec::{self, tagged},
         entry::Rdata,
         trie::Path,
+        trie_codec,
     },
 };
 

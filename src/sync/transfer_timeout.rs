@@ -3,8 +3,6 @@
 //! A transfer has no fixed deadline, because a line may be of any speed. It times out when its connection has carried nothing
 //! for a while, or less than [`TRANSFER_BYTES_PER_SECOND_MIN`]. The whole connection counts, because the transfer may be
 //! queued behind others.
-//!
-//! A node of version 0.8 gives each response 14 s. So the machine on a slow line needs the upgrade first.
 
 use std::time::Duration;
 

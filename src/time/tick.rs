@@ -32,7 +32,7 @@ impl Tick {
 
 /// The source of [`Tick`]s that a driver was given: a function that returns milliseconds.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct MonotonicClock(pub fn() -> u64);
+pub struct MonotonicClock(pub fn() -> u64);
 
 impl MonotonicClock {
     pub(crate) fn now(self) -> Tick {

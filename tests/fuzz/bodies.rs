@@ -149,7 +149,7 @@ pub fn petition_admit(bytes: &[u8]) {
     let _ = petition.judge(page);
     let (mut inbox, created) = (Inbox::default(), petition.asking().created);
     let id = petition.id();
-    assert_eq!(inbox.admit(petition, Source::Local, created), Ok(vec![]));
+    assert_eq!(inbox.admit(petition, Source::Local, false, created), Ok(vec![]));
     assert!(inbox.row(&id).is_some_and(|row| row.fate(created).word() == "waiting"));
 }
 

@@ -53,7 +53,8 @@ pub fn describe(bytes: &[u8]) -> String {
         );
     }
     let mut book = book;
-    let candidates = book.candidates(&[], 10, Moment { unix: 1_700_000_001, ticks: 0 });
+    let candidates =
+        book.candidates(&[], 10, Moment { unix: 1_700_000_001, ticks: 0 }, |_, _| true);
     let places = candidates.iter().filter(|candidate| candidate.key.is_none());
     places.for_each(|place| out += &format!("place {:?}\n", place.addresses));
     for (key, lie) in book.liars() {

@@ -468,7 +468,8 @@ pub fn sent() -> Vec<Sample> {
         outbox.keep(petition.clone(), now).unwrap();
         let hosts = [key(7).public(), key(8).public()];
         for (errand, answer) in outbox.due(&hosts, &[], now).iter().zip(answers) {
-            assert!(outbox.told(errand, Some(answer.clone()), &page, now + 9));
+            let may_refuse = |refusal: &Refusal| refusal.judge(&page).is_ok();
+            assert!(outbox.record_answer(errand, Some(answer.clone()), may_refuse, now + 9));
         }
         let bytes = outbox.row(&petition.id()).unwrap().encode();
         Sample { name, what, bytes }

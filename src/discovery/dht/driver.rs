@@ -83,12 +83,6 @@ impl EngineDriver {
         self.waker.wake();
         JobHandle { driver: self, id, outputs }
     }
-
-    /// Starts a job whose result is not needed.
-    pub(crate) fn start_detached_job(&self, start: impl FnOnce(&mut DhtEngine, Tick)) {
-        self.with_engine(|engine| start(engine, self.clock.now()));
-        self.waker.wake();
-    }
 }
 
 impl JobHandle<'_> {

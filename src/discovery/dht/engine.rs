@@ -31,7 +31,7 @@ use crate::{
 
 /// A node's role towards other nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum DhtRole {
+pub enum DhtRole {
     /// It answers no queries (BEP 43).
     Client,
     /// It answers queries, but stays out of the routing tables of BitTorrent clients, whose queries would cost hundreds of
@@ -324,7 +324,7 @@ impl DhtEngine {
 
     fn send_query(&mut self, job: Option<JobId>, to: SocketAddr, query: &KrpcQuery, now: Tick) {
         let random = self.next_random_id();
-        // Earlier djdns nodes accept transaction ids of 4 octets only.
+        // Some implementations accept transaction ids of 4 octets only.
         let transaction = std::array::from_fn(|n| random.as_bytes()[n]);
         let is_read_only = match self.role {
             DhtRole::Client => true,

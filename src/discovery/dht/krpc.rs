@@ -123,7 +123,7 @@ impl KrpcQuery {
                 ("announce_peer", KrpcBody { info_hash, port: Some(port), token, ..own })
             }
             KrpcQuery::Put { item, token } => {
-                // BEP 44 has no target here, but earlier djdns nodes require it.
+                // BEP 44 has no target here, but some implementations require it.
                 let target = Some(MutableItem::storage_key(&item.signer, &item.salt).into());
                 let salt = Some(item.salt.clone().into());
                 let token = Some(token.into());

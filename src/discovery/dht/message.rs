@@ -11,7 +11,6 @@ use crate::{
         codec::{self, tagged},
         entry::Rdata,
     },
-    sync::request_kind::RequestKind,
 };
 
 tagged! {
@@ -27,11 +26,6 @@ impl Request {
     /// Encodes the message.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
-    }
-
-    /// Whether bytes begin like a request about the DHT.
-    pub fn is_one(bytes: &[u8]) -> bool {
-        RequestKind::DhtNodes.matches(bytes)
     }
 
     /// Reads a request. `None` if it is malformed.
@@ -69,11 +63,12 @@ pub fn read_nodes(answer: &[u8], peer: SocketAddr) -> Vec<SocketAddrV4> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sync::request_kind::RequestKind;
 
     #[test]
     fn nodes_are_read_as_written() {
         let request = Request::Nodes(8);
-        assert!(Request::is_one(&request.encode()));
+        assert!(RequestKind::DhtNodes.matches(&request.encode()));
         assert_eq!(Request::decode(&request.encode()), Some(request));
         let nodes: Vec<SocketAddrV4> =
             ["192.0.2.1:6881", "0.0.0.0:31417", "224.0.0.1:1", "192.0.2.2:0"]

@@ -25,6 +25,7 @@ pub struct Count {
     counted: BTreeMap<PublicKey, CountedAttestation>,
     turns: BTreeSet<(u64, PublicKey)>,
     named: BTreeMap<(u64, Id), u64>,
+    /// The number of attestations and seats counted so far. Seats of the same nodes count as one.
     work: u64,
 }
 
@@ -44,11 +45,6 @@ impl Count {
         self.update_incrementally(field, page, now);
         let best = rank_seals_by_support(page, &self.named).into_iter().next();
         judge_freshness(page, best.as_ref())
-    }
-
-    /// The number of attestations and seats counted so far; seats of the same nodes count as one.
-    pub fn work(&self) -> u64 {
-        self.work
     }
 
     fn update_incrementally(&mut self, field: &Attestations, page: &Governance, now: u64) {

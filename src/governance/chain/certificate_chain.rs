@@ -49,10 +49,6 @@ pub struct CertificateChain {
     milestones: Milestones,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `CertificateChain`")]
-pub type Ladder = CertificateChain;
-
 /// A seal, and the data that proves it from the rung below.
 struct Rung {
     seal: Seal,
@@ -239,10 +235,6 @@ impl CertificateChain {
     }
 
     /// The proofs of the newest seal for a peer at this height: the rungs above it.
-    pub fn above(&self, height: u64) -> Vec<ChainProof> {
-        self.compact_proofs_above(height).iter().map(CompactProof::to_signers_only_proof).collect()
-    }
-
     pub(crate) fn compact_proofs_above(&self, height: u64) -> Vec<CompactProof> {
         let above = self.rungs.iter().filter(|rung| rung.seal.height > height);
         above.map(|rung| CompactProof::clone(rung.proof())).collect()

@@ -124,7 +124,7 @@ fn a_change_that_reaches_no_caster_changes_no_tally() {
 #[test]
 fn a_change_of_lending_reaches_all_affected_casters() {
     let mut lending = lending(6, &[(0, &[(1, 10_000)]), (3, &[(4, 10_000)])]);
-    assert_eq!(lending.participants(), 6);
+    assert_eq!(lending.powers.len(), 6);
     let mut flow = Flow::new(&lending);
     flow.cast(&lending, 1, Some(Choice::Approve));
     let elsewhere = lending.set_rows(3, Some(rows(&[(5, 10_000)])));

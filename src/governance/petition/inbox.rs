@@ -107,21 +107,11 @@ impl Fate {
 impl Inbox {
     /// Adds a petition that [`Petition::judge`] accepted for the page, at `now`. When the inbox is
     /// full it drops the oldest expired petitions, then the oldest decided ones, and returns them;
-    /// a waiting petition is never dropped.
+    /// a waiting petition is never dropped. If its author owns the name, the petition takes a place that strangers cannot take.
     ///
     /// # Errors
     /// [`InboxRefusal`]; nothing has changed then.
     pub fn admit(
-        &mut self,
-        petition: Petition,
-        source: Source,
-        now: u64,
-    ) -> Result<Vec<Id>, InboxRefusal> {
-        self.admit_with_ownership(petition, source, false, now)
-    }
-
-    /// [`Inbox::admit`]. If its author owns the name, the petition takes a place that strangers cannot take.
-    pub(crate) fn admit_with_ownership(
         &mut self,
         petition: Petition,
         source: Source,
@@ -144,22 +134,11 @@ impl Inbox {
         Ok(dropped)
     }
 
-    /// Notes that `operation` proposes the change that the petition asks for.
+    /// Notes that `operation` proposes the change that the petition asks for. `sets` is the present entry with that change.
     ///
     /// # Errors
     /// [`InboxRefusal`]; nothing has changed then.
-    pub fn take_up(
-        &mut self,
-        petition: &Id,
-        operation: &Statement,
-        now: u64,
-    ) -> Result<(), InboxRefusal> {
-        let sets = self.waiting_row_mut(petition, now)?.petition.asking().sets.clone();
-        self.record_proposal_with_sets(petition, operation, &sets, now)
-    }
-
-    /// [`Inbox::take_up`] for an entry that may have changed since. `sets` is the entry with the requested change.
-    pub(crate) fn record_proposal_with_sets(
+    pub fn record_proposal(
         &mut self,
         petition: &Id,
         operation: &Statement,

@@ -14,15 +14,13 @@ use crate::{
     util::folding::fold_lookalikes,
 };
 
-/// The owner of a petition by which its author asks to take part. It has no records, so that version 0.1 nodes take it
-/// as a request to delete a name that does not exist, with the code among its words.
+/// The owner of a petition by which its author asks to take part. It has no records, and the code is among its words.
 const JOINING_OWNER: &[u8] = b"\x05_join";
 
-/// The owner of a request to take the place of a lost key. Version 0.3 does not take it for a request to join, and so
-/// does not offer to admit the same person twice.
+/// The owner of a request to take the place of a lost key.
 const REJOINING_OWNER: &[u8] = b"\x07_rejoin";
 
-/// Follows the newcomer's name in the reason of a vote (G13). Released versions write the same.
+/// Follows the newcomer's name in the reason of a vote (G13). Stored votes have these words.
 const NAME_SUFFIX: &str = " asked to join";
 
 fn joining_owner() -> Owner {

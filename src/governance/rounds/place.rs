@@ -16,10 +16,6 @@ pub struct PageHeight {
     pub previous: Id,
 }
 
-/// The previous name of [`PageHeight`].
-#[deprecated(note = "renamed to `PageHeight`")]
-pub type Place = PageHeight;
-
 /// Whether a node signed the body of a message, for this height.
 pub(super) fn has_valid_signature(
     node: &RawKey,

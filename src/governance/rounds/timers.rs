@@ -27,7 +27,7 @@ use crate::{
 impl Rounds {
     /// Notes who is online, and the time in seconds since 1970 (UTC).
     ///
-    /// Without this call a node assumes that all nodes are online, and follows the rules of version 0.2.
+    /// Without this call a node assumes that all nodes are online, and has only the short timers.
     pub(crate) fn record_online_nodes(
         &mut self,
         online: &OnlineNodes,
@@ -67,8 +67,7 @@ impl Rounds {
 
     /// Whether the nodes that are online hold a quorum.
     ///
-    /// Nodes that have given up on this round count too. They need no more time, and older versions show in no other
-    /// way that they are online.
+    /// Nodes that have given up on this round count too. They need no more time.
     pub(crate) fn has_quorum_online(&self, electorate: &Electorate) -> bool {
         let Some(online) = &self.online else { return true };
 

@@ -226,8 +226,8 @@ fn the_quorum_is_exact_to_one_unit_of_power() {
     }
 }
 
-/// The check of released versions, which decompresses each key and reads its seat from the state.
-fn released_check(
+/// The plain check, which decompresses each key and reads its seat from the state.
+fn plain_check(
     page: &Governance,
     seal: &Seal,
     certificate: &Certificate,
@@ -242,7 +242,7 @@ fn released_check(
     }
 }
 
-/// S1: all versions agree on every certificate of two nodes, and on the reason of a refusal.
+/// S1: both checks agree on every certificate of two nodes, and on the reason of a refusal.
 #[test]
 fn certificates_are_judged_as_by_released_nodes() {
     // One seat has no sealed presence.
@@ -266,7 +266,7 @@ fn certificates_are_judged_as_by_released_nodes() {
     for enclosed in [&newer[..0], &newer[..1], &newer[2..], &newer[..]] {
         for pair in ones.iter().flat_map(|first| others.iter().map(move |other| [first, other])) {
             let certificate = certificate(pair.into_iter().flatten().cloned().collect(), enclosed);
-            let expect = released_check(&page, seal, &certificate);
+            let expect = plain_check(&page, seal, &certificate);
             let sealed = |key: &PublicKey| page.sealed_presence(key).cloned();
             assert_eq!(certificate.check(seal, page.page(), &sealed), expect);
             let expect = expect.map(drop);

@@ -54,7 +54,7 @@ struct RelaySwitchState {
     swept_at: Tick,
 }
 
-/// A direct connection with a peer that accepts datagrams. Released nodes accept none, and so get nothing.
+/// A direct connection with a peer that accepts datagrams.
 struct DirectLink {
     /// The other end of its stream, if it has one (N17).
     stream_ip: Option<IpAddr>,

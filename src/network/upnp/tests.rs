@@ -12,6 +12,13 @@ use tokio::{
 
 use super::*;
 
+fn map_by_upnp(socket: SocketAddr, routers: Routers) -> Mapping {
+    // Only PCP needs the secret.
+    let settings = MappingSettings { routers, port: None, secret: [0; 32], ticks: || 0 };
+    let v4 = Some(MappingTarget { inside: socket, router: None });
+    Mapping::start(settings, MappingTargets { v4, v6: None })
+}
+
 /// The behaviour of the router.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Manner {
@@ -197,7 +204,7 @@ fn socket() -> SocketAddr {
 
 async fn state_with(manner: Manner) -> (State, Router) {
     let router = router(manner).await;
-    let mut mapping = Mapping::keep(socket(), router.routers.clone());
+    let mut mapping = map_by_upnp(socket(), router.routers.clone());
     // The router may have answered already.
     let state = match mapping.state() {
         State::Asking => mapping.changed().await,
@@ -210,7 +217,7 @@ async fn state_with(manner: Manner) -> (State, Router) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_mapping_is_created_renewed_and_deleted() {
     let router = router(Manner::Kind).await;
-    let mut mapping = Mapping::keep(socket(), router.routers.clone());
+    let mut mapping = map_by_upnp(socket(), router.routers.clone());
     assert_eq!(mapping.changed().await, State::At("203.0.113.7:31415".parse().unwrap()));
     let asked = |action: &str| {
         let asked = router.asked.lock().unwrap();
@@ -246,6 +253,6 @@ async fn failures_of_a_router_are_reported() {
     let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
     let mut routers = router(Manner::Kind).await.routers;
     routers.search_at = silent.local_addr().unwrap();
-    let mut mapping = Mapping::keep(socket(), routers);
+    let mut mapping = map_by_upnp(socket(), routers);
     assert_eq!(mapping.changed().await, State::None(NoMapping::NoRouter));
 }

@@ -9,7 +9,7 @@ use crate::{
     dns::{Answer, Lacking, Rcode, query_name::QueryName},
     governance::chain::ChainProof,
     key::SecretKey,
-    limits::{BUCKET_BYTES_MAX, LIGHT_COPY_THRESHOLD_BYTES},
+    limits::{BUCKET_BYTES_MAX, LIGHT_COPY_THRESHOLD_BYTES, MISS_PATIENCE},
     node::retention::{QUERIED_PAGE_LIMITS, policy::RetentionLimits},
     page::{codec, entry::Rdata, record::RecordType},
     peers::{PeersOptions, PeersService, load_address_book},
@@ -536,7 +536,7 @@ fn resolve(lab: &Lab, peers: &PeersService, asked: &str) -> Rcode {
         let answer = Answer::look_up(&view, &QueryName::from(&name(asked)), RecordType::A);
         let Some(lacking) = answer.lacking else { return answer.rcode };
         assert!(clock::ticks() - begun < 30_000, "{lacking:?}");
-        if !peers.fetch_now(&lacking) {
+        if !peers.fetch_page_with_timeout(&lacking, MISS_PATIENCE) {
             clock::pause(std::time::Duration::from_millis(5));
         }
     }
@@ -549,7 +549,10 @@ fn a_query_waits_for_its_bucket_over_the_network() {
         let (asked, _) = unfetched(&lab);
         assert_eq!(resolve(&lab, peers, &asked), Rcode::NOERROR);
         assert_ne!(unfetched(&lab).0, asked);
-        assert!(!peers.fetch_now(&Lacking { page: lab.page, name: name("n1.other") }));
+        assert!(!peers.fetch_page_with_timeout(
+            &Lacking { page: lab.page, name: name("n1.other") },
+            MISS_PATIENCE
+        ));
     });
 }
 

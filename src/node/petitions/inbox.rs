@@ -360,10 +360,7 @@ fn admit_petition(
     let mut after = inbox.clone();
     let is_owners = is_from_name_owner(page, petition);
     // Dropped petitions are removed first, so that the files never exceed their limit.
-    for id in after
-        .admit_with_ownership(petition.clone(), source, is_owners, now.0)
-        .map_err(refusal_error)?
-    {
+    for id in after.admit(petition.clone(), source, is_owners, now.0).map_err(refusal_error)? {
         node.store.remove_letter(PetitionBox::Inbox, &petition.page(), &id).map_err(sentence)?;
         inbox.remove(&id);
     }
@@ -559,9 +556,7 @@ pub(crate) fn try_propose_petition(
             None => requested::apply_requested_edit(node, &page, row)
                 .ok_or_else(|| requested::ambiguous_petition_error(row))?,
         };
-        after
-            .record_proposal_with_sets(petition, operation, &sets, now)
-            .map_err(cannot_decide_error)?;
+        after.record_proposal(petition, operation, &sets, now).map_err(cannot_decide_error)?;
         if let Err(error) = node.try_submit(statements)? {
             return Ok(Err(error));
         }

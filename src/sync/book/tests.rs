@@ -132,11 +132,11 @@ fn connections_are_spread_over_methods_and_networks() {
     for (n, address, how) in honest {
         book.hear(&beacon(n, address), by(how), NOW);
     }
-    let chosen = keys(&book.candidates(&[], 4, NOW));
+    let chosen = keys(&book.candidates(&[], 4, NOW, |_, _| true));
     assert!((1..=3).all(|n| chosen.contains(&Some(key(n)))), "{chosen:?}");
     // Those that there are already count.
     let links = [link(1, "10.0.0.1:1"), link(2, "20.0.0.1:1")];
-    let chosen = keys(&book.candidates(&links, 2, NOW));
+    let chosen = keys(&book.candidates(&links, 2, NOW, |_, _| true));
     assert!(chosen.contains(&Some(key(3))), "{chosen:?}");
     // Of one way, those in networks of their own come first.
     let mut book = Book::new(key(0), 7);
@@ -145,7 +145,7 @@ fn connections_are_spread_over_methods_and_networks() {
     }
     book.hear(&beacon(51, "10.1.0.1:1"), by(How::Lan), NOW);
     book.hear(&beacon(52, "[2001:db8::1]:1"), by(How::Lan), NOW);
-    let chosen = keys(&book.candidates(&[], 3, NOW));
+    let chosen = keys(&book.candidates(&[], 3, NOW, |_, _| true));
     assert!(chosen.contains(&Some(key(51))) && chosen.contains(&Some(key(52))), "{chosen:?}");
 }
 
@@ -158,13 +158,13 @@ fn sources_are_limited_and_liars_avoided() {
     }
     assert_eq!(book.len(), BOOK_HEARD_PER_TELLER_MAX);
     assert_eq!(book.hear(&beacon(1, "10.0.0.1:1"), introduced_by(5), NOW), BeaconOutcome::New);
-    let chosen = keys(&book.candidates(&[], 2, NOW));
+    let chosen = keys(&book.candidates(&[], 2, NOW, |_, _| true));
     assert!(chosen.contains(&Some(key(1))), "{chosen:?}");
     book.lied(key(1), "a seal that is forged", NOW);
     assert_eq!(book.lie(&key(1)).map(|lie| lie.what.as_str()), Some("a seal that is forged"));
     assert_eq!(book.hear(&beacon(1, "10.0.0.2:1"), by(How::Told), NOW), BeaconOutcome::Ignored);
     book.joined(key(1), at("10.0.0.1:1"), true, NOW);
-    let all = keys(&book.candidates(&[], 1000, NOW));
+    let all = keys(&book.candidates(&[], 1000, NOW, |_, _| true));
     assert!(!all.is_empty() && !all.contains(&Some(key(1))));
 }
 
@@ -188,12 +188,12 @@ fn pauses_grow_after_failed_attempts() {
     let mut now = NOW;
     let mut pauses = Vec::new();
     for _ in 0..12 {
-        assert_eq!(keys(&book.candidates(&[], 1, now)), [Some(key(1))]);
+        assert_eq!(keys(&book.candidates(&[], 1, now, |_, _| true)), [Some(key(1))]);
         book.failed(Some(&key(1)), &[], now);
-        assert_eq!(book.candidates(&[], 1, now), []);
+        assert_eq!(book.candidates(&[], 1, now, |_, _| true), []);
         let next = book.next_try(&[], now).unwrap();
         pauses.push(next - now.ticks);
-        assert_eq!(book.candidates(&[], 1, Moment { ticks: next - 1, ..now }), []);
+        assert_eq!(book.candidates(&[], 1, Moment { ticks: next - 1, ..now }, |_, _| true), []);
         now = later(next - NOW.ticks);
     }
     let first = BOOK_RETRY_FIRST.as_millis() as u64;
@@ -265,7 +265,7 @@ fn pauses_grow_after_short_connections() {
     for _ in 0..4 {
         book.joined(key(1), address, true, now);
         book.parted(&key(1), 5, now);
-        assert!(book.candidates(&[], 9, now).is_empty());
+        assert!(book.candidates(&[], 9, now, |_, _| true).is_empty());
         let next = book.next_try(&[], now).unwrap();
         pauses.push(next - now.ticks);
         now = later(next - NOW.ticks + BOOK_RETRY_MAX.as_millis() as u64);
@@ -273,9 +273,12 @@ fn pauses_grow_after_short_connections() {
     assert!(pauses.windows(2).all(|two| two[0] < two[1]), "{pauses:?}");
     book.joined(key(1), address, true, now);
     book.parted(&key(1), BOOK_LASTED.as_millis() as u64, now);
-    assert!(keys(&book.candidates(&[], 9, now)).contains(&Some(key(1))));
+    assert!(keys(&book.candidates(&[], 9, now, |_, _| true)).contains(&Some(key(1))));
     book.lied(key(1), "x", now);
-    assert!(book.candidates(&[], 9, now).is_empty(), "its address is not tried either");
+    assert!(
+        book.candidates(&[], 9, now, |_, _| true).is_empty(),
+        "its address is not tried either"
+    );
 }
 
 #[test]
@@ -318,37 +321,20 @@ fn configured_addresses_are_tried_until_one_answers() {
     let mut book = book();
     let address = at("10.0.0.1:1");
     book.hear_place(address, How::Told);
-    assert_eq!(book.candidates(&[], 9, NOW), [Candidate { key: None, addresses: vec![address] }]);
+    assert_eq!(
+        book.candidates(&[], 9, NOW, |_, _| true),
+        [Candidate { key: None, addresses: vec![address] }]
+    );
     book.failed(None, &[address], NOW);
-    assert_eq!(book.candidates(&[], 9, NOW), []);
+    assert_eq!(book.candidates(&[], 9, NOW, |_, _| true), []);
     let now = Moment { ticks: book.next_try(&[], NOW).unwrap(), ..NOW };
-    assert_eq!(book.candidates(&[], 9, now).len(), 1);
+    assert_eq!(book.candidates(&[], 9, now, |_, _| true).len(), 1);
     book.joined(key(1), address, true, now);
-    assert_eq!(book.candidates(&[link(1, "10.0.0.1:1")], 9, now), []);
+    assert_eq!(book.candidates(&[link(1, "10.0.0.1:1")], 9, now, |_, _| true), []);
     for port in 1..=BOOK_PLACES_MAX as u16 * 2 {
         book.hear_place(SocketAddr::new(address.ip(), port), How::Told);
     }
     assert_eq!(book.places.len(), BOOK_PLACES_MAX);
-}
-
-/// D5 accepts: beacons of nodes that were reached, the latest first.
-/// D5 refuses: expired beacons, beacons of unverified nodes, and that of the requester.
-#[test]
-fn only_valid_beacons_of_reached_nodes_are_passed_on() {
-    let mut book = book();
-    met(&mut book, 1, "10.0.0.1:1", How::Lan);
-    met(&mut book, 2, "10.0.0.2:1", How::Lan);
-    book.joined(key(2), at("10.0.0.2:1"), true, later(9000));
-    book.hear(&beacon(3, "10.0.0.3:1"), by(How::Lan), NOW);
-    book.hear(&beacon_until(4, "10.0.0.4:1", NOW.unix + 1), by(How::Lan), NOW);
-    book.joined(key(4), at("10.0.0.4:1"), true, NOW);
-    let handed = |peer, count| -> Vec<PublicKey> {
-        let beacons = book.to_hand_on(&key(peer), count, later(2000));
-        beacons.iter().map(Beacon::key).collect()
-    };
-    assert_eq!(handed(9, 9), [key(2), key(1)]);
-    assert_eq!(handed(9, 1), [key(2)]);
-    assert_eq!(handed(2, 9), [key(1)]);
 }
 
 #[test]
@@ -427,7 +413,7 @@ fn check_inventions(seed: u64, way: How, introducers: u32, order: u64, times: u6
     assert!(book.len() <= 22 + BOOK_HEARD_MAX);
     assert_eq!(book.met.len(), 12);
     // With six discovery methods, at most two of eight connections go to invented nodes.
-    let chosen = keys(&book.candidates(&[], 8, later(times)));
+    let chosen = keys(&book.candidates(&[], 8, later(times), |_, _| true));
     let is_bogus = |key: &Option<PublicKey>| bogus().iter().any(|b| Some(b.key()) == *key);
     let invented = chosen.iter().filter(|key| is_bogus(key)).count();
     assert!(chosen.len() == 8 && invented <= 2, "{chosen:?}");

@@ -106,7 +106,7 @@ impl SyncEngine {
 
         let is_wanted =
             |key: Option<&PublicKey>, _: &_| key.is_none_or(|key| !unwanted.contains(key));
-        self.manager.book.candidates_matching(links, count, now, is_wanted)
+        self.manager.book.candidates(links, count, now, is_wanted)
     }
 
     /// Calls the machines of this node's clubs, if it fills no places from the address book.
@@ -156,7 +156,7 @@ impl SyncEngine {
         if missing == 0 {
             return;
         }
-        for candidate in self.manager.book.candidates_matching(&links, missing, now, is_wanted) {
+        for candidate in self.manager.book.candidates(&links, missing, now, is_wanted) {
             self.try_connect(candidate.key, candidate.addresses);
         }
         let next = self.manager.book.next_retry_matching(&links, now, is_wanted);

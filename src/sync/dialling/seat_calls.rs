@@ -174,7 +174,7 @@ impl SyncEngine {
             return self.manager.jittered_deadline(VISIT_PAUSE_FIRST * 8);
         }
         let is_wanted = |key: Option<&PublicKey>, _: &_| key.is_some_and(has_seat);
-        let chosen = self.manager.book.candidates_matching(&links, missing, now, is_wanted);
+        let chosen = self.manager.book.candidates(&links, missing, now, is_wanted);
         if chosen.is_empty() {
             return self
                 .manager

@@ -40,7 +40,7 @@ pub(in crate::sync) fn build_ladder_via_heights(
     held.ladder.build_ladder_for_peer(above, through)
 }
 
-/// The response to a request that all versions send. Half of a ladder would prove no state that this node has, so it is empty
+/// The response to the requests 3 and 37, which nodes of 0.9 send. Half of a ladder would prove no state that this node has, so it is empty
 /// if the ladder does not fit.
 pub(in crate::sync) fn full_ladder_response(
     page: &Id,
@@ -56,7 +56,7 @@ pub(in crate::sync) fn full_ladder_response(
         ladder = held.ladder.compact_proofs_above(above);
     }
     if expanded_bytes(&ladder) > CHAIN_PROOF_BYTES_MAX {
-        tracing::debug!(page = %page.short(), "the proofs are too large for a peer before version 0.8");
+        tracing::debug!(page = %page.short(), "the proofs are too large for one response");
         ladder.clear();
     }
     encode_full_ladder(&ladder)

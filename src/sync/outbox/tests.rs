@@ -5,6 +5,7 @@ use crate::{
     governance::petition::{Asking, Refusing},
     key::SecretKey,
     page::{
+        Page,
         genesis::{Parameters, RawGenesis},
         name::{Name, Owner},
         roster_rows,
@@ -45,6 +46,17 @@ fn petition(number: u64) -> Petition {
 }
 
 /// An outbox with one petition.
+/// Records an answer, and judges a refusal by the page.
+fn record(
+    outbox: &mut Outbox,
+    errand: &Errand,
+    answer: Option<PetitionAnswer>,
+    page: &Page,
+    now: u64,
+) -> bool {
+    outbox.record_answer(errand, answer, |refusal| refusal.judge(page).is_ok(), now)
+}
+
 fn outbox() -> Outbox {
     let mut outbox = Outbox::default();
     assert_eq!(outbox.keep(petition(1), NOW), Ok(None));
@@ -79,8 +91,8 @@ fn all_hosts_get_the_petition_and_are_asked() {
     let errands = outbox.due(&hosts, &[], NOW);
     assert_eq!(asked(&errands), [(host(7), true), (host(8), true)]);
     assert_eq!(fate(&outbox, NOW), "on its way");
-    assert!(outbox.told(&errands[0], Some(PetitionAnswer::Waiting(NOW)), &page, NOW));
-    assert!(!outbox.told(&errands[1], None, &page, NOW));
+    assert!(record(&mut outbox, &errands[0], Some(PetitionAnswer::Waiting(NOW)), &page, NOW));
+    assert!(!record(&mut outbox, &errands[1], None, &page, NOW));
     assert_eq!(fate(&outbox, NOW), "waiting");
     // Host 8 did not answer, and gets it again. Host 7 has it, and is asked later.
     assert_eq!(outbox.next(&hosts, NOW), Some(NOW + RETRY));
@@ -89,7 +101,7 @@ fn all_hosts_get_the_petition_and_are_asked() {
     let errands = outbox.due(&hosts, &[], later);
     assert_eq!(asked(&errands), [(host(7), false), (host(8), true)]);
     let taken = PetitionAnswer::TakenUp(Id::hash(&[b"operation"]));
-    assert!(outbox.told(&errands[0], Some(taken), &page, later));
+    assert!(record(&mut outbox, &errands[0], Some(taken), &page, later));
     assert_eq!(fate(&outbox, later), "taken up");
     assert_eq!(outbox.next(&hosts, later), None, "the state is final");
     assert_eq!(outbox.due(&hosts, &[], later + LIFE), []);
@@ -131,7 +143,7 @@ fn refusals_need_a_valid_signature() {
         let mut outbox = outbox();
         let page = page();
         let errand = outbox.due(&[host(7)], &[], NOW).remove(0);
-        let kept = outbox.told(&errand, Some(answer), &page, NOW);
+        let kept = record(&mut outbox, &errand, Some(answer), &page, NOW);
         assert_eq!((fate(&outbox, NOW), kept), (expect, expect != "on its way"));
     };
     check(refusal(2), "refused");
@@ -156,7 +168,7 @@ fn the_most_conclusive_answer_counts() {
         let hosts: Vec<PublicKey> = (10..).take(answers.len()).map(host).collect();
         let errands = outbox.due(&hosts, &[], NOW);
         for (errand, answer) in errands.iter().zip(answers) {
-            outbox.told(errand, Some((*answer).clone()), &page, NOW);
+            record(&mut outbox, errand, Some((*answer).clone()), &page, NOW);
         }
         assert_eq!(fate(&outbox, now), expect, "{answers:?}");
     };
@@ -177,10 +189,10 @@ fn hosts_that_lost_the_petition_get_it_again() {
     let page = page();
     let hosts = [host(7)];
     let errand = outbox.due(&hosts, &[], NOW).remove(0);
-    outbox.told(&errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
+    record(&mut outbox, &errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
     let later = NOW + PETITION_FATE_INTERVAL.as_secs();
     let errand = outbox.due(&hosts, &[], later).remove(0);
-    outbox.told(&errand, Some(PetitionAnswer::Unknown(errand.petition)), &page, later);
+    record(&mut outbox, &errand, Some(PetitionAnswer::Unknown(errand.petition)), &page, later);
     assert_eq!(asked(&outbox.due(&hosts, &[], later + RETRY)), [(host(7), true)]);
 }
 
@@ -206,10 +218,10 @@ fn a_new_stage_is_worth_a_question() {
     let hosts = [host(10), host(11)];
     let errand = outbox.due(&hosts[..1], &[], NOW).remove(0);
     let id = errand.petition;
-    outbox.told(&errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
+    record(&mut outbox, &errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
     assert!(!outbox.record_host_stage(&id, &hosts[0], PetitionStage::Waiting, NOW));
     assert!(outbox.record_host_stage(&id, &hosts[0], PetitionStage::Proposed, NOW));
-    outbox.told(&errand, Some(PetitionAnswer::TakenUp(Id::ZERO)), &page, NOW);
+    record(&mut outbox, &errand, Some(PetitionAnswer::TakenUp(Id::ZERO)), &page, NOW);
     assert!(!outbox.record_host_stage(&id, &hosts[0], PetitionStage::Proposed, NOW));
     assert_eq!(asked(&outbox.due(&hosts, &[], NOW)).len(), 1);
     assert!(outbox.row(&id).unwrap().awaits_outcome(Timestamp(NOW)));
@@ -239,12 +251,12 @@ fn a_refused_petition_can_still_be_granted() {
     let errands = outbox.due(&[host(10), host(11)], &[], NOW);
     let id = errands[0].petition;
 
-    outbox.told(&errands[0], Some(refusal(1)), &page, NOW);
-    outbox.told(&errands[1], Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
+    record(&mut outbox, &errands[0], Some(refusal(1)), &page, NOW);
+    record(&mut outbox, &errands[1], Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
     assert!(outbox.row(&id).unwrap().awaits_outcome(Timestamp(NOW)));
     assert!(outbox.record_host_stage(&id, &host(10), PetitionStage::Proposed, NOW));
 
-    outbox.told(&errands[1], Some(refusal(1)), &page, NOW);
+    record(&mut outbox, &errands[1], Some(refusal(1)), &page, NOW);
     assert!(!outbox.row(&id).unwrap().awaits_outcome(Timestamp(NOW)));
 }
 
@@ -255,7 +267,7 @@ fn a_late_response_does_not_delay_a_withdrawal() {
     let earlier = outbox.due(&[host(10)], &[], NOW);
 
     assert!(outbox.withdraw(&Refusal::admit(&bytes.0).unwrap(), NOW));
-    outbox.told(&earlier[0], Some(PetitionAnswer::Waiting(NOW)), &page(), NOW);
+    record(&mut outbox, &earlier[0], Some(PetitionAnswer::Waiting(NOW)), &page(), NOW);
 
     let due = outbox.due(&[host(10)], &[], NOW);
     assert_eq!(due[0].request, Request::Petition(bytes));
@@ -273,7 +285,7 @@ fn a_withdrawal_goes_to_each_host_once() {
     let hosts = [host(10), host(11)];
     let id = petition(1).id();
     for errand in outbox.due(&hosts, &[], NOW) {
-        outbox.told(&errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
+        record(&mut outbox, &errand, Some(PetitionAnswer::Waiting(NOW)), &page, NOW);
     }
 
     assert!(!outbox.withdraw(&signed(8), NOW));
@@ -283,9 +295,15 @@ fn a_withdrawal_goes_to_each_host_once() {
 
     let errands = outbox.due(&hosts, &[], NOW);
     assert_eq!(errands[1].request, Request::Petition(Rdata(signed(9).bytes().into())));
-    assert!(outbox.told(&errands[0], Some(refusal(9)), &page, NOW));
-    // A released host keeps the petition.
-    assert!(!outbox.told(&errands[1], Some(PetitionAnswer::NotTaken(String::new())), &page, NOW));
+    assert!(record(&mut outbox, &errands[0], Some(refusal(9)), &page, NOW));
+    // A host that cannot store the withdrawal keeps the petition.
+    assert!(!record(
+        &mut outbox,
+        &errands[1],
+        Some(PetitionAnswer::NotTaken(String::new())),
+        &page,
+        NOW
+    ));
     assert_eq!(outbox.next(&hosts, NOW), None);
     assert!(outbox.row(&id).unwrap().awaits_outcome(Timestamp(NOW)));
 }
@@ -315,8 +333,8 @@ fn rows_round_trip() {
     let mut outbox = outbox();
     let page = page();
     let errands = outbox.due(&[host(7), host(8)], &[], NOW);
-    outbox.told(&errands[0], Some(PetitionAnswer::Waiting(NOW)), &page, NOW + 5);
-    outbox.told(&errands[1], Some(refusal(1)), &page, NOW + 6);
+    record(&mut outbox, &errands[0], Some(PetitionAnswer::Waiting(NOW)), &page, NOW + 5);
+    record(&mut outbox, &errands[1], Some(refusal(1)), &page, NOW + 6);
     let bytes = outbox.row(&petition(1).id()).unwrap().encode();
     let row = Sent::decode(&bytes).unwrap();
     assert_eq!(row.encode(), bytes);

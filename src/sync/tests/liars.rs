@@ -190,7 +190,7 @@ fn a_genesis_of_another_page() {
 /// T5 refuses: a wrong part of the state, wrong certificates, and the window of another seal.
 #[test]
 fn a_forged_snapshot() {
-    let wrong = crate::sync::trie_codec::write(
+    let wrong = crate::page::trie_codec::write(
         &crate::page::trie::Trie::from_pairs([(Id::hash(&[b"x"]), Box::from(*b"x"))])
             .piece(&crate::page::trie::Path::ROOT, 1000)
             .unwrap(),

@@ -90,7 +90,7 @@ impl Volume {
                 || earlier.find_map(|o| Statement::reopen(&o.0).ok().filter(|o| o.id() == *id));
             self.find(id).or_else(earlier)
         };
-        Window::gather(self.governance.page(), &seal, &order)
+        Window::gather(self.governance.page(), usize::MAX, &seal, &order)
     }
 
     fn take_seal(&mut self, record: &SealRecord) -> Result<(), SealRefusal> {

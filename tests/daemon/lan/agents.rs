@@ -78,7 +78,16 @@ impl Cheat {
             let runtime = tokio::runtime::Runtime::new().expect("a runtime");
             let _inside = runtime.enter();
             let listen = vec![SocketAddr::from(([0, 0, 0, 0], PORT))];
-            let network = Network::open(Options::new(key, listen, system::ticks), handler);
+            let network = Network::open(
+                Options {
+                    key,
+                    listen,
+                    sockets: Vec::new(),
+                    ticks: system::ticks,
+                    bounds: Default::default(),
+                },
+                handler,
+            );
             ready.send(network.is_ok()).expect("the test waits");
             let _ = stopped.recv();
         });

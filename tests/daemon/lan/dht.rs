@@ -1,7 +1,5 @@
 //! Nodes of different networks find each other by a DHT that the test starts (D3, D4).
 
-use std::net::SocketAddrV4;
-
 use super::node::Node;
 use crate::support::{
     homes::{Internet, Router},
@@ -9,20 +7,29 @@ use crate::support::{
 };
 use djdns::{
     beacon::Short,
-    discovery::dht::{Dht, DhtOptions, topic::Topic},
+    discovery::dht::{Dht, DhtRole, topic::Topic},
+    id::Id,
     key::SecretKey,
     limits::{BEACON_PHASES, DHT_SLOT},
     system,
+    time::MonotonicClock,
 };
 
 const PORT: u16 = 6881;
 
 /// A node of the DHT that knows nothing of djdns, but perhaps another one of the DHT.
 fn plain_dht(machine: &Machine, other: Option<&Machine>) -> Dht {
-    let address = SocketAddrV4::new([0, 0, 0, 0].into(), PORT);
-    let nodes = other.iter().map(|other| SocketAddrV4::new(other.address, PORT)).collect();
-    let options = DhtOptions { address, nodes, serves: true, ticks: system::ticks };
-    let start = machine.spawn(move || Dht::start(&options).expect("the port is free there"));
+    let address = ([0, 0, 0, 0], PORT).into();
+    let seed = Id::hash(&[&machine.address.octets()]);
+    let nodes = other.iter().map(|other| (other.address, PORT).into()).collect();
+    let start = machine.spawn(move || {
+        let dht = Dht::bind(address, DhtRole::Server, seed, MonotonicClock(system::ticks));
+        let dht = dht.expect("the port is free there");
+        dht.set_bootstrap_nodes(nodes);
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("it starts");
+        runtime.block_on(dht.has_joined());
+        dht
+    });
     start.join().expect("it starts")
 }
 

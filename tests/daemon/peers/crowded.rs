@@ -32,7 +32,13 @@ impl ConnectionHandler for Stranger {
 
 async fn stranger(n: usize, to: SocketAddr) -> Network {
     let key = SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes());
-    let options = Options::new(key, vec!["127.0.0.1:0".parse().unwrap()], system::ticks);
+    let options = Options {
+        key,
+        listen: vec!["127.0.0.1:0".parse().unwrap()],
+        sockets: Vec::new(),
+        ticks: system::ticks,
+        bounds: Default::default(),
+    };
     let network = Network::open(options, Arc::new(Stranger)).unwrap();
     // The last stranger may be refused before its call returns.
     let called = network.connect(&[to], None).await;

@@ -224,7 +224,7 @@ fn work_of(seats: u16) -> u64 {
     assert_eq!(field.picture(&page, SEALED + HOUR).attested, u64::from(seats));
     let over = count.freshness(&field, &page, SEALED + 26 * HOUR);
     assert_eq!(over, Freshness::Stale(Stale::Unheard));
-    count.work()
+    count.work
 }
 
 /// T6: one change costs the same, whatever the number of seats.

@@ -3,6 +3,16 @@
 use super::*;
 use crate::governance::chain::certificate_chain::{CertificateChain, Standpoint, climb};
 
+impl CertificateChain {
+    /// The rungs above a height, as a peer decodes them.
+    pub(crate) fn above(&self, height: u64) -> Vec<ChainProof> {
+        self.compact_proofs_above(height)
+            .iter()
+            .map(|proof| proof.to_signers_only_proof())
+            .collect()
+    }
+}
+
 impl Story {
     /// The certificate chain at each height.
     pub(super) fn ladders(&self) -> Vec<CertificateChain> {

@@ -34,6 +34,17 @@ fn key(n: u16) -> SecretKey {
     SecretKey::from_seed(&seed)
 }
 
+/// Records the proposal for an entry that has not changed since the petition.
+fn take_up(
+    inbox: &mut Inbox,
+    id: &Id,
+    operation: &Statement,
+    now: u64,
+) -> Result<(), InboxRefusal> {
+    let sets = inbox.rows.get(id).map_or_default(|row| row.petition.asking().sets.clone());
+    inbox.record_proposal(id, operation, &sets, now)
+}
+
 fn owner() -> Owner {
     Owner::parse("friend", &Name::parse("ff.ct").unwrap()).unwrap()
 }
@@ -85,19 +96,19 @@ fn a_petition_waits_until_it_is_taken_up_or_refused() {
     let one = petition(1, 1, START);
     let two = petition(1, 2, START);
     for petition in [&one, &two] {
-        assert_eq!(inbox.admit(petition.clone(), Source::Local, START), Ok(vec![]));
+        assert_eq!(inbox.admit(petition.clone(), Source::Local, false, START), Ok(vec![]));
         assert_eq!(fate(&inbox, petition, START), Fate::Waiting);
     }
-    let again = inbox.admit(one.clone(), from(1), START);
+    let again = inbox.admit(one.clone(), from(1), false, START);
     assert_eq!(again, Err(InboxRefusal::Known("waiting")));
-    let other = inbox.take_up(&one.id(), &operation(sets(9)), START);
+    let other = take_up(&mut inbox, &one.id(), &operation(sets(9)), START);
     assert_eq!(other, Err(InboxRefusal::OtherThanAsked));
     let operation = operation(sets(1));
-    inbox.take_up(&one.id(), &operation, START).unwrap();
+    take_up(&mut inbox, &one.id(), &operation, START).unwrap();
     assert_eq!(fate(&inbox, &one, START + 2 * LIFE), Fate::TakenUp(operation.id()));
     inbox.refuse(refusal(&two.id()), START).unwrap();
     assert_eq!(fate(&inbox, &two, START), Fate::Refused(refusal(&two.id())));
-    let taken = inbox.take_up(&two.id(), &operation, START);
+    let taken = take_up(&mut inbox, &two.id(), &operation, START);
     assert_eq!(taken, Err(InboxRefusal::Decided("refused")));
     assert_eq!(inbox.refuse(refusal(&one.id()), START), Err(InboxRefusal::Decided("taken up")));
     assert_eq!(inbox.refuse(refusal(&Id::ZERO), START), Err(InboxRefusal::Unknown(Id::ZERO)));
@@ -108,7 +119,7 @@ fn rows_keep_their_order_when_restored_or_removed() {
     let mut inbox = Inbox::default();
     let all = [3, 1, 2].map(|n| petition(n, 1, START));
     for (later, petition) in all.iter().enumerate() {
-        inbox.admit(petition.clone(), Source::Local, START + later as u64).unwrap();
+        inbox.admit(petition.clone(), Source::Local, false, START + later as u64).unwrap();
     }
     let listed =
         |inbox: &Inbox| inbox.rows().iter().map(|row| row.petition.id()).collect::<Vec<_>>();
@@ -128,7 +139,7 @@ fn a_petition_expires_14_days_after_it_came() {
     let one = petition(1, 1, START);
     // A week on paper; its 14 days begin on arrival.
     let came = START + 7 * DAY;
-    inbox.admit(one.clone(), Source::Local, came).unwrap();
+    inbox.admit(one.clone(), Source::Local, false, came).unwrap();
     let check = |now: u64, expect: Fate| assert_eq!(fate(&inbox, &one, now), expect);
     check(came + LIFE - 1, Fate::Waiting);
     check(came + LIFE, Fate::Expired);
@@ -136,7 +147,7 @@ fn a_petition_expires_14_days_after_it_came() {
     let late = inbox.refuse(refusal(&one.id()), came + LIFE);
     assert_eq!(late, Err(InboxRefusal::Decided("expired")));
     let check = |created: u64, now: u64, expect: Result<(), InboxRefusal>| {
-        let admitted = Inbox::default().admit(petition(1, 1, created), Source::Local, now);
+        let admitted = Inbox::default().admit(petition(1, 1, created), Source::Local, false, now);
         assert_eq!(admitted.map(drop), expect, "{created} at {now}");
     };
     check(START, START + LIFE - 1, Ok(()));
@@ -154,24 +165,24 @@ fn as_many_petitions_wait_as_their_quotas_allow() {
     let mut inbox = Inbox::default();
     let max = PETITIONS_PER_KEY_MAX as u8;
     for n in 0..=max {
-        let admitted = inbox.admit(petition(1, n, START), Source::Local, START);
+        let admitted = inbox.admit(petition(1, n, START), Source::Local, false, START);
         assert_eq!(admitted.is_ok(), n < max, "{n} of one key: {admitted:?}");
     }
     inbox.refuse(refusal(&petition(1, 0, START).id()), START).unwrap();
-    inbox.admit(petition(1, max, START), Source::Local, START).unwrap();
-    let after = inbox.admit(petition(1, max + 1, START + LIFE), Source::Local, START + LIFE);
+    inbox.admit(petition(1, max, START), Source::Local, false, START).unwrap();
+    let after = inbox.admit(petition(1, max + 1, START + LIFE), Source::Local, false, START + LIFE);
     assert_eq!(after, Ok(vec![]), "what expired waits no longer");
 
     let mut inbox = Inbox::default();
     // That is a quarter of the places that are then free.
     let max = PETITIONS_MAX as u16 / 5;
     for n in 0..=max {
-        let admitted = inbox.admit(petition(n, 0, START), from(1), START);
+        let admitted = inbox.admit(petition(n, 0, START), from(1), false, START);
         assert_eq!(admitted.is_ok(), n < max, "{n} from one address: {admitted:?}");
     }
-    inbox.admit(petition(max, 0, START), from(2), START).unwrap();
+    inbox.admit(petition(max, 0, START), from(2), false, START).unwrap();
     for n in max + 1..max + 40 {
-        inbox.admit(petition(n, 0, START), Source::Local, START).unwrap();
+        inbox.admit(petition(n, 0, START), Source::Local, false, START).unwrap();
     }
 }
 
@@ -181,15 +192,18 @@ fn as_many_petitions_wait_as_their_quotas_allow() {
 fn owners_get_through_a_flood_of_keys() {
     let mut inbox = Inbox::default();
     let decided = petition(9000, 0, START);
-    inbox.admit_with_ownership(decided.clone(), from(1), true, START).unwrap();
+    inbox.admit(decided.clone(), from(1), true, START).unwrap();
     inbox.refuse(refusal(&decided.id()), START).unwrap();
-    let mut admits = |n: u16, source| inbox.admit(petition(n, 0, START), source, START).is_ok();
+    let mut admits =
+        |n: u16, source| inbox.admit(petition(n, 0, START), source, false, START).is_ok();
     assert_eq!((0..1000).filter(|n| admits(*n, from(1))).count(), 400);
     assert_eq!((1000..2700).filter(|n| admits(*n, from(2 + (n % 200) as u8))).count(), 1600);
-    assert_eq!(inbox.admit(petition(2700, 0, START), from(250), START), Err(InboxRefusal::Full));
+    assert_eq!(
+        inbox.admit(petition(2700, 0, START), from(250), false, START),
+        Err(InboxRefusal::Full)
+    );
     assert!(inbox.row(&decided.id()).is_some(), "it cannot be replayed");
-    let mut admits =
-        |by: u16, n| inbox.admit_with_ownership(petition(by, n, START), from(1), true, START);
+    let mut admits = |by: u16, n| inbox.admit(petition(by, n, START), from(1), true, START);
     assert_eq!((0..70).filter(|n| admits(8000, *n).is_ok()).count(), PETITIONS_PER_OWNER_MAX);
     assert!((5000..5100).all(|by| admits(by, 0) == Ok(vec![])));
 }
@@ -208,12 +222,12 @@ fn the_parts_of_a_request_count_once_for_a_key() {
     let parts = |created| request::sign_petitions(&page(), &key(1), created, "", &wanted).unwrap();
     let mut inbox = Inbox::default();
     for part in (START..START + 4).flat_map(parts) {
-        assert_eq!(inbox.admit(part, from(1), START), Ok(vec![]));
+        assert_eq!(inbox.admit(part, from(1), false, START), Ok(vec![]));
     }
     let surplus = Asking { sets: sets(99), ..parts(START)[0].asking().clone() };
     for refused in [parts(START + 4).remove(0), Petition::sign(&page(), &surplus, &key(1)).unwrap()]
     {
-        assert_eq!(inbox.admit(refused, from(1), START), Err(InboxRefusal::KeyQuota));
+        assert_eq!(inbox.admit(refused, from(1), false, START), Err(InboxRefusal::KeyQuota));
     }
 }
 
@@ -234,24 +248,24 @@ fn a_full_inbox_drops_expired_then_decided_rows() {
     let number = |n: usize| petition(n as u16, 0, START);
     for n in 0..PETITIONS_MAX {
         let now = START + n as u64;
-        assert_eq!(inbox.admit(number(n), Source::Local, now), Ok(vec![]), "{n}");
+        assert_eq!(inbox.admit(number(n), Source::Local, false, now), Ok(vec![]), "{n}");
     }
     let now = START + DAY;
-    let more = inbox.admit(number(PETITIONS_MAX), Source::Local, now);
+    let more = inbox.admit(number(PETITIONS_MAX), Source::Local, false, now);
     assert_eq!(more, Err(InboxRefusal::Full));
     for n in [7, 3] {
         inbox.refuse(refusal(&number(n).id()), now).unwrap();
     }
-    let dropped = inbox.admit(number(PETITIONS_MAX), Source::Local, now);
+    let dropped = inbox.admit(number(PETITIONS_MAX), Source::Local, false, now);
     assert_eq!(dropped, Ok(vec![number(3).id()]), "the oldest that is decided");
     // The first three have expired: they are dropped before the decided one, which is younger.
     let now = START + LIFE + 2;
     let fresh = |n| petition(n, 0, START + LIFE);
     for (by, expect) in [(2000, 0), (2001, 1), (2002, 2), (2003, 7)] {
-        let dropped = inbox.admit(fresh(by), Source::Local, now);
+        let dropped = inbox.admit(fresh(by), Source::Local, false, now);
         assert_eq!(dropped, Ok(vec![number(expect).id()]));
     }
-    assert_eq!(inbox.admit(fresh(2004), Source::Local, now), Err(InboxRefusal::Full));
+    assert_eq!(inbox.admit(fresh(2004), Source::Local, false, now), Err(InboxRefusal::Full));
 }
 
 #[test]
@@ -357,14 +371,14 @@ fn take(inbox: &mut Inbox, step: &Step, now: &mut u64) {
     match step {
         Step::Submit(n, source) => {
             let before = inbox.clone();
-            if inbox.admit(pool[*n].clone(), *source, *now).is_err() {
+            if inbox.admit(pool[*n].clone(), *source, false, *now).is_err() {
                 assert_eq!(*inbox, before, "a refusal changes nothing");
             }
         }
         Step::Flood(from, count) => {
             let many = pool.iter().cycle().skip(*from).take(*count);
             many.for_each(|petition| {
-                let _ = inbox.admit(petition.clone(), Source::Local, *now);
+                let _ = inbox.admit(petition.clone(), Source::Local, false, *now);
             });
         }
         Step::Refuse(n) => {
@@ -372,7 +386,7 @@ fn take(inbox: &mut Inbox, step: &Step, now: &mut u64) {
         }
         Step::TakeUp(n) => {
             let asked = pool[*n].asking().sets.clone();
-            let _ = inbox.take_up(&pool[*n].id(), &operation(asked), *now);
+            let _ = take_up(inbox, &pool[*n].id(), &operation(asked), *now);
         }
         Step::Wait(seconds) => *now += seconds,
     }
@@ -414,7 +428,7 @@ fn a_request_to_take_part_is_taken_up_by_its_author() {
     let asking = Joining { acceptance, name: "ben".to_owned() }.asking(asks.public().raw(), START);
     let petition = Petition::sign(&page(), &asking, &asks).unwrap();
     let mut inbox = Inbox::default();
-    inbox.admit(petition.clone(), Source::Local, START).unwrap();
+    inbox.admit(petition.clone(), Source::Local, false, START).unwrap();
     let adds = |new: &SecretKey| {
         let acceptance = operation::accept(&page(), new);
         let new = NewParticipant { key: new.public().raw(), power: 1, acceptance };
@@ -425,8 +439,8 @@ fn a_request_to_take_part_is_taken_up_by_its_author() {
         Statement::sign(&page(), Body::Operation(operation), &key(1)).unwrap()
     };
     for wrong in [operation(Vec::new()), adds(&other)] {
-        let refused = inbox.take_up(&petition.id(), &wrong, START);
+        let refused = take_up(&mut inbox, &petition.id(), &wrong, START);
         assert_eq!(refused, Err(InboxRefusal::OtherThanAsked));
     }
-    assert_eq!(inbox.take_up(&petition.id(), &adds(&asks), START), Ok(()));
+    assert_eq!(take_up(&mut inbox, &petition.id(), &adds(&asks), START), Ok(()));
 }

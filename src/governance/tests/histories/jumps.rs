@@ -44,7 +44,7 @@ impl History {
             genesis: page.genesis().encode(),
             proofs: served.ladder.above(above),
             state: page.state().clone(),
-            window: Window::gather(page, &seal, &|id| self.find(id)),
+            window: Window::gather(page, usize::MAX, &seal, &|id| self.find(id)),
         }
     }
 

@@ -9,6 +9,7 @@ use crate::{
     config::peers::Lan,
     daemon::handlers::{Api, session::import_and_report},
     dns::{Answer, Lacking, query_name::QueryName as NamePath},
+    limits::MISS_PATIENCE,
     node::{follow_policy, retention::policy::RetentionLimits},
     page::entry::RecordSets,
     peers::{PeersOptions, PeersService, load_address_book},
@@ -370,7 +371,10 @@ fn the_driver_removes_pages_and_saves_query_times() {
         clock.fetch_add(1, Ordering::Relaxed);
         let lacking = Lacking { page: below[n], name: Name::parse(&format!("c{n}.ct")).unwrap() };
         // A page that has arrived before the wait began is not waited for.
-        let is_here = || driver.fetch_now(&lacking) || home.node.page(&below[n]).is_some();
+        let is_here = || {
+            driver.fetch_page_with_timeout(&lacking, MISS_PATIENCE)
+                || home.node.page(&below[n]).is_some()
+        };
         waits_until(|| format!("{n} comes"), is_here);
     };
     let holds = |home: &Home, expect: &[usize]| {
