@@ -13,7 +13,7 @@ pub(crate) mod port_search;
 
 use std::{net::SocketAddr, sync::Arc};
 
-use crate::{beacon::Beacon, os::refused_sends::SendRefusal, runtime, sync::How};
+use crate::{beacon::Beacon, os::refused_sends::SendRefusal, sync::How};
 
 pub(crate) use crate::os::interfaces::{DefaultRoute, NetworkChanges, default_routes};
 pub use interfaces::own_addresses;
@@ -72,13 +72,7 @@ pub struct Discovery {
 
 impl Discovery {
     /// Starts the chosen methods in the current tokio runtime. Also returns the errors of methods that did not start.
-    pub fn start(options: Options, found: SightingCallback) -> (Discovery, Vec<DiscoveryError>) {
-        let network = NetworkChanges::subscribe(&runtime::Spawner::current());
-        Discovery::start_with_subscription(options, found, &network)
-    }
-
-    /// [`Discovery::start`] with an existing subscription.
-    pub(crate) fn start_with_subscription(
+    pub fn start(
         options: Options,
         found: SightingCallback,
         network: &NetworkChanges,

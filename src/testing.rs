@@ -268,6 +268,12 @@ pub mod node {
     }
 }
 
+pub mod os {
+    pub mod interfaces {
+        pub use crate::os::interfaces::NetworkChanges;
+    }
+}
+
 pub mod page {
     pub use crate::page::{
         Head, Page, PageRefusal, RawPage, entry_key, origin_version, roster_rows,

@@ -31,11 +31,11 @@ pub(crate) const INTERFACES_DIR: &str = "/sys/class/net";
 
 /// Notifications about links, addresses and routes. Clones share one subscription, and each clone gets every notification.
 #[derive(Clone, Debug)]
-pub(crate) struct NetworkChanges(watch::Receiver<()>);
+pub struct NetworkChanges(watch::Receiver<()>);
 
 impl NetworkChanges {
     /// Subscribes, until the last clone is dropped.
-    pub(crate) fn subscribe(runtime: &Handle) -> NetworkChanges {
+    pub fn subscribe(runtime: &Handle) -> NetworkChanges {
         let _inside = runtime.enter();
         let source = system::ChangeSource::subscribe();
         let (sender, receiver) = watch::channel(());

@@ -68,7 +68,7 @@ impl PeersContext {
         let (discovery, errors) = {
             let _inside = self.runtime.enter();
             let found = Arc::new(move |sighting| found.on_beacon_discovered(sighting));
-            Discovery::start_with_subscription(options, found, &network.changes)
+            Discovery::start(options, found, &network.changes)
         };
         for error in errors {
             let error = format!("{:#}", anyhow::Error::from(error));

@@ -30,6 +30,7 @@ use djdns::testing::{
     discovery::{Discovery, Options, Packet, Sighting, own_addresses},
     key::SecretKey,
     limits::LAN_BROADCAST_PORT,
+    os::interfaces::NetworkChanges,
     sync::How,
 };
 
@@ -122,7 +123,8 @@ fn start(
         now: clock::now,
         ticks: clock::ticks,
     };
-    Discovery::start(options, Arc::new(move |sighting| _ = found.send(sighting)))
+    let network = NetworkChanges::subscribe(&tokio::runtime::Handle::current());
+    Discovery::start(options, Arc::new(move |sighting| _ = found.send(sighting)), &network)
 }
 
 fn secret(n: u8) -> SecretKey {
