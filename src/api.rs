@@ -33,6 +33,7 @@ pub(crate) mod peers;
 pub(crate) mod people;
 pub(crate) mod petition;
 pub(crate) mod plan;
+mod prevalidated;
 pub(crate) mod problem;
 pub(crate) mod proposal;
 pub(crate) mod public_names;

@@ -113,7 +113,7 @@ mod question;
 mod remarks;
 mod reopen;
 pub(crate) mod repair;
-pub(crate) mod report_fields;
+
 pub(crate) mod restart;
 mod restore;
 mod returning;
@@ -123,7 +123,6 @@ pub(crate) mod settings_file;
 mod sign_options;
 pub(crate) mod signing;
 pub(crate) mod status;
-pub(crate) mod text;
 pub(crate) mod timeline;
 pub(crate) mod tree_file;
 mod ui;
@@ -140,7 +139,7 @@ pub use error::{ClientError, ErrorKind, Result};
 pub use options::Options;
 pub(crate) use question::{DeferredConsent, OutputMode, QuestionKind};
 pub use session::Client;
-pub(crate) use ui::ProgressReporter;
+pub(crate) use ui::{HASHING_TASK, ProgressReporter};
 pub use ui::{NoteKind, Passphrase, Silent, Ui};
 
 #[doc(inline)]
@@ -156,7 +155,7 @@ pub use founding::{
 };
 pub use pages::{
     accept::Acceptance,
-    anchor::{FetchState, TrustedPage},
+    anchor::TrustedPage,
     audit::{AuditFormat, AuditLog},
     create::{CreatedPage, NewPage},
     export::{ExportFormat, ExportOptions},
@@ -175,7 +174,9 @@ pub use pages::{
 };
 pub use restore::{HostingChange, RestoreOptions, Restored};
 
-pub use bundle::{ImportOutcome, ImportedBundle};
+#[doc(inline)]
+pub use crate::api::page::{FetchState, ImportOutcome};
+pub use bundle::ImportedBundle;
 pub use petition::RequestOptions;
 pub(crate) use presence::seats;
 pub use presence::{DelegateOptions, HostOptions, PresenceUpdate};

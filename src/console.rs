@@ -58,7 +58,7 @@ mod why;
 pub(crate) use autostart::NoticeSettingsState;
 pub(crate) use form::RefusedForm;
 pub(crate) use joining::PendingJoin;
-pub(crate) use markup::{abbreviate_id, build_url, shell_quote_line, strip_root_dot};
+pub(crate) use markup::{build_url, shell_quote_line, strip_root_dot};
 pub(crate) use this_machine::MachineDnsSetup;
 
 pub(crate) use crate::text::people::DisplayNames;
@@ -411,7 +411,7 @@ impl<'s> Console<'s> {
 
     /// [`Console::own_participant_keys`] of a page. Everyone has the keys of the demonstration.
     fn own_participant_keys_on(&mut self, page: &PageSummary) -> Vec<OwnKey> {
-        let mut seats = self.own_participant_keys(&page.page_id);
+        let mut seats = self.own_participant_keys(&page.page_id.to_string());
         if page.demonstration && self.keys.is_some() {
             seats.extend(demo::NAMES.iter().filter_map(|name| {
                 Some(OwnKey::new(format!("demo:{name}"), demo::key(name)?.public(), false))

@@ -78,20 +78,8 @@ pub struct SecretKey(SigningKey);
 
 /// Multicodec prefix of an Ed25519 public key, as unsigned varint (did:key method 0.7).
 const DID_PREFIX: [u8; 2] = [0xed, 0x01];
-/// The base58 digits of the prefix and a key.
-const DID_DIGITS: usize = 47;
 
 const BASE58_ALPHABET: &[u8; 58] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
-/// The value of each byte as a base58 digit.
-static BASE58_VALUES: [Option<u8>; 256] = {
-    let mut values = [None; 256];
-    let mut value = 0;
-    while value < BASE58_ALPHABET.len() {
-        values[BASE58_ALPHABET[value] as usize] = Some(value as u8);
-        value += 1;
-    }
-    values
-};
 
 /// The kind of a pass. It is no [`Kind`], because it has no tag and is never sent as a statement.
 const GATEWAY_PASS_KIND: &str = "pass";
@@ -146,31 +134,6 @@ impl PublicKey {
     /// A key that was checked before, from bytes that are proved unchanged.
     pub(crate) fn from_prevalidated(raw: RawKey) -> PublicKey {
         PublicKey(raw.0)
-    }
-
-    /// Reads a `did:key:z6Mk…` that the node has checked and printed. The point is not checked again.
-    pub(crate) fn parse_prevalidated(text: &str) -> Option<PublicKey> {
-        let digits = text.strip_prefix("did:key:z").filter(|digits| digits.len() == DID_DIGITS)?;
-
-        // `bs58` is too slow here too, see `short_form`. Each multiplication appends up to ten digits.
-        let mut number = [0u64; 5];
-        for chunk in digits.as_bytes().chunks(10) {
-            let mut carry = 0;
-            for digit in chunk {
-                carry = carry * 58 + u64::from(BASE58_VALUES[usize::from(*digit)]?);
-            }
-
-            let factor = 58u64.pow(chunk.len() as u32);
-            for limb in number.iter_mut().rev() {
-                let product = u128::from(*limb) * u128::from(factor) + u128::from(carry);
-                *limb = product as u64;
-                carry = (product >> 64) as u64;
-            }
-        }
-
-        let [prefix, limbs @ ..] = number;
-        let bytes = limbs.map(u64::to_be_bytes).as_flattened().try_into().ok()?;
-        (prefix == u64::from(u16::from_be_bytes(DID_PREFIX))).then_some(PublicKey(bytes))
     }
 
     /// The 32 bytes of the key.
@@ -445,23 +408,6 @@ mod tests {
             }
         }
 
-        #[test]
-        fn a_printed_key_is_read_back_without_a_check(bytes: [u8; 32]) {
-            for key in [bytes, [0; 32], [0xff; 32]].map(PublicKey) {
-                proptest::prop_assert_eq!(PublicKey::parse_prevalidated(&key.to_string()), Some(key));
-            }
-        }
-    }
-
-    #[test]
-    fn only_a_whole_did_key_is_read_without_a_check() {
-        let text = alice().public().to_string();
-        let cut = &text[..text.len() - 1];
-        let other_kind = format!("did:key:z{}", "z".repeat(DID_DIGITS));
-
-        for wrong in ["", cut, &format!("{cut}0"), &format!("{text}1"), &other_kind] {
-            assert_eq!(PublicKey::parse_prevalidated(wrong), None, "{wrong}");
-        }
     }
 
     #[test]

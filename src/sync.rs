@@ -214,7 +214,8 @@ pub enum Pace {
 }
 
 /// How a node was found (N7).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum How {
     /// It connected to this node.
     Inbound,

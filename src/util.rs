@@ -14,6 +14,7 @@ pub(crate) mod plural;
 pub(crate) mod quota;
 pub(crate) mod rate_limiter;
 pub(crate) mod retries;
+pub(crate) mod serde_text;
 pub(crate) mod sort;
 pub(crate) mod text_file;
 pub(crate) mod turns;

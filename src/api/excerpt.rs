@@ -3,7 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::report::PageReport;
-use crate::{api::freshness::PageFreshness, page::name::Owner};
+use crate::{
+    api::people::ChosenNames,
+    key::PublicKey,
+    page::{entry::Rdata, name::Owner, record::RecordType},
+};
 
 /// Which part of a page to show.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -17,7 +21,6 @@ pub struct ExcerptQuery {
     /// The largest number of names, and of participants.
     pub names: usize,
     pub participants: usize,
-    #[serde(default)]
     pub subject: ExcerptSubject,
 }
 
@@ -66,18 +69,16 @@ pub struct HistoryCursor {
 pub struct PageExcerpt {
     /// The page with its most powerful participants. Only in the overview.
     pub page: Option<PageReport>,
-    /// The data of the page's freshness.
-    pub freshness: Option<PageFreshness>,
+
     /// Names in canonical order, as they are served.
     pub names: Vec<NameRow>,
     /// Number of further names after the last one.
     pub more: usize,
     /// Some of the participants whose seats signed the newest seal, and their number.
-    pub sealed_by: Vec<String>,
+    pub sealed_by: Vec<PublicKey>,
     pub sealed_by_count: usize,
-    /// Keys, and the names that their owners give themselves: participants, and people who ask to take part.
-    #[serde(default)]
-    pub people: Option<Vec<(String, String)>>,
+    /// The participants, and people who ask to take part.
+    pub people: Option<ChosenNames>,
 }
 
 /// The records of a name.
@@ -91,10 +92,10 @@ pub struct NameRow {
     pub more: usize,
 }
 
-/// One record as text.
+/// One record.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RecordRow {
-    pub rtype: String,
+    pub rtype: RecordType,
     pub ttl: u32,
-    pub data: String,
+    pub data: Rdata,
 }

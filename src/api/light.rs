@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::report::{Following, PageSummary};
+use crate::{id::Id, sync::light_copy::Staleness, time::Timestamp, util::serde_text};
 
 /// A light copy.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -16,10 +17,9 @@ pub struct LightCopyReport {
 /// The facts that only a light copy reports.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LightCopyDetails {
-    pub seal: String,
-    /// Seconds since 1970 (UTC).
-    pub sealed: u64,
-    pub state_root: String,
+    pub seal: Id,
+    pub sealed: Timestamp,
+    pub state_root: Id,
     pub buckets: usize,
     /// Bytes of the stored keys and values.
     pub bytes: u64,
@@ -28,7 +28,8 @@ pub struct LightCopyDetails {
     /// Whether the user chose it. Otherwise the page was too large for a query.
     pub chosen: bool,
     /// Why its answers may be out of date (T6).
-    pub stale: Option<String>,
+    #[serde(serialize_with = "serde_text::optional")]
+    pub stale: Option<Staleness>,
     /// Connected peers that have the whole page.
     pub peers: usize,
     /// The progress of the whole page in thousandths, while it is being fetched.

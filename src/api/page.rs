@@ -1,14 +1,8 @@
-//! Reports about pages, with data in place of the sentences of the released reports.
-//!
-//! The sentence fields of each report are empty on the wire. [`crate::text::report`] fills them in.
+//! The states of this machine's copy of a page.
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use super::freshness::{FreshnessReason, PageFreshness};
-use super::{
-    problem::{FetchProgress, PeerProblem},
-    report::{PageReport, PageSummary, history::Decided, peers::JoinState},
-};
+use super::problem::{FetchProgress, PeerProblem};
 use crate::{
     id::Id,
     page::{
@@ -43,36 +37,42 @@ pub struct WishChange {
     pub announce: Option<bool>,
 }
 
-/// A page in a list.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct PageRow {
-    pub summary: PageSummary,
-    pub condition: PageCondition,
+/// The seal that the user chose at a fork, until it arrives (T4).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AwaitedSeal {
+    pub seal: Id,
+    pub height: u64,
 }
 
-/// A page with its participants.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct PageDetails {
-    pub report: PageReport,
-    pub condition: PageCondition,
-    pub freshness: PageFreshness,
+/// The outcome of the import of a bundle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum ImportOutcome {
+    /// The page was not on this machine, and was added.
+    New,
+    /// The stored page was extended.
+    Newer,
+    /// The bundle has nothing new.
+    Nothing,
+    /// The bundle contradicts the stored page, and was not applied.
+    Fork,
+    /// No import has this outcome.
+    Unknown,
 }
 
-/// A page after the user has chosen a seal of its fork (T4).
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ForkChoiceResult {
-    pub page: PageRow,
-    pub at: Decided,
-    /// The number of stored seals that were dropped.
-    pub gone: u64,
-}
-
-/// The defects of this machine's copy of a page.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct PageCondition {
-    pub damage: Option<PageDamage>,
-    /// The id and height of the seal that the user chose at a fork, until it arrives (T4).
-    pub awaited_seal: Option<(Id, u64)>,
+/// Whether a trusted page has arrived on this machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FetchState {
+    /// The page was here before.
+    Stored,
+    /// The page has been downloaded.
+    Fetched,
+    /// The download is in progress.
+    Fetching,
+    /// No reachable peer has the page. The daemon continues the search.
+    Wanted,
 }
 
 /// Why the log of a page cannot be used. A `fault` is the error of the store or of the page's rules, as a repair stores it.
@@ -90,7 +90,7 @@ pub enum PageDamage {
 }
 
 /// How far a page is after the daemon has waited some seconds for it.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JoinProgress {
     /// A light copy is here, as the user chose.
     LightCopy,
@@ -125,18 +125,12 @@ pub enum PageCopyState {
     AlreadyWhole(Name),
 }
 
-impl PageRow {
-    pub fn is_too_large(&self) -> bool {
-        self.condition.damage == Some(PageDamage::TooLarge)
-    }
-}
-
 impl JoinProgress {
-    pub(crate) fn state(&self) -> JoinState {
+    pub(crate) fn state(&self) -> FetchState {
         match self {
-            JoinProgress::LightCopy | JoinProgress::Fetched { .. } => JoinState::Fetched,
-            JoinProgress::Running(_) => JoinState::Fetching,
-            JoinProgress::Delayed { .. } | JoinProgress::Wanted { .. } => JoinState::Wanted,
+            JoinProgress::LightCopy | JoinProgress::Fetched { .. } => FetchState::Fetched,
+            JoinProgress::Running(_) => FetchState::Fetching,
+            JoinProgress::Delayed { .. } | JoinProgress::Wanted { .. } => FetchState::Wanted,
         }
     }
 }

@@ -8,7 +8,7 @@ use super::{
     problem::Problem,
     report::peers::{Liar, Peer},
 };
-use crate::key::PublicKey;
+use crate::{key::PublicKey, util::serde_text};
 
 /// The connected peers, and the peers that are banned.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -38,7 +38,7 @@ pub struct PeerSummary {
 /// How other nodes find and reach this node.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct NetworkStatus {
-    #[serde(with = "super::status::addresses")]
+    #[serde(with = "serde_text::addresses")]
     pub listening: Vec<SocketAddr>,
     /// Whether nodes on this network find each other.
     pub is_on_lan: bool,

@@ -2,13 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::change::{ChangeDetails, EntryChange};
+use super::{
+    change::{ChangeDetails, EntryChange},
+    prevalidated,
+};
 use crate::{
     governance::{
         operation::{RosterChange, SetLink},
         owners::owned_name_for_record,
     },
     id::Id,
+    key::PublicKey,
     page::name::Owner,
 };
 
@@ -136,3 +140,9 @@ impl ProposalSetback {
         )
     }
 }
+
+/// Keys, and the names that their owners give themselves.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct ChosenNames(
+    #[serde(deserialize_with = "prevalidated::named_keys")] pub Vec<(PublicKey, String)>,
+);

@@ -1,6 +1,6 @@
-//! Reports that commands print: plain data with stable field names for tables and `--json`.
+//! Reports on pages and the node. The control socket carries them, the faces render them, and `--json` serialises them.
 //!
-//! Ids are hexadecimal, keys are `did:key:…`, times are seconds since 1970 (UTC).
+//! Scripts rely on the serialised names. JSON has ids, keys and names as text, and times as seconds since 1970 (UTC).
 
 pub(crate) mod attested;
 pub(crate) mod connections;
@@ -12,104 +12,54 @@ pub(crate) mod peers;
 pub(crate) mod people;
 pub(crate) mod replacement;
 pub(crate) mod running;
-pub(crate) mod states;
 pub(crate) mod votes;
 
-use std::time::Duration;
+use std::net::SocketAddr;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
-use self::{
-    history::Decided,
-    peers::{Alongside, Neighbourhood},
-    running::{EncryptedDoors, Forwarding, Mirror},
-    states::PaceKind,
+use self::peers::Alongside;
+use super::prevalidated;
+use crate::{
+    api::{
+        freshness::PageFreshness,
+        page::{AwaitedSeal, ImportOutcome, PageDamage},
+        problem::Problem,
+    },
+    governance::founding,
+    id::Id,
+    key::PublicKey,
+    page::{genesis::Parameters, name::Name},
+    store::Notice,
+    sync::{Pace, Wish},
+    time::Timestamp,
+    util::serde_text,
 };
-use crate::sync::Pace;
 
 pub use self::{
     attested::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     people::Removed,
-    votes::{Away, BallotReport, BatchChange, BatchReport, HostWord, InboxPage, InboxReport, OperationReport, PetitionReport, Power, ROSTER, Rival, Superseded, Waiting},
+    votes::{
+        Away, BallotReport, BatchChange, BatchReport, HostWord, InboxPage, InboxReport,
+        OperationReport, PetitionReport, Power, ROSTER, Rival, Superseded, Waiting,
+    },
 };
-
-/// The answer to `djdns status`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Status {
-    /// A summary sentence.
-    pub health: String,
-    pub version: String,
-    /// Process id of the running daemon, if there is one.
-    pub daemon: Option<u32>,
-    pub data_dir: String,
-    /// Addresses for plain DNS.
-    pub dns: Vec<String>,
-    /// Addresses for DNS over TLS, HTTPS and QUIC, if enabled.
-    pub encrypted: Option<Box<EncryptedDoors>>,
-    /// Address for HTTP.
-    pub http: Option<String>,
-    /// Listeners that failed at the start, and their replacements.
-    pub doors: Vec<String>,
-    /// Secondaries that get NOTIFY. `None` if zone transfers are disabled.
-    #[serde(default)]
-    pub mirrors: Option<Vec<Mirror>>,
-    /// How names outside the pages are resolved. `None` without a daemon.
-    pub forwarding: Option<Forwarding>,
-    /// Peers. `None` without a daemon, or if peers are disabled.
-    pub peers: Option<Neighbourhood>,
-    /// Whether the query log is enabled.
-    pub query_log: bool,
-    /// Whether names of pages resolve: a page is trusted, and all trusted pages are available.
-    pub resolves: bool,
-    pub pages: usize,
-    pub entries: usize,
-    pub open_operations: usize,
-    /// The root page from which names are resolved.
-    pub root: Option<String>,
-    pub anchors: Vec<Anchor>,
-    /// Whether the root page is the public demonstration.
-    pub demonstration: bool,
-    /// Operations that need more ballots: some of each page, none of the demonstration.
-    pub waiting: Vec<Waiting>,
-    /// Number of further operations per page.
-    pub waiting_more: Vec<Counted>,
-    /// Number of waiting petitions per page.
-    pub petitions: Vec<Counted>,
-    /// The progress of seals that wait for a machine. Also why changes of a page do not become final, and what helps, if
-    /// an operation waits there or this node votes there.
-    pub unsealed: Vec<String>,
-    /// Pages that too few nodes confirm as current, with the reason (T6).
-    pub stale: Vec<String>,
-    /// Notices from the opening of the data directory, and problems.
-    pub notices: Vec<String>,
-    /// Operations of this user's keys that were superseded. Only `djdns status` fills them in.
-    #[serde(default)]
-    pub superseded: Vec<Superseded>,
-    /// Pages in which this user's keys no longer take part, for some days.
-    #[serde(default)]
-    pub removed: Vec<Removed>,
-}
 
 /// A number of items on a page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counted {
-    /// The page, named as in [`InboxPage::selector`].
+    /// The page's name for commands. Where the name leads to another page, this is the first digits of the page's id.
     pub page: String,
     pub count: usize,
 }
 
-/// A trusted page (T2).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Anchor {
-    pub name: String,
-    pub page_id: String,
-}
-
 /// A row of `djdns page list`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PageSummary {
-    pub name: String,
-    pub page_id: String,
+    /// `?.` if the log is too damaged to contain the name.
+    #[serde(serialize_with = "serialize_page_name")]
+    pub name: Name,
+    pub page_id: Id,
     pub height: u64,
     /// Entries in the newest seal.
     pub entries: usize,
@@ -121,18 +71,67 @@ pub struct PageSummary {
     /// The lowest height at which two seals contradict each other (T4).
     pub forked: Option<u64>,
     /// Damage to its log. The page then answers no queries, and the numbers are meaningless.
-    pub damaged: Option<String>,
+    #[serde(serialize_with = "serde_text::optional")]
+    pub damaged: Option<PageDamage>,
     pub demonstration: bool,
     /// Whether its content may be outdated (T6).
     pub stale: bool,
-    /// The seal that the operator chose and that is missing here, in a few words (T4).
-    #[serde(default)]
-    pub awaited: Option<String>,
+    /// The seal that the operator chose and that is missing here (T4).
+    #[serde(serialize_with = "serde_text::optional")]
+    pub awaited: Option<AwaitedSeal>,
     /// Its state compared with peers, if a daemon runs and peers follow the page.
     pub alongside: Option<Alongside>,
     /// Why it is stored. `None` if it is damaged.
-    #[serde(default)]
     pub kept: Option<Kept>,
+}
+
+impl PageSummary {
+    /// The row of a page of which nothing else is known.
+    pub(crate) fn new(name: Option<Name>, page_id: Id) -> PageSummary {
+        PageSummary {
+            name: name.unwrap_or_else(unknown_name),
+            page_id,
+            height: 0,
+            entries: 0,
+            participants: 0,
+            open_operations: 0,
+            soft_entries: 0,
+            linked: false,
+            forked: None,
+            damaged: None,
+            demonstration: false,
+            stale: false,
+            awaited: None,
+            alongside: None,
+            kept: None,
+        }
+    }
+
+    /// The name, unless the log is too damaged to contain it.
+    pub(crate) fn known_name(&self) -> Option<&Name> {
+        (self.damaged.is_none() || self.name != unknown_name()).then_some(&self.name)
+    }
+
+    /// The name for messages.
+    pub(crate) fn title(&self) -> String {
+        self.known_name().map_or_else(|| UNKNOWN_NAME.to_owned(), Name::to_string)
+    }
+
+    pub(crate) fn is_too_large(&self) -> bool {
+        self.damaged == Some(PageDamage::TooLarge)
+    }
+}
+
+fn unknown_name() -> Name {
+    Name::parse(UNKNOWN_NAME).expect("any octet is a label")
+}
+
+/// JSON has an unknown name without a dot.
+fn serialize_page_name<S: Serializer>(name: &Name, serializer: S) -> Result<S::Ok, S::Error> {
+    if serializer.is_human_readable() && *name == unknown_name() {
+        return serializer.serialize_str(UNKNOWN_NAME);
+    }
+    name.serialize(serializer)
 }
 
 /// Why a page is stored.
@@ -172,88 +171,187 @@ pub const UNKNOWN_NAME: &str = "?";
 pub struct PageReport {
     #[serde(flatten)]
     pub summary: PageSummary,
-    pub seal: String,
-    /// Time of the seal, in seconds since 1970 (UTC).
-    pub sealed: u64,
+    /// The newest seal, and its time.
+    pub seal: Id,
+    pub sealed: Timestamp,
     pub strength_bp: u16,
     pub coherence_bp: u16,
     /// Whether it counts as current, and why (T6).
-    pub fresh: bool,
-    pub freshness: String,
-    pub state_root: String,
-    pub created: u64,
+    #[serde(rename = "fresh")]
+    pub is_fresh: bool,
+    #[serde(serialize_with = "serde_text::one")]
+    pub freshness: PageFreshness,
+    pub state_root: Id,
+    pub created: Timestamp,
     pub total_power: u64,
-    /// Power of the seats for which this node votes on seals, and the power that a seal needs.
-    pub own_seats: u64,
+    /// The power of the members for whom this node signs seals.
+    #[serde(rename = "own_seats")]
+    pub own_power: u64,
+    /// The power that a seal needs.
     pub quorum: u64,
     /// Power of the seats whose nodes are there: this node, and those that were met within the last hour.
     /// Without a daemon or without peers nothing is known of other nodes, and it is the power of the seats that
     /// have one. Below the quorum changes do not become final, and the page's seal time stands still.
-    pub hosted: u64,
-    pub parameters: Vec<(String, u32)>,
+    #[serde(rename = "hosted")]
+    pub hosted_power: u64,
+    #[serde(serialize_with = "serialize_parameters")]
+    pub parameters: Parameters,
     /// How this copy follows the others (N8).
     pub following: Following,
     /// Seals that the operator chose in forks, lowest height first (T4).
-    #[serde(default)]
     pub decided: Vec<Decided>,
-    /// The participants. `participants` in the summary is their number.
-    pub roster: Vec<Participant>,
+    /// All members, or in an excerpt the most powerful members. `participants` in the summary is the number of all.
+    pub roster: Vec<Member>,
+}
+
+impl PageReport {
+    pub(crate) fn find_member(&self, key: &PublicKey) -> Option<&Member> {
+        self.roster.iter().find(|member| member.key == *key)
+    }
+
+    /// The founder and the number of expected friends, while the page is being founded.
+    pub(crate) fn find_founder(&self) -> Option<(PublicKey, u32)> {
+        founding::find_founder(self.roster.iter().map(|member| (member.key, member.power)))
+    }
+
+    /// Whether any member has named a node.
+    pub(crate) fn has_host(&self) -> bool {
+        self.roster.iter().any(|member| member.node.is_some())
+    }
+}
+
+/// JSON has pairs of name and value.
+fn serialize_parameters<S: Serializer>(
+    parameters: &Parameters,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    if serializer.is_human_readable() {
+        return parameters.rows().serialize(serializer);
+    }
+    parameters.serialize(serializer)
+}
+
+/// The seal that the operator chose at a height (T4).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Decided {
+    pub height: u64,
+    pub seal: Id,
 }
 
 /// How a page is followed (N8).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Following {
     /// `None` if the page is not stored yet.
-    pub name: Option<String>,
-    pub page_id: String,
-    /// `live`, `every` or `paused`.
-    pub pace: String,
-    pub every_seconds: Option<u64>,
+    pub name: Option<Name>,
+    pub page_id: Id,
+    #[serde(flatten, with = "pace_fields")]
+    pub pace: Pace,
     /// Limits for the size of the page in bytes and for bytes per second. `None`: no limit.
     pub bytes_max: Option<u64>,
     pub bytes_per_second_max: Option<u64>,
     /// Whether this node announces in the DHT that it has the page.
-    #[serde(default)]
     pub announced: bool,
 }
 
 impl Following {
-    pub(crate) fn pace(&self) -> Pace {
-        match PaceKind::parse(&self.pace) {
-            Some(PaceKind::Live) => Pace::Live,
-            Some(PaceKind::Paused) => Pace::Paused,
-            _ => Pace::Every(Duration::from_secs(self.every_seconds.unwrap_or_default())),
-        }
+    pub(crate) fn new(name: Option<Name>, page_id: Id, policy: Wish, announced: bool) -> Following {
+        let Wish { pace, bytes_max, bytes_per_second_max } = policy;
+        Following { name, page_id, pace, bytes_max, bytes_per_second_max, announced }
     }
 }
 
-/// A participant of a page.
+/// A pace as the fields `pace` and `every_seconds`.
+mod pace_fields {
+    use std::time::Duration;
+
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use crate::sync::Pace;
+
+    #[derive(Serialize, Deserialize)]
+    struct Fields {
+        pace: Kind,
+        every_seconds: Option<u64>,
+    }
+
+    #[derive(Serialize, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    enum Kind {
+        Live,
+        Every,
+        Paused,
+    }
+
+    pub(super) fn serialize<S: Serializer>(pace: &Pace, serializer: S) -> Result<S::Ok, S::Error> {
+        let (pace, every_seconds) = match pace {
+            Pace::Live => (Kind::Live, None),
+            Pace::Every(every) => (Kind::Every, Some(every.as_secs())),
+            Pace::Paused => (Kind::Paused, None),
+        };
+        Fields { pace, every_seconds }.serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Pace, D::Error> {
+        let Fields { pace, every_seconds } = Fields::deserialize(deserializer)?;
+        Ok(match pace {
+            Kind::Live => Pace::Live,
+            Kind::Every => Pace::Every(Duration::from_secs(every_seconds.unwrap_or_default())),
+            Kind::Paused => Pace::Paused,
+        })
+    }
+}
+
+/// A member of a page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Participant {
-    pub key: String,
-    /// The name that it gives itself.
-    #[serde(default)]
+pub struct Member {
+    #[serde(deserialize_with = "prevalidated::key")]
+    pub key: PublicKey,
+    /// The name that the member chose.
     pub name: Option<String>,
     pub power: u32,
-    /// Its share of the total power, in basis points.
+    /// The share of the total power, in basis points.
     pub share_bp: u32,
-    /// The node that this participant named last.
-    pub node: Option<String>,
-    /// The node that votes for this seat on the next seal: the one named before, until `node` is sealed.
-    #[serde(default)]
-    pub voting_node: Option<String>,
-    /// Whether that node is there, as for [`PageReport::hosted`]. `None` if that is unknown.
-    #[serde(default)]
-    pub there: Option<bool>,
-    /// When that node was last connected to this one or signed for the page, in seconds since 1970, if that is known.
-    #[serde(default)]
-    pub last_met: Option<u64>,
-    /// Delegates of its ballot power during an absence, with their shares in basis points.
-    pub away: Vec<(String, u16)>,
+    /// The node that the member named last.
+    #[serde(deserialize_with = "prevalidated::optional_key")]
+    pub node: Option<PublicKey>,
+    /// The node that signs the next seal. It differs from `node` until a change of nodes is final.
+    #[serde(rename = "voting_node", deserialize_with = "prevalidated::optional_key")]
+    pub sealing_node: Option<PublicKey>,
+    /// Whether the sealing node is this node or was seen within the last hour, if that is known.
+    #[serde(rename = "there")]
+    pub is_node_present: Option<bool>,
+    /// When the sealing node was last connected to this node or signed for the page.
+    pub last_met: Option<Timestamp>,
+    /// Who votes while the member is away, with shares in basis points. A presence may name an invalid key, which is `None`.
+    #[serde(rename = "away", serialize_with = "serialize_delegates")]
+    pub delegates: Vec<(Option<PublicKey>, u16)>,
     /// When the absence ends, in seal time.
-    pub until: Option<u64>,
-    /// Ids of two contradicting statements that it signed, if known (G11).
-    pub contradiction: Option<[String; 2]>,
+    #[serde(rename = "until")]
+    pub away_until: Option<Timestamp>,
+    /// Two statements of the member that contradict each other (G11).
+    pub contradiction: Option<[Id; 2]>,
+}
+
+impl Member {
+    /// Whether the member has named this node, or the node still signs for the member.
+    pub(crate) fn uses_node(&self, node: PublicKey) -> bool {
+        self.node == Some(node) || self.sealing_node == Some(node)
+    }
+}
+
+/// JSON has an empty string for an invalid key.
+fn serialize_delegates<S: Serializer>(
+    delegates: &[(Option<PublicKey>, u16)],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    if !serializer.is_human_readable() {
+        return delegates.serialize(serializer);
+    }
+    serializer.collect_seq(
+        delegates.iter().map(|(key, share)| (key.map_or_default(|key| key.to_string()), share)),
+    )
 }
 
 /// The answer to `djdns page carry`: the result of importing a bundle.
@@ -261,9 +359,7 @@ pub struct Participant {
 pub struct Carried {
     #[serde(flatten)]
     pub page: PageSummary,
-    /// `new`: the page was missing; `newer`: it was extended; `nothing`: the bundle has nothing new; `fork`:
-    /// the bundle contradicts the stored page and was not applied.
-    pub outcome: String,
+    pub outcome: ImportOutcome,
     /// Number of statements and seals that are new here.
     pub statements: usize,
     pub seals: usize,
@@ -283,29 +379,29 @@ pub struct Chosen {
 }
 
 /// The answer to `djdns page forget`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Forgotten {
     /// Whether it is a demonstration page, which no bundle can restore (P6).
     pub demonstration: bool,
-    pub page_id: String,
+    pub page_id: Id,
     /// Its name, unless the log was too damaged.
-    pub name: Option<String>,
+    pub name: Option<Name>,
     /// The name for which it is still trusted. Names below it do not resolve without the page.
-    pub trusted: Option<String>,
+    pub trusted: Option<Name>,
     /// Whether pages above still link to it.
     pub linked: bool,
     /// Whether the page was still being fetched.
-    #[serde(default)]
     pub unfinished: bool,
 }
 
 /// The answer to `djdns page verify`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Verified {
-    /// The unacknowledged end that was removed from the log when it was opened, as a sentence.
-    pub cut: Option<String>,
-    pub page_id: String,
-    pub name: String,
+    /// The unacknowledged end that was removed from the log when it was opened.
+    #[serde(serialize_with = "serde_text::optional")]
+    pub cut: Option<Notice>,
+    pub page_id: Id,
+    pub name: Name,
     pub full: bool,
     pub entries: usize,
     pub statements: usize,
@@ -319,177 +415,27 @@ pub struct Verified {
     /// (T1).
     pub certificates: usize,
     pub height: u64,
-    pub state_root: String,
+    pub state_root: Id,
     pub log_bytes: u64,
-    /// For a forked page, a sentence about its two valid histories (T4).
-    pub forked: Option<String>,
+    /// For a forked page, the problem of its two valid histories (T4).
+    #[serde(serialize_with = "serde_text::optional")]
+    pub forked: Option<Box<Problem>>,
 }
 
-/// The answer to `beacon --json`.
+/// This node's beacon (D1).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BeaconReport {
-    pub key: String,
+    pub key: PublicKey,
     pub short: String,
     /// `None` if no address is known.
     pub long: Option<String>,
-    pub addresses: Vec<String>,
+    #[serde(with = "serde_text::addresses")]
+    pub addresses: Vec<SocketAddr>,
     /// When the long form expires.
-    pub expires: Option<u64>,
+    pub expires: Option<Timestamp>,
     /// Whether a running daemon answered.
     pub daemon: bool,
 }
 
-/// The answer to `resolve --json`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Resolution {
-    pub name: String,
-    #[serde(rename = "type")]
-    pub rtype: String,
-    pub rcode: String,
-    pub answers: Vec<AnswerRow>,
-    /// `sealed`, `soft`, `forwarded` or `none`.
-    pub status: String,
-    /// The forwarding step, if the name is in no page.
-    pub forwarded: Option<ForwardedStep>,
-    pub fresh: bool,
-    pub pages: Vec<PageStep>,
-    /// The servers of a delegation.
-    pub referral: Vec<String>,
-    /// Extended DNS errors as text (RFC 8914).
-    pub notes: Vec<String>,
-}
-
-/// How a name outside the pages was answered.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ForwardedStep {
-    /// `override`, `cache`, `forwarded`, `stale` or `failed`.
-    pub source: String,
-    /// The upstream resolver that answered.
-    pub upstream: Option<String>,
-    /// Age of the answer in seconds.
-    pub age: Option<u32>,
-}
-
-/// One record of an answer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AnswerRow {
-    pub name: String,
-    #[serde(rename = "type")]
-    pub rtype: String,
-    pub ttl: u32,
-    pub data: String,
-}
-
-/// A page on the path from the anchor to a name.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct PageStep {
-    pub name: String,
-    pub page_id: String,
-    pub height: u64,
-    pub seal: String,
-    pub strength_bp: u16,
-    pub coherence_bp: u16,
-    /// Why it is stale, or `None` if it is current (T6).
-    pub stale: Option<String>,
-    /// The lowest height at which two of its seals contradict each other (T4).
-    pub forked: Option<u64>,
-    /// How the page above, or the anchor, proves this page.
-    pub proof: String,
-    /// The operation that set the linking or answering entry. `None` if the page was founded with it.
-    pub operation: Option<String>,
-}
-
-/// The answer to `djdns explain`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Explanation {
-    pub name: String,
-    /// The page that answers for the name.
-    pub page: Option<PageStep>,
-    pub owner: Option<String>,
-    /// `sealed`, `soft`, `contested` or `none`; `outside` if upstream resolvers are asked.
-    pub status: String,
-    /// The DNS response code as in [`Resolution::rcode`]. Empty if upstream resolvers are asked.
-    pub rcode: String,
-    /// The explanation in sentences.
-    pub why: Vec<String>,
-    /// Operations on the entry, and operations that change who may decide about the page.
-    pub operations: Vec<OperationReport>,
-}
-
 #[cfg(test)]
-impl PageSummary {
-    /// A page without anything to report.
-    pub fn example(name: &str) -> PageSummary {
-        PageSummary {
-            name: name.to_owned(),
-            page_id: "5f0c".to_owned(),
-            participants: 1,
-            linked: true,
-            ..PageSummary::default()
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The flattened summary must not have a field of the same name.
-    #[test]
-    fn page_report_round_trip() {
-        let summary = PageSummary {
-            name: "ct.".to_owned(),
-            page_id: "00".to_owned(),
-            entries: 1,
-            participants: 2,
-            open_operations: 3,
-            soft_entries: 4,
-            linked: true,
-            kept: Some(Kept::Way),
-            ..PageSummary::default()
-        };
-        let participant = Participant {
-            name: None,
-            key: "did:key:z".to_owned(),
-            power: 1,
-            share_bp: 10_000,
-            node: None,
-            voting_node: None,
-            there: None,
-            last_met: None,
-            away: vec![],
-            until: None,
-            contradiction: None,
-        };
-        let report = PageReport {
-            summary,
-            seal: "00".to_owned(),
-            sealed: 0,
-            own_seats: 0,
-            quorum: 1,
-            hosted: 0,
-            strength_bp: 0,
-            coherence_bp: 0,
-            fresh: true,
-            freshness: String::new(),
-            state_root: "00".to_owned(),
-            created: 0,
-            total_power: 1,
-            parameters: vec![("track1_bp".to_owned(), 3001)],
-            following: Following {
-                name: None,
-                page_id: String::new(),
-                pace: "live".to_owned(),
-                every_seconds: None,
-                bytes_max: None,
-                bytes_per_second_max: None,
-                announced: false,
-            },
-            decided: Vec::new(),
-            roster: vec![participant],
-        };
-        let bytes = rmp_serde::to_vec_named(&report).unwrap();
-        let found: PageReport = rmp_serde::from_slice(&bytes).unwrap();
-        assert_eq!((found.summary.participants, found.roster.len()), (2, 1));
-    }
-}
+mod tests;

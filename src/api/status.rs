@@ -16,7 +16,10 @@ use super::{
     },
     upstream::LeftOut,
 };
-use crate::{dns::transfer::secondary::SecondaryState, id::Id, key::PublicKey, page::name::Name};
+use crate::{
+    dns::transfer::secondary::SecondaryState, id::Id, key::PublicKey, page::name::Name,
+    util::serde_text,
+};
 
 /// Proposals of a page that are listed as waiting (choice: a few lines, so that one page does not hide other pages).
 pub(crate) const WAITING_PROPOSALS_MAX: usize = 5;
@@ -28,7 +31,7 @@ pub struct NodeStatus {
     /// The process id of the running daemon.
     pub daemon: Option<u32>,
     pub data_dir: String,
-    #[serde(with = "addresses")]
+    #[serde(with = "serde_text::addresses")]
     pub dns: Vec<SocketAddr>,
     pub encrypted: Option<Box<EncryptedDoors>>,
     pub http: Option<SocketAddr>,
@@ -113,26 +116,5 @@ impl NodeStatus {
 
     pub fn root(&self) -> Option<Id> {
         self.anchors.iter().find(|(name, _)| name.is_root()).map(|(_, page)| *page)
-    }
-}
-
-/// Sends socket addresses as text, because their binary form lacks the scope of an IPv6 address.
-pub(super) mod addresses {
-    use std::net::SocketAddr;
-
-    use serde::{Deserialize, Deserializer, Serializer, de::Error};
-
-    pub(crate) fn serialize<S: Serializer>(
-        all: &[SocketAddr],
-        serializer: S,
-    ) -> Result<S::Ok, S::Error> {
-        serializer.collect_seq(all.iter().map(ToString::to_string))
-    }
-
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-        deserializer: D,
-    ) -> Result<Vec<SocketAddr>, D::Error> {
-        let texts = Vec::<String>::deserialize(deserializer)?;
-        texts.iter().map(|text| text.parse().map_err(D::Error::custom)).collect()
     }
 }

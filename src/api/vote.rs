@@ -11,7 +11,9 @@ use super::{
     report::machines::PageMachines,
     review::ReviewPayload,
 };
-use crate::{governance::owners::direct::OwnerRecordChange, id::Id, key::PublicKey};
+use crate::{
+    api::people::ChosenNames, governance::owners::direct::OwnerRecordChange, id::Id, key::PublicKey,
+};
 
 /// Asks for the votes on some proposals and batches.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -111,8 +113,7 @@ pub struct TallyReport {
 /// The data that is needed to show a tally to a person.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TallyOverview {
-    /// Keys, and the names that their owners give themselves.
-    pub names: Vec<(String, String)>,
+    pub names: ChosenNames,
     /// Whether `names` covers all pages.
     pub has_all_names: bool,
     pub reviews: ReviewPayload,

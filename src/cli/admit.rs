@@ -15,7 +15,7 @@ use crate::{
     api::request::PageSelector,
     client::{
         AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState,
-        PublicKey, QuestionKind, Result, Risk, key_prefix, text::abbreviate_id,
+        PublicKey, QuestionKind, Result, Risk, key_prefix,
     },
     text::{change::warn_of_duplicate_name, shell_word::quote_page_name},
     util::plural::format_count,
@@ -250,13 +250,10 @@ pub(crate) fn admit_applicants(
         };
         output::print(&match admitted.founding {
             _ if applicant.lost_key().is_some() => {
-                format!(
-                    "you approved a new key for {who} in proposal {}\n",
-                    abbreviate_id(&proposal.to_string())
-                )
+                format!("you approved a new key for {who} in proposal {}\n", proposal.short())
             }
             FoundingState::Ended => {
-                format!("you approved {who} in proposal {}\n", abbreviate_id(&proposal.to_string()))
+                format!("you approved {who} in proposal {}\n", proposal.short())
             }
             _ => format!("{who} is admitted\n"),
         })?;

@@ -13,8 +13,8 @@ use crate::{
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
         request::PageSelector,
     },
-    client::{Result, signing::KeyNames, text::abbreviate_id},
-    time::date,
+    client::{Result, signing::KeyNames},
+    id::Id,
     util::plural::{format_padded_percent, join_displayed},
 };
 
@@ -52,9 +52,9 @@ fn render(report: &FieldReport, known: &KeyNames, style: TerminalStyle) -> Strin
         if report.fresh { (TextColor::Good, "fresh") } else { (TextColor::Notice, "stale") };
     let mut out = format!(
         "{} is {}: {}\n{} strength, {} coherence\n",
-        sanitize(&report.page),
+        sanitize(&report.page.to_string()),
         style.paint(paint, word),
-        sanitize(&report.freshness),
+        sanitize(&report.freshness.to_string()),
         format_padded_percent(report.strength_bp),
         format_padded_percent(report.coherence_bp)
     );
@@ -62,7 +62,7 @@ fn render(report: &FieldReport, known: &KeyNames, style: TerminalStyle) -> Strin
     for candidate in &report.candidates {
         table.add_row([
             number_cell(candidate.height),
-            text_cell(abbreviate_id(&candidate.seal)).with_color(TextColor::Bold),
+            text_cell(candidate.seal.short()).with_color(TextColor::Bold),
             number_cell(format!("{} of {}", candidate.support, report.total_power)),
             number_cell(format_padded_percent(candidate.share_bp)),
             text_cell(describe_candidate_seal(candidate, report)),
@@ -88,8 +88,7 @@ fn describe_candidate_seal(candidate: &CandidateReport, report: &FieldReport) ->
 
 /// The line for one node's attestation, below the seal that it names.
 fn format_attestation(voice: &VoiceReport, known: &KeyNames) -> String {
-    let mut seats: Vec<String> =
-        voice.seats.iter().map(|key| known.name_or_abbreviation(key)).collect();
+    let mut seats: Vec<String> = voice.seats.iter().map(|key| known.display_name(key)).collect();
     if voice.seats_count > seats.len() {
         seats.push(format!("{} more", voice.seats_count - seats.len()));
     }
@@ -99,18 +98,17 @@ fn format_attestation(voice: &VoiceReport, known: &KeyNames) -> String {
         voice.node,
         seats.join(", "),
         voice.power,
-        date(voice.time)
+        voice.time
     );
     sanitize(line.trim_end()) + "\n"
 }
 
 fn describe_contradiction(contradiction: &Contradiction) -> String {
-    let seal =
-        |(height, seal): &(u64, String)| format!("{} at height {height}", abbreviate_id(seal));
+    let seal = |(height, seal): &(u64, Id)| format!("{} at height {height}", seal.short());
     format!(
         "- {} contradicted itself at {}: it confirmed {}. A copy of its key may be in use\n",
         contradiction.node,
-        date(contradiction.time),
+        contradiction.time,
         join_displayed(contradiction.seals.iter().map(seal), " and ")
     )
 }
@@ -118,62 +116,79 @@ fn describe_contradiction(contradiction: &Contradiction) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{
+        api::{
+            freshness::{FreshnessReason, PageFreshness},
+            problem::StaleReason,
+        },
+        key::SecretKey,
+        page::name::Name,
+        time::Timestamp,
+    };
 
     #[test]
     fn lists_nodes_per_seal_and_contradictions() {
-        let voice = |node: &str, commit| VoiceReport {
-            node: node.to_owned(),
+        let [me, x, y] = [1, 2, 3].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
+        let id = |byte| Id::from_bytes([byte; 32]);
+        let voice = |node, commit| VoiceReport {
+            node,
             power: 3,
-            seats: vec!["did:key:a".to_owned()],
+            seats: vec![me],
             seats_count: 3,
-            time: 0,
+            time: Timestamp(0),
             commit,
         };
-        let candidate = |height, seal: &str, held, voices| CandidateReport {
+        let candidate = |height, seal, held, voices| CandidateReport {
             height,
-            seal: seal.repeat(64),
+            seal: id(seal),
             support: 3,
             share_bp: 3750,
             held,
             voices,
         };
         let report = FieldReport {
-            page: "ct.".to_owned(),
-            page_id: "0".repeat(64),
+            page: Name::parse("ct").unwrap(),
+            page_id: Id::ZERO,
             height: 2,
-            seal: "b".repeat(64),
+            seal: id(0xbb),
             total_power: 8,
             attested: 6,
             strength_bp: 3750,
             coherence_bp: 5000,
             fresh: false,
-            freshness: "the best supported seal, at height 3, is not here".to_owned(),
+            freshness: PageFreshness {
+                reason: FreshnessReason::Stale(StaleReason::Forked { height: 3 }),
+                postponed: None,
+            },
             candidates: vec![
-                candidate(3, "a", false, vec![voice("did:key:x", false)]),
-                candidate(2, "b", true, vec![voice("did:key:y", true)]),
-                candidate(1, "c", true, vec![]),
+                candidate(3, 0xaa, false, vec![voice(x, false)]),
+                candidate(2, 0xbb, true, vec![voice(y, true)]),
+                candidate(1, 0xcc, true, vec![]),
             ],
             contradictions: vec![Contradiction {
-                node: "did:key:x".to_owned(),
-                time: 60,
-                seals: vec![(3, "a".repeat(64)), (3, "d".repeat(64))],
+                node: x,
+                time: Timestamp(60),
+                seals: vec![(3, id(0xaa)), (3, id(0xdd))],
             }],
         };
-        let known = KeyNames::just(crate::key::SecretKey::from_seed(&[1; 32]).public(), "me");
+        let known = KeyNames::just(me, "me");
+        let why = &report.freshness;
         assert_eq!(
             render(&report, &known, TerminalStyle::plain()),
-            "\
-ct. is stale: the best supported seal, at height 3, is not here
+            format!(
+                "\
+ct. is stale: {why}
 37.50 % strength, 50.00 % coherence
 HEIGHT  SEAL      SUPPORT  STRENGTH  REMARKS
      3  aaaaaaaa   3 of 8   37.50 %  not here
-    did:key:x for did:key:a, 2 more (power 3): confirmed it 1970-01-01T00:00:00Z
+    {x} for me, 2 more (power 3): confirmed it 1970-01-01T00:00:00Z
      2  bbbbbbbb   3 of 8   37.50 %  newest here
-    did:key:y for did:key:a, 2 more (power 3): sealed it 1970-01-01T00:00:00Z
+    {y} for me, 2 more (power 3): sealed it 1970-01-01T00:00:00Z
      1  cccccccc   3 of 8   37.50 %  older, also here
-- did:key:x contradicted itself at 1970-01-01T00:01:00Z: it confirmed aaaaaaaa at height 3 and dddddddd \
+- {x} contradicted itself at 1970-01-01T00:01:00Z: it confirmed aaaaaaaa at height 3 and dddddddd \
 at height 3. A copy of its key may be in use
 "
+            )
         );
     }
 }

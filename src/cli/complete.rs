@@ -90,10 +90,9 @@ fn find_option_value<'a>(words: &'a [String], option: &str) -> Option<&'a str> {
 /// The names of the stored pages, as people type them.
 fn page_names(client: &mut Client) -> Vec<String> {
     let Ok(pages) = lookup::list_current_pages(client) else { return Vec::new() };
-    let typed = |name: &str| {
-        name.strip_suffix('.').filter(|name| !name.is_empty()).unwrap_or(name).to_owned()
-    };
-    let mut names: Vec<String> = pages.iter().map(|page| typed(&page.name)).collect();
+
+    let mut names: Vec<String> =
+        pages.iter().map(|page| display_domain_ascii(&page.name)).collect();
     names.sort_unstable();
     names.dedup();
     names

@@ -3,7 +3,10 @@
 use clap::Args;
 
 use super::{context::CommandContext, output};
-use crate::client::Result;
+use crate::{
+    api::report::peers::DialledAddress, client::Result, sync::introduction::is_relayed,
+    text::peers::display_host,
+};
 
 /// Connect to another node now, and remember it.
 ///
@@ -30,10 +33,11 @@ impl ConnectCommand {
             return output::print_json(&met);
         }
         let how = if met.before { "was already connected" } else { "is connected" };
-        // A relayed peer has the address of its relay, with the port 0.
-        let place = match met.address.strip_suffix(":0") {
-            Some(relay) => format!("through a relay at {relay}"),
-            None => format!("at {}", met.address),
+        let place = match met.address {
+            DialledAddress::Socket(relay) if is_relayed(relay) => {
+                format!("through a relay at {}", display_host(relay))
+            }
+            address => format!("at {address}"),
         };
         output::print(&format!("{} {how} {place}\n", met.key))
     }

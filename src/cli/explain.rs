@@ -60,7 +60,7 @@ impl ExplainCommand {
         }
 
         if context.json {
-            json::print_explanation(&explained)?;
+            json::lookup::print_explanation(&explained)?;
         } else {
             if let Some(web) = context.find_web_target(name)? {
                 context.show_note(web.lines(&name.to_host()));

@@ -281,7 +281,6 @@ fn offer_link(context: &mut CommandContext, founded: &FoundedPage) -> Result<boo
 fn is_below_demonstration(context: &mut CommandContext, name: &Name) -> Result<bool> {
     let Some(above) = name.parent().filter(|above| !above.is_root()) else { return Ok(false) };
 
-    let above = above.to_string();
     let pages = lookup::list_all_pages(context)?;
     Ok(pages.iter().any(|page| page.name == above && page.demonstration && page.linked))
 }

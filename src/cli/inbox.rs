@@ -30,7 +30,6 @@ use crate::{
         petition::equal_grants,
         review::ReviewsById,
         signing::KeyNames,
-        text::abbreviate_id,
         timeline::{self, seen},
     },
     id::Id,
@@ -457,11 +456,12 @@ fn describe_offered_page(page: &OfferedPage) -> String {
         many => format!("{many} peers have"),
     };
     let instead = replaces.as_ref().map_or_else(String::new, |other| {
-        format!(". It would replace your page {} with the same name", abbreviate_id(other))
+        format!(". It would replace your page {} with the same name", other.short())
     });
     // The final dot stays for the root, and after an escaped one.
+    let name = name.to_string();
     let plain = name.strip_suffix('.').filter(|plain| !plain.is_empty() && !plain.ends_with('.'));
-    let name = plain.unwrap_or(name);
+    let name = plain.unwrap_or(&name);
     let command = format!("djdns page join {} {page_id}", shell_quote(name));
     output::sanitize(&format!("you are a participant of {name}, which {who}: {command}{instead}"))
 }
@@ -469,14 +469,14 @@ fn describe_offered_page(page: &OfferedPage) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{key::SecretKey, page::name::Name};
 
     #[test]
     fn offered_pages_come_with_their_command() {
-        let said = |name: &str, peers, replaces: Option<&str>| {
-            let replaces = replaces.map(str::to_owned);
-            let page = name.to_owned();
-            let page_id = "ab".repeat(32);
-            let key = String::new();
+        let said = |name: &str, peers, replaces| {
+            let page = Name::parse(name).unwrap();
+            let page_id = Id::from_bytes([0xab; 32]);
+            let key = SecretKey::from_seed(&[1; 32]).public();
             describe_offered_page(&OfferedPage { page, page_id, key, peers, replaces })
         };
         let id = "ab".repeat(32);
@@ -484,7 +484,7 @@ mod tests {
             said("club.", 1, None),
             format!("you are a participant of club, which a peer has: djdns page join club {id}")
         );
-        let other = said(r"a\032b.", 3, Some(&"c".repeat(64)));
+        let other = said(r"a\032b.", 3, Some(Id::from_bytes([0xcc; 32])));
         assert!(other.contains("which 3 peers have"), "{other}");
         assert!(other.contains(&format!(r"djdns page join 'a\032b' {id}. It would")), "{other}");
         assert!(other.ends_with("your page cccccccc with the same name"), "{other}");

@@ -79,7 +79,7 @@ struct JoinJson {
     page: String,
     page_id: String,
     /// `held`, or as `page join` reports it.
-    state: String,
+    state: &'static str,
     /// The key that requested to join, and the petition.
     key: Option<String>,
     petition: Option<String>,
@@ -156,7 +156,7 @@ impl JoinCommand {
         output::print_json(&JoinJson {
             page: name.to_string(),
             page_id: page.to_string(),
-            state: trusted.joining.as_ref().map_or("held", |joining| &joining.state).to_owned(),
+            state: trusted.state().word(),
             key: request.map(|request| request.key.to_string()),
             petition: request.map(|request| request.petition.to_string()),
             replaced: trusted.replaced.map(|before| before.to_string()),
@@ -204,7 +204,7 @@ fn explain_missing_page(
     let Some(joining) = trusted.joining.as_ref().filter(|_| !trusted.is_here()) else { return };
     context.show_note(format!(
         "{}\n`djdns status` shows when the page is here",
-        sanitize(&joining.words)
+        sanitize(&joining.to_string())
     ));
     if !is_inviter_reachable && context.find_send_denied_problem().is_none() {
         context.show_note(format!(

@@ -9,9 +9,8 @@ use super::{
     terminal::TerminalUi,
 };
 use crate::{
-    api::report::running::LogLine,
-    client::{LogLevel, Result},
-    time::date,
+    api::report::running::{LogLine, LogSeverity},
+    client::Result,
 };
 
 /// Show the newest log lines of the running daemon.
@@ -64,25 +63,28 @@ impl LogsCommand {
 
 /// One log line, without line feeds and control characters.
 fn format_log_line(line: &LogLine, style: TerminalStyle) -> String {
-    let paint = match LogLevel::from_log_line(line) {
-        LogLevel::Error => TextColor::Bad,
-        LogLevel::Warning => TextColor::Notice,
-        LogLevel::Info => TextColor::Dim,
-    };
     let LogLine { time, level, message, .. } = line;
+    let (paint, level) = match level {
+        LogSeverity::Error => (TextColor::Bad, "error"),
+        LogSeverity::Warn => (TextColor::Notice, "warn"),
+        LogSeverity::Info => (TextColor::Dim, "info"),
+        LogSeverity::Debug => (TextColor::Dim, "debug"),
+        LogSeverity::Trace => (TextColor::Dim, "trace"),
+    };
     let message = crate::text::plain_text::join_lines(&sanitize(message));
-    format!("{} {} {message}\n", date(*time), style.paint(paint, &format!("{level:5}")))
+    format!("{time} {} {message}\n", style.paint(paint, &format!("{level:5}")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::time::Timestamp;
 
     #[test]
     fn a_log_line_has_no_control_characters() {
         let line = LogLine {
-            time: 1_800_000_000,
-            level: "warn".into(),
+            time: Timestamp(1_800_000_000),
+            level: LogSeverity::Warn,
             target: "djdns".into(),
             message: "a\x1b[2J\nb".into(),
         };

@@ -227,7 +227,7 @@ fn list_club_machines(
     let machines = context
         .machine_states(&page, &members)
         .into_iter()
-        .map(|status| (known.name_or_abbreviation(&status.member.to_string()), status));
+        .map(|status| (known.display_name(&status.member), status));
     Ok((machines.collect(), members.len().saturating_sub(MEMBERS_LISTED_MAX)))
 }
 

@@ -49,7 +49,7 @@ impl PeersCommand {
         let known = KeyNames::load_with_key_suffixes(context);
         let connections = context.connections(known.people())?;
         if context.json {
-            return json::print_peers(peers, connections);
+            return json::peers::print(&peers, connections.as_ref());
         }
         let known = KeyNames::load(context);
         let mut text =
@@ -106,7 +106,7 @@ fn render(
     let newest = newest_faulty_peers(&peers.liars);
     let more = peers.liars.len() - newest.len();
     for liar in newest {
-        let when = since(liar.when, now);
+        let when = since(liar.when.0, now);
         let line = format!(
             "- {} sent false data ({when}) and is not contacted again: {}\n",
             liar.key, liar.what
@@ -130,7 +130,7 @@ fn newest_faulty_peers(liars: &[Liar]) -> Vec<&Liar> {
 /// The names of the first pages, and the number of remaining pages.
 fn format_shared_pages(pages: &[SharedPage]) -> String {
     let mut names: Vec<String> =
-        pages.iter().take(PAGES_SHOWN).map(|page| page.page.clone()).collect();
+        pages.iter().take(PAGES_SHOWN).map(|page| page.page.to_string()).collect();
     if pages.len() > PAGES_SHOWN {
         names.push(format!("{} more", pages.len() - PAGES_SHOWN));
     }
@@ -157,11 +157,11 @@ fn build_peer_table(peers: &[Peer], connections: &ConnectionsReport) -> TextTabl
         let route = connections.route(&peer.key);
         let direction = if peer.outbound { "to" } else { "from" };
         table.add_row([
-            key_cell(&peer.key, &KeyNames::abbreviate_key(&peer.key)),
+            key_cell(&peer.key.to_string(), &peer.key.stub()),
             text_cell(route.and_then(|route| route.name.as_deref()).unwrap_or_default()),
             text_cell(route.map_or_default(|route| connections.way(route))),
             text_cell(format!("{direction} {}", peer.display_address())),
-            text_cell(&peer.found),
+            text_cell(peer.found.map_or_default(|how| how.to_string())),
             number_cell(match peer.silent_seconds {
                 Some(seconds) => format!("silent {seconds} s"),
                 None => format!("{:.1} ms", peer.round_trip_seconds * 1000.0),
@@ -182,7 +182,11 @@ mod tests {
             peers::{DhtState, DhtStatus, NetworkStatus, PortMapping, RouterPorts},
             report::connections::PeerRoute,
         },
+        id::Id,
         key::SecretKey,
+        page::name::Name,
+        sync::How,
+        time::Timestamp,
     };
 
     fn report(state: DhtState) -> PeerList {
@@ -215,19 +219,24 @@ mod tests {
 
     #[test]
     fn many_pages_are_counted() {
-        let named = |n: usize| SharedPage { page: format!("p{n}."), page_id: String::new() };
+        let named = |n: usize| SharedPage {
+            page: Name::parse(&format!("p{n}")).unwrap(),
+            page_id: Id::ZERO,
+        };
         let of = |count| format_shared_pages(&(1..=count).map(named).collect::<Vec<_>>());
         assert_eq!((of(3), of(50)), ("p1., p2., p3.".into(), "p1., p2., p3., 47 more".into()));
     }
 
     #[test]
     fn peers_are_listed_with_pages_and_liars_with_lies() {
-        let shared = SharedPage { page: "ff.ct.".to_owned(), page_id: "00".to_owned() };
+        let key = |seed| SecretKey::from_seed(&[seed; 32]).public();
+        let [node, liar] = [2, 3].map(key);
+        let shared = SharedPage { page: Name::parse("ff.ct").unwrap(), page_id: Id::ZERO };
         let peer = Peer {
-            key: "did:key:zAnotherNode".to_owned(),
-            address: "192.0.2.7:31415".to_owned(),
+            key: node,
+            address: "192.0.2.7:31415".parse().unwrap(),
             outbound: true,
-            found: "lan".to_owned(),
+            found: Some(How::Lan),
             program: "djdns 0.1.0".to_owned(),
             round_trip_seconds: 0.0012,
             silent_seconds: None,
@@ -239,28 +248,33 @@ mod tests {
             faults: vec![("it did not respond in time".to_owned(), 3)],
             clock_off_seconds: None,
         };
-        let key = "did:key:zLiar".to_owned();
+
         let what = "a forged seal".to_owned();
-        let mut liars = vec![Liar { key, what, when: 1_800_000_000 }];
-        let older = |n| Liar { key: format!("did:key:z{n}"), what: "x".to_owned(), when: n };
+        let mut liars = vec![Liar { key: liar, what, when: Timestamp(1_800_000_000) }];
+        let older =
+            |n: u8| Liar { key: key(n + 10), what: "x".to_owned(), when: Timestamp(n.into()) };
         liars.extend((0..8).map(older));
         let silent = Peer { silent_seconds: Some(9), faults: Vec::new(), ..peer.clone() };
         let report =
             PeerList { peers: vec![peer, silent], liars, known: 2, ..report(DhtState::Idle) };
-        let key = "did:key:zAnotherNode".to_owned();
+
         let name = Some("ben".to_owned());
-        let routes = vec![PeerRoute { key, name, ..PeerRoute::default() }];
+        let routes = vec![PeerRoute { name, ..PeerRoute::example(node) }];
         let connections = ConnectionsReport { routes, ..ConnectionsReport::default() };
         let said = render(&report, &connections, 1_800_000_060, TerminalStyle::plain());
         for words in [
-            "did:key:zAnotherNode  ben   direct  to 192.0.2.7:31415  lan        1.2 ms  2 minutes  ff.ct.",
-            "  silent 9 s  2 minutes  ff.ct.",
-            "did:key:zAnotherNode: it did not respond in time (3 times)",
-            "2 more peers are known",
-            "- 4 more sent false data earlier",
-            "did:key:zLiar sent false data (08:00 UTC, 1 minute ago) and is not contacted again: a forged seal",
+            format!(
+                "{node}  ben   direct  to 192.0.2.7:31415  lan        1.2 ms  2 minutes  ff.ct."
+            ),
+            "  silent 9 s  2 minutes  ff.ct.".to_owned(),
+            format!("{node}: it did not respond in time (3 times)"),
+            "2 more peers are known".to_owned(),
+            "- 4 more sent false data earlier".to_owned(),
+            format!(
+                "{liar} sent false data (08:00 UTC, 1 minute ago) and is not contacted again: a forged seal"
+            ),
         ] {
-            assert!(said.contains(words), "{words}: {said}");
+            assert!(said.contains(&words), "{words}: {said}");
         }
     }
 }

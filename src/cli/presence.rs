@@ -224,7 +224,7 @@ fn warn_if_all_must_vote(context: &mut CommandContext, page: &str) {
     let members = info.summary.participants;
     let min_voters = info.parameters.min_voters;
 
-    if let Some(warning) = absence::warn_if_all_must_vote(&info.name, members, min_voters) {
+    if let Some(warning) = absence::warn_if_all_must_vote(&info.summary.name, members, min_voters) {
         context.warn(warning);
     }
 }

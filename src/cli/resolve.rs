@@ -55,7 +55,7 @@ impl ResolveCommand {
         let (name, rtype) = build_question(context, name, rtype);
         let resolution = context.look_up(&name, rtype, offline)?;
         if context.json {
-            json::print_lookup(&resolution)?;
+            json::lookup::print_lookup(&resolution)?;
         } else {
             output::print(&render(&resolution, trace, context.style))?;
         }

@@ -43,7 +43,7 @@ fn render(stats: &Report, style: TerminalStyle) -> String {
     let mut out = format!(
         "process {}, since {}{}\n",
         stats.process,
-        since(stats.started, stats.started.saturating_add(stats.uptime_seconds)),
+        since(stats.started.0, stats.started.0.saturating_add(stats.uptime_seconds)),
         stats.memory_bytes.map_or_else(String::new, |bytes| format!("; {}", size(bytes))),
     );
     let queries = &stats.queries;
@@ -272,6 +272,9 @@ mod tests {
     use crate::{
         api::report::running::{Bucket, PageStats},
         dns::transfer::{metrics::End, refusal::Refusal},
+        id::Id,
+        page::name::Name,
+        time::Timestamp,
     };
 
     fn counted(rows: &[(&str, u64)]) -> BTreeMap<String, u64> {
@@ -293,7 +296,7 @@ mod tests {
             day_sources: BTreeMap::new(),
             version: "0.1.0".into(),
             process: 7,
-            started: 1_800_000_000,
+            started: Timestamp(1_800_000_000),
             uptime_seconds: 7200,
             memory_bytes: Some(50 * 1024 * 1024),
             queries: Queries {
@@ -333,8 +336,8 @@ mod tests {
                 sent_bytes: 4000,
             }),
             pages: vec![PageStats {
-                name: "ct.".into(),
-                page_id: "01".into(),
+                name: Name::parse("ct").unwrap(),
+                page_id: Id::ZERO,
                 height: 3,
                 entries: 12,
                 open_operations: 0,

@@ -17,8 +17,9 @@ use crate::{
     api::{
         light::LightCopyReport,
         problem::{InternalProblem, Problem, ProblemArea, ProblemKind},
-        report,
-        report::{connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors},
+        report::{
+            self, connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors,
+        },
         status::{NodeStatus, UpstreamStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
     client::{
@@ -26,8 +27,8 @@ use crate::{
         attendance::MemberListLength, location::service_dir, notices::ObjectedProposal,
         participant, session::read_env_var, signing::KeyNames,
     },
-    clock, config,
-    config::paths,
+    clock,
+    config::{self, paths},
     dns::transfer::secondary::SecondaryState,
     hooks::Features,
     id::Id,
@@ -42,7 +43,7 @@ use crate::{
         review::standing,
         shell_word::quote_page_name,
     },
-    time::{Timestamp, date},
+    time::Timestamp,
     util::plural::{format_count, join_displayed, singular_or_plural},
 };
 
@@ -80,9 +81,8 @@ impl StatusCommand {
 
         let light = context.light_copy_reports(None)?;
         if context.json {
-            let problems = status.node.problems.clone();
-            json::print_status(status, light)?;
-            Features::on_problems_shown(context, &problems);
+            json::status::print(&status, &light)?;
+            Features::on_problems_shown(context, &status.node.problems);
             return Ok(());
         }
         let mut losses =
@@ -321,7 +321,7 @@ fn collect_machine_notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
     notes.extend(describe_bogus_answers(status).map(|fact| format!("validation {fact}")));
 
     for (name, _) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
-        if let Some(usage) = OutsideUse::for_name_text(&name.to_string()) {
+        if let Some(usage) = OutsideUse::for_name(name) {
             notes.push(format!(
                 "you trust the page {} (replaces {})",
                 display_domain(name),
@@ -383,16 +383,11 @@ fn render_machine_details(
         }
     }
     if let Some(encrypted) = &status.encrypted {
-        let ways = [("DoT", &encrypted.dot), ("DoH", &encrypted.doh), ("DoQ", &encrypted.doq)];
-        for (way, places) in ways.into_iter().filter(|(_, places)| !places.is_empty()) {
+        for (way, places) in encrypted.list_protocols() {
             row(way, places.join(", "));
         }
-        let EncryptedDoors { certificate, pin, .. } = encrypted.as_ref();
-        let until = match encrypted.ends {
-            0 => String::new(),
-            ends => format!(", until {}", date(ends)),
-        };
-        row("certificate", format!("{certificate}{until} (pin sha256 {pin})"));
+        let EncryptedDoors { certificate, pin, ends, .. } = encrypted.as_ref();
+        row("certificate", format!("{certificate}, until {ends} (pin sha256 {pin})"));
     }
     if let Some(address) = &status.http {
         row("HTTP", format!("http://{address}/"));
@@ -401,7 +396,10 @@ fn render_machine_details(
     if let Some(forwarding) = &status.upstreams {
         row("other names", describe_default_upstreams(forwarding));
         for rule in &forwarding.rules {
-            row(&rule.domain, format!("sent to {}", format_upstream_list(&rule.upstreams)));
+            row(
+                &rule.domain.to_string(),
+                format!("sent to {}", format_upstream_list(&rule.upstreams)),
+            );
         }
     }
     describe_bogus_answers(status).for_each(|fact| row("validation", fact));
@@ -413,7 +411,7 @@ fn render_machine_details(
     let mark = if status.is_demonstration { " (the public demonstration)" } else { "" };
     row("root", root + mark);
     for (name, id) in status.anchors.iter().filter(|(name, _)| !name.is_root()) {
-        let usage = OutsideUse::for_name_text(&name.to_string());
+        let usage = OutsideUse::for_name(name);
         let mark = usage.map_or_else(String::new, |usage| {
             format!(" (replaces {})", usage.describe_replaced_names())
         });
@@ -513,7 +511,7 @@ fn describe_sealing_problem(
 ) -> Option<String> {
     let reader = known.reader();
     pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
-        ProblemKind::SealPending(progress) if progress.page.to_string() == *name => {
+        ProblemKind::SealPending(progress) if progress.page == *name => {
             standing::describe_awaited_signatures(
                 name,
                 seal,
@@ -521,7 +519,7 @@ fn describe_sealing_problem(
                 reader,
             )
         }
-        ProblemKind::SealBlocked(obstacle) if obstacle.page.to_string() == *name => {
+        ProblemKind::SealBlocked(obstacle) if obstacle.page == *name => {
             Some(standing::describe_obstacle(obstacle, reader).to_string())
         }
         _ => None,
@@ -620,7 +618,7 @@ mod tests {
     use super::*;
     use crate::{
         api::peers::{DhtState, DhtStatus, PeerSummary, PortMapping, RouterPorts},
-        client::{Attendee, Id, Name, PageAttendance},
+        client::{Attendee, Name, PageAttendance},
         key::SecretKey,
     };
 

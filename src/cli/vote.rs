@@ -196,9 +196,9 @@ fn merge_overviews(
     let mut next_seal = None;
     for overview in overviews {
         if overview.has_all_names {
-            context.move_names_to_new_keys(&overview.names);
+            context.move_names_to_new_keys(&overview.names.0);
         }
-        names.extend(overview.names);
+        names.extend(overview.names.0);
         next_seal = next_seal.or(overview.machines);
         reviews.extend(overview.reviews.described());
     }

@@ -6,10 +6,7 @@ use super::{
     wrap::display_width,
 };
 use crate::{
-    client::{
-        ClientError, Result, keys::ring::Keyring, pages::lookup, participant, pending_join,
-        report_fields,
-    },
+    client::{ClientError, Result, keys::ring::Keyring, pages::lookup, participant, pending_join},
     text::{news::Notice, problem::RESTART_COMMAND, shell_word::quote_page_name},
     util::plural::format_count,
 };
@@ -84,16 +81,10 @@ fn steps_for_member(
     let pages = lookup::list_current_pages(context)?;
     let mut own = Vec::new();
     for page in pages.iter().filter(|page| !page.demonstration && page.damaged.is_none()) {
-        let members = participant::own_participant_keys(context, &page.page_id)?;
+        let members = participant::own_participant_keys(context, &page.page_id.to_string())?;
         let name = quote_page_name(&page.name);
         if members.is_empty() {
-            if pending_join::find_pending_join(
-                context,
-                report_fields::parse_id(&page.page_id)?,
-                None,
-            )?
-            .is_some()
-            {
+            if pending_join::find_pending_join(context, page.page_id, None)?.is_some() {
                 steps.push(suggest_command(
                     "djdns request status",
                     format!("see your request to join {name}"),
@@ -102,7 +93,7 @@ fn steps_for_member(
             }
             continue;
         }
-        let info = context.page_info(&page.page_id)?;
+        let info = context.page_info(&page.page_id.to_string())?;
         let is_own = |key| members.iter().any(|member| member.file.public() == key);
         if info.roster.iter().any(|seat| is_own(seat.key) && seat.node.is_none()) {
             steps.push(suggest_command(
@@ -111,7 +102,7 @@ fn steps_for_member(
             ));
         }
         match context
-            .applicants_and_returning(&page.page_id)
+            .applicants_and_returning(&page.page_id.to_string())
             .map_or(0, |applicants| applicants.len())
         {
             0 => {}

@@ -1,16 +1,10 @@
 //! The participants of the user's pages, and who is online.
 
-use super::{
-    error::Result,
-    keys::ring::Keyring,
-    pages::info::{Member, PageInfo},
-    session::Client,
-    signing::KeyNames,
-};
+use super::{error::Result, keys::ring::Keyring, session::Client, signing::KeyNames};
 use crate::{
     api::{
         excerpt::{ExcerptQuery, ExcerptSubject},
-        report::{Kept, PageReport, PageSummary, connections::ConnectionsReport},
+        report::{Kept, Member, PageReport, PageSummary, connections::ConnectionsReport},
     },
     control::calls,
     id::Id,
@@ -127,9 +121,10 @@ impl Client {
             let observer = AttendanceBuilder::new(self, known)?;
             for page in chosen {
                 // The page may have been removed meanwhile.
-                if let Ok(report) = self.page_report_with_members(&page.page_id, listing) {
-                    let info = PageInfo::from_report(report)?;
-                    pages.push(observer.build_page_attendance(self, &info)?);
+                if let Ok(report) =
+                    self.page_report_with_members(&page.page_id.to_string(), listing)
+                {
+                    pages.push(observer.build_page_attendance(self, &report)?);
                 }
             }
         }
@@ -142,7 +137,7 @@ impl Client {
         page: &str,
         listing: MemberListLength,
     ) -> Result<PageAttendance> {
-        let info = PageInfo::from_report(self.page_report_with_members(page, listing)?)?;
+        let info = self.page_report_with_members(page, listing)?;
         let known = KeyNames::load(self);
         AttendanceBuilder::new(self, &known)?.build_page_attendance(self, &info)
     }
@@ -205,10 +200,10 @@ impl<'k> AttendanceBuilder<'k> {
     fn build_page_attendance(
         &self,
         client: &mut Client,
-        info: &PageInfo,
+        info: &PageReport,
     ) -> Result<PageAttendance> {
         let is_ending = client.is_founding_ending(info)?;
-        let seats = client.seat_overview(&info.summary.page_id)?;
+        let seats = client.seat_overview(&info.summary.page_id.to_string())?;
 
         let attendee = |participant: &Member| {
             let key = participant.key;
@@ -235,8 +230,8 @@ impl<'k> AttendanceBuilder<'k> {
                 .founding_progress()
                 .map(|progress| founding_notice(&progress, is_ending, self.known.people())),
             seats: crate::text::seats::status_lines(&seats, self.known.people()),
-            name: info.name.clone(),
-            id: info.id,
+            name: info.summary.name.clone(),
+            id: info.summary.page_id,
             is_linked: page.linked,
             entries: page.entries,
             members: page.participants,
@@ -254,8 +249,8 @@ impl<'k> AttendanceBuilder<'k> {
         };
         match (participant.last_met, participant.is_node_present) {
             _ if self.node == Some(node) => NodeContact::ThisNode,
-            _ if self.connections.route(&node.to_string()).is_some() => NodeContact::Online,
-            (Some(time), _) => NodeContact::LastHeard(time),
+            _ if self.connections.route(&node).is_some() => NodeContact::Online,
+            (Some(time), _) => NodeContact::LastHeard(time.0),
             (None, Some(false)) => NodeContact::NotHeard,
             (None, _) => NodeContact::Unknown,
         }
@@ -265,24 +260,24 @@ impl<'k> AttendanceBuilder<'k> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{api::report::connections::PeerRoute, key::SecretKey};
+    use crate::{api::report::connections::PeerRoute, key::SecretKey, time::Timestamp};
 
     #[test]
     fn only_a_connected_node_is_online() {
         let [key, here, near, far] =
             [1, 2, 3, 4].map(|seed| SecretKey::from_seed(&[seed; 32]).public());
-        let routes = vec![PeerRoute { key: near.to_string(), ..PeerRoute::default() }];
+        let routes = vec![PeerRoute::example(near)];
         let observer = AttendanceBuilder {
             node: Some(here),
             own_keys: Vec::new(),
             known: &KeyNames::just(key, "ann"),
             connections: ConnectionsReport { routes, ..ConnectionsReport::default() },
         };
-        let contact = |node, is_node_present, last_met| {
+        let contact = |node, is_node_present, last_met: Option<u64>| {
             observer.node_contact(&Member {
                 node,
                 is_node_present,
-                last_met,
+                last_met: last_met.map(Timestamp),
                 ..Member::example(key)
             })
         };

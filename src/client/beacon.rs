@@ -6,7 +6,6 @@ use super::{
     Proposal, ProposeOptions,
     error::{ClientError, Result},
     propose::entry,
-    report_fields as field,
     session::{Client, read_env_var},
 };
 use crate::{
@@ -58,11 +57,9 @@ pub struct DecodedBeacon {
 }
 
 impl Beacon {
-    fn from_report((report, peers_are_off): (BeaconReport, bool)) -> Result<Beacon> {
+    fn from_report((report, peers_are_off): (BeaconReport, bool)) -> Beacon {
         let BeaconReport { key, short, long, addresses, expires, .. } = report;
-        let key = field::parse_key(&key)?;
-        let addresses = field::parse_addresses(&addresses);
-        Ok(Beacon { key, short, long, addresses, expires, peers_are_off })
+        Beacon { key, short, long, addresses, expires: expires.map(|time| time.0), peers_are_off }
     }
 }
 
@@ -120,7 +117,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or has no usable key.
     pub fn beacon(&mut self) -> Result<Beacon> {
-        self.beacon_report(false).and_then(Beacon::from_report)
+        self.beacon_report(false).map(Beacon::from_report)
     }
 
     /// The node's report, and whether the daemon runs without peers.
@@ -137,7 +134,7 @@ impl Client {
     /// # Errors
     /// As [`Client::beacon`], and with the cause if no address of this node is known.
     pub fn long_beacon(&mut self) -> Result<Beacon> {
-        self.beacon_report(true).and_then(Beacon::from_report)
+        self.beacon_report(true).map(Beacon::from_report)
     }
 
     /// This node's beacon in the size of a record: the long form, if an address is known.
@@ -150,12 +147,12 @@ impl Client {
     pub(crate) fn beacon_to_publish(&mut self) -> Result<(PublicKey, String)> {
         let report = fetch_own_beacon(self, BEACON_RECORD_LETTERS)?;
         let Some(code) = report.long.clone() else { return Err(no_address_error(self, &report)?) };
-        for address in field::parse_addresses(&report.addresses) {
+        for address in &report.addresses {
             if address.ip().is_loopback() {
                 self.warn(format!("other machines cannot reach {address}"));
             }
         }
-        Ok((field::parse_key(&report.key)?, code))
+        Ok((report.key, code))
     }
 }
 

@@ -1,12 +1,13 @@
 //! Imports a bundle, which is a page with its history in one file. Also writes and imports incremental bundles.
 
-use super::{Client, ClientError, Result, input, pages::stage, parse, report_fields as field};
+use super::{Client, ClientError, Result, input, pages::stage, parse};
 use crate::{
     api::{
         error::{action::ActionError, increment::IncrementError},
         increment::IncrementReport,
+        page::ImportOutcome,
         problem::InternalProblem,
-        report::{Carried, states::CarryOutcome},
+        report::Carried,
         trust::{HistoryGapCause, TrustFault},
     },
     control::calls::{self, transfer},
@@ -29,34 +30,6 @@ pub struct ImportedBundle {
     pub statements: usize,
     /// The number of seals that are new on this machine.
     pub seals: usize,
-}
-
-/// The outcome of the import of a bundle.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum ImportOutcome {
-    /// The page was not on this machine, and was added.
-    New,
-    /// The stored page was extended.
-    Newer,
-    /// The bundle has nothing new.
-    Nothing,
-    /// The bundle contradicts the stored page, and was not applied.
-    Fork,
-    /// An outcome that only a newer daemon knows.
-    Unknown,
-}
-
-impl ImportOutcome {
-    pub(crate) fn parse(word: &str) -> ImportOutcome {
-        match CarryOutcome::parse(word) {
-            Some(CarryOutcome::New) => ImportOutcome::New,
-            Some(CarryOutcome::Newer) => ImportOutcome::Newer,
-            Some(CarryOutcome::Nothing) => ImportOutcome::Nothing,
-            Some(CarryOutcome::Fork) => ImportOutcome::Fork,
-            None => ImportOutcome::Unknown,
-        }
-    }
 }
 
 impl Client {
@@ -82,8 +55,8 @@ impl Client {
 
         let report = self.import_with_report(bundle, page)?;
         Ok(ImportedBundle {
-            page_id: field::parse_id(&report.page.page_id)?,
-            outcome: ImportOutcome::parse(&report.outcome),
+            page_id: report.page.page_id,
+            outcome: report.outcome,
             statements: report.statements,
             seals: report.seals,
         })
@@ -118,8 +91,8 @@ pub(crate) fn import_bundle(
     let said = parts.said.into_iter().map(|(kind, bytes)| (kind, own(bytes)));
     let carried = stage::upload_and_import(client, own(parts.genesis), parts.entries, said)?;
 
-    if CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Newer) {
-        warn_of_unstored_history(client, field::parse_id(&carried.page.page_id)?);
+    if carried.outcome == ImportOutcome::Newer {
+        warn_of_unstored_history(client, carried.page.page_id);
     }
     Ok(carried)
 }

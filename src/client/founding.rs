@@ -7,10 +7,9 @@ pub(crate) mod reminders;
 
 use super::{
     Client, ClientError, HostOptions, Invitation, NewPage, Result, ZoneFile,
-    pages::{anchor::check_name, info::PageInfo, join},
+    pages::{anchor::check_name, join},
     participant,
     propose::hosts::{self, SuffixPolicy},
-    report_fields as field,
     signing::KeyNames,
 };
 use crate::{
@@ -19,6 +18,7 @@ use crate::{
         error::{action::ActionError, link::LinkError},
         excerpt::{ExcerptQuery, ExcerptSubject},
         links::ParentPage,
+        report::PageReport,
     },
     control::calls,
     governance::founding::{self, FRIENDS_MAX},
@@ -171,8 +171,9 @@ impl Client {
             self.warn(format!("{name} exists already, so the zone file is not read"));
         }
 
-        if !self.page_summary(page)?.linked {
-            self.trust_page(&founding.name, field::parse_id(page)?, founding.replace)?;
+        let summary = self.page_summary(page)?;
+        if !summary.linked {
+            self.trust_page(&founding.name, summary.page_id, founding.replace)?;
         }
         Ok(())
     }
@@ -187,8 +188,7 @@ impl Client {
             Err(error) if error.is_refusal() => return Ok(None),
             excerpt => excerpt?,
         };
-        let overview = excerpt.page.map(PageInfo::from_report).transpose()?;
-        if overview.as_ref().and_then(PageInfo::find_founder).is_none() {
+        if excerpt.page.as_ref().and_then(PageReport::find_founder).is_none() {
             return Ok(None);
         }
 
@@ -201,11 +201,11 @@ impl Client {
     }
 
     /// Whether the founder has proposed the end of the founding.
-    pub(super) fn is_founding_ending(&mut self, page: &PageInfo) -> Result<bool> {
+    pub(super) fn is_founding_ending(&mut self, page: &PageReport) -> Result<bool> {
         if page.find_founder().is_none() {
             return Ok(false);
         }
-        Ok(self.open_admissions(&page.summary.page_id)?.handover.is_some())
+        Ok(self.open_admissions(&page.summary.page_id.to_string())?.handover.is_some())
     }
 
     /// Shows [`Client::founding_notice`] as a note.
@@ -229,18 +229,16 @@ impl Client {
         let name = &founding.name;
         let pages = self.call(calls::ListPages)?;
         let mut in_use = None;
-        for page in
-            pages.into_iter().filter(|page| page.name == name.to_string() && !page.demonstration)
-        {
-            let info = self.page_info(&page.page_id)?;
+        for page in pages.into_iter().filter(|page| page.name == *name && !page.demonstration) {
+            let info = self.page_info(&page.page_id.to_string())?;
             let alone = match &info.roster[..] {
                 [only] if founding.friends.is_none() && page.linked => Some((only.key, 0)),
                 _ => None,
             };
             if let Some((founder, friends)) = info.find_founder().or(alone) {
-                let own = participant::own_participant_keys(self, &page.page_id)?;
+                let own = participant::own_participant_keys(self, &page.page_id.to_string())?;
                 if own.iter().any(|key| key.file.public() == founder) {
-                    return Ok(Some((page.page_id, founder.to_string(), friends)));
+                    return Ok(Some((page.page_id.to_string(), founder.to_string(), friends)));
                 }
             }
             in_use = in_use.or(page.linked.then(|| quote_page_name(name)));

@@ -157,12 +157,12 @@ fn find_gone_listings(client: &mut Client) -> Result<Vec<GoneMachineListing>> {
 
     let connections = client.connections(&DisplayNames::unnamed())?.unwrap_or_default();
     let mut returned: Vec<PublicKey> = gone.iter().map(|gone| gone.node).collect();
-    returned.retain(|node| connections.route(&node.to_string()).is_some());
+    returned.retain(|node| connections.route(node).is_some());
 
     let mut leftovers = Vec::new();
     for own in Keyring::open(client)?.load_all()?.0 {
         let member = own.file.public();
-        let authors = pages.iter().map(|page| (page.page_id.clone(), member.raw())).collect();
+        let authors = pages.iter().map(|page| (page.page_id.to_string(), member.raw())).collect();
 
         for (page, draft) in pages.iter().zip(client.call(calls::PrepareDrafts { authors })?) {
             let Ok(draft) = draft else { continue };

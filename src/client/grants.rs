@@ -72,7 +72,7 @@ impl Client {
         let mut people = signing::fetch_self_chosen_names(self);
         people.retain(|(_, chosen)| chosen.to_lowercase() == name.to_lowercase());
         match &people[..] {
-            [(key, _)] => PublicKey::parse(key).ok(),
+            [(key, _)] => Some(*key),
             _ => None,
         }
     }

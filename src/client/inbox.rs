@@ -39,8 +39,7 @@ impl Client {
             inboxes.push(self.inbox_for_key(key.raw())?);
         }
         for page in self.offered_pages(keys.iter().map(PublicKey::raw).collect())? {
-            let inbox =
-                inboxes.iter_mut().find(|inbox: &&mut Inbox| inbox.key.to_string() == page.key);
+            let inbox = inboxes.iter_mut().find(|inbox: &&mut Inbox| inbox.key == page.key);
             inbox.into_iter().for_each(|inbox| inbox.offered.push(page.clone()));
         }
         if inboxes.iter().all(Inbox::is_empty) {

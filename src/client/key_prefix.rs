@@ -55,7 +55,7 @@ pub(crate) fn find_known_key(client: &mut Client, text: &str) -> Result<Option<P
     let node = client.call(calls::FindKeys { prefix: prefix.to_owned() })?;
     let own = Keyring::open(client)?.load_all()?.0.into_iter().map(|stored| stored.file.public());
     let demo = demo::participants().map(|(_, key)| key);
-    let known = node.iter().filter_map(|key| PublicKey::parse(key).ok()).chain(own).chain(demo);
+    let known = node.into_iter().chain(own).chain(demo);
     let mut known: Vec<PublicKey> =
         known.filter(|key| key.short_form().starts_with(prefix)).collect();
     known.sort_unstable();

@@ -90,7 +90,7 @@ impl Client {
                         display_domain(&name)
                     ))
                 })?;
-                (lookup::find_by_id_prefix(self, &digits)?.id, None)
+                (lookup::find_by_id_prefix(self, &digits)?, None)
             }
             Err(damage) => return Err(ClientError::invalid(damage)),
         };

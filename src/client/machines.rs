@@ -166,7 +166,7 @@ impl Client {
                 )));
             }
             // Two running machines must not seal for one member (S2).
-            if is_lost && machine.seals && connections.route(&node.to_string()).is_some() {
+            if is_lost && machine.seals && connections.route(&node).is_some() {
                 return Err(ClientError::refused(format!(
                     "{} is still running, so this machine cannot take its place at once\n\
                      Remove it without calling it lost. If it was stolen, also replace your key",
@@ -182,7 +182,7 @@ impl Client {
             // The sealing may be on its way to this machine, with a seal that the lost machine will never sign.
             let is_handing_over = draft.unsealed_node.or(draft.sealed_node) == Some(node.raw())
                 && draft.node.is_some_and(|own| presence.node == [own]);
-            let is_off = connections.route(&node.to_string()).is_none();
+            let is_off = connections.route(&node).is_none();
             if machine.seals || is_lost && is_off && is_handing_over {
                 add_this_machine(draft, presence);
                 let own = own_node_key(draft)?;

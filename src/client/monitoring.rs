@@ -9,7 +9,10 @@ use super::{
 use crate::{
     api::{
         error::action::ActionError,
-        report::{day::HourReport, running},
+        report::{
+            day::HourReport,
+            running::{self, LogSeverity},
+        },
     },
     control::calls,
 };
@@ -133,20 +136,14 @@ impl Client {
 impl Log {
     fn from_log_part(part: running::LogPart) -> Log {
         let line = |line: running::LogLine| LogLine {
-            time: line.time,
-            level: LogLevel::from_log_line(&line),
+            time: line.time.0,
+            level: match line.level {
+                LogSeverity::Error => LogLevel::Error,
+                LogSeverity::Warn => LogLevel::Warning,
+                LogSeverity::Info | LogSeverity::Debug | LogSeverity::Trace => LogLevel::Info,
+            },
             message: line.message,
         };
         Log { lines: part.lines.into_iter().map(line).collect(), next: part.next }
-    }
-}
-
-impl LogLevel {
-    pub(crate) fn from_log_line(line: &running::LogLine) -> LogLevel {
-        match line.level.as_str() {
-            "error" => LogLevel::Error,
-            "warn" => LogLevel::Warning,
-            _ => LogLevel::Info,
-        }
     }
 }

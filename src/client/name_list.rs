@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Client, ClientError, ResponseCode, Result, pages::info::PageInfo};
+use super::{Client, ClientError, ResponseCode, Result};
 use crate::{
     api::{
         excerpt::{ExcerptQuery, ExcerptSubject, NameRow},
@@ -13,10 +13,10 @@ use crate::{
     id::Id,
     page::{
         name::{Name, Owner},
-        rdata,
         record::RecordType,
     },
     text::{
+        change::diff::format_rdata,
         display_domain,
         record_kinds::{self, RecordDescription},
     },
@@ -59,7 +59,7 @@ pub struct NameList {
     pub names: Vec<ListedName>,
     /// The number of names beyond the limit.
     pub more: usize,
-    pub(crate) page_id: String,
+    pub(crate) page_id: Id,
 }
 
 /// A name that is served or proposed.
@@ -124,9 +124,9 @@ impl Client {
             }
         };
 
-        let PageInfo { name: page, summary, .. } = PageInfo::from_report(overview)?;
+        let summary = overview.summary;
         let names = self.describe_names(&summary, &served, find.is_empty() && more == 0);
-        Ok(NameList { page, names, more, page_id: summary.page_id })
+        Ok(NameList { page: summary.name, names, more, page_id: summary.page_id })
     }
 
     /// Describes served names. With `with_new`, the names that are only proposed come first, so `served` has to be complete.
@@ -136,18 +136,18 @@ impl Client {
         served: &[NameRow],
         with_new: bool,
     ) -> Vec<ListedName> {
-        let Ok(origin) = Name::parse(&page.name) else { return Vec::new() };
+        let origin = &page.name;
         let mut proposed = self.proposed_names(page);
 
         let mut names = Vec::new();
         for row in served {
             let proposals = proposed.remove(&row.owner).unwrap_or_default();
-            names.push(ListedName { proposals, ..self.describe_name(&origin, row) });
+            names.push(ListedName { proposals, ..self.describe_name(origin, row) });
         }
 
         let new = proposed.into_iter().filter(|_| with_new);
         let new = new.map(|(owner, proposals)| ListedName {
-            name: to_full_name(&origin, &owner),
+            name: to_full_name(origin, &owner),
             owner,
             records: Vec::new(),
             more: 0,
@@ -169,10 +169,10 @@ impl Client {
             fault: None,
         };
         for record in &row.records {
-            let Ok(rtype) = record.rtype.parse() else { continue };
-            let Ok(data) = rdata::parse_text(rtype, &record.data, &Name::root()) else { continue };
-            if let Some(description) = record_kinds::describe(rtype, &data) {
-                name.records.push(ListedRecord { rtype, data: record.data.clone(), description });
+            let rtype = record.rtype;
+            let text = format_rdata(rtype, &record.data.0);
+            if let Some(description) = record_kinds::describe(rtype, &record.data.0) {
+                name.records.push(ListedRecord { rtype, data: text.clone(), description });
             }
             if rtype == RecordType::TRACK {
                 name.more = 0;
@@ -180,7 +180,7 @@ impl Client {
 
             name.fault = name.fault.or_else(|| match rtype {
                 RecordType::CNAME | RecordType::MX | RecordType::SRV => {
-                    self.describe_dangling_target(&record.data)
+                    self.describe_dangling_target(&text)
                 }
                 RecordType::SITE | RecordType::SERVICE => {
                     self.find_web_target(&row.owner.at(origin).ok()?).ok()??.trouble()
@@ -228,7 +228,7 @@ impl Client {
     fn proposed_names(&mut self, page: &PageSummary) -> BTreeMap<Owner, Vec<Id>> {
         let mut names: BTreeMap<Owner, Vec<Id>> = BTreeMap::new();
         let list = (page.open_operations > 0)
-            .then(|| self.list_proposals_from_offset(&page.page_id, false, 0).ok());
+            .then(|| self.list_proposals_from_offset(&page.page_id.to_string(), false, 0).ok());
         let Some(list) = list.flatten() else { return names };
 
         for item in VotableItem::list_all(&list.batches, &list.proposals, &[]) {
@@ -254,7 +254,7 @@ impl Client {
         if estimate == 0 {
             return 0;
         }
-        self.call_if_possible(calls::vote::CountAwaitedProposals { page: page.page_id.clone() })
+        self.call_if_possible(calls::vote::CountAwaitedProposals { page: page.page_id.to_string() })
             .unwrap_or(estimate)
     }
 }

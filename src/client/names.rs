@@ -214,7 +214,7 @@ impl Client {
             Ok(summary) if parent.is_root() && summary.demonstration => {
                 Err(ActionError::ClaimBelowDemonstration { name: name.clone() }.into())
             }
-            Ok(summary) => Ok(summary.page_id),
+            Ok(summary) => Ok(summary.page_id.to_string()),
             Err(error) if error.kind() == super::ErrorKind::NotFound => {
                 Err(ActionError::ClaimWithoutParent {
                     name: name.clone(),

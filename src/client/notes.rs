@@ -4,13 +4,15 @@ use std::cell::LazyCell;
 
 use super::{
     Client, MemberMachines,
-    pages::info::PageInfo,
     signing::{self, KeyNames},
 };
 use crate::{
-    api::error::{
-        note::{ActionNote, NodeOwnership},
-        owner::OwnerNote,
+    api::{
+        error::{
+            note::{ActionNote, NodeOwnership},
+            owner::OwnerNote,
+        },
+        report::PageReport,
     },
     key::PublicKey,
     text::{error::note::describe, people::DisplayWithNames},
@@ -39,16 +41,20 @@ impl Client {
     /// Finds out whose machine a node is. `own` is the user's key in the page.
     pub(super) fn identify_node(
         &mut self,
-        page: &PageInfo,
+        page: &PageReport,
         own: PublicKey,
         node: PublicKey,
     ) -> NodeOwnership {
         let members = page.roster.iter().map(|seat| seat.key);
         let others = members.filter(|member| *member != own).take(MEMBERS_SEARCHED_MAX);
         for member in [own].into_iter().chain(others) {
-            let Ok(draft) =
-                signing::fetch_draft_unchecked(self, &page.summary.page_id, &member, Vec::new(), 0)
-            else {
+            let Ok(draft) = signing::fetch_draft_unchecked(
+                self,
+                &page.summary.page_id.to_string(),
+                &member,
+                Vec::new(),
+                0,
+            ) else {
                 break;
             };
             if draft.node == Some(node.raw()) {
@@ -103,7 +109,7 @@ mod tests {
 
         let known = KeyNames::load(&mut other);
         let note = ActionNote::Handover { page: "club".into(), old, new };
-        let text = describe(&note, &|key| known.name_or_abbreviation(&key.to_string())).to_string();
+        let text = describe(&note, &|key| known.display_name(key)).to_string();
         assert!(text.starts_with("ann's machine signs for you until"), "{text}");
         assert!(
             text.ends_with(&format!("`djdns host club --node {new} --old-node-lost`")),

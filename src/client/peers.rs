@@ -5,14 +5,14 @@ use std::{net::SocketAddr, time::Duration};
 use super::{
     dht_entry,
     error::{ClientError, Result},
-    key_prefix, report_fields as field,
+    key_prefix,
     session::Client,
     signing::{self, KeyNames},
 };
 use crate::{
     api::{
         peers::PeerList,
-        report::{connections::ConnectionsReport, peers as report},
+        report::{connections::ConnectionsReport, peers as report, peers::DialledAddress},
         space::SpaceReport,
     },
     beacon::{Code, web_address::WebAddress},
@@ -90,11 +90,11 @@ impl Client {
             listening: network.listening,
             is_reachable: network.reachability.is_reachable,
             connected: peers
-                .iter()
+                .into_iter()
                 .map(|report| convert_peer_report(report, connections.as_ref()))
-                .collect::<Result<_>>()?,
+                .collect(),
             disconnected,
-            banned: liars.iter().map(|liar| field::parse_key(&liar.key)).collect::<Result<_>>()?,
+            banned: liars.iter().map(|liar| liar.key).collect(),
         })
     }
 
@@ -111,14 +111,14 @@ impl Client {
     /// If `to` is malformed, no daemon runs, or the node cannot be reached.
     pub fn connect(&mut self, to: &str) -> Result<Connected> {
         let report::Connected { key, address, before } = self.connect_with_report(to)?;
-        Ok(Connected {
-            key: field::parse_key(&key)?,
-            address: direct_address(&address),
-            was_connected: before,
-        })
+        let address = match address {
+            DialledAddress::Socket(address) => direct_address(address),
+            DialledAddress::Web(_) => None,
+        };
+        Ok(Connected { key, address, was_connected: before })
     }
 
-    /// What uses the disk, and which files have too few copies among the peers. An older daemon reports nothing.
+    /// What uses the disk, and which files have too few copies among the peers.
     pub(crate) fn space_report(&mut self, always_measures: bool) -> SpaceReport {
         self.call_if_possible(calls::MeasureSpace { always_measures }).unwrap_or_default()
     }
@@ -172,29 +172,20 @@ impl Client {
     }
 }
 
-fn convert_peer_report(
-    report: &report::Peer,
-    connections: Option<&ConnectionsReport>,
-) -> Result<Peer> {
+fn convert_peer_report(report: report::Peer, connections: Option<&ConnectionsReport>) -> Peer {
     let route = connections.and_then(|connections| connections.route(&report.key));
-    Ok(Peer {
-        key: field::parse_key(&report.key)?,
+    Peer {
+        key: report.key,
         name: route.and_then(|route| route.name.clone()),
-        address: direct_address(&report.address),
+        address: direct_address(report.address),
         round_trip: Duration::try_from_secs_f64(report.round_trip_seconds).unwrap_or_default(),
         connected_for: Duration::from_secs(report.connected_seconds),
-        pages: report
-            .pages
-            .iter()
-            .map(|page| field::parse_id(&page.page_id))
-            .collect::<Result<_>>()?,
-        program: report.program.clone(),
-    })
+        pages: report.pages.iter().map(|page| page.page_id).collect(),
+        program: report.program,
+    }
 }
 
 /// Without UDP a peer is reported with the address of its relay, web server or proxy.
-fn direct_address(text: &str) -> Option<SocketAddr> {
-    text.parse().ok().filter(|address: &SocketAddr| {
-        ConnectionPath::from_address(*address) == ConnectionPath::Udp
-    })
+fn direct_address(address: SocketAddr) -> Option<SocketAddr> {
+    (ConnectionPath::from_address(address) == ConnectionPath::Udp).then_some(address)
 }

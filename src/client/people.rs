@@ -42,7 +42,7 @@ impl Client {
     pub(crate) fn own_page_ids(&mut self) -> Result<Vec<String>> {
         let mut pages = super::pages::lookup::list_current_pages(self)?;
         pages.retain(|page| is_users_page(page) && page.damaged.is_none() && page.linked);
-        Ok(pages.into_iter().map(|page| page.page_id).collect())
+        Ok(pages.into_iter().map(|page| page.page_id.to_string()).collect())
     }
 
     /// The club that the user has named, or else the user's only club. Pages in which a key of the user takes part come
@@ -55,7 +55,7 @@ impl Client {
         // A subpage is a part of its club.
         let mut clubs = self.list_own_pages()?;
         let linked = clubs.iter().filter(|club| club.linked);
-        let names: Vec<Name> = linked.filter_map(|club| Name::parse(&club.name).ok()).collect();
+        let names: Vec<Name> = linked.map(|club| club.name.clone()).collect();
         clubs.retain(|club| !is_below_any(&club.name, &names));
         select_only_page(&clubs)
     }
@@ -71,13 +71,13 @@ impl Client {
         clubs.retain(|page| is_users_page(page) && page.damaged.is_none());
         let mut own: Vec<PageSummary> = Vec::new();
         for club in &clubs {
-            if !participant::own_participant_keys(self, &club.page_id)?.is_empty() {
+            if !participant::own_participant_keys(self, &club.page_id.to_string())?.is_empty() {
                 own.push(club.clone());
             }
         }
         let mut clubs = if own.is_empty() { clubs } else { own };
         // A club that was founded again has left an older page of its name.
-        let linked: Vec<String> =
+        let linked: Vec<Name> =
             clubs.iter().filter(|club| club.linked).map(|club| club.name.clone()).collect();
         clubs.retain(|club| club.linked || !linked.contains(&club.name));
         Ok(clubs)
@@ -162,9 +162,7 @@ impl Client {
         }
 
         let shown = AddressBook::open(self)?.display_names(self, &chosen);
-        let chosen = chosen
-            .into_iter()
-            .filter_map(|(key, name)| Some((PublicKey::parse_prevalidated(&key)?, name)));
+
         let mut known: HashMap<PublicKey, Vec<String>> = HashMap::new();
         for (key, name) in
             own.into_iter().chain(shown).chain(chosen).chain(AddressBook::open(self)?.rows)
@@ -181,14 +179,14 @@ impl Client {
         for seat in &info.roster {
             members.push(NamedMember::new(seat.key, known.remove(&seat.key).unwrap_or_default()));
         }
-        Ok((members, quote_page_name(&info.name)))
+        Ok((members, quote_page_name(&info.summary.name)))
     }
 }
 
 fn select_only_page(clubs: &[PageSummary]) -> Result<String> {
     match clubs {
         [club] if club.linked => Ok(display_domain_ascii(&club.name)),
-        [club] => Ok(club.page_id.clone()),
+        [club] => Ok(club.page_id.to_string()),
         [] => Err(ClientError::not_found(
             "you are not in a club yet\nFound a club, or join one with an invitation",
         )),
@@ -199,9 +197,8 @@ fn select_only_page(clubs: &[PageSummary]) -> Result<String> {
     }
 }
 
-fn is_below_any(name: &str, pages: &[Name]) -> bool {
-    let parent = Name::parse(name).ok().and_then(|name| name.parent());
-    parent.is_some_and(|parent| pages.iter().any(|page| parent.is_at_or_below(page)))
+fn is_below_any(name: &Name, pages: &[Name]) -> bool {
+    name.parent().is_some_and(|parent| pages.iter().any(|page| parent.is_at_or_below(page)))
 }
 
 /// The one member with this name, or whose key begins with it.

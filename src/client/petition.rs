@@ -21,8 +21,8 @@ use crate::{
     api::{
         error::{action::ActionError, plan::PlanError, proposal::ProposalError},
         links::NewLink,
+        page::FetchState,
         petition::{PetitionOrigin, RequestDraft},
-        report::peers::JoinState,
         request::Failure,
     },
     clock,
@@ -228,11 +228,11 @@ impl Client {
             let is_searching =
                 self.daemon_runs()? && dht_entry::permit_dht(self, Some(page), false);
             let joining = self.call(calls::FetchForRequest { name: name.clone(), page })?;
-            let Some(joining) = joining.filter(|joining| joining.state() != JoinState::Fetched)
+            let Some(joining) = joining.filter(|joining| joining.state() != FetchState::Fetched)
             else {
                 return Ok(());
             };
-            let is_expected = is_searching || joining.state() == JoinState::Fetching;
+            let is_expected = is_searching || joining.state() == FetchState::Fetching;
             if !is_expected || clock::monotonic_now() >= gives_up_at {
                 let name = name.clone();
                 let progress = Box::new(joining);

@@ -8,7 +8,6 @@ use super::{
     Client, ClientError, KeyRef, Result, dht_entry, gone_machines,
     keys::ring::Keyring,
     machine_list::{add_this_machine, own_node_key, remove_machine},
-    pages::info::PageInfo,
     participant,
     signing::{self, KeyNames},
 };
@@ -18,6 +17,7 @@ use crate::{
             action::ActionError,
             note::{ActionNote, HostingRemedy},
         },
+        report::PageReport,
         request::Draft,
         shares::PowerShares,
     },
@@ -130,7 +130,7 @@ impl Client {
         options: &HostOptions,
         named: Option<PublicKey>,
         key: &SecretKey,
-    ) -> Result<(PresenceUpdate, PageInfo)> {
+    ) -> Result<(PresenceUpdate, PageReport)> {
         let name = match options.name.as_deref() {
             Some("") => Some(String::new()),
             name => name.map(parse_person_name).transpose().map_err(ClientError::invalid)?,
@@ -208,7 +208,7 @@ impl Client {
             self.warn_of_borrowed_seats(page, previous, options.old_node_lost);
         }
         let info = self.page_info(page)?;
-        dht_entry::permit_dht(self, Some(info.id), false);
+        dht_entry::permit_dht(self, Some(info.summary.page_id), false);
         if options.old_node_lost {
             self.warn("if the old node still runs, both may vote, and the page can fork");
         }
@@ -223,12 +223,12 @@ impl Client {
     }
 
     /// Says what else is needed before changes become final. `named` is the node that the user gave by its key.
-    fn show_hosting_advice(&mut self, info: &PageInfo, own: PublicKey, named: Option<PublicKey>) {
+    fn show_hosting_advice(&mut self, info: &PageReport, own: PublicKey, named: Option<PublicKey>) {
         let Some(seat) = info.find_member(&own) else {
             return;
         };
         let voting = seat.sealing_node;
-        let page = || info.summary.name.clone();
+        let page = || info.summary.name.to_string();
         if let Some(node) = named.filter(|_| named == voting && seat.is_node_present == Some(false))
         {
             let node = self.identify_node(info, own, node);
@@ -498,9 +498,8 @@ pub(super) fn assign_sealing_node(
 /// Refuses the key of a person as a node: it would never sign.
 fn check_is_node_key(client: &mut Client, page: &str, named: &PublicKey) -> Result<()> {
     let info = client.page_info(page)?;
-    let key = named.to_string();
     let is_person = info.find_member(named).is_some()
-        || signing::fetch_self_chosen_names(client).iter().any(|(person, _)| *person == key);
+        || signing::fetch_self_chosen_names(client).iter().any(|(person, _)| person == named);
     if is_person && info.roster.iter().all(|seat| seat.sealing_node != Some(*named)) {
         return Err(ActionError::PersonAsNode { key: *named }.into());
     }
@@ -514,12 +513,12 @@ fn already_voted_error(draft: &Draft, node: &RawKey) -> ClientError {
 }
 
 /// The power of the participants of a page, for messages.
-fn power_shares(info: &PageInfo) -> PowerShares {
+fn power_shares(info: &PageReport) -> PowerShares {
     PowerShares::of(info.roster.iter().map(|seat| seat.power))
 }
 
 /// The remedy by which changes of a page become final. `None` if all is well.
-fn find_hosting_remedy(info: &PageInfo) -> Option<HostingRemedy> {
+fn find_hosting_remedy(info: &PageReport) -> Option<HostingRemedy> {
     let with_node = info.roster.iter().filter(|seat| seat.node.is_some());
     let power: u64 = with_node.clone().map(|seat| u64::from(seat.power)).sum();
     let chosen = with_node.count();
@@ -678,7 +677,7 @@ pub(crate) fn parse_person_name(text: &str) -> Result<String, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::pages::info::Member;
+    use crate::api::report::Member;
 
     #[test]
     fn delegates_who_left_are_dropped() {
@@ -703,7 +702,7 @@ mod tests {
     fn the_next_step_follows_from_the_chosen_nodes() {
         let node = |n: u8| SecretKey::from_seed(&[n; 32]).public();
         let check = |seats: &[(Option<u8>, u32, Option<bool>)], hosted_power, expect| {
-            let example = PageInfo::example();
+            let example = PageReport::example();
             let seat = |&(n, power, is_node_present): &(Option<u8>, u32, Option<bool>)| {
                 let node = n.map(node);
                 Member {
@@ -717,7 +716,7 @@ mod tests {
             let roster: Vec<Member> = seats.iter().map(seat).collect();
             let total_power = seats.iter().map(|(_, power, _)| u64::from(*power)).sum();
             let quorum = crate::governance::seal::quorum(7000, total_power);
-            let info = PageInfo { roster, total_power, quorum, hosted_power, ..example };
+            let info = PageReport { roster, total_power, quorum, hosted_power, ..example };
             assert_eq!(find_hosting_remedy(&info), expect, "{seats:?}");
         };
         let a = (Some(1), 1, Some(true));

@@ -28,10 +28,7 @@ use self::{
     plan::EditPlan,
     proposer::Proposer,
 };
-use super::{
-    Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, pages::info::PageInfo,
-    participant,
-};
+use super::{Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, participant};
 use crate::{
     api::{
         error::action::ActionError,
@@ -160,7 +157,7 @@ impl Client {
         let excerpt =
             self.fetch_page_excerpt(ExcerptQuery::only(page, ExcerptSubject::Overview))?;
         let overview = excerpt.page.ok_or(ClientError::UnexpectedResponse)?;
-        Ok(PageInfo::from_report(overview)?.name)
+        Ok(overview.summary.name)
     }
 }
 

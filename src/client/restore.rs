@@ -34,7 +34,6 @@ use crate::{
         },
         location::{LocationSource, NodeLocation, service_dir},
         pages::lookup,
-        report_fields as field,
         session::read_env_var,
         settings_file::SettingsFile,
         signing::KeyNames,
@@ -535,13 +534,13 @@ fn write_settings(
 
 /// Opens every page, which checks its log, and warns of pages that are too large for this machine.
 fn open_and_check_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
-    let rows = lookup::list_page_rows(client)?;
+    let rows = lookup::list_all_pages(client)?;
     for row in rows.iter().filter(|row| row.is_too_large()) {
-        if let Err(refusal) = client.page_summary(&row.summary.page_id) {
+        if let Err(refusal) = client.page_summary(&row.page_id.to_string()) {
             client.warn(refusal);
         }
     }
-    Ok(rows.into_iter().map(|row| row.summary).collect())
+    Ok(rows)
 }
 
 /// The participants whose changes the old node signed, and how they choose the new one.
@@ -564,17 +563,16 @@ fn find_hosting_changes(
     let mut found = Vec::new();
     // `djdns name claim` moves a claimed name.
     let claims = client.call(calls::ListClaims)?;
-    let is_claimed =
-        |page: &PageSummary| claims.iter().any(|claim| claim.page.to_string() == page.page_id);
+    let is_claimed = |page: &PageSummary| claims.iter().any(|claim| claim.page == page.page_id);
     let unlisted = client.call(calls::successors::ListNonCurrentPages)?;
     for page in pages.into_iter().filter(|page| page.damaged.is_none() && !is_claimed(page)) {
-        if unlisted.contains(&field::parse_id(&page.page_id)?) {
+        if unlisted.contains(&page.page_id) {
             continue;
         }
 
-        let info = client.page_info(&page.page_id)?;
-        let seats = client.seat_overview(&page.page_id)?;
-        let old_node = field::parse_key(old)?;
+        let info = client.page_info(&page.page_id.to_string())?;
+        let seats = client.seat_overview(&page.page_id.to_string())?;
+        let old_node = PublicKey::parse(old).map_err(ClientError::refused)?;
         if let lent @ 1.. = seats.lenders.iter().filter(|(_, node)| *node == old_node.raw()).count()
         {
             client.warn(warn_of_seats_on_old_node(lent, &seats.page, has_node_key.then_some(dir)));
@@ -587,10 +585,10 @@ fn find_hosting_changes(
         for seat in chosen {
             let own = named(seat.key);
             found.push(HostingChange {
-                page: info.name.clone(),
+                page: info.summary.name.clone(),
                 name: known.display_name(&seat.key),
                 participant: seat.key,
-                command: host_command(&page.name, own.as_deref(), &new),
+                command: host_command(&page.name.to_string(), own.as_deref(), &new),
                 is_own: own.is_some(),
             });
         }

@@ -13,10 +13,10 @@ use super::{
         ring::Keyring,
         standing::{is_in_sync, is_indispensable},
     },
-    pages::{info::PageInfo, join::new_key_name},
+    pages::join::new_key_name,
 };
 use crate::{
-    api::error::action::ActionError,
+    api::{error::action::ActionError, report::PageReport},
     clock,
     control::calls,
     governance::petition::is_namesake,
@@ -46,7 +46,7 @@ impl Client {
                     "this recovery code belongs to no member of {}\n\
                      It may be for another club, or its key was replaced or removed\n\
                      Without a code, join under your old name, and the other members vote on a new key",
-                    display_domain(&info.name)
+                    display_domain(&info.summary.name)
                 ))
             })?;
             person.clone_from(&seat.name);
@@ -127,7 +127,7 @@ impl Client {
     /// The report of a page, once the page is in sync with a peer.
     ///
     /// A key that has signed elsewhere must first see those statements, or it would reuse their slots and sequences (P5, G11).
-    pub(crate) fn wait_for_synced_page(&mut self, page: Id) -> Result<PageInfo> {
+    pub(crate) fn wait_for_synced_page(&mut self, page: Id) -> Result<PageReport> {
         let gives_up_at = clock::monotonic_now() + SYNC_TIMEOUT;
         loop {
             let info = self.page_info(&page.to_string())?;
@@ -138,7 +138,7 @@ impl Client {
                 return Err(ClientError::refused(format!(
                     "this machine may lack the newest changes of {}, so nothing was changed\n\
                      Try again while the machine of another member is on",
-                    display_domain(&info.name)
+                    display_domain(&info.summary.name)
                 )));
             }
             clock::pause(POLL_INTERVAL);
@@ -167,19 +167,21 @@ impl Client {
         key: Option<&str>,
     ) -> Result<JoinRequest> {
         let info = self.page_info(&page.to_string())?;
-        let club = quote_page_name(&info.name);
+        let club = quote_page_name(&info.summary.name);
         let seat = info.find_member(&lost);
         let seat =
             seat.ok_or_else(|| ClientError::not_found(format!("{club} has no such member")))?;
         if seat.delegates.is_empty() && is_indispensable(&info, &lost) {
-            return Err(ActionError::LostKeyNeeded { page: info.summary.name.clone(), lost }.into());
+            return Err(
+                ActionError::LostKeyNeeded { page: info.summary.name.to_string(), lost }.into()
+            );
         }
         let options = JoinOptions {
             name: seat.name.clone(),
             key: key.map(str::to_owned),
             ..JoinOptions::default()
         };
-        self.send_join_request(&info.name, page, true, &options, Some(lost))
+        self.send_join_request(&info.summary.name, page, true, &options, Some(lost))
     }
 
     /// The key and the name of a request to join that the daemon has not sent, because a member turned out to have that name.

@@ -425,7 +425,7 @@ impl Client {
         let beacon = self
             .call(calls::ReadBeacon { port: PEERS_PORT, letters: BEACON_RECORD_LETTERS })
             .ok()?;
-        PublicKey::parse(&beacon.key).ok()
+        Some(beacon.key)
     }
 
     /// Allows this command to create the data directory.

@@ -12,7 +12,6 @@ use super::{
         ring::{Keyring, StoredKey},
         spelling,
     },
-    pages::info::PageInfo,
     pending_join,
 };
 use crate::{
@@ -23,6 +22,7 @@ use crate::{
         },
         excerpt::{ExcerptQuery, ExcerptSubject},
         proposal::ProposalState,
+        report::PageReport,
         request::{Draft, Failure, FailureKind},
         review::ReplacedKey,
         shares::PowerShares,
@@ -38,7 +38,7 @@ use crate::{
         statement::{Body, Statement},
     },
     id::Id,
-    key::{KeyRefusal, PublicKey, STUB_CHARS, SecretKey},
+    key::{KeyRefusal, PublicKey, SecretKey},
     limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
     page::{entry::Rdata, name::Owner},
     text::{self, sentence::ReaderContext, shell_word::shell_quote},
@@ -152,7 +152,7 @@ pub(crate) fn resolve_public_key(client: &mut Client, text: &str) -> Result<Publ
 fn self_chosen_name_error(client: &mut Client, name: &str) -> Option<ClientError> {
     let mut keys = fetch_self_chosen_names(client);
     keys.retain(|(_, known)| known == name);
-    let mut keys: Vec<String> = keys.into_iter().map(|(key, _)| key).collect();
+    let mut keys: Vec<String> = keys.into_iter().map(|(key, _)| key.to_string()).collect();
     keys.sort_unstable();
     keys.dedup();
     (!keys.is_empty())
@@ -160,8 +160,8 @@ fn self_chosen_name_error(client: &mut Client, name: &str) -> Option<ClientError
 }
 
 /// The names that participants of stored pages give themselves, with their keys.
-pub(crate) fn fetch_self_chosen_names(client: &mut Client) -> Vec<(String, String)> {
-    client.call(calls::ListKeyNames).unwrap_or_default()
+pub(crate) fn fetch_self_chosen_names(client: &mut Client) -> Vec<(PublicKey, String)> {
+    client.call(calls::ListKeyNames).unwrap_or_default().0
 }
 
 fn invalid_key_error(text: &str, refusal: &KeyRefusal) -> ClientError {
@@ -238,7 +238,11 @@ impl KeyNames {
     }
 
     /// [`KeyNames::load`] for these keys. Other pages are searched only if a key has no name on this page.
-    pub(crate) fn for_keys(client: &mut Client, page: &str, keys: &BTreeSet<String>) -> KeyNames {
+    pub(crate) fn for_keys(
+        client: &mut Client,
+        page: &str,
+        keys: &BTreeSet<PublicKey>,
+    ) -> KeyNames {
         let suffices = |known: &KeyNames| keys.iter().all(|key| known.0.known(key).is_some());
         let known = KeyNames::for_page(client, page).filter(suffices);
         known.unwrap_or_else(|| KeyNames::load(client))
@@ -249,25 +253,20 @@ impl KeyNames {
         let excerpt = client
             .call(calls::ReadExcerpt { query: ExcerptQuery::only(page, ExcerptSubject::People) })
             .ok()?;
-        Some(KeyNames::from_chosen_names(client, excerpt.people?).without_key_suffixes())
+        Some(KeyNames::from_chosen_names(client, excerpt.people?.0).without_key_suffixes())
     }
 
     /// The names that this user knows, and then the names that people give themselves.
-    pub(crate) fn from_chosen_names(client: &Client, names: Vec<(String, String)>) -> KeyNames {
+    pub(crate) fn from_chosen_names(client: &Client, names: Vec<(PublicKey, String)>) -> KeyNames {
         let demo =
             demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
         let own = spelling::own_key_display_names(&own.0, &names).into_iter();
         let people =
             AddressBook::open(client).map_or_default(|people| people.display_names(client, &names));
-        let known = own.chain(people).chain(demo).map(|(key, name)| (key.to_string(), name));
+        let known = own.chain(people).chain(demo);
 
-        // The node has checked these keys, and parsing a hundred thousand would take a second.
-        let chosen = names.into_iter().filter_map(|(key, name)| {
-            let letters = key.strip_prefix("did:key:")?.get(..STUB_CHARS)?;
-            let name = [&name, " (", letters, "…)"].concat();
-            Some((key, name))
-        });
+        let chosen = names.into_iter().map(|(key, name)| (key, format!("{name} ({})", key.stub())));
         KeyNames(text::people::DisplayNames::new(known.chain(chosen)))
     }
 
@@ -289,27 +288,17 @@ impl KeyNames {
     /// A single name.
     #[cfg(test)]
     pub(crate) fn just(key: PublicKey, name: &str) -> KeyNames {
-        KeyNames(text::people::DisplayNames::new([(key.to_string(), name.to_owned())]))
+        KeyNames(text::people::DisplayNames::new([(key, name.to_owned())]))
     }
 
     /// A short text for a key: its name, or its first letters.
-    pub(crate) fn name_or_abbreviation(&self, key: &str) -> String {
-        self.name(key).map_or_else(|| KeyNames::abbreviate_key(key), str::to_owned)
-    }
-
-    /// [`KeyNames::name_or_abbreviation`] of a checked key.
     pub(crate) fn display_name(&self, key: &PublicKey) -> String {
         self.0.person(key)
     }
 
-    /// The first letters of a key.
-    pub(crate) fn abbreviate_key(key: &str) -> String {
-        crate::api::report::connections::abbreviate_key(key)
-    }
-
     /// The name of a key, if it has one.
-    pub(crate) fn name(&self, key: &str) -> Option<&str> {
-        self.0.known(&PublicKey::parse(key).ok()?.to_string())
+    pub(crate) fn name(&self, key: &PublicKey) -> Option<&str> {
+        self.0.known(key)
     }
 }
 
@@ -349,9 +338,8 @@ pub(super) fn require_participant(
         return Err(ClientError::AdmissionPending { page: draft.name.to_string(), petition });
     }
 
-    let key = author.to_string();
     Err(ClientError::NotParticipant {
-        key: KeyNames::load(client).name(&key).unwrap_or(&key).to_owned(),
+        key: KeyNames::load(client).name(author).map_or_else(|| author.to_string(), str::to_owned),
         page: draft.name.to_string(),
         command_page: shell_quote(page).to_string(),
     })
@@ -422,7 +410,7 @@ pub(super) fn no_free_slot_error(
     Ok(ClientError::NoFreeSlot { slots: full.slots, message: full.to_string() })
 }
 
-fn describe_exhausted_slots(page: &str, draft: &Draft, info: &PageInfo) -> ExhaustedSlots {
+fn describe_exhausted_slots(page: &str, draft: &Draft, info: &PageReport) -> ExhaustedSlots {
     let holds =
         |state: ProposalState| draft.occupied.iter().any(|(word, _)| state.as_str() == word);
     let slots = page_parameter(draft, "open_operations_max");
@@ -686,7 +674,7 @@ pub(crate) mod tests {
             ..draft(1)
         };
         let check = |draft: Draft, own: u64, expect: &[&str], never: &str| {
-            let page = PageInfo { own_power: own, ..PageInfo::example() };
+            let page = PageReport { own_power: own, ..PageReport::example() };
             let said = describe_exhausted_slots("ct", &draft, &page).to_string();
             assert!(expect.iter().all(|words| said.contains(words)), "{said}");
             assert!(!said.contains(never), "{said}");

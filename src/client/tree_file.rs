@@ -9,9 +9,9 @@ use std::{
 
 use serde::Serialize;
 
-use super::{Client, ClientError, Result, report_fields};
+use super::{Client, ClientError, Result};
 use crate::{
-    api::report::{Carried, states::CarryOutcome},
+    api::{page::ImportOutcome, report::Carried},
     client::{ExportFormat, ExportOptions, pages::export::ExportWriter},
     control::calls::transfer,
     id::{Id, Kind},
@@ -47,7 +47,7 @@ pub(crate) fn export(
     out: &mut dyn Write,
 ) -> Result<()> {
     let top = client.page_summary(top)?;
-    let mut queue = VecDeque::from([report_fields::parse_id(&top.page_id)?]);
+    let mut queue = VecDeque::from([top.page_id]);
     let mut attestations = Vec::new();
     let mut missing = 0;
     let mut unproved = Vec::new();
@@ -73,11 +73,7 @@ pub(crate) fn export(
     ExportWriter(out).write(&last.map_err(ClientError::refused)?)?;
     client.show_note(format!("the file has {}", format_count(attestations.len(), "page")));
     if missing > 0 {
-        client.report_omission(describe_omitted_pages(
-            "file",
-            missing,
-            &report_fields::parse_name(&top.name)?,
-        ));
+        client.report_omission(describe_omitted_pages("file", missing, &top.name));
     }
     if !unproved.is_empty() {
         client.warn(warn_of_unproved_subpages(&unproved));
@@ -156,7 +152,7 @@ fn import_tree_bundle(
     }
 
     linked.extend(client.call(transfer::ReadBranch { page })?.0.into_iter().map(|(link, _)| link));
-    if CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
+    if carried.outcome == ImportOutcome::Fork {
         let name = &carried.page.name;
         return Err(ClientError::refused(format!("{name} has another history on this machine")));
     }

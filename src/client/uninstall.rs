@@ -186,9 +186,9 @@ impl Client {
         for page in self.call(calls::ListMachines { query: MachinesQuery::Own(keys) })?.pages {
             // The only member of a club cannot leave it.
             if page.participants > 1
-                && !participant::own_participant_keys(self, &page.page_id)?.is_empty()
+                && !participant::own_participant_keys(self, &page.page_id.to_string())?.is_empty()
             {
-                clubs.push((display_domain(&page.page), page.page_id));
+                clubs.push((display_domain(&page.page), page.page_id.to_string()));
             }
         }
         Ok(clubs)

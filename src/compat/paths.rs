@@ -35,10 +35,6 @@ pub(crate) mod root {
     }
 }
 
-pub(crate) mod beacon {
-    pub use crate::compat::status::reminders;
-}
-
 /// The types that features add to [`crate::client`].
 pub(crate) mod client {
     pub use crate::features::{
@@ -78,7 +74,7 @@ pub(crate) mod content {
 }
 
 pub(crate) mod control {
-    pub use self::sync_status as remarks;
+
     pub use crate::features::{agents::api as agents, music::api as content};
 
     pub mod effect {
@@ -103,23 +99,6 @@ pub(crate) mod control {
 
     pub mod running {
         pub use crate::api::report::running::*;
-    }
-
-    pub mod sync_status {
-        pub use crate::text::pages::{beside, kept};
-
-        /// All remarks about a page in a list, or an empty string.
-        pub fn of(page: &crate::api::report::PageSummary) -> String {
-            let too_large =
-                page.damaged.clone().filter(|words| words == crate::limits::TOO_LARGE_MESSAGE);
-            too_large.unwrap_or_else(|| crate::text::pages::format_page_remarks(page))
-        }
-
-        /// Formats a number with a noun that has a regular plural.
-        #[deprecated(note = "a formatting helper that is not part of the library")]
-        pub fn count(n: usize, one: &str) -> String {
-            crate::util::plural::format_count(n, one)
-        }
     }
 }
 
@@ -158,8 +137,4 @@ pub(crate) mod daemon {
 
 pub(crate) mod node {
     pub use crate::features::{agents::node as agents, music::node as content};
-}
-
-pub(crate) mod status {
-    pub use crate::compat::status::in_words;
 }

@@ -4,20 +4,20 @@ use maud::{Html, html};
 
 use super::{
     Console, OwnKey, founding,
-    markup::{StatusTone, badge, build_url, format_count, render_untrusted_text, strip_root_dot},
+    markup::{StatusTone, badge, build_url, format_count, render_untrusted_text},
     proposals::{hidden_field, render_signing_fields},
     ui::{self, Icon, equivalent_command},
 };
 use crate::{
-    api::{petition::PetitionOrigin, report::PageSummary},
-    client::{
-        Petition, Result,
-        pages::info::{Member, PageInfo},
+    api::{
+        petition::PetitionOrigin,
+        report::{Member, PageReport, PageSummary},
     },
+    client::{Petition, Result},
     governance::petition::is_namesake,
     key::PublicKey,
     limits::{REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
-    text::{change::warn_of_duplicate_name, member_batch},
+    text::{change::warn_of_duplicate_name, display_domain_ascii, member_batch},
     util::plural::join_displayed,
 };
 
@@ -37,12 +37,12 @@ pub(crate) fn render_applicants_card(
     console: &mut Console<'_>,
     page: &PageSummary,
 ) -> Result<Html> {
-    let id = &page.page_id;
+    let id = &page.page_id.to_string();
     let mut asking = console.client.petitions(id, false)?.petitions;
     let open = console.client.open_admissions(id)?;
     let info = founding::load_page_if_small(console, page);
     let seats = console.own_participant_keys(id);
-    let founder = info.as_ref().and_then(PageInfo::find_founder);
+    let founder = info.as_ref().and_then(PageReport::find_founder);
     let roster = info.as_ref().map_or(&[][..], |info| &info.roster);
     let is_new = |key: &PublicKey| roster.iter().all(|seat| seat.key != *key);
     let coming = open.additions.iter().filter_map(|addition| PublicKey::admit(addition.key).ok());
@@ -101,7 +101,7 @@ pub(crate) fn render_applicants_card(
         } @else if let Some(info) = &info {
             (founding::render_end_founding_form(info, &deciders))
         }
-        @if !is_empty { (equivalent_command(&["admit", strip_root_dot(&page.name)])) }
+        @if !is_empty { (equivalent_command(&["admit", &display_domain_ascii(&page.name)])) }
     };
     let aside =
         html! { @if places > 0 { (badge(StatusTone::Dim, &format!("{places} more expected"))) } };

@@ -200,7 +200,7 @@ fn render_charts(day: &LastDayStats, stats: &Stats, now: Timestamp) -> Html {
             html! { (chart.render_figure()) (chart.render_table()) },
         )
     };
-    let started = Timestamp(stats.started);
+    let started = stats.started;
     let since = if now.since(started).as_secs() < HOURS_SHOWN * HOUR {
         format!("Counted since djdns started {}", started.format_ago(now))
     } else {

@@ -5,16 +5,18 @@ use maud::{Html, html};
 use super::{
     Console, ConsoleView, DisplayNames, OwnKey,
     form::{FormState, TextInput},
-    markup::{StatusTone, format_count, render_untrusted_text, strip_root_dot},
+    markup::{StatusTone, format_count, render_untrusted_text},
     proposals::{hidden_field, render_signing_fields},
     ui::{self, equivalent_command},
     welcome,
 };
 use crate::{
-    api::report::{PageSummary, connections::abbreviate_key},
-    client::pages::{info::PageInfo, lookup},
+    api::report::{PageReport, PageSummary},
+    client::pages::lookup,
     governance::founding::FRIENDS_MAX,
+    key::PublicKey,
     limits::PERSON_NAME_CHARS_MAX,
+    text::display_domain_ascii,
 };
 
 /// The most participants that a page has while it is being founded.
@@ -136,12 +138,12 @@ fn render_found_with_keys_form(console: &Console<'_>, keys: &[OwnKey]) -> Html {
 }
 
 /// The first letters of a key, which the founder and a friend can compare.
-pub(crate) fn key_comparison_code(key: &impl ToString) -> Html {
-    html! { code { (abbreviate_key(&key.to_string()).trim_end_matches('…')) } }
+pub(crate) fn key_comparison_code(key: &PublicKey) -> Html {
+    html! { code { (key.stub().trim_end_matches('…')) } }
 }
 
 /// Who decides while a page is being founded, and what has to happen next. `None` if the page is not being founded.
-pub(crate) fn describe_founding_state(page: &PageInfo, people: &DisplayNames) -> Option<String> {
+pub(crate) fn describe_founding_state(page: &PageReport, people: &DisplayNames) -> Option<String> {
     let progress = page.founding_progress()?;
     let founder = people.person(&progress.founder);
     let admitted = progress.admitted;
@@ -168,16 +170,16 @@ pub(crate) fn describe_founding_state(page: &PageInfo, people: &DisplayNames) ->
 }
 
 /// The [`describe_founding_state`] in a box. Empty if the page is not being founded.
-pub(crate) fn render_founding_notice(page: &PageInfo, people: &DisplayNames) -> Html {
+pub(crate) fn render_founding_notice(page: &PageReport, people: &DisplayNames) -> Html {
     html! {
         @if let Some(state) = describe_founding_state(page, people) {
-            (ui::notice(StatusTone::Dim, &format!("{} is being founded", crate::text::display_domain(&page.name)), html! { p { (render_untrusted_text(&state)) } }))
+            (ui::notice(StatusTone::Dim, &format!("{} is being founded", crate::text::display_domain(&page.summary.name)), html! { p { (render_untrusted_text(&state)) } }))
         }
     }
 }
 
 /// The [`render_founding_notice`], which the user can dismiss until the founding takes its next step.
-pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageInfo) -> Html {
+pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageReport) -> Html {
     let state = describe_founding_state(page, console.people).unwrap_or_default();
     console.render_dismissible(
         &format!("founding {} {state}", page.summary.page_id),
@@ -189,21 +191,21 @@ pub(crate) fn dismissible_notice(console: &Console<'_>, page: &PageInfo) -> Html
 pub(crate) fn load_page_if_small(
     console: &mut Console<'_>,
     page: &PageSummary,
-) -> Option<PageInfo> {
+) -> Option<PageReport> {
     if page.demonstration || page.participants > PARTICIPANTS_MAX {
         return None;
     }
-    console.client.page_info(&page.page_id).ok()
+    console.client.page_info(&page.page_id.to_string()).ok()
 }
 
 /// The user's key that founded the page. Empty if there is none, or the founding has ended.
-pub(crate) fn founder_keys(page: &PageInfo, seats: &[OwnKey]) -> Vec<OwnKey> {
+pub(crate) fn founder_keys(page: &PageReport, seats: &[OwnKey]) -> Vec<OwnKey> {
     let founder = page.find_founder().map(|(key, _)| key);
     seats.iter().filter(|own| founder == Some(own.public)).cloned().collect()
 }
 
 /// The form with which the founder stops waiting for more friends. Empty for other users, and until a friend is admitted.
-pub(crate) fn render_end_founding_form(info: &PageInfo, seats: &[OwnKey]) -> Html {
+pub(crate) fn render_end_founding_form(info: &PageReport, seats: &[OwnKey]) -> Html {
     let page = &info.summary;
     let founder = &founder_keys(info, seats);
     if founder.is_empty() || page.participants < 2 {
@@ -214,7 +216,7 @@ pub(crate) fn render_end_founding_form(info: &PageInfo, seats: &[OwnKey]) -> Htm
             p { "End the founding with the friends who are here. Then all votes are equal, and a new member needs 70 % of the votes." }
             (hidden_field("page", &page.page_id)) (render_signing_fields(founder))
             div .buttons { button .secondary name="act" value="end-founding" { "End the founding" } }
-            (equivalent_command(&["admit", strip_root_dot(&page.name), "--done"]))
+            (equivalent_command(&["admit", &display_domain_ascii(&page.name), "--done"]))
         }
     };
     ui::collapsible("No more friends are coming", form)

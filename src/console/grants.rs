@@ -4,21 +4,24 @@ use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
-    markup::{format_number, render_untrusted_text, strip_root_dot},
+    markup::{format_number, render_untrusted_text},
     proposals::{hidden_field, render_signing_fields},
     ui::{card, equivalent_command},
 };
 use crate::{
-    api::grants::{AccessGrant, RemovedMemberGrants},
-    client::{Result, pages::info::PageInfo},
+    api::{
+        grants::{AccessGrant, RemovedMemberGrants},
+        report::PageReport,
+    },
+    client::Result,
     key::PublicKey,
-    text::grants::describe_member_grant,
+    text::{display_domain_ascii, grants::describe_member_grant},
 };
 
 /// The list of `holder` if one is chosen, and what removed members have kept. Only the user sees this machine's settings.
 pub(super) fn render_grants(
     console: &mut Console<'_>,
-    page: &PageInfo,
+    page: &PageReport,
     seats: &[OwnKey],
     holder: &str,
 ) -> Result<Html> {
@@ -26,7 +29,7 @@ pub(super) fn render_grants(
         return Ok(html! {});
     }
 
-    let id = page.summary.page_id.as_str();
+    let id = &page.summary.page_id.to_string();
     let left = console.client.list_removed_member_grants(id)?;
     let chosen = match holder {
         "" => None,
@@ -42,7 +45,7 @@ pub(super) fn render_grants(
                     @if holdings.grants.unlisted > 0 { li { (format_number(holdings.grants.unlisted)) " more" } }
                 }
                 p .dim .small { "Gateways, passes and secrets are listed only on the machine that has granted them." }
-                (equivalent_command(&["people", strip_root_dot(&page.summary.name), "show", &holdings.member.to_string()]))
+                (equivalent_command(&["people", &display_domain_ascii(&page.summary.name), "show", &holdings.member.to_string()]))
             }))
         }
         @if !seats.is_empty() {
@@ -53,7 +56,7 @@ pub(super) fn render_grants(
 
 fn render_leftover_grants(
     console: &Console<'_>,
-    page: &PageInfo,
+    page: &PageReport,
     seats: &[OwnKey],
     left: &RemovedMemberGrants,
 ) -> Html {
@@ -68,7 +71,7 @@ fn render_leftover_grants(
                 button .danger .small name="act" value="end-grant" { "End" }
             }
         }
-        (equivalent_command(&["people", strip_root_dot(&page.summary.name), "end", &member]))
+        (equivalent_command(&["people", &display_domain_ascii(&page.summary.name), "end", &member]))
     };
 
     let name = console.people.brief_name(&left.member);

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     api::tree::{PageHierarchy, PageStorageState, TreeRow},
+    id::Id,
     text::{display_domain, tree},
     time::Timestamp,
     util::plural::size,
@@ -22,7 +23,7 @@ const ROWS_SHOWN: usize = 200;
 pub(super) fn find_matching_rows<'h>(
     hierarchy: &'h PageHierarchy,
     find: &str,
-    elsewhere: &BTreeSet<&str>,
+    elsewhere: &BTreeSet<Id>,
 ) -> Vec<&'h TreeRow> {
     let mut rows: Vec<&TreeRow> =
         hierarchy.pages.iter().filter(|row| !row.is_demonstration).collect();
@@ -31,7 +32,7 @@ pub(super) fn find_matching_rows<'h>(
     }
 
     rows.retain(|row| row.name.to_string().contains(find));
-    rows.retain(|row| !elsewhere.contains(row.page.to_string().as_str()));
+    rows.retain(|row| !elsewhere.contains(&row.page));
     rows
 }
 

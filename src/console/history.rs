@@ -8,8 +8,8 @@ use super::{
     Console, FormFields, OwnKey,
     form::TextInput,
     markup::{
-        StatusTone, abbreviate_id, build_url, format_count, format_number, render_domain_name,
-        render_timestamp, render_untrusted_text, strip_root_dot,
+        StatusTone, build_url, format_count, format_number, render_domain_name, render_timestamp,
+        render_untrusted_text, strip_root_dot,
     },
     proposals::{
         ReviewsById, SentenceRenderer, VotingContext, hidden_field, render_details,
@@ -33,7 +33,7 @@ use crate::{
         timeline::{self, seen},
     },
     id::Id,
-    text::display_page_name,
+    text::{display_domain_ascii, display_page_name},
 };
 
 /// Changes or events in one view (choice: some screens).
@@ -51,10 +51,12 @@ pub(crate) fn render_recent_changes(
 ) -> Html {
     let changes = console
         .client
-        .fetch_timeline(&page.page_id, None, most, true)
+        .fetch_timeline(&page.page_id.to_string(), None, most, true)
         .map_or(Vec::new(), |timeline| timeline.changes);
     // Without seats, the rows offer no undo.
-    let place = VotingContext { page: &page.name, id: &page.page_id, back: "", seats: &[] };
+    let name = page.name.to_string();
+    let id = page.page_id.to_string();
+    let place = VotingContext { page: &name, id: &id, back: "", seats: &[] };
     html! {
         @if !changes.is_empty() {
             ul .rows .history { @for change in changes.iter().take(most) { (change_row(console, place, change)) } }
@@ -111,7 +113,7 @@ fn render_unseen_card(console: &mut Console<'_>, page: &UnseenChanges<ChangeRevi
 }
 
 fn history_url(page: &PageSummary, query: &[(&str, &str)]) -> String {
-    build_url("page", &[&[("id", &*page.page_id), ("show", "history")], query].concat())
+    build_url("page", &[&[("id", &*page.page_id.to_string()), ("show", "history")], query].concat())
 }
 
 pub(crate) fn render_history_section(
@@ -125,8 +127,10 @@ pub(crate) fn render_history_section(
     }
     let below = query.get("below").parse().ok();
     let Timeline { changes, next, founded, has_gap } =
-        console.client.fetch_timeline(&page.page_id, below, ENTRIES_SHOWN, false)?;
-    let place = VotingContext { page: &page.name, id: &page.page_id, back: "", seats };
+        console.client.fetch_timeline(&page.page_id.to_string(), below, ENTRIES_SHOWN, false)?;
+    let name = page.name.to_string();
+    let id = page.page_id.to_string();
+    let place = VotingContext { page: &name, id: &id, back: "", seats };
     let all = html! { a href=(history_url(page, &[("events", "all")])) { "All events" } };
     let founding = html! { (render_domain_name(&page.name)) " was founded with " (format_count(founded.1, "member")) };
     // An update can read the page's whole log. Earlier changes stay as they are.
@@ -147,11 +151,11 @@ pub(crate) fn render_history_section(
         @if page.soft_entries > 0 && below.is_none() {
             (notice(StatusTone::Dim, "", html! { p {
                 (format_count(page.soft_entries, "changed name")) " will be listed here once final. "
-                a href=(build_url("page", &[("id", &page.page_id), ("show", "people")])) { "See how far that is" }
+                a href=(build_url("page", &[("id", &page.page_id.to_string()), ("show", "people")])) { "See how far that is" }
             } }))
         }
         (card("Final changes", all, body))
-        (equivalent_command(&["page", "history", strip_root_dot(&page.name), "--diff"]))
+        (equivalent_command(&["page", "history", &display_domain_ascii(&page.name), "--diff"]))
     })
 }
 
@@ -167,7 +171,7 @@ fn change_row(
     let about = html! {
         p { (render_timestamp(change.time, console.now)) }
         (render_votes_and_details(voice, review))
-        @if change.can_undo && !place.seats.is_empty() { (render_undo_form(console, place, &review.id.to_string())) }
+        @if change.can_undo && !place.seats.is_empty() { (render_undo_form(console, place, review.id)) }
     };
     row(
         avatar(&voice.person_name(&review.sponsor_key())),
@@ -177,20 +181,20 @@ fn change_row(
     )
 }
 
-fn render_undo_form(console: &Console<'_>, place: VotingContext<'_>, id: &str) -> Html {
+fn render_undo_form(console: &Console<'_>, place: VotingContext<'_>, id: Id) -> Html {
     let form = console.form_state(&format!("undo-{id}"));
     html! {
-        details .fold .undo id={ "undo-" (abbreviate_id(id)) } open[form.is_refused()] {
+        details .fold .undo id={ "undo-" (id.short()) } open[form.is_refused()] {
             summary { "Undo" }
             div {
                 form method="post" action="do" {
-                    (hidden_field("act", "revert")) (hidden_field("page", place.id)) (hidden_field("id", id)) (form.render_form_name_field())
+                    (hidden_field("act", "revert")) (hidden_field("page", place.id)) (hidden_field("id", &id)) (form.render_form_name_field())
                     (hidden_field("back", place.back))
                     (form.render_text_input(TextInput::new("reason", "Reason (optional)")))
                     (form.render_signing_fields(place.seats))
                     button .secondary .small { (icon(Icon::Undo)) "Propose to undo this change" }
                 }
-                (equivalent_command(&["propose", strip_root_dot(place.page), "revert", &abbreviate_id(id)]))
+                (equivalent_command(&["propose", strip_root_dot(place.page), "revert", &id.short()]))
             }
         }
     }
@@ -211,11 +215,11 @@ fn render_event_log(
     };
     let of =
         HistoryQuery { from: position(query.get("events")), count: ENTRIES_SHOWN, diff: false };
-    let part = console.client.fetch_history_chunk(&page.page_id, of)?;
+    let part = console.client.fetch_history_chunk(&page.page_id.to_string(), of)?;
     let ids = part.rows.iter().flat_map(|event| {
         event.described(CHANGES_PER_SEAL_SHOWN).chain(is_ballot(event).then_some(event.id))
     });
-    let reviews = console.client.fetch_reviews(&page.page_id, ids)?;
+    let reviews = console.client.fetch_reviews(&page.page_id.to_string(), ids)?;
     let body = html! {
         ul .rows .history { @for event in &part.rows { (event_row(console, event, &reviews)) } }
         @if let Some(HistoryCursor { log, end, sent }) = part.next {
@@ -224,7 +228,7 @@ fn render_event_log(
     };
     Ok(html! {
         (card("All events", html! { a href=(history_url(page, &[])) { "Final changes" } }, body))
-        (equivalent_command(&["page", "history", strip_root_dot(&page.name), "--diff"]))
+        (equivalent_command(&["page", "history", &display_domain_ascii(&page.name), "--diff"]))
     })
 }
 

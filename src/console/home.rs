@@ -15,15 +15,8 @@ use super::{
     welcome,
 };
 use crate::{
-    api::report::{PageSummary, machines::MachinesQuery},
-    client::{
-        Result,
-        hooks::ClientHooks,
-        pages::{
-            info::{Member, PageInfo},
-            lookup,
-        },
-    },
+    api::report::{Member, PageReport, PageSummary, machines::MachinesQuery},
+    client::{Result, hooks::ClientHooks, pages::lookup},
     hooks::Features,
 };
 
@@ -43,20 +36,21 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let pages = lookup::list_current_pages(console.client)?;
     let has_demonstration = pages.iter().any(|page| page.demonstration);
     let is_pending =
-        |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id);
+        |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id.to_string());
     let own: Vec<&PageSummary> =
         pages.iter().filter(|page| pages::is_own_page(page) && !is_pending(page)).collect();
     let seated = own
         .iter()
         .take(PAGES_SEARCHED)
-        .map(|page| (*page, console.own_participant_keys(&page.page_id)));
+        .map(|page| (*page, console.own_participant_keys(&page.page_id.to_string())));
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
     let (of_features, name_to_try) = Features::home_sections(console, &shown);
     let default_name = || {
         shown.first().map(|(page, _)| {
-            strip_root_dot(&format!("www.{}", page.name.trim_start_matches('.'))).to_owned()
+            strip_root_dot(&format!("www.{}", page.name.to_string().trim_start_matches('.')))
+                .to_owned()
         })
     };
     let example = name_to_try.or_else(default_name);
@@ -115,7 +109,7 @@ fn render_club_card(
     seats: &[OwnKey],
     is_only: bool,
 ) -> Html {
-    let tab = |show: &str| build_url("page", &[("id", &page.page_id), ("show", show)]);
+    let tab = |show: &str| build_url("page", &[("id", &page.page_id.to_string()), ("show", show)]);
     let info = founding::load_page_if_small(console, page);
     let heading = format!("page-{}", page.page_id);
     let part = |title: &str, more: Html, body: Html| html! { div .card { header { h3 { (title) } (more) } (body) } };
@@ -147,9 +141,9 @@ fn render_club_card(
 }
 
 /// The participants, first the user and then the people who are on.
-fn render_participants(console: &mut Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Html {
+fn render_participants(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Html {
     let network = MachineOverview::load(console, MachinesQuery::Nothing)
-        .with_seats(console, &page.summary.page_id);
+        .with_seats(console, &page.summary.page_id.to_string());
     let is_user = |seat: &Member| seats.iter().any(|own| own.public == seat.key);
     let mut roster: Vec<&Member> = page.roster.iter().collect();
     roster.sort_by_cached_key(|seat| {

@@ -7,17 +7,16 @@ use qrcode::{Color, EcLevel, QrCode};
 
 use super::{
     Console, applicants,
-    markup::{StatusTone, render_sentence, strip_root_dot},
+    markup::{StatusTone, render_sentence},
     ui::{self, equivalent_command},
     welcome,
 };
 use crate::{
     api::report::PageSummary,
-    beacon::{Beacon, Invitation},
-    client::{ClientError, Result, dht_entry},
-    id::Id,
+    beacon::Invitation,
+    client::{Result, dht_entry},
     limits::DOORBELL_EAGER_TIME,
-    page::name::Name,
+    text::display_domain_ascii,
 };
 
 /// How often an open view replaces the invitation (choice: rarely while it is scanned, and soon after an address has changed).
@@ -26,23 +25,15 @@ const INVITATION_RENEW_SECONDS: u64 = 600;
 /// How often an open view asks the daemon to expect friends (choice: before the daemon stops expecting them).
 const DHT_RENEW_INTERVAL: Duration = Duration::from_secs(DOORBELL_EAGER_TIME.as_secs() / 3);
 
-/// The line that invites to a page, with this beacon.
-///
-/// # Errors
-/// When the page is too damaged to have a name.
-pub(crate) fn build_invitation_line(page: &PageSummary, beacon: Option<Beacon>) -> Result<String> {
-    let invitation = Invitation {
-        name: Name::parse(&page.name).map_err(ClientError::refused)?,
-        page: Id::from_hex(&page.page_id).ok_or(ClientError::UnexpectedResponse)?,
-        beacon,
-    };
-    Ok(invitation.to_string())
+/// The line that invites to a page, without an address.
+pub(crate) fn build_invitation_line(page: &PageSummary) -> String {
+    Invitation { name: page.name.clone(), page: page.page_id, beacon: None }.to_string()
 }
 
 /// The invitation, to be copied or scanned, and the people who have answered it.
 pub(crate) fn render_invite_section(console: &mut Console<'_>, page: &PageSummary) -> Result<Html> {
     let notice = enter_dht(console, page)?;
-    let (line, has_address) = console.client.invitation_line(&page.page_id)?;
+    let (line, has_address) = console.client.invitation_line(&page.page_id.to_string())?;
     let daemon_runs = welcome::is_daemon_running(console);
     let invitation = html! {
         // Each line is signed with the time, but a code must hold still for a camera. A line of another length has other addresses.
@@ -60,7 +51,7 @@ pub(crate) fn render_invite_section(console: &mut Console<'_>, page: &PageSummar
         @if daemon_runs && !has_address {
             p .dim .small { "This machine's address is not known yet, so your friends may need a minute to find it." }
         }
-        (equivalent_command(&["page", "invite", strip_root_dot(&page.name)]))
+        (equivalent_command(&["page", "invite", &display_domain_ascii(&page.name)]))
     };
     Ok(html! {
         @if !daemon_runs { (welcome::render_daemon_stopped_warning(console)) }
@@ -79,7 +70,7 @@ fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<Str
     if console.keys.is_none() || is_recent {
         return Ok(None);
     }
-    let notice = dht_entry::announce_page(console.client, Id::from_hex(&page.page_id))?;
+    let notice = dht_entry::announce_page(console.client, Some(page.page_id))?;
     console.dht_entered_at = Some(now);
     Ok(notice)
 }

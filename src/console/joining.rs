@@ -13,11 +13,11 @@ use super::{
     welcome,
 };
 use crate::{
-    api::excerpt::{ExcerptQuery, ExcerptSubject},
-    client::{
-        Petition, PetitionState, ProposalState, Result, pages::info::PageInfo,
-        signing::fetch_draft_unchecked,
+    api::{
+        excerpt::{ExcerptQuery, ExcerptSubject},
+        report::PageReport,
     },
+    client::{Petition, PetitionState, ProposalState, Result, signing::fetch_draft_unchecked},
     key::PublicKey,
 };
 
@@ -150,7 +150,7 @@ impl JoinStepProgress {
 
 /// A request to join, as the daemon knows it now.
 struct JoinRequestState {
-    page: Option<PageInfo>,
+    page: Option<PageReport>,
     progress: JoinStepProgress,
 }
 
@@ -207,11 +207,10 @@ impl JoinRequestState {
 }
 
 /// A page with enough of its roster to show a founding. `None` if the page is not on this machine.
-fn load_stored_page(console: &mut Console<'_>, page: &str) -> Option<PageInfo> {
+fn load_stored_page(console: &mut Console<'_>, page: &str) -> Option<PageReport> {
     let participants = founding::PARTICIPANTS_MAX;
     let of = ExcerptQuery { participants, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
-    let overview = console.client.fetch_page_excerpt(of).ok()?.page?;
-    PageInfo::from_report(overview).ok()
+    console.client.fetch_page_excerpt(of).ok()?.page
 }
 
 /// The request for a page. A completed request is no longer pending, and is found by the user's seat.
@@ -220,10 +219,10 @@ fn find_join_request(console: &mut Console<'_>, page: &str) -> Option<PendingJoi
         return Some(join.clone());
     }
     let summary = load_stored_page(console, page)?.summary;
-    let key = console.own_participant_keys(&summary.page_id).into_iter().next()?.public;
+    let key = console.own_participant_keys(&summary.page_id.to_string()).into_iter().next()?.public;
     Some(PendingJoin {
-        page: summary.page_id,
-        name: summary.name,
+        page: summary.page_id.to_string(),
+        name: summary.name.to_string(),
         key,
         is_automatic: false,
         failure: None,
@@ -243,8 +242,10 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &FormFields) -> Resul
     let name = sanitize(&crate::text::display_domain(&join.name));
     let is_done = progress.step == JoinStep::Done;
     let title = if is_done { format!("Welcome to {name}") } else { format!("Joining {name}") };
-    let founder =
-        page.as_ref().and_then(PageInfo::find_founder).map(|(key, _)| console.people.person(&key));
+    let founder = page
+        .as_ref()
+        .and_then(PageReport::find_founder)
+        .map(|(key, _)| console.people.person(&key));
     let decide = match &founder {
         Some(founder) => format!("{founder} admits you"),
         None => "The members admit you".to_owned(),
@@ -290,12 +291,10 @@ fn render_next_actions(
     console: &Console<'_>,
     join: &PendingJoin,
     progress: &JoinStepProgress,
-    page: Option<&PageInfo>,
+    page: Option<&PageReport>,
 ) -> Html {
     // A page that is here needs no new invitation.
-    let line = page
-        .and_then(|page| invite::build_invitation_line(&page.summary, None).ok())
-        .unwrap_or_default();
+    let line = page.map_or_default(|page| invite::build_invitation_line(&page.summary));
     let own = console.keys.unwrap_or_default().iter().filter(|own| own.public == join.key);
     let own: Vec<OwnKey> = own.cloned().collect();
     html! {

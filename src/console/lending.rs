@@ -8,21 +8,23 @@ use super::{
     form::FormState,
     markup::{
         StatusTone, build_url, render_sentence, render_timestamp, render_untrusted_text, sanitize,
-        sentence_case, strip_root_dot,
+        sentence_case,
     },
     proposals::{SentenceRenderer, hidden_field, render_signing_fields},
     ui::{self, card, equivalent_command, labelled_field},
 };
 use crate::{
-    api::vote_flow::{LoanFault, LoanSummary},
-    client::pages::info::{Member, PageInfo},
+    api::{
+        report::{Member, PageReport},
+        vote_flow::{LoanFault, LoanSummary},
+    },
     key::PublicKey,
     limits::{BASIS_POINTS, LENDING_ROWS_MAX},
     text::{
         absence::{member_command_argument, warn_if_all_must_vote},
+        display_domain_ascii,
         seats::SEAT_EXPLANATION,
     },
-    time::Timestamp,
     util::plural::format_percent,
 };
 
@@ -114,11 +116,13 @@ pub(crate) struct LendingSections {
 
 pub(crate) fn render_sections(
     console: &mut Console<'_>,
-    page: &PageInfo,
+    page: &PageReport,
     seats: &[OwnKey],
 ) -> LendingSections {
-    let page_id = &page.summary.page_id;
-    let standing = load_standings(console).into_iter().find(|standing| standing.page_id == page.id);
+    let page_id = &page.summary.page_id.to_string();
+    let standing = load_standings(console)
+        .into_iter()
+        .find(|standing| standing.page_id == page.summary.page_id);
     let carriers = console.load_or_default(|client| client.fetch_vote_distribution(page_id));
     let console = &*console;
 
@@ -132,7 +136,7 @@ pub(crate) fn render_sections(
         p .dim { (carriers.summary()) }
         (render_loan_faults(console, &carriers.faults))
         (render_vote_weight_chart(SentenceRenderer::for_console(console), &carriers))
-        (equivalent_command(&["people", strip_root_dot(&page.summary.name), "lending"]))
+        (equivalent_command(&["people", &display_domain_ascii(&page.summary.name), "lending"]))
     };
     let can_lend = !seats.is_empty() && page.roster.len() > 1;
     let form = LoanForm { console, page, seats, form: console.form_state("lend") };
@@ -157,13 +161,13 @@ pub(crate) fn describe_loans(console: &Console<'_>, one: &Member) -> Html {
             @if *share < BASIS_POINTS { (format_percent(*share)) " of " }
             "the vote to " (render_untrusted_text(&to.map_or_default(|to| console.people.person(&to))))
         }
-        @if let Some(until) = one.away_until { ", ending " (render_timestamp(Timestamp(until), console.now)) }
+        @if let Some(until) = one.away_until { ", ending " (render_timestamp(until, console.now)) }
     }
 }
 
 fn render_own_vote_status(
     console: &Console<'_>,
-    page: &PageInfo,
+    page: &PageReport,
     seats: &[OwnKey],
     standing: Option<&LoanSummary>,
 ) -> Html {
@@ -194,7 +198,7 @@ fn render_own_vote_status(
 
 struct LoanForm<'f, 's> {
     console: &'f Console<'s>,
-    page: &'f PageInfo,
+    page: &'f PageReport,
     seats: &'f [OwnKey],
     form: FormState,
 }
@@ -242,16 +246,16 @@ impl LoanForm<'_, '_> {
                         button name="act" value="lend" { "Lend" }
                         @if self.uses_text_input() { (self.render_delegate_datalist()) }
                     }
-                    (equivalent_command(&["delegate", strip_root_dot(&self.page.summary.name), "--to", "NAME=60", "--to", "NAME=40"]))
+                    (equivalent_command(&["delegate", &display_domain_ascii(&self.page.summary.name), "--to", "NAME=60", "--to", "NAME=40"]))
                 }
             }
         }
     }
 
     fn render_all_must_vote_warning(&self) -> Html {
-        let PageInfo { name, summary, parameters, .. } = self.page;
+        let PageReport { summary, parameters, .. } = self.page;
         let Some(warning) =
-            warn_if_all_must_vote(name, summary.participants, parameters.min_voters)
+            warn_if_all_must_vote(&summary.name, summary.participants, parameters.min_voters)
         else {
             return html! {};
         };

@@ -15,14 +15,15 @@ use super::{
 use crate::{
     api::{
         report::{
+            Member,
             connections::{ConnectionsReport, PeerRoute},
-            machines::{MachinesQuery, MachinesReport, NextSealStatus},
+            machines::{MachinesQuery, NextSealStatus, PageMachines},
         },
         seats::SeatOverview,
         sentence::{RichText, SentencePart},
     },
-    client::pages::info::Member,
-    text::{advice::Advice, sentence::words},
+    key::PublicKey,
+    text::sentence::words,
     time::Timestamp,
     util::sort::CompactSort as _,
 };
@@ -33,10 +34,12 @@ const JUST_LEFT_SECONDS: Duration = Duration::from_secs(60);
 
 /// This machine's view of the machines of pages.
 pub(crate) struct MachineOverview {
-    pub machines: MachinesReport,
+    /// The key of this node. `None` if the report could not be loaded.
+    node: Option<PublicKey>,
+    pub pages: Vec<PageMachines>,
     /// `None` without peers.
     pub connections: Option<ConnectionsReport>,
-    /// The seats of the pages that `machines` has.
+    /// The seats of the pages that are listed.
     seats: Vec<SeatOverview>,
 }
 
@@ -44,11 +47,14 @@ impl MachineOverview {
     pub(crate) fn load(console: &mut Console<'_>, of: MachinesQuery) -> MachineOverview {
         let people = console.people;
         let connections = console.load_or_default(|client| client.connections(people));
-        let machines = console.load_or_default(|client| client.fetch_machines_report(of));
-        let pages = machines.pages.iter();
-        let seats =
-            pages.filter_map(|page| console.client.seat_overview(&page.page_id).ok()).collect();
-        MachineOverview { machines, connections, seats }
+        let machines = console.load_or_default(|client| client.fetch_machines_report(of).map(Some));
+        let node = machines.as_ref().map(|machines| machines.node);
+        let pages = machines.map_or_default(|machines| machines.pages);
+        let seats = pages
+            .iter()
+            .filter_map(|page| console.client.seat_overview(&page.page_id.to_string()).ok())
+            .collect();
+        MachineOverview { node, pages, connections, seats }
     }
 
     /// Also tells the lenders of this page.
@@ -98,8 +104,7 @@ impl MachineOverview {
                 html! { "A delegate's machine signs" },
             );
         }
-        let node = node.to_string();
-        if node == self.machines.node {
+        if self.node == Some(node) {
             return (status_dot(StatusTone::Good, "On"), html! { "This machine" });
         }
         let Some(connections) = &self.connections else {
@@ -109,7 +114,7 @@ impl MachineOverview {
             );
         };
         let heard = self.seats.iter().find_map(|seats| seats.last_seen(&one.key));
-        let last_met = heard.or(one.last_met.map(Timestamp));
+        let last_met = heard.or(one.last_met);
         let has_just_left = last_met.is_some_and(|met| now.since(met) < JUST_LEFT_SECONDS);
         match (connections.route(&node), last_met) {
             (Some(route), _) => {
@@ -154,7 +159,7 @@ pub(crate) fn render_participant_name(console: &Console<'_>, member: &Member) ->
     html! {
         (render_untrusted_text(&console.people.person(&member.key)))
         @if is_user(console, member) { " " (badge(StatusTone::Dim, "you")) }
-        @if member.has_contradiction { " " (badge(StatusTone::Bad, "signed conflicting statements")) }
+        @if member.contradiction.is_some() { " " (badge(StatusTone::Bad, "signed conflicting statements")) }
     }
 }
 
@@ -184,9 +189,7 @@ pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus)
             html! { "Signing begins " (render_timestamp(seal.due, now)) ". " (needs) },
         ),
         _ => {
-            let names = seal.awaited.iter().filter_map(|key| {
-                Some(SentencePart::Possessive(crate::key::PublicKey::parse(key).ok()?).into())
-            });
+            let names = seal.awaited.iter().map(|key| SentencePart::Possessive(*key).into());
             let awaited = words!["Waiting for ", RichText::list(names, 0, "or"), " machine. "];
             let awaited = html! { @if !seal.awaited.is_empty() { (SentenceRenderer::for_console(console).render_text(&awaited)) } };
             let bar = progress_bar("Signatures", seal.percent, 100);
@@ -198,7 +201,7 @@ pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus)
         }
     };
     let obstacle = seal.blocked(people.reader());
-    let obstacle = obstacle.or_else(|| seal.obstacle.as_deref().map(Advice::quoting));
+
     html! {
         ul .rows .seal { (row(picture, title, about, html! {})) }
         @if let Some(why) = &obstacle { (render_advice(StatusTone::Notice, why)) }

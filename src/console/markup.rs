@@ -2,7 +2,7 @@
 
 use maud::{Html, Output, ToHtml, html};
 
-pub(crate) use crate::{client::text::abbreviate_id, text::plain_text::sanitize};
+pub(crate) use crate::text::plain_text::sanitize;
 use crate::{
     text::shell_word::shell_quote,
     time::{Timestamp, lasted},

@@ -5,17 +5,20 @@ use maud::{Html, html};
 use super::{
     Console, OwnKey,
     form::TextInput,
-    markup::{render_domain_name, render_untrusted_text, strip_root_dot},
+    markup::{render_domain_name, render_untrusted_text},
     proposals::hidden_field,
     ui::{equivalent_command, labelled_field},
 };
-use crate::client::pages::info::{Member, PageInfo};
+use crate::{
+    api::report::{Member, PageReport},
+    text::display_domain_ascii,
+};
 
 const REASON_HINT: &str = "Optional. The members can read it.";
 
 pub(crate) fn render_remove_member_form(
     console: &Console<'_>,
-    page: &PageInfo,
+    page: &PageReport,
     member: &Member,
     seats: &[OwnKey],
 ) -> Html {
@@ -33,7 +36,7 @@ pub(crate) fn render_remove_member_form(
                     (form.render_signing_fields(seats))
                     button .danger name="act" value="remove-member" { "Propose the removal" }
                 }
-                (equivalent_command(&["people", strip_root_dot(&page.summary.name), "remove", "NAME"]))
+                (equivalent_command(&["people", &display_domain_ascii(&page.summary.name), "remove", "NAME"]))
             }
         }
     }
@@ -50,13 +53,17 @@ pub(super) fn render_keep_grants_field(is_checked: bool) -> Html {
 }
 
 /// Empty unless the user is one of several members.
-pub(crate) fn render_leave_form(console: &Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Html {
+pub(crate) fn render_leave_form(
+    console: &Console<'_>,
+    page: &PageReport,
+    seats: &[OwnKey],
+) -> Html {
     if seats.is_empty() || page.summary.participants < 2 {
         return html! {};
     }
 
     let form = console.form_state("leave");
-    let club = strip_root_dot(&page.summary.name);
+    let club = &display_domain_ascii(&page.summary.name);
     html! {
         details .fold #leave open[form.is_refused()] {
             summary { "Leave the club" }
@@ -78,7 +85,7 @@ pub(crate) fn render_leave_form(console: &Console<'_>, page: &PageInfo, seats: &
 /// The form that removes many members with one vote.
 pub(crate) fn render_bulk_removal_form(
     console: &Console<'_>,
-    page: &PageInfo,
+    page: &PageReport,
     seats: &[OwnKey],
 ) -> Html {
     if seats.is_empty() || page.summary.participants <= 3 {
@@ -116,7 +123,7 @@ pub(crate) fn render_bulk_removal_form(
                     (form.render_signing_fields(seats))
                     div .buttons { button .danger name="act" value="remove-members" { "Propose these removals" } }
                 }
-                (equivalent_command(&["people", strip_root_dot(&page.summary.name), "remove", "NAME", "NAME"]))
+                (equivalent_command(&["people", &display_domain_ascii(&page.summary.name), "remove", "NAME", "NAME"]))
             }
         }
     }

@@ -37,9 +37,13 @@ pub(crate) fn render_sections(
     let mut parts = OwnMachineSections::default();
     for own in seats.iter().filter(|_| !page.demonstration) {
         let member = own.public;
-        let Ok(draft) =
-            fetch_draft_unchecked(console.client, &page.page_id, &member, Vec::new(), 0)
-        else {
+        let Ok(draft) = fetch_draft_unchecked(
+            console.client,
+            &page.page_id.to_string(),
+            &member,
+            Vec::new(),
+            0,
+        ) else {
             continue;
         };
         let list = MemberMachines::from_draft(&draft, member);

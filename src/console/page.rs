@@ -12,16 +12,19 @@ use super::{
     Console, ConsoleView, FormFields, OwnKey,
     form::FormState,
     founding, history, invite,
-    markup::{StatusTone, build_url, format_count, render_sentence, sanitize, strip_root_dot},
+    markup::{StatusTone, build_url, format_count, render_sentence, sanitize},
     pages, participants,
     proposals::{self, hidden_field},
     ui::{self, Icon, icon},
 };
 use crate::{
-    api::excerpt::{ExcerptQuery, ExcerptSubject, PageExcerpt},
-    client::{ClientError, Result, pages::info::PageInfo, propose::plan::is_claimed_page},
+    api::{
+        excerpt::{ExcerptQuery, ExcerptSubject, PageExcerpt},
+        report::PageReport,
+    },
+    client::{ClientError, Result, propose::plan::is_claimed_page},
     page::name::{Name, Owner},
-    text::{people::DisplayWithNames, spelling::to_unicode_name},
+    text::{display_domain_ascii, people::DisplayWithNames, spelling::to_unicode_name},
 };
 
 /// The most names that are shown (choice: a few screens).
@@ -35,7 +38,10 @@ const VIEWS_WITHOUT_NAME_TABLE: [&str; 8] =
 
 /// The page that is shown, and the user's part in it.
 struct DisplayedPage {
-    info: PageInfo,
+    info: PageReport,
+    /// The id and the name as text, for forms and links.
+    id: String,
+    title: String,
     /// The user's keys that are participants.
     seats: Vec<OwnKey>,
     /// The keys that sign changes: the seats, or else the user's keys, which can only request.
@@ -46,11 +52,11 @@ struct DisplayedPage {
 
 impl DisplayedPage {
     fn id(&self) -> &str {
-        &self.info.summary.page_id
+        &self.id
     }
 
     fn title(&self) -> &str {
-        strip_root_dot(&self.info.summary.name)
+        &self.title
     }
 
     fn page_kind_noun(&self) -> &'static str {
@@ -87,7 +93,7 @@ impl DisplayedPage {
 
     /// The ending of a name in this page, such as `.ourclub`.
     fn domain_suffix(&self) -> String {
-        if self.info.name.is_root() {
+        if self.info.summary.name.is_root() {
             String::new()
         } else {
             format!(".{}", to_unicode_name(self.title()))
@@ -107,20 +113,16 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
         subject: ExcerptSubject::Overview,
     };
     let excerpt = console.client.fetch_page_excerpt(of)?;
-    let PageExcerpt { page, freshness, names, more, sealed_by, sealed_by_count, .. } = *excerpt;
-    let overview =
-        page.ok_or_else(|| ClientError::refused("the daemon sent no overview: restart it"))?;
-    let mut info = PageInfo::from_report(overview)?;
-    if let Some(freshness) = freshness {
-        info.freshness = freshness.to_string_with_names(console.people);
-    }
+    let PageExcerpt { page, names, more, sealed_by, sealed_by_count, .. } = *excerpt;
+    let info = page.ok_or(ClientError::UnexpectedResponse)?;
+    let id = info.summary.page_id.to_string();
+    let title = display_domain_ascii(&info.summary.name);
     let seats = console.own_participant_keys_on(&info.summary);
     let signers =
         if seats.is_empty() { console.keys.unwrap_or_default().to_vec() } else { seats.clone() };
-    let is_claimed = seats.is_empty()
-        && console.keys.is_some()
-        && is_claimed_page(console.client, &info.summary.page_id);
-    let page = DisplayedPage { info, seats, signers, is_claimed };
+    let is_claimed =
+        seats.is_empty() && console.keys.is_some() && is_claimed_page(console.client, &id);
+    let page = DisplayedPage { info, id, title, seats, signers, is_claimed };
     let info = &page.info;
     let summary = &page.info.summary;
     let seats = &page.seats;
@@ -203,7 +205,7 @@ fn render_page_header(console: &Console<'_>, page: &DisplayedPage, show: &str) -
     html! {
         (ui::page_header(&to_unicode_name(page.title()), lead, actions))
         (ui::tabs(&to_unicode_name(page.title()), &tabs))
-        @if !page.info.is_fresh { (notice("This machine may not have the newest changes", &page.info.freshness)) }
+        @if !page.info.is_fresh { (notice("This machine may not have the newest changes", &page.info.freshness.to_string_with_names(console.people))) }
         @if let Some((state, details)) = pages::describe_copy_state(summary) { (notice(state, &details)) }
     }
 }

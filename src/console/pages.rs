@@ -8,7 +8,7 @@ use super::{
     Console, ConsoleView, FormFields, KEY_LOOKUPS_MAX, founding, hierarchy,
     markup::{
         StatusTone, badge, build_url, format_count, format_number, is_blank, render_domain_name,
-        render_untrusted_text, strip_root_dot,
+        render_untrusted_text,
     },
     proposals::hidden_field,
     ui::{self, Icon, equivalent_command, icon},
@@ -20,14 +20,15 @@ use crate::{
         report::{Kept, PageSummary},
     },
     client::{Result, pages::lookup},
-    page::outside_use::OutsideUse,
-    text::pages as remarks,
+    id::Id,
+    page::{name::Name, outside_use::OutsideUse},
+    text::{display_domain_ascii, pages as remarks},
 };
 
 /// The consent to replace a page, or the public names at `name`. Without it the command refuses, and shows who has signed
 /// the new page.
-pub(super) fn render_replace_checkbox(name: &str) -> Html {
-    let usage = OutsideUse::for_name_text(name);
+pub(super) fn render_replace_checkbox(name: &Name) -> Html {
+    let usage = OutsideUse::for_name(name);
     html! {
         @if let Some(usage) = usage {
             (ui::notice(StatusTone::Notice, "", html! {
@@ -61,10 +62,10 @@ fn render_pages_from_peers(console: &mut Console<'_>) -> Html {
                             p { "Another page has this name on this machine. Press “Fetch the club” to compare the two first." }
                         }))
                     }
-                    @if page.replaces.is_some() || OutsideUse::for_name_text(&page.page).is_some() { (render_replace_checkbox(&page.page)) }
+                    @if page.replaces.is_some() || OutsideUse::for_name(&page.page).is_some() { (render_replace_checkbox(&page.page)) }
                     (hidden_field("act", "trust")) (hidden_field("page", &page.page_id)) (hidden_field("name", &page.page))
                     div .buttons { button { "Fetch the club" } }
-                    (equivalent_command(&["page", "join", strip_root_dot(&page.page), &page.page_id]))
+                    (equivalent_command(&["page", "join", &display_domain_ascii(&page.page), &page.page_id.to_string()]))
                 }
             }
         }
@@ -85,7 +86,7 @@ pub(super) fn is_own_page(page: &PageSummary) -> bool {
 
 /// The everyday word for a page.
 pub(super) fn page_kind_noun(page: &PageSummary) -> &'static str {
-    if is_own_page(page) && page.name != "." { "club" } else { "page" }
+    if is_own_page(page) && !page.name.is_root() { "club" } else { "page" }
 }
 
 /// The unusual state of this machine's copy of a page, in a sentence and in detail. Staleness has its own notice.
@@ -113,8 +114,10 @@ fn count_names_in_use(console: &mut Console<'_>, page: &PageSummary) -> usize {
     if page.soft_entries == 0 {
         return page.entries;
     }
-    let of =
-        ExcerptQuery { names: 1, ..ExcerptQuery::only(&page.page_id, ExcerptSubject::Overview) };
+    let of = ExcerptQuery {
+        names: 1,
+        ..ExcerptQuery::only(&page.page_id.to_string(), ExcerptSubject::Overview)
+    };
     console
         .client
         .fetch_page_excerpt(of)
@@ -123,7 +126,7 @@ fn count_names_in_use(console: &mut Console<'_>, page: &PageSummary) -> usize {
 
 /// The name of a page for people.
 pub(super) fn title(page: &PageSummary) -> String {
-    if page.name == "." {
+    if page.name.is_root() {
         "The root page".to_owned()
     } else {
         crate::text::display_domain(&page.name)
@@ -134,7 +137,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     let pages = lookup::list_current_pages(console.client)?;
     let find = query.get("find").to_lowercase();
     let is_meant = |page: &&PageSummary| {
-        page.name.to_lowercase().contains(&find) || page.page_id.starts_with(&find)
+        page.name.to_string().contains(&find) || page.page_id.has_hex_prefix(&find)
     };
     let (own, rest): (Vec<_>, Vec<_>) =
         pages.iter().filter(is_meant).partition(|page| is_own_page(page));
@@ -145,15 +148,15 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
         copies.iter().filter(|copy| is_meant(&&copy.summary)).collect();
 
     // Each page is listed once. The hierarchy has the linked pages, unless another list says more about them.
-    let mut elsewhere: BTreeSet<&str> = BTreeSet::new();
+    let mut elsewhere: BTreeSet<Id> = BTreeSet::new();
     for page in pages.iter().filter(|page| is_own_page(page) || describe_copy_state(page).is_some())
     {
-        elsewhere.insert(&page.page_id);
+        elsewhere.insert(page.page_id);
     }
-    elsewhere.extend(copies.iter().map(|copy| copy.summary.page_id.as_str()));
+    elsewhere.extend(copies.iter().map(|copy| copy.summary.page_id));
     let linked = console.client.fetch_page_hierarchy()?;
     let rows = hierarchy::find_matching_rows(&linked, &find, &elsewhere);
-    let in_hierarchy: BTreeSet<String> = rows.iter().map(|row| row.page.to_string()).collect();
+    let in_hierarchy: BTreeSet<Id> = rows.iter().map(|row| row.page).collect();
     fetched.retain(|page| !in_hierarchy.contains(&page.page_id));
     let hierarchy = hierarchy::render_hierarchy_card(&linked, &rows, console.now);
 
@@ -243,7 +246,7 @@ fn render_page_row(
         _ if is_own_page(page) => ui::icon_tile(Icon::People, StatusTone::Good),
         _ => ui::icon_tile(Icon::Page, StatusTone::Dim),
     };
-    let name = html! { a href=(build_url("page", &[("id", &page.page_id)])) { (render_untrusted_text(&title(page))) } };
+    let name = html! { a href=(build_url("page", &[("id", &page.page_id.to_string())])) { (render_untrusted_text(&title(page))) } };
     let details = html! {
         (format_count(names, "name")) " · " (format_count(page.participants, "member"))
         @if !page.linked { br; "Its names do not work on this machine" }

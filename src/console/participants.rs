@@ -5,32 +5,28 @@ use maud::{Html, html};
 use super::{
     Console, OwnKey, founding, lending,
     machines::{self, MachineOverview},
-    markup::{
-        build_url, format_count, format_number, is_blank, render_untrusted_text, strip_root_dot,
-    },
+    markup::{build_url, format_count, format_number, is_blank, render_untrusted_text},
     own_machines,
     proposals::hidden_field,
     ui::{Icon, card, copy_box, equivalent_command, icon},
 };
 use crate::{
-    api::report::machines::MachinesQuery,
-    client::{
-        machine_states::MemberMachineStatus,
-        pages::info::{Member, PageInfo},
-    },
+    api::report::{Member, PageReport, machines::MachinesQuery},
+    client::machine_states::MemberMachineStatus,
     console::{form::TextInput, membership, ui::avatar},
     key::PublicKey,
     limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
+    text::display_domain_ascii,
     util::{plural::format_percent, sort::CompactSort as _},
 };
 
 pub(crate) fn render_member_list(
     console: &mut Console<'_>,
-    page: &PageInfo,
+    page: &PageReport,
     seats: &[OwnKey],
 ) -> Html {
-    let PageInfo { summary, roster, .. } = page;
-    let network = MachineOverview::load(console, MachinesQuery::Page(summary.page_id.clone()));
+    let PageReport { summary, roster, .. } = page;
+    let network = MachineOverview::load(console, MachinesQuery::Page(summary.page_id.to_string()));
     let mut members = machines::sort_participants(console, roster);
     if summary.participants > LARGE_PAGE_MEMBERS {
         // The node has ordered them by the power that they carry.
@@ -38,10 +34,10 @@ pub(crate) fn render_member_list(
         members.order_by_key(|member| seats.iter().all(|own| own.public != member.key));
     }
     let keys: Vec<PublicKey> = members.iter().map(|member| member.key).collect();
-    let states = console.client.machine_states(&summary.page_id, &keys);
+    let states = console.client.machine_states(&summary.page_id.to_string(), &keys);
     let user_machines = own_machines::render_sections(console, summary, seats);
     let super::seats::SeatSections { warnings, own_seat, before_leaving } =
-        super::seats::render_sections(console, &summary.page_id, seats);
+        super::seats::render_sections(console, &summary.page_id.to_string(), seats);
     let lending::LendingSections { absences, own_vote, lend, chart } =
         lending::render_sections(console, page, seats);
     let console = &*console;
@@ -51,7 +47,7 @@ pub(crate) fn render_member_list(
     let is_long = roster.len() > lending::DROPDOWN_MEMBERS_MAX;
     let invite = html! {
         @if !seats.is_empty() && !summary.demonstration {
-            a .button .secondary .small href=(build_url("page", &[("id", &summary.page_id), ("show", "invite")])) { (icon(Icon::Invite)) "Invite a friend" }
+            a .button .secondary .small href=(build_url("page", &[("id", &summary.page_id.to_string()), ("show", "invite")])) { (icon(Icon::Invite)) "Invite a friend" }
         }
     };
 
@@ -104,11 +100,11 @@ pub(crate) fn render_member_list(
             }
         }
         (membership::render_bulk_removal_form(console, page, seats))
-        @for machines in &network.machines.pages { (machines::render_seal_progress(console, &machines.seal)) }
+        @for machines in &network.pages { (machines::render_seal_progress(console, &machines.seal)) }
         @if summary.participants > members.len() {
             p .dim .small { "The " (members.len()) " with the most votes, of " (format_number(summary.participants)) "." }
         }
-        (equivalent_command(&["people", strip_root_dot(&summary.name)]))
+        (equivalent_command(&["people", &display_domain_ascii(&summary.name)]))
     };
     html! {
         (founding::dismissible_notice(console, page))
@@ -160,7 +156,7 @@ fn render_vote_share(console: &Console<'_>, one: &Member, is_equal: bool, is_own
 /// What the user can do about a member.
 fn render_member_actions(
     console: &Console<'_>,
-    page: &PageInfo,
+    page: &PageReport,
     member: &Member,
     seats: &[OwnKey],
 ) -> Html {
@@ -168,7 +164,11 @@ fn render_member_actions(
     let name = console.people.person(&member.key);
     let holdings = build_url(
         "page",
-        &[("id", &page.summary.page_id), ("show", "people"), ("holder", &member.key.to_string())],
+        &[
+            ("id", &page.summary.page_id.to_string()),
+            ("show", "people"),
+            ("holder", &member.key.to_string()),
+        ],
     );
     html! {
         @if keys.iter().all(|own| own.public != member.key) { (render_name_member_form(console, page, member)) }
@@ -178,7 +178,7 @@ fn render_member_actions(
 }
 
 /// The form that gives a member a name, and the key to compare.
-fn render_name_member_form(console: &Console<'_>, page: &PageInfo, member: &Member) -> Html {
+fn render_name_member_form(console: &Console<'_>, page: &PageReport, member: &Member) -> Html {
     let key = member.key.to_string();
     let form = console.form_state(&format!("name-key-{key}"));
     let name = console.people.person(&member.key);

@@ -18,12 +18,12 @@ use crate::{
     api::{
         peers::PeerList,
         report::{
-            connections::abbreviate_key,
             machines::{MachinesQuery, PageMachines},
             peers::Peer,
         },
     },
-    client::{Result, pages::info::convert_roster},
+    client::Result,
+    key::PublicKey,
     sync::How,
     text::advice::Advice,
     time::lasted,
@@ -57,7 +57,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let main = html! {
         (header)
         (render_own_reachability(console, &peers))
-        @for page in &network.machines.pages { (render_page_members(console, page, &network)?) }
+        @for page in &network.pages { (render_page_members(console, page, &network)) }
         (render_connection_list(console, &peers, &network))
         (equivalent_command(&["peers"]))
     };
@@ -115,16 +115,15 @@ fn render_page_members(
     console: &Console<'_>,
     page: &PageMachines,
     network: &MachineOverview,
-) -> Result<Html> {
-    let roster = convert_roster(page.roster.clone())?;
-    let all = html! { a href=(build_url("page", &[("id", &page.page_id), ("show", "people")])) { "People and lending" } };
+) -> Html {
+    let all = html! { a href=(build_url("page", &[("id", &page.page_id.to_string()), ("show", "people")])) { "People and lending" } };
     let more = page.participants.saturating_sub(page.roster.len());
     let body = html! {
-        (network.render_participant_list(console, &roster))
+        (network.render_participant_list(console, &page.roster))
         @if more > 0 { p .dim .small { "and " (format_number(more)) " more" } }
         (machines::render_seal_progress(console, &page.seal))
     };
-    Ok(card(&crate::text::display_domain(&page.page), all, body))
+    card(&crate::text::display_domain(&page.page), all, body)
 }
 
 fn render_connection_list(
@@ -144,7 +143,7 @@ fn render_connection_list(
         }
         @for faulty in &peers.liars {
             (console.render_dismissible(&format!("blocked {}", faulty.key), notice(StatusTone::Dim, "djdns has blocked a machine that sent false data",
-                collapsible("Details", html! { p { code { (abbreviate_key(&faulty.key)) } ": " (render_untrusted_text(&faulty.what)) } }))))
+                collapsible("Details", html! { p { code { (faulty.key.stub()) } ": " (render_untrusted_text(&faulty.what)) } }))))
         }
         @if console.keys.is_some() { (render_connect_form(console)) }
     };
@@ -176,12 +175,12 @@ fn render_connection_row(peer: &Peer, network: &MachineOverview) -> Html {
 }
 
 fn render_peer_addresses(peers: &PeerList, network: &MachineOverview) -> Html {
-    let name = |key: &str| network.connections.as_ref()?.route(key)?.name.clone();
+    let name = |key: &PublicKey| network.connections.as_ref()?.route(key)?.name.clone();
     html! {
         dl .facts {
             @for peer in peers.peers.iter().take(ROWS_SHOWN) {
-                dt { @if let Some(name) = name(&peer.key) { (render_untrusted_text(&name)) " " } code { (abbreviate_key(&peer.key)) } }
-                dd { (render_untrusted_text(&peer.display_address())) ", " (describe_discovery_source(&peer.found)) }
+                dt { @if let Some(name) = name(&peer.key) { (render_untrusted_text(&name)) " " } code { (peer.key.stub()) } }
+                dd { (render_untrusted_text(&peer.display_address())) @if let Some(how) = peer.found { ", " (describe_discovery_source(how)) } }
             }
         }
     }
@@ -208,8 +207,7 @@ fn render_connect_form(console: &Console<'_>) -> Html {
 }
 
 /// How a peer was found.
-fn describe_discovery_source(word: &str) -> &str {
-    let Some(how) = How::parse(word) else { return word };
+fn describe_discovery_source(how: How) -> &'static str {
     match how {
         How::Inbound => "it connected to this machine",
         How::Told => "you connected to it",

@@ -18,7 +18,7 @@ pub(super) use crate::client::review::ReviewsById;
 use super::{
     Console, ConsoleView, FormFields, OwnKey,
     hooks::ViewHooks,
-    markup::{build_url, format_count, format_number, strip_root_dot},
+    markup::{build_url, format_count, format_number},
     ui::{Icon, back_link, equivalent_command, icon, page_header},
 };
 use crate::{
@@ -27,6 +27,7 @@ use crate::{
     hooks::Features,
     id::Id,
     key::RawKey,
+    text::display_domain_ascii,
 };
 
 /// The most proposals, and the most requests, that are shown for one page (choice: each fills half a screen).
@@ -89,20 +90,22 @@ pub(crate) fn render_open_proposals(
     seats: &[OwnKey],
 ) -> Result<Html> {
     let ProposalList { batches, proposals: operations, more, .. } =
-        console.client.list_proposals_from_offset(&page.page_id, false, 0)?;
-    let petitions = console.client.petitions(&page.page_id, false)?.petitions;
+        console.client.list_proposals_from_offset(&page.page_id.to_string(), false, 0)?;
+    let petitions = console.client.petitions(&page.page_id.to_string(), false)?.petitions;
     let items = VotableItem::select_displayed(&batches, &operations, &petitions);
     let unlisted = batches.len() + operations.len() + more + petitions.len() - items.len();
-    let place = VotingContext { page: &page.name, id: &page.page_id, back: "", seats };
+    let name = page.name.to_string();
+    let id = page.page_id.to_string();
+    let place = VotingContext { page: &name, id: &id, back: "", seats };
     Ok(html! {
         @if !items.is_empty() {
             section .stack #proposals {
                 h2 { "Proposals" }
-                (requests_link(&page.page_id, &petitions))
+                (requests_link(&page.page_id.to_string(), &petitions))
                 (render_cards(console, place, &items))
                 @if unlisted > 0 {
                     p .dim { (format_number(unlisted)) " more are not shown. " a href="inbox" { "Votes" } " shows the next proposals as you decide." }
-                    (equivalent_command(&["proposals", strip_root_dot(&page.name)]))
+                    (equivalent_command(&["proposals", &display_domain_ascii(&page.name)]))
                 }
             }
         }

@@ -245,7 +245,7 @@ pub(crate) fn render_name_clash_view(
     name: &str,
 ) -> Result<ConsoleView> {
     let page = console.client.page_info(page)?;
-    let line = invite::build_invitation_line(&page.summary, None).unwrap_or_default();
+    let line = invite::build_invitation_line(&page.summary);
     let members = page
         .roster
         .iter()

@@ -13,13 +13,15 @@ use super::{
     ui::{self, equivalent_command},
 };
 use crate::{
-    api::successors::{Succession, Successor, SuccessorDetailLevel},
-    client::{
-        Client,
-        pages::info::{Member, PageInfo},
+    api::{
+        report::{Member, PageReport},
+        successors::{Succession, Successor, SuccessorDetailLevel},
     },
-    text::successors::{CardLine, CardWriter, SuccessorCard},
-    time::Timestamp,
+    client::Client,
+    text::{
+        display_domain_ascii,
+        successors::{CardLine, CardWriter, SuccessorCard},
+    },
 };
 
 /// The number of successors that wait for the user's decision.
@@ -52,16 +54,16 @@ pub(super) fn render_undecided_cards(console: &mut Console<'_>) -> Html {
 /// The part of a page's settings about its successors, or about the page that it has replaced.
 pub(super) fn render_settings_section(
     console: &mut Console<'_>,
-    page: &PageInfo,
+    page: &PageReport,
     seats: &[OwnKey],
 ) -> Html {
-    let id = &page.summary.page_id;
+    let id = &page.summary.page_id.to_string();
     let succession = console.load_or_default(|client| {
         client.fetch_succession(id, SuccessorDetailLevel::Card).map(Some)
     });
-    let is_replaced = succession
-        .as_ref()
-        .is_some_and(|succession| succession.switched_to.is_some() && succession.page == page.id);
+    let is_replaced = succession.as_ref().is_some_and(|succession| {
+        succession.switched_to.is_some() && succession.page == page.summary.page_id
+    });
 
     html! {
         @if let Some(succession) = &succession {
@@ -252,9 +254,9 @@ fn render_missed_removals(console: &Console<'_>, succession: &Succession) -> Htm
     render_successor_card(&new_card_writer(console).build_missed_removals_card(succession), buttons)
 }
 
-fn renew_form(console: &Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Html {
+fn renew_form(console: &Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Html {
     let form = console.form_state("renew");
-    let club = strip_root_dot(&page.summary.name);
+    let club = &display_domain_ascii(&page.summary.name);
     let is_other = |member: &&Member| !matches!(seats, [only] if only.public == member.key);
 
     let body = html! {
@@ -281,7 +283,7 @@ fn renew_form(console: &Console<'_>, page: &PageInfo, seats: &[OwnKey]) -> Html 
                                 input type="checkbox" name="without" value=(member.key) checked[form.has_value("without", &member.key.to_string())];
                                 span {
                                     (sanitize(&console.people.person(&member.key)))
-                                    @if let Some(seen) = member.last_met { span .dim { ", last seen " (render_timestamp(Timestamp(seen), console.now)) } }
+                                    @if let Some(seen) = member.last_met { span .dim { ", last seen " (render_timestamp(seen, console.now)) } }
                                 }
                             }
                         }

@@ -53,7 +53,8 @@ pub(crate) fn demonstration_card() -> Html {
 /// Suggestions to try in the demonstration.
 pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let pages = lookup::list_all_pages(console.client)?;
-    let page = pages.iter().find(|page| page.demonstration && page.name == DEMONSTRATION_PAGE);
+    let page =
+        pages.iter().find(|page| page.demonstration && page.name.to_string() == DEMONSTRATION_PAGE);
     let lead = html! {
         "alice, bob, carol, dave and erin are a made-up club. Their keys are public, so you can act as each of them. "
         "Nothing that you do here leaves this machine."
@@ -72,7 +73,7 @@ pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<ConsoleVie
         (ui::back_link("./", "Home"))
         (ui::page_header("Demonstration", lead, html! {}))
         @if let Some(page) = page {
-            @let tab = |show: &str| build_url("page", &[("id", &page.page_id), ("show", show)]);
+            @let tab = |show: &str| build_url("page", &[("id", &page.page_id.to_string()), ("show", show)]);
             div .card {
                 ul .rows {
                     (row(Icon::Page, "Look at a page", "A page holds a club's names. The names of this page end in ff.ct.",

@@ -58,10 +58,6 @@ const SELF_SIGNED_KEY_FILE: &str = "dns-key.pem";
 /// The certificate that was replaced last because the date was outside its validity.
 const REPLACED_CERTIFICATE_FILE: &str = "dns-cert.previous.pem";
 
-#[doc(hidden)]
-#[deprecated(note = "moved to `config::tls::CertificateFiles`")]
-pub type Files = CertificateFiles;
-
 /// Why there is no usable certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateFault {
@@ -124,10 +120,6 @@ pub struct CertificateInfo {
     pub begins: u64,
     pub ends: u64,
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `CertificateInfo`")]
-pub type Shown = CertificateInfo;
 
 impl CertificateInfo {
     pub(crate) fn is_valid(&self, now: Timestamp) -> bool {
@@ -768,9 +760,13 @@ mod tests {
             used.note(Some(&fault), NOW);
             fs::write(file, old).unwrap();
             assert_eq!(used.shown(), shown);
-            assert!(used.troubles(NOW).concat().contains(expect));
+            assert!(
+                used.problems(Timestamp(NOW))
+                    .iter()
+                    .any(|problem| problem.to_string().contains(expect))
+            );
             used.refresh(Some(&files), NOW).unwrap();
-            assert_eq!(used.troubles(NOW), [""; 0]);
+            assert_eq!(used.problems(Timestamp(NOW)), []);
         };
         check(&files.certificate, "x", "has no certificate in PEM");
         check(&files.key, "x", "has no private key in PEM");

@@ -28,7 +28,7 @@ use crate::{
     clock,
     config::settings::Settings,
     dns::{
-        Answer, Forward, QueryObserver, Rcode, Resolver, Upstream, View,
+        Answer, Forward, QueryObserver, Rcode, Upstream, View,
         encrypted::DOH_PATH,
         follow::{self, ServerPageFetcher},
         forward::{dnssec::TrustChain, pool::Server},
@@ -92,10 +92,6 @@ pub struct DaemonHandle {
     pub(crate) features: Extensions,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `DaemonHandle`")]
-pub type Running = DaemonHandle;
-
 /// The upstream resolvers, and the file or argument that names them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UpstreamSettings {
@@ -114,10 +110,6 @@ pub struct UpstreamSettings {
     /// Whether answers are validated by DNSSEC.
     validates: bool,
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `UpstreamSettings`")]
-pub type Asked = UpstreamSettings;
 
 impl DaemonHandle {
     /// Creates the handle of a daemon that answers DNS on these addresses. Must be called within
@@ -168,12 +160,6 @@ impl DaemonHandle {
     /// The peers, also while they start.
     pub(crate) fn peers_handle(&self) -> &PeersHandle {
         &self.peers
-    }
-
-    /// The earlier name of `peers`.
-    #[doc(hidden)]
-    pub fn neighbours(&self) -> Option<&PeersService> {
-        self.peers()
     }
 
     /// Records the upstream resolvers that the forwarder uses.
@@ -278,12 +264,6 @@ impl DaemonHandle {
         self.notifier.get()
     }
 
-    /// The earlier name of `notifier`.
-    #[doc(hidden)]
-    pub fn telling(&self) -> Option<&Arc<Notifier>> {
-        self.notifier()
-    }
-
     /// The state of each secondary that gets NOTIFY. `None` if zone transfers are off.
     pub(crate) fn secondary_states(&self) -> Option<Vec<SecondaryState>> {
         self.notifier()?.secondary_states()
@@ -307,13 +287,13 @@ impl DaemonHandle {
         let places = certificate.places();
         let shown = certificate.shown();
         Some(EncryptedDoors {
-            dot: to_strings(&places.dot),
+            dot: places.dot.clone(),
             doh: places.doh.iter().map(|place| format!("https://{place}{DOH_PATH}")).collect(),
-            doq: to_strings(&places.doq),
+            doq: places.doq.clone(),
             certificate: shown.file.display().to_string(),
             pin: shown.pin,
             own: shown.is_own,
-            ends: shown.ends,
+            ends: Timestamp(shown.ends),
         })
     }
 
@@ -338,13 +318,6 @@ impl DaemonHandle {
 
     pub fn forward(&self) -> &Forward {
         &self.forward
-    }
-
-    /// Resolves a name with the upstream resolvers alone.
-    #[doc(hidden)]
-    #[deprecated(note = "`follow` also resolves aliases")]
-    pub fn resolve(&self, wanted: Wanted) -> Answer<'static> {
-        self.dns_runtime.block_on(self.forward.resolve(wanted))
     }
 
     /// Resolves what the answer of the pages leaves to other servers. Must not be called on the thread that answers
@@ -492,14 +465,14 @@ fn report_upstream(server: &Server, clock: ClockReading) -> UpstreamReport {
         upstream: server.upstream.to_string(),
         round_trip_seconds: server.round_trip.map(|time| time.as_secs_f64()),
         failures: server.failures,
-        failing_since: is_failing.then(|| clock.tick_to_timestamp(server.failing_since).0),
+        failing_since: is_failing.then(|| clock.tick_to_timestamp(server.failing_since)),
         last_error: server.last_error.clone().filter(|_| is_failing),
         looped: server.looped,
     }
 }
 
 fn report_forward_rule((domain, upstreams): &(Name, Vec<Upstream>)) -> Rule {
-    Rule { domain: domain.to_string(), upstreams: to_strings(upstreams) }
+    Rule { domain: domain.clone(), upstreams: to_strings(upstreams) }
 }
 
 /// The problem if all resolvers of a rule fail.

@@ -20,18 +20,16 @@ use super::{
 use crate::{
     api::{
         problem::{BindFailure, DaemonProblem, Problem, ProblemArea, Severity},
-        report::{
-            connections::abbreviate_key,
-            running::{Mirror, MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
-        },
+        report::running::{MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
     },
     config::door::HttpListen,
     control::socket_path,
-    dns::Access,
+    dns::{Access, transfer::secondary::SecondaryState},
     http::{
         Asked, Audience, Health, Http, Serving, StatusProvider,
         metrics::{Family, Histogram},
     },
+    key::PublicKey,
     limits::METRICS_PAGES_MAX,
     node::Node,
     os::control_socket,
@@ -124,8 +122,8 @@ impl StatusProvider for StatusSource {
         }
 
         // Several people may choose one name.
-        let with_key = |(key, name): (String, String)| {
-            let name = format!("{name} ({})", abbreviate_key(&key));
+        let with_key = |(key, name): (PublicKey, String)| {
+            let name = format!("{name} ({})", key.stub());
             (key, name)
         };
         let people = DisplayNames::new(keys::list_key_names(&self.node).into_iter().map(with_key))
@@ -156,7 +154,7 @@ pub(crate) fn all_metrics(stats: &Stats) -> Vec<Family> {
             "process_start_time_seconds",
             "Start time of the process, in seconds since 1970.",
         )
-        .is(stats.started as f64),
+        .is(stats.started.0 as f64),
     ];
     let memory = stats.memory_bytes.map(|bytes| {
         Family::gauge("process_resident_memory_bytes", "Resident memory.").is(bytes as f64)
@@ -346,7 +344,7 @@ fn relay_metrics(peers: &crate::peers::PeersService) -> Vec<Family> {
 }
 
 fn secondary_metrics(mirrors: &MirrorStats) -> Vec<Family> {
-    let is_sound = |mirror: &Mirror| f64::from(u8::from(mirror.troubles.is_empty()));
+    let is_sound = |mirror: &SecondaryState| f64::from(u8::from(mirror.problems.is_empty()));
     let each = mirrors.mirrors.iter().map(|mirror| (mirror.address.clone(), is_sound(mirror)));
     vec![
         Family::gauge("djdns_mirror_sound", "1 if a secondary has no problems, else 0.")
@@ -366,7 +364,8 @@ fn secondary_metrics(mirrors: &MirrorStats) -> Vec<Family> {
 fn page_metrics(pages: &[PageStats]) -> Vec<Family> {
     let each = |family: Family, number: fn(&PageStats) -> u64| {
         pages.iter().take(METRICS_PAGES_MAX).fold(family, |family, page| {
-            let labels = vec![("page", page.name.clone()), ("page_id", page.page_id.clone())];
+            let labels =
+                vec![("page", page.name.to_string()), ("page_id", page.page_id.to_string())];
             family.with(labels, number(page) as f64)
         })
     };

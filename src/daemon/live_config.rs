@@ -17,7 +17,6 @@ use super::{
     ServeOptions,
     certificate::{Certificate, CertificateFault},
     handle::DaemonHandle,
-    handlers::status::QUERY_LOG_IS_ON,
     secondaries::TransferService,
     unused_settings::StartupOptions,
 };
@@ -54,6 +53,7 @@ use crate::{
     },
     random,
     runtime::{Spawner, spawn_blocking},
+    text::problem::QUERY_LOG_IS_ON,
     util::mutex::lock,
 };
 
@@ -662,7 +662,7 @@ fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{config::peers::Lan, dns::Overrides, page::name::Name};
+    use crate::{config::peers::Lan, page::name::Name};
 
     #[test]
     fn a_reload_names_changed_and_pending_settings() {

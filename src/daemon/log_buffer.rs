@@ -17,7 +17,7 @@ use tracing::{
 use tracing_subscriber::{Layer, layer::Context};
 
 use crate::{
-    api::report::running::{LogLine, LogPart},
+    api::report::running::{LogLine, LogPart, LogSeverity},
     clock,
     limits::{LOG_LINE_CHARACTERS_MAX, LOG_LINES_MAX},
     util::mutex::lock,
@@ -26,10 +26,6 @@ use crate::{
 /// A ring buffer of log lines. Clones share their contents.
 #[derive(Clone, Debug, Default)]
 pub struct LogBuffer(Arc<LogBufferInner>);
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `LogBuffer`")]
-pub type Recent = LogBuffer;
 
 #[derive(Debug, Default)]
 struct LogBufferInner {
@@ -76,14 +72,14 @@ impl<S: Subscriber> Layer<S> for LogBuffer {
         let message =
             (words.message + &words.fields).chars().take(LOG_LINE_CHARACTERS_MAX).collect();
         let level = match *event.metadata().level() {
-            Level::ERROR => "error",
-            Level::WARN => "warn",
-            Level::INFO => "info",
-            Level::DEBUG => "debug",
-            Level::TRACE => "trace",
+            Level::ERROR => LogSeverity::Error,
+            Level::WARN => LogSeverity::Warn,
+            Level::INFO => LogSeverity::Info,
+            Level::DEBUG => LogSeverity::Debug,
+            Level::TRACE => LogSeverity::Trace,
         };
         let target = event.metadata().target().to_owned();
-        self.push_line(LogLine { time: clock::now(), level: level.to_owned(), target, message });
+        self.push_line(LogLine { time: clock::wall_clock_now(), level, target, message });
     }
 }
 
@@ -157,8 +153,8 @@ mod tests {
         tracing::subscriber::with_default(subscriber, || tracing::warn!("late"));
         let part = waiting.join().unwrap();
         assert_eq!(
-            (part.lines[0].level.as_str(), part.lines[0].message.as_str()),
-            ("warn", "late")
+            (part.lines[0].level, part.lines[0].message.as_str()),
+            (LogSeverity::Warn, "late")
         );
     }
 }

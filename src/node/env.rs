@@ -27,10 +27,6 @@ pub struct Environment {
     pub ends_with_process: bool,
 }
 
-#[doc(hidden)]
-#[deprecated(note = "renamed to `Environment`")]
-pub type Surroundings = Environment;
-
 impl Environment {
     /// Clock, randomness and disk of this machine.
     pub fn real() -> Environment {

@@ -18,7 +18,7 @@ use crate::{
     api::{
         error::page::PageError,
         problem::StorageProblem,
-        report::{Following, states::PaceKind},
+        report::Following,
         request::{Failure, WishChange},
     },
     id::Id,
@@ -39,10 +39,6 @@ pub struct FollowPolicies {
     rows: Mutex<BTreeMap<Id, Wish>>,
     listener: OnceLock<FollowPolicyListener>,
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `FollowPolicies`")]
-pub type Wishes = FollowPolicies;
 
 /// Receives every change of a page's settings. It must not block.
 type FollowPolicyListener = Box<dyn Fn(&Id, Wish) + Send + Sync>;
@@ -163,8 +159,7 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
         node.announce(&id, yes)?;
         node.wishes.notify(&id, policy);
     }
-    let name = name.map(|name| name.to_string());
-    Ok(Following { announced: node.is_announced(&id), ..following(name, &id, policy) })
+    Ok(Following::new(name, id, policy, node.is_announced(&id)))
 }
 
 /// The page that `page follow` names, with its name if it is stored whole or as a light copy.
@@ -199,25 +194,11 @@ fn apply_policy_change(before: Wish, change: &WishChange) -> Wish {
     }
 }
 
-/// The settings of a page, as the control socket reports them, but for whether it is announced.
-pub fn following(name: Option<String>, page: &Id, policy: Wish) -> Following {
-    let (pace, every) = pace_to_text(policy.pace);
-    Following {
-        name,
-        page_id: page.to_string(),
-        pace,
-        every_seconds: every,
-        bytes_max: policy.bytes_max,
-        bytes_per_second_max: policy.bytes_per_second_max,
-        announced: false,
-    }
-}
-
-fn pace_to_text(pace: Pace) -> (String, Option<u64>) {
+fn pace_to_text(pace: Pace) -> (&'static str, Option<u64>) {
     match pace {
-        Pace::Live => (PaceKind::Live.into(), None),
-        Pace::Every(every) => (PaceKind::Every.into(), Some(every.as_secs())),
-        Pace::Paused => (PaceKind::Paused.into(), None),
+        Pace::Live => ("live", None),
+        Pace::Every(every) => ("every", Some(every.as_secs())),
+        Pace::Paused => ("paused", None),
     }
 }
 
@@ -248,10 +229,10 @@ fn parse_row(line: &str) -> Option<(Id, Wish)> {
         "-" => Some(None),
         digits => digits.parse::<u64>().ok().map(Some),
     };
-    let pace = match (PaceKind::parse(pace)?, number(every)?) {
-        (PaceKind::Live, None) => Pace::Live,
-        (PaceKind::Paused, None) => Pace::Paused,
-        (PaceKind::Every, Some(seconds)) => Pace::Every(Duration::from_secs(seconds)),
+    let pace = match (pace, number(every)?) {
+        ("live", None) => Pace::Live,
+        ("paused", None) => Pace::Paused,
+        ("every", Some(seconds)) => Pace::Every(Duration::from_secs(seconds)),
         _ => return None,
     };
     let bytes_max = number(size)?;

@@ -21,7 +21,7 @@ use super::{
     sentence,
 };
 use crate::{
-    api::{error::page::PageError, report::states::CarryOutcome, request::Failure},
+    api::{error::page::PageError, page::ImportOutcome, request::Failure},
     governance::{
         Governance,
         chain::certificate_chain::CertificateChain,
@@ -52,7 +52,7 @@ struct VerifiedBundle {
 /// Result of importing a bundle.
 pub(crate) struct BundleImportResult {
     pub page: Governance,
-    pub outcome: CarryOutcome,
+    pub outcome: ImportOutcome,
     /// New statements and seals.
     pub statements: usize,
     pub seals: usize,
@@ -90,7 +90,7 @@ pub(crate) fn import_bundle(
         let bundle_height = page.page().height();
         return Ok(BundleImportResult {
             page,
-            outcome: CarryOutcome::New,
+            outcome: ImportOutcome::New,
             statements,
             seals,
             bundle_height,
@@ -119,26 +119,26 @@ pub(crate) fn import_bundle(
         Some(fork) => {
             store_fork_evidence(node, &mut state, &id, fork)?;
             check_fork_decisions(&state.forks_of(&id), page.page().name(), [&fork.seal])?;
-            (CarryOutcome::Fork, 0, 0)
+            (ImportOutcome::Fork, 0, 0)
         }
         None => merge_into_stored_page(node, &mut state, page, &held, &bundle)?,
     };
     if !was_named {
         node.on_seat_arrived(&mut state, &id);
     }
-    if outcome.0 == CarryOutcome::Nothing {
+    if outcome.0 == ImportOutcome::Nothing {
         check_same_history(&ours, &bundle)?;
     }
     node.record_page_imported(&mut state, &id)?;
     drop(state);
     node.on_source_exhausted(&id);
-    let has_news = is_installed || outcome.0 != CarryOutcome::Nothing;
+    let has_news = is_installed || outcome.0 != ImportOutcome::Nothing;
     // Counts the seal of a snapshot too.
     let more_seals = fill_holes(node, &id, &bundle, has_news)?.max(usize::from(is_installed));
     let page = node.page(&id).unwrap_or(bundle.page.clone());
     let (outcome, statements, seals) = match (outcome, more_seals) {
-        ((CarryOutcome::Nothing | CarryOutcome::Newer, statements, seals), 1..) => {
-            (CarryOutcome::Newer, statements, seals + more_seals)
+        ((ImportOutcome::Nothing | ImportOutcome::Newer, statements, seals), 1..) => {
+            (ImportOutcome::Newer, statements, seals + more_seals)
         }
         (outcome, _) => outcome,
     };
@@ -326,7 +326,7 @@ fn merge_into_stored_page(
     page: Governance,
     held: &StoredLogContents,
     bundle: &VerifiedBundle,
-) -> Result<(CarryOutcome, usize, usize), Failure> {
+) -> Result<(ImportOutcome, usize, usize), Failure> {
     let id = page.page().id();
     let certificates = state.certificates(&page);
     let seals = bundle.seals.iter().map(|record| &record.seal);
@@ -336,7 +336,7 @@ fn merge_into_stored_page(
     let operations = operations.map(|(_, bytes)| &bytes[..]);
     if pending.records.is_empty() {
         node.admit_late_operations(state, &id, operations);
-        return Ok((CarryOutcome::Nothing, 0, 0));
+        return Ok((ImportOutcome::Nothing, 0, 0));
     }
     if let Some(words) = fork_message(pending.page.page().name(), &id, &state.forks_of(&id)) {
         return Err(Failure::refused(words));
@@ -345,7 +345,7 @@ fn merge_into_stored_page(
     let statements = pending.records.len() - pending.seals;
     store_new_records(node, state, pending)?;
     node.admit_late_operations(state, &id, operations);
-    Ok((CarryOutcome::Newer, statements, seals))
+    Ok((ImportOutcome::Newer, statements, seals))
 }
 
 /// Appends what a bundle has brought to the page's log, and shows the page.

@@ -224,14 +224,9 @@ impl Node {
         self.store.letters(PetitionBox::Outbox, id).is_ok_and(|found| !found.sound.is_empty())
     }
 
-    /// Notes which pages were queried, and removes the pages kept only for queries that exceed `bounds`. Pages in `sought` are
-    /// being fetched, and stay. Returns the removed pages.
-    pub fn evict(&self, bounds: RetentionLimits, sought: &BTreeSet<Id>) -> Vec<Id> {
-        self.evict_with_queried_pages(&self.view.load().take_asked(), bounds, sought)
-    }
-
-    /// [`Node::evict`] for a caller that has taken the queried pages from the view.
-    pub(crate) fn evict_with_queried_pages(
+    /// Notes that the pages in `queried` were queried, and removes the pages kept only for queries that exceed `bounds`. Pages in
+    /// `sought` are being fetched, and stay. Returns the removed pages.
+    pub(crate) fn evict(
         &self,
         queried: &BTreeSet<Id>,
         bounds: RetentionLimits,

@@ -134,9 +134,9 @@ fn verify_once(
     let statements = page_log.said.len() - seals;
     let signed = page_log.said.iter().filter(|(_, bytes)| !is_covered(bytes));
     Ok(Verified {
-        cut: None,
-        page_id: id.to_string(),
-        name: page.page().name().to_string(),
+        cut: node.torn_log_notice(&id),
+        page_id: id,
+        name: page.page().name().clone(),
         full,
         entries,
         statements,
@@ -145,9 +145,9 @@ fn verify_once(
         held_from: page_log.held_from(),
         certificates,
         height,
-        state_root: replayed.page().state_root().to_string(),
+        state_root: replayed.page().state_root(),
         log_bytes,
-        forked: None,
+        forked: node.fork_problem(&id).map(Box::new),
     })
 }
 

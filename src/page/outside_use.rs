@@ -46,11 +46,6 @@ impl OutsideUse {
         icann::is_delegated(top).then_some(OutsideUse::Public)
     }
 
-    /// [`OutsideUse::for_name`] for a name in a report.
-    pub(crate) fn for_name_text(name: &str) -> Option<OutsideUse> {
-        OutsideUse::for_name(&Name::parse(name).ok()?)
-    }
-
     /// The rest of a sentence that begins with the name.
     pub(crate) fn describe_use(self) -> &'static str {
         match self {
@@ -110,15 +105,23 @@ mod tests {
     #[test]
     fn public_and_special_names_are_recognized() {
         for name in ["org", "example.org", "WWW.Example.CO.UK.", "club", "xn--p1ai"] {
-            assert_eq!(OutsideUse::for_name_text(name), Some(OutsideUse::Public), "{name}");
+            assert_eq!(
+                OutsideUse::for_name(&Name::parse(name).unwrap()),
+                Some(OutsideUse::Public),
+                "{name}"
+            );
         }
         let reverse = ["1.168.192.in-addr.arpa", "8.8.in-addr.arpa", "d.f.ip6.arpa"];
         for name in ["lan", "nas.lan", "home.arpa", "local", "djdns.alt"].into_iter().chain(reverse)
         {
-            assert_eq!(OutsideUse::for_name_text(name), Some(OutsideUse::Special), "{name}");
+            assert_eq!(
+                OutsideUse::for_name(&Name::parse(name).unwrap()),
+                Some(OutsideUse::Special),
+                "{name}"
+            );
         }
         for name in [".", "ourclub", "ff.ct", "org.ct", "lan.ourclub"] {
-            assert_eq!(OutsideUse::for_name_text(name), None, "{name}");
+            assert_eq!(OutsideUse::for_name(&Name::parse(name).unwrap()), None, "{name}");
         }
     }
 }

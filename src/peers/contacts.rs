@@ -8,7 +8,11 @@ use super::{
     PeersContext, PeersService, doorbell::DialTarget, lock, page_beacons, sightings::DiscoveredNode,
 };
 use crate::{
-    api::{error::peer::PeerError, report::peers::Connected, request::Failure},
+    api::{
+        error::peer::PeerError,
+        report::peers::{Connected, DialledAddress},
+        request::Failure,
+    },
     beacon::{Beacon, Code, Short},
     clock,
     config::peers::Contact,
@@ -62,9 +66,8 @@ impl PeersService {
             match shared.runtime.block_on(shared.connect_or_ring_doorbell(&target)) {
                 Ok(peer) => {
                     let before = before.contains(&peer.key);
-                    let key = peer.key.to_string();
-                    let address = peer.address.to_string();
-                    return Ok(Connected { key, address, before });
+                    let address = DialledAddress::Socket(peer.address);
+                    return Ok(Connected { key: peer.key, address, before });
                 }
                 Err(ConnectError::NoAddress) => {
                     refusals.push(PeerError::NoAddress { node: target.key }.to_string());

@@ -11,7 +11,10 @@ use super::{
     wanted::{FetchReason, PageDemand, selection},
 };
 use crate::{
-    api::{page::JoinProgress, problem::FetchProgress, report::peers::JoinState},
+    api::{
+        page::{FetchState, JoinProgress},
+        problem::FetchProgress,
+    },
     clock,
     dns::{Fetch, Lacking, View, fetch::Waiting},
     id::Id,
@@ -112,7 +115,7 @@ impl PeersService {
         let joining = self.fetch_page_for_reason(FetchReason::Comparison, page, progress)?;
 
         // A candidate is not trusted, so there is no trust to withdraw after a delay.
-        let delay = self.fetch_delay(&page.page).filter(|_| joining.state() == JoinState::Wanted);
+        let delay = self.fetch_delay(&page.page).filter(|_| joining.state() == FetchState::Wanted);
         Ok(delay.map_or(joining, |cause| JoinProgress::Delayed { trusted_as: None, cause }))
     }
 

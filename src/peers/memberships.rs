@@ -49,11 +49,11 @@ impl PeersService {
         let offered =
             rank_by_peer_count(found).into_iter().filter(|((_, page, _), _)| !is_here(page));
         let report = |((key, page, name), peers): (ReportedMembership, usize)| OfferedPage {
-            page: name.to_string(),
-            page_id: page.to_string(),
-            key: key.to_string(),
+            replaces: self.shared.node.page_replaced_by(&name, &page),
+            page: name,
+            page_id: page,
+            key,
             peers,
-            replaces: self.shared.node.page_replaced_by(&name, &page).map(|id| id.to_string()),
         };
         offered.map(report).take(MEMBERSHIPS_OFFERED_MAX).collect()
     }

@@ -96,9 +96,9 @@ impl PeersService {
         let looked = shared.query_engine(PEERS_LOOK_PATIENCE, |engine| {
             let liars = engine.book().liars();
             let liars = liars.map(|(key, lie)| Liar {
-                key: key.to_string(),
+                key: *key,
                 what: lie.what.clone(),
-                when: lie.at,
+                when: Timestamp(lie.at),
             });
             (engine.peers(), engine.book().len(), liars.collect::<Vec<Liar>>())
         });
@@ -255,30 +255,24 @@ impl PeersService {
     fn build_peer_entry(&self, look: &PeerLook, report: Option<&PeerReport>) -> Peer {
         let pages = report.map_or_default(|report| report.pages.as_slice());
         let view = self.shared.view.load();
-        let common = pages.iter().filter(|page| view.page(page).is_some());
         let shared_page =
-            |page: &Id| SharedPage { page: self.page_name(page), page_id: page.to_string() };
+            |id: &Id| Some(SharedPage { page: view.page(id)?.meta().name.clone(), page_id: *id });
         Peer {
-            key: look.key.to_string(),
-            address: look.address.to_string(),
+            key: look.key,
+            address: look.address,
             outbound: look.outbound,
-            found: report.map_or_else(String::new, |report| report.how.into()),
+            found: report.map(|report| report.how),
             program: report.map_or_else(String::new, |report| report.program.clone()),
             round_trip_seconds: look.round_trip.as_secs_f64(),
             silent_seconds: silent_seconds(look.silent, report.and_then(|report| report.owes)),
             connected_seconds: look.connected.as_secs(),
             bytes_in: look.bytes_in,
             bytes_out: look.bytes_out,
-            pages: common.map(shared_page).collect(),
+            pages: pages.iter().filter_map(shared_page).collect(),
             credit: report.map_or(0, |report| report.credit),
             faults: report.map_or_else(Vec::new, |report| report.faults.clone()),
             clock_off_seconds: report.and_then(|report| report.clock_off),
         }
-    }
-
-    fn page_name(&self, page: &Id) -> String {
-        let view = self.shared.view.load();
-        view.page(page).map_or_else(|| page.to_string(), |page| page.meta().name.to_string())
     }
 }
 
@@ -314,7 +308,7 @@ fn compare_page_with_peers(progress: &Progress, unheard: &BTreeSet<PublicKey>) -
         fetched_thousandths: progress.is_snapshot.then_some(progress.fetched_thousandths),
         postponed: progress.postponed.map(|Postponed { height, time, is_here }| PostponedSeal {
             height,
-            time,
+            time: Timestamp(time),
             here: is_here,
         }),
     }
@@ -322,9 +316,9 @@ fn compare_page_with_peers(progress: &Progress, unheard: &BTreeSet<PublicKey>) -
 
 fn postponed_seal_problem(page: Name, seal: &PostponedSeal, now: u64) -> Problem {
     // From 30 days on, statements made before the seal have expired where it counts (T7, G10).
-    let sealed = Timestamp(seal.time);
+    let sealed = seal.time;
     let is_here = seal.here;
-    let votes_expire = has_expired(now, seal.time);
+    let votes_expire = has_expired(now, sealed.0);
     Problem::new(ProblemKind::SealPostponed { page, sealed, is_here, votes_expire })
 }
 
@@ -392,8 +386,8 @@ mod tests {
     #[test]
     fn a_seal_dated_ahead_is_explained() {
         let said_of = |here, ahead| {
-            let seal = PostponedSeal { height: 13, time: 1_795_742_520, here };
-            postponed_seal_problem(Name::parse("club").unwrap(), &seal, seal.time - ahead)
+            let seal = PostponedSeal { height: 13, time: Timestamp(1_795_742_520), here };
+            postponed_seal_problem(Name::parse("club").unwrap(), &seal, seal.time.0 - ahead)
                 .to_string()
         };
         let said = |here| said_of(here, OPERATION_LIFE.as_secs() - 1);

@@ -41,7 +41,7 @@ impl PeersContext {
 
         searching.extend(self.lock_wanted_pages().pages_under_comparison());
         let queried = self.view.load().take_asked();
-        for page in self.node.evict_with_queried_pages(&queried, bounds, &searching) {
+        for page in self.node.evict(&queried, bounds, &searching) {
             self.update_engine_status(|facts| {
                 facts.stuck.remove(&page);
             });

@@ -27,11 +27,11 @@ impl PeersService {
             Some(address.map_or_else(|| "https".to_owned(), String::from))
         };
         let route = |key: &PublicKey| PeerRoute {
-            key: key.to_string(),
-            participants: participants[key].iter().map(ToString::to_string).collect(),
+            key: *key,
+            participants: participants[key].iter().copied().collect(),
             name: None,
             stream: stream(key),
-            relay: network.and_then(|network| network.relay_of(key)).map(|relay| relay.to_string()),
+            relay: network.and_then(|network| network.relay_of(key)),
         };
         let mut routes: Vec<PeerRoute> = keys.iter().map(route).collect();
         routes.sort_by_key(|route| route.participants.is_empty());

@@ -13,7 +13,11 @@ use tokio::task::AbortHandle;
 
 use super::{PeersContext, PeersService, hooks::PeerHooks as _};
 use crate::{
-    api::{problem::PeerProblem, report::peers::Connected, request::Failure},
+    api::{
+        problem::PeerProblem,
+        report::peers::{Connected, DialledAddress},
+        request::Failure,
+    },
     beacon::{find_web_addresses, web_address::WebAddress},
     config::streams::{StreamEndpointSetting, StreamSettings},
     governance::Governance,
@@ -129,8 +133,8 @@ impl PeersService {
             .map_err(|why| Failure::unreachable(format!("cannot connect to {address}: {why}")))?;
 
         Ok(Connected {
-            key: peer.key.to_string(),
-            address: address.to_string(),
+            key: peer.key,
+            address: DialledAddress::Web(address),
             before: before.contains(&peer.key),
         })
     }

@@ -259,7 +259,7 @@ mod tests {
     fn a_command_has_only_clear_names() {
         let keys = [1, 2, 3, 4].map(|n| SecretKey::from_seed(&[n; 32]).public());
         let names = ["dan".to_owned(), format!("ben ({})", keys[1].stub()), "--all".to_owned()];
-        let people = DisplayNames::new(keys.iter().map(ToString::to_string).zip(names));
+        let people = DisplayNames::new(keys.into_iter().zip(names));
 
         let command = removal_command(&Name::parse("club").unwrap(), &keys, &people);
         let [_, ben, option, unnamed] = keys.map(|key| key.stub());

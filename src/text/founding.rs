@@ -5,6 +5,7 @@ use super::{
     shell_word::quote_page_name,
 };
 use crate::{
+    api::report::PageReport,
     key::PublicKey,
     page::{
         name::Name,
@@ -24,6 +25,23 @@ pub(crate) struct FoundingProgress<'p> {
     pub without_node: Vec<PublicKey>,
     /// Whether the founder still decides alone.
     pub is_open: bool,
+}
+
+impl PageReport {
+    /// `None` if the page is not being founded.
+    pub(crate) fn founding_progress(&self) -> Option<FoundingProgress<'_>> {
+        let (founder, friends) = self.find_founder()?;
+        let without_node = self.roster.iter().filter(|member| member.node.is_none());
+
+        Some(FoundingProgress {
+            page: &self.summary.name,
+            founder,
+            friends,
+            admitted: self.summary.participants - 1,
+            without_node: without_node.map(|member| member.key).collect(),
+            is_open: self.parameters.min_voters == 1,
+        })
+    }
 }
 
 /// Says who decides alone while a page is being founded, and what has to happen next.

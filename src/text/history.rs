@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn keys_are_named_and_reasons_stay_text() {
         let [ann, node] = [1, 2].map(|n| SecretKey::from_seed(&[n; 32]).public());
-        let people = DisplayNames::new([(ann.to_string(), "ann".to_owned())]);
+        let people = DisplayNames::new([(ann, "ann".to_owned())]);
         let presence = Presence { node: vec![node.raw()], ..Presence::new(ann.raw(), 1) };
         let sealed = HistoryRowContents::SealedPresence(Box::new(presence));
         assert_eq!(sealed.summary(&people), format!("ann: sealing node {}", node.stub()));

@@ -5,7 +5,6 @@ use crate::{
         Kept, PageSummary,
         peers::{Alongside, PostponedSeal},
     },
-    time::date,
     util::plural::{format_count, format_progress_percent, singular_or_plural},
 };
 
@@ -15,8 +14,7 @@ impl PostponedSeal {
         let who = if self.here { "other nodes accept" } else { "this node accepts" };
         format!(
             "the seal at height {} is dated {}, in the future: {who} it only then",
-            self.height,
-            date(self.time)
+            self.height, self.time
         )
     }
 }
@@ -107,11 +105,11 @@ pub(crate) fn format_page_remarks(page: &PageSummary) -> String {
     if let Some(damage) = &page.damaged {
         return format!("damaged {damage}");
     }
-    let unused = if page.name == "." { "not trusted" } else { "not linked" };
+    let unused = if page.name.is_root() { "not trusted" } else { "not linked" };
     let linked = (!page.linked).then_some(unused);
     let demonstration = page.demonstration.then_some("demonstration");
     let stale = (page.stale && page.forked.is_none()).then_some("stale");
-    let awaited = page.awaited.clone();
+    let awaited = page.awaited.map(|seal| seal.to_string());
     let forked = page.forked.map(|height| format!("forked at height {height}"));
     let words = linked.into_iter().chain(demonstration).chain(stale).map(str::to_owned);
     let asked = match page.kept {

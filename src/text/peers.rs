@@ -1,6 +1,11 @@
 //! The sentences about peers, and about how other nodes find and reach this node.
 
-use std::fmt::{self, Display, Formatter};
+use std::{
+    fmt::{self, Display, Formatter},
+    net::SocketAddr,
+};
+
+use serde::Serialize as _;
 
 use super::display_domain;
 use crate::{
@@ -9,8 +14,12 @@ use crate::{
             DhtState, DhtStatus, NetworkStatus, PeerSummary, PortMapping, Reachability, RouterKind,
             RouterPorts,
         },
-        report::connections::{self, ConnectionsReport, PeerRoute},
+        report::{
+            connections::{ConnectionsReport, PeerRoute},
+            peers::{DialledAddress, Peer},
+        },
     },
+    sync::{How, introduction::ConnectionPath},
     util::plural::format_count,
 };
 
@@ -29,17 +38,38 @@ pub(crate) fn describe_no_peers(network: &NetworkStatus) -> String {
     format!("no peer is connected. {lan}\n{elsewhere}")
 }
 
-impl NetworkStatus {
-    /// The report of the connections that take these routes.
-    pub(crate) fn to_connections_report(&self, routes: Vec<PeerRoute>) -> ConnectionsReport {
-        let outside = self.reachability;
-        let reachability = connections::ReachabilityReport {
-            address: outside.address.map(|address| address.to_string()),
-            reachable: outside.is_reachable,
-            words: outside.to_string(),
-        };
+impl Peer {
+    /// The address for people. The port of a relay or of a stream's other end is only a mark, so it is left out.
+    pub(crate) fn display_address(&self) -> String {
+        match ConnectionPath::from_address(self.address) {
+            ConnectionPath::Relay => format!("relay {}", display_host(self.address)),
+            ConnectionPath::Stream => display_host(self.address),
+            ConnectionPath::Udp => self.address.to_string(),
+        }
+    }
+}
 
-        ConnectionsReport { reachability, in_dht: self.is_in_dht(), routes }
+/// An address without its port.
+pub(crate) fn display_host(address: SocketAddr) -> String {
+    match address {
+        SocketAddr::V4(address) => address.ip().to_string(),
+        SocketAddr::V6(address) => format!("[{}]", address.ip()),
+    }
+}
+
+impl Display for DialledAddress {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            DialledAddress::Socket(address) => address.fmt(f),
+            DialledAddress::Web(address) => address.fmt(f),
+        }
+    }
+}
+
+/// One word, as in JSON.
+impl Display for How {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        self.serialize(f)
     }
 }
 

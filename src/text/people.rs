@@ -11,7 +11,7 @@ use std::{
 };
 
 use crate::{
-    api::{report::connections::abbreviate_key, review::ReplacedKey},
+    api::review::ReplacedKey,
     key::{PublicKey, RawKey},
     limits::PEOPLE_TOLD_MAX,
     util::folding::fold_lookalikes,
@@ -42,14 +42,14 @@ pub(crate) use display_unnamed;
 /// Names by key.
 #[derive(Clone, Debug, Default)]
 pub struct DisplayNames {
-    names: HashMap<String, String>,
+    names: HashMap<PublicKey, String>,
     /// Whether a key without a name is shown in full.
     has_whole_keys: bool,
 }
 
 impl DisplayNames {
-    /// The names of keys, each `did:key:…`. Of several names of a key the first counts.
-    pub fn new(names: impl IntoIterator<Item = (String, String)>) -> DisplayNames {
+    /// The names of keys. Of several names of a key the first counts.
+    pub fn new(names: impl IntoIterator<Item = (PublicKey, String)>) -> DisplayNames {
         let names = names.into_iter();
         let mut people = DisplayNames::default();
         people.names.reserve(names.size_hint().1.unwrap_or(0));
@@ -71,9 +71,11 @@ impl DisplayNames {
     }
 
     /// For a reader who knows only the names that people give themselves.
-    pub(crate) fn from_chosen_names(names: impl Iterator<Item = (String, String)>) -> DisplayNames {
-        let with_key = |(key, name): (String, String)| {
-            let name = format!("{name} ({})", abbreviate_key(&key));
+    pub(crate) fn from_chosen_names(
+        names: impl Iterator<Item = (PublicKey, String)>,
+    ) -> DisplayNames {
+        let with_key = |(key, name): (PublicKey, String)| {
+            let name = format!("{name} ({})", key.stub());
             (key, name)
         };
         DisplayNames::new(names.map(with_key)).shortened()
@@ -93,16 +95,14 @@ impl DisplayNames {
         let mut uses: HashMap<String, usize> = HashMap::new();
         for (key, name) in &self.names {
             *uses
-                .entry(fold_lookalikes(
-                    &chosen(&abbreviate_key(key), name).unwrap_or_else(|| name.clone()),
-                ))
+                .entry(fold_lookalikes(&chosen(&key.stub(), name).unwrap_or_else(|| name.clone())))
                 .or_default() += 1;
         }
         // "ann and ben agreed" must not be the vote of one person.
         let has_other_name =
             |name: &str| name.split(' ').any(|word| word != name && uses.contains_key(word));
         for (key, name) in &mut self.names {
-            let stub = abbreviate_key(key);
+            let stub = key.stub();
             // Letters of other scripts can look like Latin letters. "You" stands for the user in sentences.
             let is_clear = |short: &String| {
                 short.chars().all(|letter| letter < '\u{180}')
@@ -121,50 +121,37 @@ impl DisplayNames {
     pub(crate) fn with_replaced_keys(&self, replaced: &[ReplacedKey]) -> Cow<'_, DisplayNames> {
         let mut people = Cow::Borrowed(self);
         for key in replaced {
-            let old = key.old.to_string();
-            if self.known(&old).is_none()
-                && let Some(name) = self.known(&key.newest.to_string())
+            if self.known(&key.old).is_none()
+                && let Some(name) = self.known(&key.newest)
             {
-                people.to_mut().names.insert(old, format!("{name} (old key)"));
+                people.to_mut().names.insert(key.old, format!("{name} (old key)"));
             }
         }
         people
     }
 
-    /// The name of a key, or its first letters.
-    pub fn name(&self, key: &str) -> String {
-        let unnamed = || if self.has_whole_keys { key.to_owned() } else { abbreviate_key(key) };
-        self.names.get(key).cloned().unwrap_or_else(unnamed)
-    }
-
-    /// [`DisplayNames::name`] of an unchecked key, or why the key is invalid.
+    /// [`DisplayNames::person`] of an unchecked key, or why the key is invalid.
     pub(crate) fn name_for_raw_key(&self, key: RawKey) -> String {
         PublicKey::admit(key).map_or_else(|refusal| refusal.to_string(), |key| self.person(&key))
     }
 
     /// The name of a key, for a sentence that never has a whole key.
     pub(crate) fn brief_name(&self, key: &PublicKey) -> String {
-        self.known(&key.to_string()).map_or_else(|| key.stub(), str::to_owned)
+        self.known(key).map_or_else(|| key.stub(), str::to_owned)
     }
 
-    /// [`DisplayNames::name`] of a checked key.
+    /// The name of a key, or its first letters.
     pub fn person(&self, key: &PublicKey) -> String {
-        let text = key.to_string();
-        match self.known(&text) {
+        match self.known(key) {
             Some(name) => name.to_owned(),
-            None if self.has_whole_keys => text,
+            None if self.has_whole_keys => key.to_string(),
             None => key.stub(),
         }
     }
 
     /// The name of a key, if it has one.
-    pub fn known(&self, key: &str) -> Option<&str> {
+    pub fn known(&self, key: &PublicKey) -> Option<&str> {
         self.names.get(key).map(String::as_str)
-    }
-
-    /// Names in a line.
-    pub fn names(&self, keys: &[String]) -> String {
-        keys.iter().map(|key| self.name(key)).collect::<Vec<_>>().join(", ")
     }
 }
 
@@ -177,27 +164,22 @@ mod tests {
     fn only_a_clear_name_loses_its_key() {
         let names = ["ben", "Cleo", "cIeo", "\u{430}nn", "you", "dan and ben", "eve and you"];
         let keys = [1, 2, 3, 4, 5, 6, 7].map(|n| SecretKey::from_seed(&[n; 32]).public());
-        let rows = keys
-            .iter()
-            .zip(names)
-            .map(|(key, name)| (key.to_string(), format!("{name} ({})", key.stub())));
+        let rows =
+            keys.iter().zip(names).map(|(key, name)| (*key, format!("{name} ({})", key.stub())));
         let people = DisplayNames::new(rows).shortened();
         assert_eq!(people.person(&keys[0]), "ben");
         for key in &keys[1..] {
-            assert!(people.name(&key.to_string()).contains(&key.stub()));
+            assert!(people.person(key).contains(&key.stub()));
         }
     }
 
     #[test]
     fn a_key_without_a_name_is_cut_or_whole() {
         let [ann, ben] = [1, 2].map(|n| SecretKey::from_seed(&[n; 32]).public());
-        let people = DisplayNames::new([(ann.to_string(), "ann".to_owned())]);
+        let people = DisplayNames::new([(ann, "ann".to_owned())]);
         let whole = people.clone().with_full_keys();
         assert_eq!([whole.person(&ann), whole.person(&ben)], ["ann".to_owned(), ben.to_string()]);
         assert_eq!(whole.brief_name(&ben), ben.stub());
-        assert_eq!(
-            people.names(&[ann.to_string(), ben.to_string()]),
-            format!("ann, {}", ben.stub())
-        );
+        assert_eq!(people.person(&ben), ben.stub());
     }
 }

@@ -1,121 +1,34 @@
-//! Fills in the sentence fields of released reports from the data of [`crate::api`].
-//!
-//! This runs in the client's process. The daemon does it only for a caller that sends a released request.
+//! Sentences about the state of this machine's copy of a page.
 
 use std::fmt::{self, Display, Formatter};
 
 use super::shell_word::shell_quote;
 use crate::{
     api::{
-        inbox,
-        inbox::PageInbox,
-        light::LightCopyReport,
-        page::{
-            ForkChoiceResult, FreshnessReason, JoinProgress, PageCondition, PageCopyState,
-            PageDamage, PageDetails, PageFreshness, PageRow,
-        },
+        freshness::{FreshnessReason, PageFreshness},
+        inbox::{self, PageInbox},
+        page::{AwaitedSeal, FetchState, JoinProgress, PageCopyState, PageDamage},
         problem::FetchProgress,
-        report::{Chosen, PageReport, PageSummary, Rival, Superseded, Waiting, peers::Joining},
-        status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
+        report::{Rival, Superseded},
     },
     limits::TOO_LARGE_MESSAGE,
-    sync::light_copy::Staleness,
     text::people::{DisplayNames, DisplayWithNames, display_unnamed},
-    util::plural::to_strings,
 };
 
-pub(crate) fn add_staleness_text(
-    (mut report, stale): (LightCopyReport, Option<Staleness>),
-) -> LightCopyReport {
-    report.light.stale = stale.map(|reason| reason.to_string());
-    report
-}
-
-impl PageCondition {
-    pub(crate) fn fill_summary_text(&self, summary: &mut PageSummary) {
-        summary.damaged = self.damage.as_ref().map(PageDamage::to_string);
-        summary.awaited = self.describe_awaited_seal();
-    }
-
-    /// The seal that the page waits for, in a few words.
-    pub(crate) fn describe_awaited_seal(&self) -> Option<String> {
-        let (seal, height) = self.awaited_seal?;
-        Some(format!("waits for the seal {} at height {height}", seal.short()))
+impl Display for AwaitedSeal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "waits for the seal {} at height {}", self.seal.short(), self.height)
     }
 }
 
-impl PageRow {
-    /// The row with the sentences in its summary.
-    pub fn described(mut self) -> PageRow {
-        self.condition.fill_summary_text(&mut self.summary);
-        self
-    }
-
-    pub fn into_summary(self) -> PageSummary {
-        self.described().summary
-    }
-}
-
-impl PageDetails {
-    pub fn described(mut self) -> PageReport {
-        self.condition.fill_summary_text(&mut self.report.summary);
-        PageReport { freshness: self.freshness.to_string(), ..self.report }
-    }
-}
-
-impl ForkChoiceResult {
-    pub fn described(self) -> Chosen {
-        Chosen { page: self.page.into_summary(), at: self.at, gone: self.gone }
-    }
-}
-
-impl JoinProgress {
-    pub(crate) fn into_report(self) -> Joining {
-        Joining { state: self.state().into(), words: self.to_string() }
-    }
-}
-
-impl NodeStatus {
-    /// The first operations of each page that wait for votes, as the released report lists them.
-    pub fn waiting_operations(&self) -> Vec<Waiting> {
-        let mut rows = Vec::new();
-        for page in self.waiting.chunk_by(|a, b| a.selector == b.selector) {
-            rows.extend(
-                page.iter()
-                    .take(WAITING_PROPOSALS_MAX)
-                    .map(|proposal| proposal.to_report_row(&DisplayNames::unnamed())),
-            );
-        }
-        rows
-    }
-
-    /// The first proposals of each page that wait for votes. A batch is one row.
-    pub fn waiting_rows(&self, people: &DisplayNames) -> Vec<Waiting> {
-        let mut rows: Vec<Waiting> = Vec::new();
-        for one in &self.waiting {
-            let mut row = one.to_report_row(people);
-            if let Some(batch) = one.batch {
-                row.id = batch.to_string();
-                row.change = format!("a batch with: {}", row.change);
-            }
-            if rows.iter().all(|known| known.id != row.id) {
-                rows.push(row);
-            }
-        }
-        rows
-    }
-}
-
-impl WaitingProposal {
-    fn to_report_row(&self, people: &DisplayNames) -> Waiting {
-        Waiting {
-            page: self.selector.clone(),
-            id: self.id.to_string(),
-            change: self.subject.named(people),
-            reason: self.cause.to_string(),
-            awaited: to_strings(&self.awaited),
-            awaited_more: self.awaited_more,
-            awaited_away: self.awaited_away.clone(),
+impl FetchState {
+    /// The word that `page join` prints.
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            FetchState::Stored => "held",
+            FetchState::Fetched => "fetched",
+            FetchState::Fetching => "fetching",
+            FetchState::Wanted => "wanted",
         }
     }
 }

@@ -6,13 +6,11 @@ use std::{
 };
 
 use crate::{
-    api::report::running::Mirror,
     dns::{
         Rcode,
         transfer::{
             secondary::{
-                Refusal, SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState,
-                is_newer_serial,
+                Refusal, SecondaryFault, SecondaryProblem, SecondaryReport, is_newer_serial,
             },
             tsig::Fault,
         },
@@ -20,7 +18,6 @@ use crate::{
     page::name::Name,
     text::advice::{Advice, advice, display_advice},
     time,
-    util::plural::to_strings,
 };
 
 display_advice!(SecondaryProblem);
@@ -92,13 +89,6 @@ impl Display for SecondaryReport {
             1 => f.write_str("1 page"),
             _ => write!(f, "all {notified} pages"),
         }
-    }
-}
-
-/// The released report, which `djdns stats` has too.
-impl From<SecondaryState> for Mirror {
-    fn from(SecondaryState { address, pages, problems }: SecondaryState) -> Mirror {
-        Mirror { address, pages, troubles: to_strings(problems) }
     }
 }
 

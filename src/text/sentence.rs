@@ -277,9 +277,7 @@ pub(crate) mod tests {
     /// Has the key of "me", and knows the keys of "ben", "a", "b" and "c".
     pub(crate) fn reader() -> ReaderContext<'static> {
         static PEOPLE: std::sync::LazyLock<DisplayNames> = std::sync::LazyLock::new(|| {
-            DisplayNames::new(
-                ["ben", "a", "b", "c"].map(|name| (key(name).to_string(), name.to_owned())),
-            )
+            DisplayNames::new(["ben", "a", "b", "c"].map(|name| (key(name), name.to_owned())))
         });
         ReaderContext { people: &PEOPLE, own: Some(key("me")) }
     }

@@ -159,8 +159,7 @@ impl CardWriter<'_> {
         let mut warnings = Vec::new();
         if comparison.added.count > 0 {
             let keys = format_sample(&comparison.added, |(key, power)| {
-                let name =
-                    self.people.known(&key.to_string()).map_or_default(|name| format!("{name}, "));
+                let name = self.people.known(key).map_or_default(|name| format!("{name}, "));
                 format!("{} ({name}power {power})", key.stub())
             });
             let count = format_count(comparison.added.count, "member");

@@ -20,7 +20,6 @@ pub const DATA_USERS: &[&str] = &[
     "api/problem/internal",
     "api/request",
     "api/sentence",
-    "cli/json",
     "client/status",
     "text/change/diff",
 ];

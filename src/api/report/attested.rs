@@ -2,14 +2,19 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::{
+    api::freshness::PageFreshness, id::Id, key::PublicKey, page::name::Name, time::Timestamp,
+    util::serde_text,
+};
+
 /// The answer to `djdns attestations`: which newest seal the nodes of a page attest (T6).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FieldReport {
-    pub page: String,
-    pub page_id: String,
+    pub page: Name,
+    pub page_id: Id,
     /// The newest seal stored here.
     pub height: u64,
-    pub seal: String,
+    pub seal: Id,
     pub total_power: u64,
     /// Power of the seats whose nodes have attested a seal.
     pub attested: u64,
@@ -17,7 +22,8 @@ pub struct FieldReport {
     pub coherence_bp: u16,
     pub fresh: bool,
     /// Why it counts as current, or why not.
-    pub freshness: String,
+    #[serde(serialize_with = "serde_text::one")]
+    pub freshness: PageFreshness,
     /// The best supported seal first.
     pub candidates: Vec<CandidateReport>,
     /// Nodes that attested two seals at the same time.
@@ -28,7 +34,7 @@ pub struct FieldReport {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CandidateReport {
     pub height: u64,
-    pub seal: String,
+    pub seal: Id,
     /// Power of the seats whose nodes attest it, or a seal that is known to follow it.
     pub support: u64,
     pub share_bp: u16,
@@ -41,13 +47,13 @@ pub struct CandidateReport {
 /// A node that attests a seal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct VoiceReport {
-    pub node: String,
+    pub node: PublicKey,
     pub power: u64,
     /// Some of the participants whose seats it represents, and their number.
-    pub seats: Vec<String>,
+    pub seats: Vec<PublicKey>,
     pub seats_count: usize,
     /// When it attested, by its own clock.
-    pub time: u64,
+    pub time: Timestamp,
     /// Whether the attestation is its commitment to the seal.
     pub commit: bool,
 }
@@ -55,8 +61,8 @@ pub struct VoiceReport {
 /// A node that attested two seals at the same time.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Contradiction {
-    pub node: String,
-    pub time: u64,
+    pub node: PublicKey,
+    pub time: Timestamp,
     /// Height and id of each.
-    pub seals: Vec<(u64, String)>,
+    pub seals: Vec<(u64, Id)>,
 }

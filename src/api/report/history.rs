@@ -55,13 +55,6 @@ pub struct AuditRow {
     pub chain: String,
 }
 
-/// The seal that the operator chose at a height (T4).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Decided {
-    pub height: u64,
-    pub seal: String,
-}
-
 impl AuditRow {
     /// The chain value that this row must have after the row `before`.
     pub fn chained_to(&self, before: Option<&AuditRow>) -> String {

@@ -2,10 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Participant;
 use crate::{
-    api::{problem::Problem, quorum::QuorumObstacle, shares::PowerShares},
-    key::RawKey,
+    api::{problem::Problem, quorum::QuorumObstacle, report::Member, shares::PowerShares},
+    id::Id,
+    key::{PublicKey, RawKey},
+    page::name::Name,
     time::Timestamp,
 };
 
@@ -21,19 +22,19 @@ pub enum MachinesQuery {
 }
 
 /// The response to [`MachinesQuery`].
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct MachinesReport {
     /// The key of this node.
-    pub node: String,
+    pub node: PublicKey,
     pub pages: Vec<PageMachines>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PageMachines {
-    pub page: String,
-    pub page_id: String,
+    pub page: Name,
+    pub page_id: Id,
     /// The most powerful participants. Empty for [`MachinesQuery::Page`], whose caller has the page's report.
-    pub roster: Vec<Participant>,
+    pub roster: Vec<Member>,
     pub participants: usize,
     pub seal: NextSealStatus,
 }
@@ -49,19 +50,7 @@ pub struct NextSealStatus {
     /// The share of the needed signatures that this node has, in percent.
     pub percent: u64,
     /// Some participants whose machines the seal waits for. Any of them brings it further.
-    pub awaited: Vec<String>,
-    /// A daemon of version 0.3 sends only the sentences below. They are empty in the reply to a request for data.
-    #[serde(default)]
-    pub needs: Option<SealRequirements>,
-    /// Whose machines must sign: "3 of 4 members".
-    pub quorum: String,
-    pub delay: Option<String>,
-    pub obstacle: Option<String>,
-}
-
-/// The conditions of the next seal.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SealRequirements {
+    pub awaited: Vec<PublicKey>,
     /// The power of all participants, and the power that has to sign.
     pub shares: PowerShares,
     pub quorum: u64,
@@ -74,6 +63,6 @@ pub struct SealRequirements {
 impl NextSealStatus {
     /// Whether too few nodes can sign.
     pub fn is_blocked(&self) -> bool {
-        self.needs.as_ref().map_or(self.obstacle.is_some(), |needs| needs.obstacle.is_some())
+        self.obstacle.is_some()
     }
 }

@@ -1,47 +1,31 @@
 //! Reports on peers: which are connected, how each was found, and how far their pages are.
 //!
-//! Plain data with stable field names, as in [`crate::api::report`]. Keys are `did:key:…`.
+//! Their field names are those of `--json`.
 
-use serde::{Deserialize, Serialize};
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize, Serializer};
+
+use crate::{
+    beacon::web_address::WebAddress, id::Id, key::PublicKey, page::name::Name, sync::How,
+    time::Timestamp, util::serde_text,
+};
 
 /// Why a running daemon has no peers, and what to do. Every command that needs them says so.
 pub(crate) const PEERS_OFF_MESSAGE: &str = "peer connections are off\n\
      Restart the daemon without `--listen off` or `listen = \"off\"` below [peers], or with a free port";
 
-/// The answer to `djdns peers`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Peers {
-    /// The key of this node, and the short form of its beacon (D1).
-    pub node: String,
-    pub beacon: Option<String>,
-    /// Addresses for peers. Empty if peers are disabled or no port was available.
-    pub listening: Vec<String>,
-    /// Result of the port mapping on the router, as a sentence. `None` if none was requested.
-    pub router: Option<String>,
-    /// Whether nodes on this network find each other.
-    #[serde(default)]
-    pub finds_peers: bool,
-    /// How the DHT is doing, as a clause. `None` if it is off.
-    #[serde(default)]
-    pub dht: Option<String>,
-    pub peers: Vec<Peer>,
-    /// Number of known peers that are not connected.
-    pub known: usize,
-    pub liars: Vec<Liar>,
-    /// Hints for the operator, as sentences.
-    pub remarks: Vec<String>,
-}
-
 /// A connected peer.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Peer {
-    pub key: String,
-    pub address: String,
+    pub key: PublicKey,
+    #[serde(with = "serde_text::address")]
+    pub address: SocketAddr,
     /// Whether this node opened the connection.
     pub outbound: bool,
-    /// How it was first found: `inbound`, `told`, `lan`, `broadcast`, `dht`, `page`, `exchange`,
-    /// `remembered`.
-    pub found: String,
+    /// How it was first found. `None` until the sync engine knows the peer.
+    #[serde(serialize_with = "serialize_discovery")]
+    pub found: Option<How>,
     /// Program and version that the peer reports.
     pub program: String,
     pub round_trip_seconds: f64,
@@ -60,102 +44,60 @@ pub struct Peer {
     pub clock_off_seconds: Option<i64>,
 }
 
-impl Peer {
-    /// The address for people. The port 0 marks the address of a relay, and the port 4 the other end of a stream.
-    pub(crate) fn display_address(&self) -> String {
-        match self.address.rsplit_once(':') {
-            Some((relay, "0")) => format!("relay {relay}"),
-            Some((end, "4")) => end.to_owned(),
-            _ => self.address.clone(),
-        }
+/// JSON has an empty string for `None`.
+fn serialize_discovery<S: Serializer>(
+    found: &Option<How>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    match found {
+        None if serializer.is_human_readable() => serializer.serialize_str(""),
+        found => found.serialize(serializer),
     }
 }
 
 /// A page that the peer follows as well.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SharedPage {
-    /// The page's name, or its id if it is not stored here.
-    pub page: String,
-    pub page_id: String,
+    pub page: Name,
+    pub page_id: Id,
 }
 
 /// A peer that lied provably, and is not contacted again (T5).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Liar {
-    pub key: String,
+    pub key: PublicKey,
     pub what: String,
-    /// Seconds since 1970 (UTC).
-    pub when: u64,
+    pub when: Timestamp,
 }
 
 /// The answer to `djdns connect`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Connected {
-    pub key: String,
-    pub address: String,
+    pub key: PublicKey,
+    #[serde(serialize_with = "serde_text::one")]
+    pub(crate) address: DialledAddress,
     /// Whether the peer was connected before.
     pub before: bool,
 }
 
-/// The result of trusting a page that is not stored here.
+/// Where a peer was reached.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Joining {
-    /// `fetched`, `fetching`, or `wanted` if no reachable peer has the page.
-    pub state: String,
-    /// The state as a sentence.
-    pub words: String,
-}
-
-super::states::states! {
-    /// The state of a page that is being joined, in [`Joining::state`].
-    JoinState {
-        Fetched = "fetched",
-        Fetching = "fetching",
-        Wanted = "wanted",
-    }
-}
-
-impl Joining {
-    /// The state. A word of a newer version counts as wanted.
-    pub(crate) fn state(&self) -> JoinState {
-        JoinState::parse(&self.state).unwrap_or(JoinState::Wanted)
-    }
+pub(crate) enum DialledAddress {
+    Socket(#[serde(with = "serde_text::address")] SocketAddr),
+    Web(WebAddress),
 }
 
 /// A page that peers have and this node lacks, and in which a key takes part (N10).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OfferedPage {
-    pub page: String,
-    pub page_id: String,
+    pub page: Name,
+    pub page_id: Id,
     /// The key that takes part.
-    pub key: String,
+    pub key: PublicKey,
     /// Number of connected peers that have the page.
     pub peers: usize,
     /// The id of another page, which this name comes from now and which would lose it.
-    pub replaces: Option<String>,
-}
-
-/// The section about peers in `djdns status`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Neighbourhood {
-    pub listening: Vec<String>,
-    /// Result of the port mapping on the router, as a sentence. `None` if none was requested.
-    pub router: Option<String>,
-    pub connected: usize,
-    /// Pages that at least one connected peer follows, and how many of these pages are in sync with all of these
-    /// peers.
-    pub pages: usize,
-    pub pages_in_step: usize,
-    /// A summary sentence.
-    pub words: String,
-    /// Problems and what to do, as sentences.
-    pub troubles: Vec<String>,
-    /// How the DHT is doing, as a clause. `None` if it is off.
-    #[serde(default)]
-    pub dht: Option<String>,
-    /// The facts that nodes that are no peers can learn about this node, as clauses.
-    #[serde(default)]
-    pub strangers: Vec<String>,
+    pub replaces: Option<Id>,
 }
 
 /// The state of a page compared with that of connected peers.
@@ -166,7 +108,6 @@ pub struct Alongside {
     /// Peers among these that have not answered for long. Their state is unknown.
     pub silent: usize,
     /// Peers among these that answer, but have another history of the page.
-    #[serde(default)]
     pub elsewhere: usize,
     /// Whether the page is in sync with all other peers among these.
     pub in_step: bool,
@@ -184,8 +125,8 @@ pub struct Alongside {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PostponedSeal {
     pub height: u64,
-    /// The time in the seal, in seconds since 1970 (UTC).
-    pub time: u64,
+    /// The time in the seal.
+    pub time: Timestamp,
     /// True if it is the newest seal here and peers hold it back. False if this node holds it back.
     pub here: bool,
 }

@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::peers::Joining;
-use crate::id::Id;
+use crate::{api::page::JoinProgress, id::Id, key::PublicKey};
 
 /// The page that a name comes from now, compared with a new page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -14,7 +13,7 @@ pub struct ReplacementComparison {
     /// False if only demonstration pages would be replaced.
     pub needs_consent: bool,
     /// The result of fetching the new page. `None` if no fetch was started.
-    pub fetch: Option<Joining>,
+    pub fetch: Option<JoinProgress>,
     /// Whether the new page is stored only for this comparison.
     pub is_temporary: bool,
     /// `None` unless both pages are stored and undamaged.
@@ -51,5 +50,5 @@ pub struct RosterComparison {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeySample {
     pub count: usize,
-    pub first: Vec<String>,
+    pub first: Vec<PublicKey>,
 }

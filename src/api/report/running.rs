@@ -1,34 +1,23 @@
 //! Reports of a running daemon: upstream resolvers, counters and log.
 //!
-//! Plain data with stable field names, as in [`crate::api::report`]. Times are seconds since 1970 (UTC). Only log
-//! lines contain queried names.
+//! Their field names are those of `--json`. Only log lines contain queried names.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-/// How names outside the pages are resolved.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Forwarding {
-    /// Where the upstream resolvers are configured: a file, the command line or the default.
-    pub from: String,
-    /// All upstream resolvers.
-    pub upstreams: Vec<UpstreamReport>,
-    /// Upstream resolvers for names without a rule.
-    pub usual: Vec<String>,
-    pub rules: Vec<Rule>,
-    /// Configured resolvers that are not used, with the reason.
-    pub left_out: Vec<String>,
-    /// Whether new names can be expected to resolve.
-    pub works: bool,
-    /// Problems and what to do, as sentences.
-    pub troubles: Vec<String>,
-}
+use crate::{
+    dns::transfer::secondary::SecondaryState,
+    id::Id,
+    page::name::Name,
+    time::Timestamp,
+    util::{plural::to_strings, serde_text},
+};
 
 /// The upstream resolvers for a domain and all names below it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
-    pub domain: String,
+    pub domain: Name,
     pub upstreams: Vec<String>,
 }
 
@@ -41,7 +30,7 @@ pub struct UpstreamReport {
     pub round_trip_seconds: Option<f64>,
     /// Failures since the last answer, the time of the first, and the reason of the last.
     pub failures: u32,
-    pub failing_since: Option<u64>,
+    pub failing_since: Option<Timestamp>,
     pub last_error: Option<String>,
     /// Whether it sends its queries back to djdns. It is then not used.
     pub looped: bool,
@@ -52,7 +41,7 @@ pub struct UpstreamReport {
 pub struct Stats {
     pub version: String,
     pub process: u32,
-    pub started: u64,
+    pub started: Timestamp,
     pub uptime_seconds: u64,
     /// Resident memory, if known.
     pub memory_bytes: Option<u64>,
@@ -62,17 +51,13 @@ pub struct Stats {
     /// `None` if peers are disabled.
     pub peers: Option<PeerStats>,
     /// `None` if zone transfers are disabled.
-    #[serde(default)]
     pub mirrors: Option<MirrorStats>,
     pub pages: Vec<PageStats>,
     /// Content that pages list.
-    #[serde(default)]
     pub content: ContentStats,
     /// The queries of the last 24 hours, oldest first. The newest hour has not ended.
-    #[serde(default)]
     pub hours: Vec<HourStats>,
     /// Answers of these hours by source, as in [`Queries::sources`].
-    #[serde(default)]
     pub day_sources: BTreeMap<String, u64>,
 }
 
@@ -104,20 +89,21 @@ pub struct ContentStats {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EncryptedDoors {
     /// Addresses for DNS over TLS.
-    pub dot: Vec<String>,
+    #[serde(with = "serde_text::addresses")]
+    pub dot: Vec<SocketAddr>,
     /// URLs for DNS over HTTPS.
     pub doh: Vec<String>,
     /// Addresses for DNS over QUIC.
-    pub doq: Vec<String>,
+    #[serde(with = "serde_text::addresses")]
+    pub doq: Vec<SocketAddr>,
     /// The file of the certificate.
     pub certificate: String,
     /// SHA-256 of its public key in base64.
     pub pin: String,
     /// Whether djdns created the certificate. Clients then have to be configured to trust it.
     pub own: bool,
-    /// When the certificate expires, in seconds since 1970 (UTC).
-    #[serde(default)]
-    pub ends: u64,
+    /// When the certificate expires.
+    pub ends: Timestamp,
 }
 
 /// Counts of queries and answers.
@@ -185,7 +171,7 @@ pub struct PeerStats {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MirrorStats {
     /// Secondaries that get NOTIFY.
-    pub mirrors: Vec<Mirror>,
+    pub mirrors: Vec<SecondaryState>,
     /// By answer: `axfr`, `ixfr`, `ixfr-whole` (IXFR answered with the whole page), `soa` (the serial alone),
     /// `broken-off`.
     pub transfers: BTreeMap<String, u64>,
@@ -196,21 +182,11 @@ pub struct MirrorStats {
     pub sent_bytes: u64,
 }
 
-/// A secondary that gets NOTIFY.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Mirror {
-    pub address: String,
-    /// Number of pages that it accepts.
-    pub pages: u64,
-    /// Problems with their start and a remedy, as sentences.
-    pub troubles: Vec<String>,
-}
-
 /// Counts of a page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PageStats {
-    pub name: String,
-    pub page_id: String,
+    pub name: Name,
+    pub page_id: Id,
     pub height: u64,
     pub entries: u64,
     pub open_operations: u64,
@@ -227,12 +203,34 @@ pub struct LogPart {
 /// A line of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogLine {
-    pub time: u64,
-    /// `error`, `warn` or `info`.
-    pub level: String,
+    pub time: Timestamp,
+    pub level: LogSeverity,
     /// The module that logged it.
     pub target: String,
     pub message: String,
+}
+
+/// The level of a log line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum LogSeverity {
+    Error,
+    Warn,
+    Info,
+    Debug,
+    Trace,
+}
+
+impl EncryptedDoors {
+    /// The protocols that are served, each with its addresses or URLs.
+    pub(crate) fn list_protocols(&self) -> impl Iterator<Item = (&'static str, Vec<String>)> {
+        let all = [
+            ("DoT", to_strings(&self.dot)),
+            ("DoH", self.doh.clone()),
+            ("DoQ", to_strings(&self.doq)),
+        ];
+        all.into_iter().filter(|(_, places)| !places.is_empty())
+    }
 }
 
 impl Times {

@@ -6,7 +6,10 @@ use clap::Args;
 
 use super::visit;
 use crate::{
-    api::report::{Carried, PageSummary, states::CarryOutcome},
+    api::{
+        page::ImportOutcome,
+        report::{Carried, PageSummary},
+    },
     cli::{anchor, context::CommandContext, output, zone},
     client::{
         ClientError, Result,
@@ -18,7 +21,7 @@ use crate::{
     governance::increment::IncrementalBundle,
     id::Id,
     page::{bundle, name::Name},
-    text::shell_word::shell_quote,
+    text::{display_domain_ascii, shell_word::shell_quote},
     util::plural::format_count,
 };
 
@@ -78,11 +81,11 @@ impl ImportBundleCommand {
         }
 
         let mut carried = crate::client::bundle::import_bundle(context, &bytes, |_| Ok(()))?;
-        if !self.replace || CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::Fork) {
+        if !self.replace || carried.outcome == ImportOutcome::Fork {
             return print_import_result(context, &carried);
         }
-        let (name, page) = parse_name_and_id(&carried.page)?;
-        let anchor = NewAnchor { name: &name, page, replaces: true };
+        let page = carried.page.page_id;
+        let anchor = NewAnchor { name: &carried.page.name, page, replaces: true };
         let trusted = anchor.trust(context)?;
         carried.page = context.page_summary(&page.to_string())?;
         print_import_result(context, &carried)?;
@@ -96,7 +99,7 @@ fn import_tree(context: &mut CommandContext, file: &[u8], replaces: bool) -> Res
         output::print_json(&tree)?;
     } else {
         for carried in &tree.pages {
-            let is_new = CarryOutcome::parse(&carried.outcome) == Some(CarryOutcome::New);
+            let is_new = carried.outcome == ImportOutcome::New;
             let line = describe_import_outcome(carried)
                 .filter(|_| !is_new)
                 .unwrap_or_else(|| format!("{} is added", carried.page.name));
@@ -113,8 +116,7 @@ fn import_tree(context: &mut CommandContext, file: &[u8], replaces: bool) -> Res
 
     if let Some(top) = tree.pages.first() {
         if replaces {
-            let (name, page) = parse_name_and_id(&top.page)?;
-            NewAnchor { name: &name, page, replaces }.trust(context)?;
+            NewAnchor { name: &top.page.name, page: top.page.page_id, replaces }.trust(context)?;
         } else if let Some(hint) = suggest_link_commands(&top.page) {
             let hint = describe_replaced_page(context, &top.page).unwrap_or(hint);
             context.show_note(hint);
@@ -132,22 +134,17 @@ fn import_tree(context: &mut CommandContext, file: &[u8], replaces: bool) -> Res
     )))
 }
 
-fn parse_name_and_id(page: &PageSummary) -> Result<(Name, Id)> {
-    let name = Name::parse(&page.name).map_err(ClientError::refused)?;
-    Ok((name, Id::from_hex(&page.page_id).ok_or(ClientError::UnexpectedResponse)?))
-}
-
 /// The comparison with the page in use, if the imported page would replace one.
 fn describe_replaced_page(context: &mut CommandContext, imported: &PageSummary) -> Option<String> {
-    let (name, page) = parse_name_and_id(imported).ok()?;
-    let anchor = NewAnchor { name: &name, page, replaces: false };
+    let PageSummary { name, page_id: page, .. } = imported;
+    let anchor = NewAnchor { name, page: *page, replaces: false };
     // The import has succeeded, with or without a comparison.
     let comparison =
         anchor.compare_with_current(context).ok()?.filter(|comparison| comparison.needs_consent)?;
     Some(format!(
         "{}\nThe page in use stays in use.\nTo replace it: djdns page join {} {page}",
         anchor.describe_comparison(context, &comparison),
-        shell_quote(&name)
+        shell_quote(name)
     ))
 }
 
@@ -161,12 +158,12 @@ pub(crate) fn print_import_result(context: &mut CommandContext, carried: &Carrie
     } else if let Some(sentence) = describe_import_outcome(carried) {
         output::print(&(sentence + "\n"))?;
     }
-    let outcome = CarryOutcome::parse(&carried.outcome);
-    if outcome == Some(CarryOutcome::Fork) {
+    let outcome = carried.outcome;
+    if outcome == ImportOutcome::Fork {
         return Err(ClientError::refused(describe_history_conflict(carried)));
     }
     if let Some(hint) =
-        suggest_link_commands(&carried.page).filter(|_| outcome == Some(CarryOutcome::New))
+        suggest_link_commands(&carried.page).filter(|_| outcome == ImportOutcome::New)
     {
         let hint = describe_replaced_page(context, &carried.page).unwrap_or(hint);
         context.show_note(hint);
@@ -177,16 +174,16 @@ pub(crate) fn print_import_result(context: &mut CommandContext, carried: &Carrie
 fn describe_import_outcome(carried: &Carried) -> Option<String> {
     let Carried { page, statements, seals, brought, .. } = carried;
     let name = &page.name;
-    Some(match CarryOutcome::parse(&carried.outcome)? {
-        CarryOutcome::New => page.page_id.clone(),
-        CarryOutcome::Newer => {
+    Some(match carried.outcome {
+        ImportOutcome::New => page.page_id.to_string(),
+        ImportOutcome::Newer => {
             format!("{name} is updated with {}", format_count(seals + statements, "new statement"))
         }
-        CarryOutcome::Nothing if *brought < page.height => {
+        ImportOutcome::Nothing if *brought < page.height => {
             format!("nothing is new: {name} is newer on this machine than in the bundle")
         }
-        CarryOutcome::Nothing => format!("nothing is new: {name} already has all of this bundle"),
-        CarryOutcome::Fork => return None,
+        ImportOutcome::Nothing => format!("nothing is new: {name} already has all of this bundle"),
+        ImportOutcome::Fork | ImportOutcome::Unknown => return None,
     })
 }
 
@@ -202,14 +199,12 @@ fn describe_history_conflict(carried: &Carried) -> String {
 /// The commands that make an unlinked page resolve.
 fn suggest_link_commands(page: &PageSummary) -> Option<String> {
     let PageSummary { name, page_id, linked: false, .. } = page else { return None };
-    let typed =
-        |name: &str| shell_quote(if name == "." { "." } else { name.trim_end_matches('.') });
+    let typed = |name: &Name| shell_quote(display_domain_ascii(name));
     let join = format!("djdns page join {} {page_id}", typed(name));
-    let above = Name::parse(name).ok().and_then(|name| {
-        let above = name.parent()?;
+    let above = name.parent().and_then(|above| {
         let label = name.relative_to(&above).ok()?;
-        let above = typed(&above.to_string());
-        let label = typed(&label.to_string());
+        let above = typed(&above);
+        let label = shell_quote(label);
         Some(format!("djdns propose {above} link {label} {page_id}"))
     });
     let link = above.map_or(String::new(), |link| {
@@ -222,10 +217,10 @@ fn suggest_link_commands(page: &PageSummary) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn carried(outcome: &str, statements: usize, seals: usize, brought: u64) -> Carried {
-        let forked = (outcome == "fork").then_some(1);
+    fn carried(outcome: ImportOutcome, statements: usize, seals: usize, brought: u64) -> Carried {
+        let forked = (outcome == ImportOutcome::Fork).then_some(1);
         let page = PageSummary { height: 2, forked, ..PageSummary::example("ct.") };
-        Carried { page, outcome: outcome.to_owned(), statements, seals, brought }
+        Carried { page, outcome, statements, seals, brought }
     }
 
     #[test]
@@ -233,16 +228,17 @@ mod tests {
         let check = |carried: Carried, expect: Option<&str>| {
             assert_eq!(describe_import_outcome(&carried).as_deref(), expect, "{carried:?}");
         };
-        check(carried("new", 5, 2, 2), Some("5f0c"));
-        check(carried("newer", 5, 1, 2), Some("ct. is updated with 6 new statements"));
-        check(carried("newer", 1, 0, 2), Some("ct. is updated with 1 new statement"));
+        check(carried(ImportOutcome::New, 5, 2, 2), Some(&"5f".repeat(32)));
+        check(carried(ImportOutcome::Newer, 5, 1, 2), Some("ct. is updated with 6 new statements"));
+        check(carried(ImportOutcome::Newer, 1, 0, 2), Some("ct. is updated with 1 new statement"));
         let older = "nothing is new: ct. is newer on this machine than in the bundle";
-        check(carried("nothing", 0, 0, 1), Some(older));
+        check(carried(ImportOutcome::Nothing, 0, 0, 1), Some(older));
         let same = "nothing is new: ct. already has all of this bundle";
-        check(carried("nothing", 0, 0, 2), Some(same));
-        check(carried("fork", 0, 0, 2), None);
+        check(carried(ImportOutcome::Nothing, 0, 0, 2), Some(same));
+        check(carried(ImportOutcome::Fork, 0, 0, 2), None);
         assert!(
-            describe_history_conflict(&carried("fork", 0, 0, 2)).contains("another history of ct.")
+            describe_history_conflict(&carried(ImportOutcome::Fork, 0, 0, 2))
+                .contains("another history of ct.")
         );
     }
 
@@ -250,16 +246,20 @@ mod tests {
     fn an_unlinked_page_comes_with_a_hint() {
         let check = |name: &str, linked: bool, expect: Option<&str>| {
             let page = PageSummary { linked, ..PageSummary::example(name) };
-            assert_eq!(suggest_link_commands(&page).as_deref(), expect, "{name}");
+            assert_eq!(
+                suggest_link_commands(&page),
+                expect.map(|hint| hint.replace("ID", &"5f".repeat(32))),
+                "{name}"
+            );
         };
         let begin = "its names do not resolve yet\nTo use it on this machine: ";
         check("a.ct.", true, None);
-        check(".", false, Some(&format!("{begin}djdns page join . 5f0c")));
-        let both = "djdns page join a.ct 5f0c\n\
-         To make it resolve for all users of the parent page: djdns propose ct link a 5f0c";
+        check(".", false, Some(&format!("{begin}djdns page join . ID")));
+        let both = "djdns page join a.ct ID\n\
+         To make it resolve for all users of the parent page: djdns propose ct link a ID";
         check("a.ct.", false, Some(&format!("{begin}{both}")));
-        let both = "djdns page join ct 5f0c\n\
-         To make it resolve for all users of the parent page: djdns propose . link ct 5f0c";
+        let both = "djdns page join ct ID\n\
+         To make it resolve for all users of the parent page: djdns propose . link ct ID";
         check("ct.", false, Some(&format!("{begin}{both}")));
         let both = both.replace(" ct ", r" 'x\032y' ");
         check(r"x\032y.", false, Some(&format!("{begin}{both}")));

@@ -149,7 +149,7 @@ impl ChooseHistoryCommand {
 /// The result for the page, in a sentence.
 fn describe_choice(Chosen { page, at, gone }: &Chosen) -> String {
     let name = &page.name;
-    let seal = at.seal.get(..12).unwrap_or(&at.seal);
+    let seal = &at.seal.to_string()[..12];
     match gone {
         0 => format!("{name} continues with the seal {seal}, which this machine has"),
         _ if page.height < at.height => {
@@ -177,14 +177,17 @@ fn suggest_next_step(Chosen { page, at, .. }: &Chosen) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::report::{PageSummary, history::Decided};
+    use crate::{
+        api::report::{Decided, PageSummary},
+        id::Id,
+    };
 
     #[test]
     fn the_result_of_a_choice_is_one_sentence() {
         let check =
             |height: u64, gone: u64, forked: Option<u64>, said: &str, hinted: Option<&str>| {
                 let page = PageSummary { height, forked, ..PageSummary::example("ff.ct.") };
-                let at = Decided { height: 5, seal: "ab".repeat(32) };
+                let at = Decided { height: 5, seal: Id::from_bytes([0xab; 32]) };
                 let chosen = Chosen { page, at, gone };
                 assert!(describe_choice(&chosen).contains(said), "{}", describe_choice(&chosen));
                 let hint = suggest_next_step(&chosen);

@@ -231,8 +231,8 @@ pub(crate) fn propose_or_suggest_link(
     let Some(parent) = parent else {
         let name = quote_page_name(name);
         context.show_note(format!("to use it on this machine: djdns page join {name} {page}"));
-        let above = above.to_string();
         if lookup::list_all_pages(context)?.iter().any(|page| page.name == above) {
+            let above = above.to_string();
             let all = "for all users of the parent page";
             let is_stranger =
                 participant::own_participant_keys(context, &above).unwrap_or_default().is_empty();

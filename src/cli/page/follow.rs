@@ -7,7 +7,8 @@ use clap::{Args, ValueEnum};
 use crate::{
     api::{report::Following, request::PageSelector},
     cli::{args, context::CommandContext, output},
-    client::{FollowOptions, Result, text::abbreviate_id},
+    client::{FollowOptions, Result},
+    page::name::Name,
     sync::Pace,
 };
 
@@ -121,8 +122,10 @@ impl FollowPageCommand {
             context.show_note(format!("this node keeps the page's {part} history"));
         }
         // A light copy and a page that is not here yet have no report, and no seats.
-        let is_signer = following.pace() != Pace::Live
-            && context.page_info(&following.page_id).is_ok_and(|info| info.own_power > 0);
+        let is_signer = following.pace != Pace::Live
+            && context
+                .page_info(&following.page_id.to_string())
+                .is_ok_and(|info| info.own_power > 0);
         if context.json {
             if is_signer {
                 context.warn(format!("the pace is {SETTING_IGNORED_NOTE}"));
@@ -131,13 +134,14 @@ impl FollowPageCommand {
                 .for_each(|words| context.show_note(format!("this node keeps {words}")));
             return output::print_json(&following);
         }
-        let name = following.name.as_deref();
-        let page = name.map_or_else(
-            || format!("the page {}", abbreviate_id(&following.page_id)),
-            str::to_owned,
-        );
+        let name = following.name.as_ref();
+        let page =
+            name.map_or_else(|| format!("the page {}", following.page_id.short()), Name::to_string);
         if let Some(words) = copy {
-            output::print(&format!("{page}: this node keeps {}\n", output::sanitize(&words)))?;
+            output::print(&format!(
+                "{page}: this node keeps {}\n",
+                output::sanitize(&words.to_string())
+            ))?;
         }
         output::print(&format!(
             "{page}: updates {}\n",
@@ -148,12 +152,12 @@ impl FollowPageCommand {
 
 /// The settings of [`FollowPageCommand`] in a few words, after "updates". `is_signer`: this node signs the page's seals.
 pub(crate) fn describe_follow_settings(following: &Following, is_signer: bool) -> String {
-    let mut words = match following.pace() {
+    let mut words = match following.pace {
         Pace::Live => "live, as soon as the page changes".to_owned(),
         Pace::Paused => "paused".to_owned(),
         Pace::Every(every) => format!("every {}", args::format_duration(every.as_secs())),
     };
-    if is_signer && following.pace() != Pace::Live {
+    if is_signer && following.pace != Pace::Live {
         words += &format!(" ({SETTING_IGNORED_NOTE})");
     }
     if let Some(limit) = following.bytes_max {

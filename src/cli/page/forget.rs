@@ -83,14 +83,15 @@ fn describe_unresolvable_names(forgotten: &Forgotten) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{id::Id, page::name::Name};
 
     #[test]
     fn deleting_a_used_page_gives_a_warning() {
         let check_of = |demonstration, trusted: Option<&str>, linked, expect: Option<&str>| {
             let forgotten = Forgotten {
-                page_id: "5f0c".to_owned(),
-                name: Some("ct.".to_owned()),
-                trusted: trusted.map(str::to_owned),
+                page_id: Id::ZERO,
+                name: Name::parse("ct").ok(),
+                trusted: trusted.map(|name| Name::parse(name).unwrap()),
                 linked,
                 demonstration,
                 unfinished: false,
@@ -111,21 +112,25 @@ mod tests {
     fn an_incomplete_copy_is_not_called_damaged() {
         let check = |name: Option<&str>, unfinished, expect: &str| {
             let forgotten = Forgotten {
-                page_id: "5f0c".to_owned(),
-                name: name.map(str::to_owned),
-                trusted: name.map(str::to_owned),
+                page_id: Id::ZERO,
+                name: name.map(|name| Name::parse(name).unwrap()),
+                trusted: name.map(|name| Name::parse(name).unwrap()),
                 linked: false,
                 demonstration: false,
                 unfinished,
             };
-            assert!(describe_deleted_page(&forgotten).starts_with(expect), "{forgotten:?}");
+            assert!(
+                describe_deleted_page(&forgotten)
+                    .starts_with(&expect.replace("ID", &Id::ZERO.to_string())),
+                "{forgotten:?}"
+            );
             let is_fetched = describe_unresolvable_names(&forgotten)
                 .is_some_and(|said| said.contains("fetched again"));
             assert_eq!(is_fetched, name.is_some());
         };
-        check(Some("ct."), false, "ct. (5f0c) is deleted");
-        check(None, false, "a damaged page (5f0c) is deleted");
-        check(Some("ct."), true, "the incomplete copy of ct. (5f0c) is deleted");
-        check(None, true, "the incomplete copy of the page 5f0c is deleted");
+        check(Some("ct."), false, "ct. (ID) is deleted");
+        check(None, false, "a damaged page (ID) is deleted");
+        check(Some("ct."), true, "the incomplete copy of ct. (ID) is deleted");
+        check(None, true, "the incomplete copy of the page ID is deleted");
     }
 }

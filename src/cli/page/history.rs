@@ -108,7 +108,7 @@ impl HistoryCommand {
 }
 
 /// The keys that these events and their cards name.
-fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet<String> {
+fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet<PublicKey> {
     let mut keys: BTreeSet<&PublicKey> =
         events.iter().flat_map(|event| &event.author).collect_tree();
     for seal in events.iter().flat_map(|event| &event.seal) {
@@ -119,7 +119,7 @@ fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet
     }
 
     let on_cards = cards.cards.iter().flat_map(|(_, review)| review.mentioned_keys());
-    keys.into_iter().copied().chain(on_cards).map(|key| key.to_string()).collect_tree()
+    keys.into_iter().copied().chain(on_cards).collect_tree()
 }
 
 /// Renders the parts of a history as cards, or with `--details` as rows of one table.

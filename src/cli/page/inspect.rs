@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     api::{
-        report::{PageReport, Participant, Verified},
+        report::{Member, PageReport, Verified},
         request::PageSelector,
     },
     cli::{
@@ -25,13 +25,14 @@ use crate::{
         attendance::MemberListLength,
         pages::{anchor::check_name, known_seal, lookup},
         signing::KeyNames,
-        text::abbreviate_id,
     },
     clock,
     governance::known_seal::KnownSeal,
+    id::Id,
+    key::PublicKey,
     page::name::Name,
     text::{display_domain, pages as remarks, trust::format_height_ranges},
-    time::{date, since},
+    time::since,
     util::plural::{format_count, format_padded_percent, format_percent},
 };
 
@@ -152,14 +153,14 @@ pub(crate) struct TrustPageCommand {
 
 /// The JSON output of `page join`.
 ///
-/// `state` is `held`, or that of [`Joining`](crate::api::report::peers::Joining).
+/// `state` is `held`, `fetched`, `fetching` or `wanted`.
 #[derive(serde::Serialize)]
 struct PageJoinJson {
-    name: String,
-    page_id: String,
-    state: String,
+    name: Name,
+    page_id: Id,
+    state: &'static str,
     /// The page that the name came from before.
-    replaced: Option<String>,
+    replaced: Option<Id>,
 }
 
 /// The JSON output of `page show`.
@@ -185,8 +186,8 @@ impl ListPagesCommand {
             return super::tree::list(context);
         }
         let mut pages: Vec<PageListRow> =
-            lookup::list_page_rows(context)?.into_iter().map(PageListRow::for_full_copy).collect();
-        let name = |row: &PageListRow| Name::parse(&row.page.name).unwrap_or_else(|_| Name::root());
+            lookup::list_all_pages(context)?.into_iter().map(PageListRow::for_full_copy).collect();
+        let name = |row: &PageListRow| row.page.known_name().cloned().unwrap_or_else(Name::root);
         for copy in context.light_copy_reports(None)?.into_iter().map(PageListRow::for_light_copy) {
             let is_after =
                 |row: &PageListRow| name(row).labels().rev().gt(name(&copy).labels().rev());
@@ -208,12 +209,13 @@ impl ListPagesCommand {
             let page = &row.page;
             // A light copy knows none of these numbers.
             let is_known = page.damaged.is_none() && row.light.is_none();
-            let proposals = context.count_proposals(Some(&page.page_id), page.open_operations);
+            let proposals =
+                context.count_proposals(Some(&page.page_id.to_string()), page.open_operations);
             let figure = |n: String| number_cell(if is_known { n } else { String::new() });
             table.add_row([
-                text_cell(if details { page.name.clone() } else { display_domain(&page.name) })
+                text_cell(if details { page.title() } else { display_domain(&page.name) })
                     .with_color(TextColor::Bold),
-                text_cell(abbreviate_id(&page.page_id)),
+                text_cell(page.page_id.short()),
                 figure(page.entries.to_string()),
                 figure(page.soft_entries.to_string()),
                 figure(proposals.to_string()),
@@ -222,7 +224,7 @@ impl ListPagesCommand {
             ]);
         }
         // Only the id tells two pages of one name apart.
-        let names: HashSet<&String> = pages.iter().map(|row| &row.page.name).collect();
+        let names: HashSet<&Name> = pages.iter().map(|row| &row.page.name).collect();
         if !details && !self.all && names.len() == pages.len() {
             table.remove_column("PAGE");
         }
@@ -253,31 +255,32 @@ impl ShowPageCommand {
         let mut table = TextTable::new(["", ""]);
         let mut row =
             |what: &str, value: String| table.add_row([label_cell(what), text_cell(value)]);
-        row("name", page.name.clone());
-        row("page id", page.page_id.clone());
+        row("name", page.name.to_string());
+        row("page id", page.page_id.to_string());
         if let Some(known) = known_seal {
             row("known seal", known);
         }
-        row("created", date(report.created));
-        row("newest seal", format!("height {}, {}", page.height, date(report.sealed)));
-        row("seal id", report.seal.clone());
-        let fresh = if report.fresh { "fresh" } else { "stale" };
-        row(fresh, report.freshness.clone());
+        row("created", report.created.to_string());
+        row("newest seal", format!("height {}, {}", page.height, report.sealed));
+        row("seal id", report.seal.to_string());
+        let fresh = if report.is_fresh { "fresh" } else { "stale" };
+        row(fresh, report.freshness.to_string());
         if report.strength_bp > 0 {
             let strength = format_padded_percent(report.strength_bp);
             let coherence = format_padded_percent(report.coherence_bp);
             row("support", format!("{strength} strength, {coherence} coherence"));
         }
-        row("state root", report.state_root.clone());
+        row("state root", report.state_root.to_string());
         row("entries", format!("{} final, {} not final yet", page.entries, page.soft_entries));
-        let proposals = context.count_proposals(Some(&page.page_id), page.open_operations);
+        let proposals =
+            context.count_proposals(Some(&page.page_id.to_string()), page.open_operations);
         row("proposals", proposals.to_string());
         row(
             "participants",
             format!("{}, with a total power of {}", page.participants, report.total_power),
         );
-        if report.own_seats > 0 {
-            let own = report.own_seats;
+        if report.own_power > 0 {
+            let own = report.own_power;
             let quorum = report.quorum;
             row("this node", format!("signs seals with a power of {own}; a seal needs {quorum}"));
         }
@@ -285,7 +288,7 @@ impl ShowPageCommand {
         if !page.demonstration {
             row(
                 "updates",
-                follow::describe_follow_settings(&report.following, report.own_seats > 0),
+                follow::describe_follow_settings(&report.following, report.own_power > 0),
             );
         }
         if let Some(kept) = page.kept {
@@ -295,11 +298,11 @@ impl ShowPageCommand {
             row("peers", remarks::beside(page, beside));
         }
         for decided in &report.decided {
-            let seal = abbreviate_id(&decided.seal);
+            let seal = decided.seal.short();
             row("your decision", format!("the seal {seal} at height {}", decided.height));
         }
-        for (name, value) in &report.parameters {
-            row(name, format_parameter_value(name, *value));
+        for (name, value) in report.parameters.rows() {
+            row(name, format_parameter_value(name, value));
         }
         let remarks = remarks::format_page_remarks(page);
         if !remarks.is_empty() {
@@ -331,7 +334,7 @@ impl ParticipantsCommand {
         for participant in &report.roster {
             let share = participant.share_bp;
             table.add_row([
-                key_cell(&participant.key, &KeyNames::abbreviate_key(&participant.key)),
+                key_cell(&participant.key.to_string(), &participant.key.stub()),
                 number_cell(participant.power),
                 number_cell(format_padded_percent(share)),
                 text_cell(known.name(&participant.key).unwrap_or_default()),
@@ -351,36 +354,36 @@ impl ParticipantsCommand {
 }
 
 /// The node that signs for a participant, whether it is missing, and the node that takes over from it.
-fn describe_sealing_nodes(participant: &Participant, known: &KeyNames) -> String {
-    let Participant { node, voting_node, there, last_met, .. } = participant;
-    let missing = match (there, last_met) {
-        (Some(false), Some(met)) => format!(" (last seen {})", since(*met, clock::now())),
+fn describe_sealing_nodes(participant: &Member, known: &KeyNames) -> String {
+    let Member { node, sealing_node, is_node_present, last_met, .. } = participant;
+    let missing = match (is_node_present, last_met) {
+        (Some(false), Some(met)) => format!(" (last seen {})", since(met.0, clock::now())),
         (Some(false), None) => " (not seen)".to_owned(),
         _ => String::new(),
     };
-    let now = voting_node.as_ref().map(|now| known.name_or_abbreviation(now) + &missing);
-    let next = node.as_ref().filter(|next| voting_node.as_ref() != Some(next));
-    let next = next.map(|next| format!("next {}", known.name_or_abbreviation(next)));
+    let now = sealing_node.as_ref().map(|now| known.display_name(now) + &missing);
+    let next = node.as_ref().filter(|next| sealing_node.as_ref() != Some(next));
+    let next = next.map(|next| format!("next {}", known.display_name(next)));
     now.into_iter().chain(next).collect::<Vec<_>>().join(", ")
 }
 
 /// The line about a participant who signed two contradictory statements (G11); empty for others.
-fn describe_contradiction(participant: &Participant, known: &KeyNames) -> String {
+fn describe_contradiction(participant: &Member, known: &KeyNames) -> String {
     let Some([one, other]) = &participant.contradiction else { return String::new() };
-    let who = known.name_or_abbreviation(&participant.key);
-    let one = abbreviate_id(one);
-    let other = abbreviate_id(other);
+    let who = known.display_name(&participant.key);
+    let one = one.short();
+    let other = other.short();
     format!("- {who} signed two statements that contradict each other: {one} and {other}\n")
 }
 
 /// The delegates of a participant who is away, with their shares.
-fn describe_delegates(participant: &Participant, known: &KeyNames) -> String {
-    let share = |(key, bp): &(String, u16)| {
-        format!("{} {}", known.name_or_abbreviation(key), format_percent(*bp))
+fn describe_delegates(participant: &Member, known: &KeyNames) -> String {
+    let share = |(key, bp): &(Option<PublicKey>, u16)| {
+        format!("{} {}", key.map_or_default(|key| known.display_name(&key)), format_percent(*bp))
     };
-    let mut text = participant.away.iter().map(share).collect::<Vec<_>>().join(", ");
-    if let Some(until) = participant.until {
-        text += &format!(" until {}", date(until));
+    let mut text = participant.delegates.iter().map(share).collect::<Vec<_>>().join(", ");
+    if let Some(until) = participant.away_until {
+        text += &format!(" until {until}");
     }
     text
 }
@@ -388,7 +391,7 @@ fn describe_delegates(participant: &Participant, known: &KeyNames) -> String {
 impl VerifyPageCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let verified = context.verify_with_report(&self.page, self.full)?;
-        let forked = verified.forked.clone().map(ClientError::refused);
+        let forked = verified.forked.as_ref().map(ClientError::refused);
         let skipped = context.skipped_heights(&verified);
         if context.json {
             let skipped = skipped.into_iter().map(RangeInclusive::into_inner).collect();
@@ -431,7 +434,7 @@ impl VerifyPageCommand {
             ))?;
         }
         if !skipped.is_empty() {
-            let page = abbreviate_id(&verified.page_id);
+            let page = verified.page_id.short();
             output::print(&format!(
                 "not checked: the proposals and votes at {}\n",
                 format_height_ranges(&skipped)
@@ -443,7 +446,7 @@ impl VerifyPageCommand {
         if let Some(cut) = verified.cut {
             output::print(&format!(
                 "problem at the end of the page's log file: {}\n",
-                sanitize(&cut)
+                sanitize(&cut.to_string())
             ))?;
         }
         forked.map_or(Ok(()), Err)
@@ -455,7 +458,7 @@ impl TrustPageCommand {
         context.allow_creating_data_dir();
         let TrustPageCommand { name, page, known, replace, light } = self;
         check_name(&name)?;
-        let page = lookup::find_by_id_prefix(context, &page)?.id;
+        let page = lookup::find_by_id_prefix(context, &page)?;
         context.confirm_joined_name(&name, page, replace)?;
         if let Some(known) = known {
             known_seal::require_known_seal(context, page, known, replace)?;
@@ -464,18 +467,20 @@ impl TrustPageCommand {
             true => context.trust_light_copy(&name, page, replace)?,
             false => context.trust_page(&name, page, replace)?,
         };
+        let state = trusted.state().word();
         if context.json {
-            let name = name.to_string();
-            let page_id = page.to_string();
-            let replaced = trusted.replaced.map(|before| before.to_string());
-            let state = trusted.joining.map_or_else(|| "held".to_owned(), |joining| joining.state);
-            return output::print_json(&PageJoinJson { name, page_id, state, replaced });
+            return output::print_json(&PageJoinJson {
+                name,
+                page_id: page,
+                state,
+                replaced: trusted.replaced,
+            });
         }
         // The user has chosen the page by its id, and compares it.
         context.details = true;
         anchor::print_trusted_page(context, &trusted)?;
         if let Some(joining) = trusted.joining {
-            output::print(&format!("{}: {}\n", joining.state, sanitize(&joining.words)))?;
+            output::print(&format!("{state}: {}\n", sanitize(&joining.to_string())))?;
         }
         Ok(())
     }

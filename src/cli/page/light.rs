@@ -6,7 +6,7 @@ use super::follow;
 use crate::{
     api::{
         light::{LightCopyDetails, LightCopyReport},
-        page::{PageDamage, PageRow},
+        page::PageDamage,
         report::PageSummary,
     },
     cli::{
@@ -16,7 +16,6 @@ use crate::{
     },
     client::Result,
     text::{pages as remarks, shell_word::shell_quote},
-    time::date,
     util::plural::{format_count, format_progress_percent},
 };
 
@@ -27,21 +26,19 @@ pub(crate) struct PageListRow {
     pub page: PageSummary,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub light: Option<LightCopyDetails>,
-    #[serde(skip)]
-    is_too_large: bool,
 }
 
 impl PageListRow {
     pub(crate) fn for_light_copy(report: LightCopyReport) -> PageListRow {
-        PageListRow { page: report.summary, light: Some(report.light), is_too_large: false }
+        PageListRow { page: report.summary, light: Some(report.light) }
     }
 
-    pub(crate) fn for_full_copy(row: PageRow) -> PageListRow {
-        PageListRow { is_too_large: row.is_too_large(), page: row.summary, light: None }
+    pub(crate) fn for_full_copy(page: PageSummary) -> PageListRow {
+        PageListRow { page, light: None }
     }
 
     pub(crate) fn remarks(&self) -> String {
-        if self.is_too_large {
+        if self.page.is_too_large() {
             return PageDamage::TooLarge.to_string();
         }
         let light = self.light.as_ref().map(|light| match light.whole_thousandths {
@@ -80,18 +77,18 @@ pub(crate) fn show(context: &CommandContext, report: &LightCopyReport) -> Result
     let LightCopyReport { summary: page, light, following } = report;
     let mut table = TextTable::new(["", ""]);
     let mut row = |what: &str, value: String| table.add_row([label_cell(what), text_cell(value)]);
-    row("name", page.name.clone());
-    row("page id", page.page_id.clone());
+    row("name", page.name.to_string());
+    row("page id", page.page_id.to_string());
     let why = if light.chosen { "as you chose" } else { "because the page is large" };
     row("copy", format!("light, {why}: peers send the parts that queries need"));
-    row("newest seal", format!("height {}, {}", page.height, date(light.sealed)));
-    row("seal id", light.seal.clone());
+    row("newest seal", format!("height {}, {}", page.height, light.sealed));
+    row("seal id", light.seal.to_string());
     match &light.stale {
-        Some(why) => row("stale", why.clone()),
+        Some(why) => row("stale", why.to_string()),
         None if page.height == 0 => row("fresh", "no peer has sent a seal of the page".to_owned()),
         None => row("fresh", "its signers confirmed the seal within 24 hours".to_owned()),
     }
-    row("state root", light.state_root.clone());
+    row("state root", light.state_root.to_string());
     row(
         "stored",
         format!("{}, {} KiB", describe_stored_part(page, light), light.bytes.div_ceil(1024)),

@@ -56,7 +56,7 @@ pub(super) fn report_import(
         let mut next = Vec::new();
         for stop in &report.route.stops {
             let participant = stop.member.to_string();
-            let name = known.people().known(&participant).map(str::to_owned);
+            let name = known.name(&stop.member).map(str::to_owned);
             next.push(NextRecipientJson { participant, name, purpose: errand_label(stop.errand) });
         }
 

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    api::{admissions::OpenAdmissions, error::action::ActionError, petition::PetitionOrigin},
+    api::{
+        admissions::OpenAdmissions, error::action::ActionError, petition::PetitionOrigin,
+        report::PageReport,
+    },
     client::{
         Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
         keys::{
@@ -11,7 +14,6 @@ use crate::{
             people::AddressBook,
             ring::{Keyring, StoredKey},
         },
-        pages::info::PageInfo,
         participant,
         propose::members::MemberChange,
         signing,
@@ -251,7 +253,13 @@ impl Client {
         let info = self.page_info(page)?;
         let is_founder = info.find_founder().is_some_and(|(founder, _)| founder == key.public());
         let new = applicants.iter().filter(|applicant| applicant.lost_key.is_none()).count();
-        check_admission_allowed(info.summary.name.clone(), before, is_founder, new, options.done)?;
+        check_admission_allowed(
+            info.summary.name.to_string(),
+            before,
+            is_founder,
+            new,
+            options.done,
+        )?;
         if options.done
             && applicants.is_empty()
             && before
@@ -259,9 +267,11 @@ impl Client {
                     places: info.find_founder().map_or(0, |(_, friends)| friends),
                 })
         {
-            return Err(ActionError::NoFriendAdmitted { page: info.summary.name }.into());
+            return Err(
+                ActionError::NoFriendAdmitted { page: info.summary.name.to_string() }.into()
+            );
         }
-        let id = &info.summary.page_id;
+        let id = &info.summary.page_id.to_string();
         let mut together = BatchedAdmissions::default();
         if before == FoundingState::Ended && new > 1 {
             together = self.admit_as_batch(id, applicants, &key)?;
@@ -294,7 +304,7 @@ impl Client {
             }
             state => state,
         };
-        Ok(Admitted { page: info.name, proposals, batch: together.batch, founding })
+        Ok(Admitted { page: info.summary.name, proposals, batch: together.batch, founding })
     }
 
     /// Approves the open additions of the applicants with one ballot, and proposes the other additions as one batch.
@@ -355,13 +365,13 @@ impl Client {
     pub(crate) fn check_may_admit(&mut self, page: &str, key: &PublicKey) -> Result<()> {
         let info = self.page_info(page)?;
         if info.find_founder().is_some_and(|(founder, _)| founder != *key) {
-            return Err(ActionError::NotFounder { page: info.summary.name }.into());
+            return Err(ActionError::NotFounder { page: info.summary.name.to_string() }.into());
         }
         Ok(())
     }
 
     /// Lets the name of each newcomer stand for her key in later commands, unless the name or the key is already in use.
-    fn remember_names(&self, applicants: &[Applicant], page: &PageInfo) {
+    fn remember_names(&self, applicants: &[Applicant], page: &PageReport) {
         let own = Keyring::open(self).and_then(|ring| ring.names()).unwrap_or_default();
         let taken = own.iter().chain(page.roster.iter().filter_map(|seat| seat.name.as_ref()));
         let taken: BTreeSet<String> = taken.map(|name| name.to_lowercase()).collect_tree();
@@ -446,7 +456,7 @@ impl Client {
     }
 }
 
-fn founding_state(page: &PageInfo, admissions: &OpenAdmissions) -> FoundingState {
+fn founding_state(page: &PageReport, admissions: &OpenAdmissions) -> FoundingState {
     let Some((_, friends)) = page.find_founder() else { return FoundingState::Ended };
     if admissions.handover.is_some() {
         return FoundingState::Closing;

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use crate::{
-    api::{admissions::OpenAdmissions, error::action::ActionError},
+    api::{admissions::OpenAdmissions, error::action::ActionError, report::PageReport},
     client::{
         Client, ClientError, ErrorKind, JoinRequest, PetitionState, PresenceUpdate, ProposalState,
-        Result, keys::copies, pages::info::PageInfo, participant, signing,
+        Result, keys::copies, participant, signing,
     },
     clock,
     governance::{ballot::Choice, presence::is_name},
@@ -127,13 +127,13 @@ impl Client {
     /// change needs a second vote, and can only raise the friend's share.
     pub(crate) fn approve_founder_handover(
         &mut self,
-        page: &PageInfo,
+        page: &PageReport,
         key: &SecretKey,
     ) -> Result<()> {
         if page.find_founder().is_none_or(|(founder, _)| founder == key.public()) {
             return Ok(());
         }
-        let id = &page.summary.page_id;
+        let id = &page.summary.page_id.to_string();
         let OpenAdmissions { handover, handover_voters, .. } = self.open_admissions(id)?;
         // An earlier vote stays, even a rejection.
         if let Some(handover) = handover.filter(|_| !handover_voters.contains(&key.public().raw()))
@@ -141,7 +141,7 @@ impl Client {
             self.vote_with_key(id, &[handover.to_string()], Choice::Approve, "", key)?;
             self.show_note(format!(
                 "you approved the end of the founding of {}: every member gets one vote",
-                display_domain(&page.name)
+                display_domain(&page.summary.name)
             ));
         }
         if page.roster.iter().any(|seat| seat.node.is_none()) {

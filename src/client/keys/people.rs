@@ -43,7 +43,7 @@ impl AddressBook {
     pub(crate) fn display_names(
         self,
         client: &Client,
-        chosen: &[(String, String)],
+        chosen: &[(PublicKey, String)],
     ) -> Vec<(PublicKey, String)> {
         let mut rows = self.rows;
         if rows.is_empty() {
@@ -51,13 +51,13 @@ impl AddressBook {
         }
 
         let admitted = copies::read_recovery_state(client).admitted;
-        let mut chosen_names: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let mut chosen_names: BTreeMap<&PublicKey, Vec<&str>> = BTreeMap::new();
         for (key, name) in chosen {
             chosen_names.entry(key).or_default().push(name);
         }
 
         rows.retain(|row| {
-            let names = chosen_names.get(row.0.to_string().as_str());
+            let names = chosen_names.get(&row.0);
             names.is_none_or(|names| names.contains(&row.1.as_str())) || !admitted.contains(row)
         });
         rows

@@ -3,8 +3,8 @@
 use std::{fs::File, path::Path};
 
 use crate::{
-    api::report::{Kept, PageSummary},
-    client::{Client, ClientError, Result, pages::info::Member},
+    api::report::{Kept, Member, PageSummary},
+    client::{Client, ClientError, Result},
     control::calls,
     demo,
     key::PublicKey,
@@ -44,8 +44,8 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
     let Some(node) = pages.first().and_then(|_| client.node_key()) else { return false };
     let kept = pages.into_iter().filter(|page| page.kept.is_none_or(Kept::is_users_choice));
     kept.take(PAGES_MAX).any(|page| {
-        let Ok(info) = client.page_info(&page.page_id) else { return false };
-        let Ok(seats) = client.seat_overview(&page.page_id) else { return false };
+        let Ok(info) = client.page_info(&page.page_id.to_string()) else { return false };
+        let Ok(seats) = client.seat_overview(&page.page_id.to_string()) else { return false };
         let mut hosted =
             info.roster.iter().filter(|participant| is_hosted_without_key(participant, node, own));
         hosted.any(|participant| !seats.is_lender(&participant.key, participant.node))

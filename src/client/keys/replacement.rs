@@ -22,10 +22,7 @@ use crate::{
         report::Kept,
         review::ReviewPayload,
     },
-    client::{
-        Change, Choice, Client, ClientError, HostOptions, Result, pages::lookup,
-        report_fields as field, signing,
-    },
+    client::{Change, Choice, Client, ClientError, HostOptions, Result, pages::lookup, signing},
     control::calls,
     governance::{
         operation::{self, RosterChange},
@@ -155,7 +152,7 @@ impl Client {
         let sealing = seat.and_then(|seat| seat.sealing_node);
         let is_elsewhere = sealing.is_some() && sealing != self.node_key();
         Ok(KeyProposal {
-            page: info.name.clone(),
+            page: info.summary.name.clone(),
             id: proposal,
             needs_other_machine: is_elsewhere && is_indispensable(&info, &old_key),
         })
@@ -232,17 +229,14 @@ impl Client {
 
     /// Moves a name that the user gave to a friend's key to the key that has replaced it. Otherwise the friend would have a
     /// namesake for ever. `chosen` are the keys of all members, with the names that they give themselves.
-    pub(crate) fn move_names_to_new_keys(&mut self, chosen: &[(String, String)]) {
+    pub(crate) fn move_names_to_new_keys(&mut self, chosen: &[(PublicKey, String)]) {
         let Ok(mut people) = AddressBook::open(self) else { return };
         for (old, name) in people.rows.clone() {
             let mut namesakes = chosen.iter().filter(|(_, own)| is_namesake(own, &name));
-            let old_text = old.to_string();
-            if chosen.iter().all(|(key, _)| *key != old_text)
-                && let Some(new) = namesakes.find_map(|(key, _)| {
-                    PublicKey::parse(key)
-                        .ok()
-                        .filter(|new| self.has_replaced_key(&old, new).unwrap_or(false))
-                })
+
+            if chosen.iter().all(|(key, _)| *key != old)
+                && let Some(&(new, _)) =
+                    namesakes.find(|(new, _)| self.has_replaced_key(&old, new).unwrap_or(false))
                 && let Err(error) = people.forget(&name).and_then(|_| people.set_name(new, &name))
             {
                 tracing::debug!("the name of {new} is not stored: {error}");
@@ -283,10 +277,16 @@ impl Client {
         for page in lookup::list_current_pages(self)? {
             if !page.demonstration
                 && page.kept.is_some_and(Kept::is_users_choice)
-                && signing::fetch_draft_unchecked(self, &page.page_id, key, Vec::new(), 0)?
-                    .takes_part
+                && signing::fetch_draft_unchecked(
+                    self,
+                    &page.page_id.to_string(),
+                    key,
+                    Vec::new(),
+                    0,
+                )?
+                .takes_part
             {
-                clubs.push(field::parse_id(&page.page_id)?);
+                clubs.push(page.page_id);
             }
         }
         Ok(clubs)

@@ -220,7 +220,8 @@ impl Client {
     fn own_node_key(&mut self, author: &PublicKey) -> Option<PublicKey> {
         let pages = lookup::list_all_pages(self).ok()?;
         let mut drafts = pages.iter().filter_map(|page| {
-            signing::fetch_draft_unchecked(self, &page.page_id, author, Vec::new(), 0).ok()
+            signing::fetch_draft_unchecked(self, &page.page_id.to_string(), author, Vec::new(), 0)
+                .ok()
         });
         PublicKey::admit(drafts.next()?.node?).ok()
     }

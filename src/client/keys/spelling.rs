@@ -38,10 +38,10 @@ pub(crate) fn is_named_after(key_name: &str, person: &str) -> bool {
 /// key that the user has named otherwise keeps that name. No two keys get the same name.
 pub(crate) fn own_key_display_names(
     keys: &[StoredKey],
-    chosen: &[(String, String)],
+    chosen: &[(PublicKey, String)],
 ) -> Vec<(PublicKey, String)> {
     let chosen_by = |key: &StoredKey| -> Vec<&String> {
-        let key = key.file.public().to_string();
+        let key = key.file.public();
         chosen.iter().filter(|(other, _)| *other == key).map(|(_, name)| name).collect()
     };
     let is_one_person = keys.iter().filter(|key| !chosen_by(key).is_empty()).count() == 1;
@@ -66,10 +66,9 @@ pub(crate) fn own_key_display_names(
 pub(crate) fn find_chosen_spelling(
     key: &PublicKey,
     key_name: &str,
-    chosen: &[(String, String)],
+    chosen: &[(PublicKey, String)],
 ) -> Option<String> {
-    let key = key.to_string();
-    let mut names = chosen.iter().filter(|(other, _)| *other == key).map(|(_, name)| name);
+    let mut names = chosen.iter().filter(|(other, _)| other == key).map(|(_, name)| name);
     names.find(|name| *name != key_name && is_named_after(key_name, name)).cloned()
 }
 

@@ -1,9 +1,12 @@
 //! What a page's report says about whether a key can act on this machine.
 
-use crate::{api::report::peers::Alongside, client::pages::info::PageInfo, key::PublicKey};
+use crate::{
+    api::report::{PageReport, peers::Alongside},
+    key::PublicKey,
+};
 
 /// Whether the other members together have too little power to change the members or to seal, as in a club of two or three (G12).
-pub(crate) fn is_indispensable(page: &PageInfo, member: &PublicKey) -> bool {
+pub(crate) fn is_indispensable(page: &PageReport, member: &PublicKey) -> bool {
     let seat = page.find_member(member);
     seat.is_some_and(|seat| page.total_power - u64::from(seat.power) < page.quorum)
 }

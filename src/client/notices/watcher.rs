@@ -278,7 +278,7 @@ fn create_channel_senders(
     mut channels: Vec<NoticeChannel>,
 ) -> Result<Vec<ChannelSender>> {
     let club = settings.club.as_deref().map(|club| client.page_summary(club)).transpose()?;
-    let club_id = club.map(|club| club.page_id);
+    let club_id = club.map(|club| club.page_id.to_string());
 
     channels.extend(settings.ntfy_channel()?);
     channels.extend(settings.command.clone().map(NoticeChannel::Command));

@@ -8,9 +8,9 @@
 mod question;
 
 use crate::{
-    api::report::{
-        peers::{JoinState, Joining},
-        replacement::{NameSource, ReplacementComparison},
+    api::{
+        page::{FetchState, JoinProgress},
+        report::replacement::{NameSource, ReplacementComparison},
     },
     client::{Client, ClientError, Result, Risk, dht_entry, participant, signing::KeyNames},
     clock,
@@ -41,32 +41,13 @@ pub struct TrustedPage {
     /// Whether the replaced page is above the name.
     pub(crate) replaced_is_above: bool,
     /// `None` if the page was here before.
-    pub(crate) joining: Option<Joining>,
-}
-
-/// Whether a trusted page has arrived on this machine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum FetchState {
-    /// The page was here before.
-    Stored,
-    /// The page has been downloaded.
-    Fetched,
-    /// The download is in progress.
-    Fetching,
-    /// No reachable peer has the page. The daemon continues the search.
-    Wanted,
+    pub(crate) joining: Option<JoinProgress>,
 }
 
 impl TrustedPage {
     /// The state of the download when the action ended.
     pub fn state(&self) -> FetchState {
-        match self.joining.as_ref().map(Joining::state) {
-            None => FetchState::Stored,
-            Some(JoinState::Fetched) => FetchState::Fetched,
-            Some(JoinState::Fetching) => FetchState::Fetching,
-            Some(JoinState::Wanted) => FetchState::Wanted,
-        }
+        self.joining.as_ref().map_or(FetchState::Stored, JoinProgress::state)
     }
 
     /// Whether the page is on this machine.
@@ -177,7 +158,7 @@ impl NewAnchor<'_> {
             let call = calls::ComparePage { name: self.name.clone(), page: self.page };
             let comparison = client.call(call)?;
             let fetch = comparison.as_ref().and_then(|comparison| comparison.fetch.clone());
-            let progress = fetch.filter(|fetch| fetch.state() == JoinState::Fetching);
+            let progress = fetch.filter(|fetch| fetch.state() == FetchState::Fetching);
             if progress.is_none() || progress == last_progress {
                 return Ok(comparison);
             }
@@ -195,7 +176,8 @@ impl NewAnchor<'_> {
         comparison: &ReplacementComparison,
     ) -> Result<()> {
         let facts = self.describe_comparison(client, comparison);
-        let missing = comparison.fetch.as_ref().filter(|fetch| fetch.state() != JoinState::Fetched);
+        let missing =
+            comparison.fetch.as_ref().filter(|fetch| fetch.state() != FetchState::Fetched);
         if self.replaces {
             client.show_note(facts);
             if missing.is_some() {
@@ -212,7 +194,7 @@ impl NewAnchor<'_> {
                     "{facts}\n\
                      State of the download: {}\n\
                      The search continues for {} minutes: run this command again",
-                    fetch.words,
+                    fetch,
                     CANDIDATE_PAGE_RETENTION.as_secs() / 60
                 ),
                 "Trust the page without a comparison?",
@@ -276,7 +258,7 @@ impl NewAnchor<'_> {
         Ok(())
     }
 
-    fn send_trust_request(&self, client: &mut Client) -> Result<Option<Joining>> {
+    fn send_trust_request(&self, client: &mut Client) -> Result<Option<JoinProgress>> {
         client.call(calls::TrustPage { name: self.name.clone(), page: self.page })
     }
 }

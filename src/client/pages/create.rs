@@ -118,7 +118,7 @@ impl Client {
             self.warn_with_remedy(warning.clone());
         }
 
-        let page = Page::from_summary(page)?;
+        let page = Page::from_summary(page);
         if name.is_root() {
             let public = self
                 .call(calls::tree::ListUnservedRootNames { root: page.id, agrees: None })?
@@ -137,9 +137,8 @@ impl Client {
 
 /// Warns of other pages with this name, since only one of them can be linked.
 fn warn_of_same_name_pages(client: &mut Client, name: &Name) -> Result<()> {
-    let name = name.to_string();
     let pages = lookup::list_all_pages(client)?;
-    for other in pages.iter().filter(|page| page.name == name && !page.demonstration) {
+    for other in pages.iter().filter(|page| page.name == *name && !page.demonstration) {
         let used = if other.linked { ", which is in use" } else { "" };
         client.warn_with_remedy(advice!(
             "the name {name} already has a page{used}: {}", other.page_id;

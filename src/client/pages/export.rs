@@ -5,9 +5,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use crate::{
-    api::{
-        error::note::ActionNote, page::PageEntriesChunk, report::AnswerRow, request::PageSelector,
-    },
+    api::{error::note::ActionNote, page::PageEntriesChunk, request::PageSelector},
     client::{Client, ClientError, Page, Result},
     control::calls,
     governance::{covered::is_covered, seal::SealRecord},
@@ -155,7 +153,7 @@ pub(crate) fn fetch_records_after(
     page: &Page,
     after: Option<&str>,
     most: usize,
-) -> Result<(Vec<AnswerRow>, Option<String>)> {
+) -> Result<(Vec<ExportedRecord>, Option<String>)> {
     let after = after.map(|name| Owner::parse(name, &page.name)).transpose();
     let source = ExportSource { page: page.id.to_string(), height: None };
     let (mut part, more) = source.fetch_chunk(client, after.map_err(ClientError::invalid)?)?;
@@ -276,14 +274,24 @@ fn encode_json(value: &impl Serialize) -> Result<Vec<u8>> {
         .map_err(|error| ClientError::refused(format!("cannot write the page as JSON: {error}")))
 }
 
-fn to_record_rows(part: &PageEntriesChunk) -> Result<Vec<AnswerRow>> {
+/// A record as JSON has it.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct ExportedRecord {
+    pub name: String,
+    #[serde(rename = "type")]
+    pub rtype: String,
+    pub ttl: u32,
+    pub data: String,
+}
+
+fn to_record_rows(part: &PageEntriesChunk) -> Result<Vec<ExportedRecord>> {
     let mut rows = Vec::new();
     for (owner, sets) in &part.entries {
         let name = owner.at(&part.name).map_err(ClientError::refused)?.to_string();
         for set in sets {
             for data in &set.rdata {
                 let text = format_rdata(set.rtype, &data.0);
-                rows.push(AnswerRow {
+                rows.push(ExportedRecord {
                     name: name.clone(),
                     rtype: set.rtype.to_string(),
                     ttl: set.ttl,
@@ -345,7 +353,7 @@ fn is_short_form(kind: u8, bytes: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::{entry::Rdata, record::RecordType};
+    use crate::page::entry::Rdata;
 
     #[test]
     fn json_has_a_row_for_each_record() {

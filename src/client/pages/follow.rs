@@ -1,8 +1,8 @@
 //! Sets how often and how much of a page is synchronized (N8).
 
 use crate::{
-    api::{report::Following, request::WishChange},
-    client::{Client, Result, report_fields as field},
+    api::{page::PageCopyState, report::Following, request::WishChange},
+    client::{Client, Result},
     control::calls,
     id::Id,
     sync::Pace,
@@ -57,20 +57,20 @@ impl Client {
     pub fn follow_page(&mut self, page: &str, options: &FollowOptions) -> Result<FollowSettings> {
         let (report, _) = self.follow_with_report(page, options)?;
         Ok(FollowSettings {
-            page: field::parse_id(&report.page_id)?,
-            pace: report.pace(),
+            page: report.page_id,
+            pace: report.pace,
             max_size: report.bytes_max,
             max_rate: report.bytes_per_second_max,
             is_announced: report.announced,
         })
     }
 
-    /// Also returns which copy the node has after [`FollowOptions::light`], as the node describes it.
+    /// Also returns which copy the node has after [`FollowOptions::light`].
     pub(crate) fn follow_with_report(
         &mut self,
         page: &str,
         options: &FollowOptions,
-    ) -> Result<(Following, Option<String>)> {
+    ) -> Result<(Following, Option<PageCopyState>)> {
         let FollowOptions { pace, max_size, max_rate, announce, light } = *options;
         // A refused light copy must change no setting. The whole page is fetched last, with the new settings.
         let mut copy =

@@ -2,7 +2,7 @@
 
 use crate::{
     api::report::{Forgotten, PageSummary},
-    client::{Client, ClientError, Result, Risk, pages::lookup, report_fields as field},
+    client::{Client, ClientError, Result, Risk, pages::lookup},
     control::calls,
     id::Id,
     node::log::replay::Cause,
@@ -47,11 +47,10 @@ impl Client {
     /// [`ClientError::OnlyCopy`] if data may exist nowhere else, and neither `force` nor the user allows the deletion.
     pub fn forget_page(&mut self, page: &str, options: &ForgetOptions) -> Result<ForgottenPage> {
         let report = self.forget_with_report(page, options)?;
-        let name = |name: &Option<String>| name.as_deref().and_then(|name| Name::parse(name).ok());
         Ok(ForgottenPage {
-            page: field::parse_id(&report.page_id)?,
-            name: name(&report.name),
-            trusted_for: name(&report.trusted),
+            page: report.page_id,
+            name: report.name,
+            trusted_for: report.trusted,
             is_linked: report.linked,
         })
     }
@@ -83,15 +82,13 @@ fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String,
     let report = match client.page_summary(page) {
         Ok(report) => report,
         Err(ClientError::Failed(_)) => {
-            let rows = lookup::list_page_rows(client)?;
-            return Ok(rows.iter().find_map(|row| {
-                describe_damaged_page_loss(&row.summary, row.is_too_large(), page)
-            }));
+            let rows = lookup::list_all_pages(client)?;
+            return Ok(rows.iter().find_map(|row| describe_damaged_page_loss(row, page)));
         }
         Err(error) => return Err(error),
     };
     if report.damaged.is_some() {
-        return Ok(describe_damaged_page_loss(&report, false, &report.page_id));
+        return Ok(describe_damaged_page_loss(&report, &report.page_id.to_string()));
     }
     let rows = client.audit_log(page)?.rows;
     let lost =
@@ -100,20 +97,16 @@ fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String,
 }
 
 /// [`describe_data_loss`] for a damaged page, whose log cannot say where its statements were made.
-fn describe_damaged_page_loss(
-    page: &PageSummary,
-    is_too_large: bool,
-    meant: &str,
-) -> Option<(String, String)> {
-    let is_id = meant.len() >= 6 && page.page_id.starts_with(meant);
-    let is_meant = is_id || page.name.trim_end_matches('.') == meant.trim_end_matches('.');
+fn describe_damaged_page_loss(page: &PageSummary, meant: &str) -> Option<(String, String)> {
+    let name = page.title();
+    let is_id = meant.len() >= 6 && page.page_id.has_hex_prefix(meant);
+    let is_meant = is_id || name.trim_end_matches('.') == meant.trim_end_matches('.');
     page.damaged.as_ref().filter(|_| is_meant && !page.demonstration)?;
-    let PageSummary { name, page_id, .. } = page;
-    let lost = match is_too_large {
+    let lost = match page.is_too_large() {
         true => format!("{name} is too large to be read here, and its log may be the only copy"),
         false => format!("{name} is damaged, and the rest of its log may be the only copy"),
     };
-    Some((lost, format!("Copy pages/{page_id} in the data directory")))
+    Some((lost, format!("Copy pages/{} in the data directory", page.page_id)))
 }
 
 fn describe_unshared_data(

@@ -10,7 +10,7 @@ use crate::{
         report::{Chosen, FieldReport, Verified},
         trust::HistoryGap,
     },
-    client::{Client, Page, Result, report_fields as field},
+    client::{Client, Page, Result},
     control::calls,
     id::Id,
 };
@@ -75,12 +75,12 @@ impl Client {
             page_id, height, statements, signatures, certificates, forked: fork, ..
         } = self.verify_with_report(page, full)?;
         Ok(Verification {
-            page: field::parse_id(&page_id)?,
+            page: page_id,
             height,
             statements,
             signatures,
             certificates,
-            fork,
+            fork: fork.map(|fork| fork.to_string()),
         })
     }
 
@@ -88,14 +88,14 @@ impl Client {
         self.call(calls::VerifyPage { page: page.to_owned(), full })
     }
 
-    /// The seals that snapshots have skipped. A daemon before 0.7 reports only where the last snapshot ends.
+    /// The seals that snapshots have skipped.
     pub(crate) fn skipped_heights(&mut self, verified: &Verified) -> Vec<RangeInclusive<u64>> {
         if verified.held_from == 0 {
             return Vec::new();
         }
 
         match self
-            .call_if_possible(calls::trust::ListHistoryGaps { page: verified.page_id.clone() })
+            .call_if_possible(calls::trust::ListHistoryGaps { page: verified.page_id.to_string() })
         {
             Some(holes) => holes.iter().map(HistoryGap::heights).collect(),
             None => Vec::from([RangeInclusive::new(1, verified.held_from)]),
@@ -118,8 +118,8 @@ impl Client {
         } = self.attestations_report(page)?;
         Ok(Freshness {
             is_fresh,
-            reason,
-            seal: field::parse_id(&seal)?,
+            reason: reason.to_string(),
+            seal,
             height,
             strength_bp,
             coherence_bp,
@@ -137,8 +137,8 @@ impl Client {
     pub fn choose_seal(&mut self, page: &str, seal: &str) -> Result<ChosenSeal> {
         let Chosen { page, at, gone } = self.choose_fork_with_report(page, seal)?;
         Ok(ChosenSeal {
-            page: Page::from_summary(page)?,
-            seal: field::parse_id(&at.seal)?,
+            page: Page::from_summary(page),
+            seal: at.seal,
             height: at.height,
             removed_seals: gone,
         })

@@ -2,7 +2,7 @@
 
 use crate::{
     api::{error::action::ActionError, report::PageSummary},
-    client::{Client, HostOptions, Result, dht_entry, participant, report_fields as field},
+    client::{Client, HostOptions, Result, dht_entry, participant},
     control::calls,
     id::Id,
     page::name::Name,
@@ -33,16 +33,21 @@ impl Client {
         let info = self.page_info(page)?;
         let page = &info.summary;
         if page.demonstration {
-            return Err(ActionError::InvitationToDemonstration { page: page.name.clone() }.into());
+            return Err(
+                ActionError::InvitationToDemonstration { page: page.name.to_string() }.into()
+            );
         }
         if !info.has_host() {
-            let Some(own) =
-                participant::own_participant_keys(self, &page.page_id)?.into_iter().next()
+            let Some(own) = participant::own_participant_keys(self, &page.page_id.to_string())?
+                .into_iter()
+                .next()
             else {
-                return Err(ActionError::InvitationWithoutHost { page: page.name.clone() }.into());
+                return Err(
+                    ActionError::InvitationWithoutHost { page: page.name.to_string() }.into()
+                );
             };
             self.host(
-                &page.page_id,
+                &page.page_id.to_string(),
                 &HostOptions { key: Some(own.name.clone()), ..HostOptions::default() },
             )?;
             self.show_note(format!(
@@ -64,10 +69,10 @@ impl Client {
 /// # Errors
 /// When the daemon cannot be asked.
 pub(crate) fn build_invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
-    let name = field::parse_name(&page.name)?;
-    let id = field::parse_id(&page.page_id)?;
+    let name = page.name.clone();
+    let id = page.page_id;
     dht_entry::permit_dht(client, Some(id), true);
-    let (line, has_address) = client.invitation_line(&page.page_id)?;
+    let (line, has_address) = client.invitation_line(&page.page_id.to_string())?;
     if let Some(Some(problem)) = client.call_if_possible(calls::transfer::FindIsolation) {
         client.warn(format!("for now this invitation works only on this network\n{problem}"));
     }

@@ -249,7 +249,7 @@ impl Client {
         check_name(name)?;
         self.require_daemon()?;
         let pages = self.call(calls::ListPages)?;
-        if pages.iter().any(|stored| stored.page_id == page.to_string()) {
+        if pages.iter().any(|stored| stored.page_id == *page) {
             return Ok(None);
         }
         dht_entry::permit_dht(self, Some(*page), false);
@@ -314,7 +314,7 @@ impl Client {
     pub(crate) fn preferred_name_spelling(&mut self, key: &PublicKey, key_name: String) -> String {
         let mut chosen = signing::fetch_self_chosen_names(self);
         for request in self.own_petitions().unwrap_or_default() {
-            chosen.extend(request.joins_as.map(|name| (request.author.to_string(), name)));
+            chosen.extend(request.joins_as.map(|name| (request.author, name)));
         }
 
         find_chosen_spelling(key, &key_name, &chosen).unwrap_or(key_name)

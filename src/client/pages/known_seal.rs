@@ -78,7 +78,7 @@ pub(crate) fn choose_history(
     Ok(Some(copy))
 }
 
-/// The known seal that this machine names. `None` before the first seal, and with a daemon before 0.7.
+/// The known seal that this machine names. `None` before the first seal.
 pub(crate) fn fetch_own_known_seal(client: &mut Client, page: &str) -> Option<KnownSeal> {
     client.call_if_possible(trust::ReadKnownSeal { page: page.to_owned() }).flatten()
 }

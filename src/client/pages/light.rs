@@ -1,10 +1,10 @@
 //! Light copies: pages of which this node fetches only the parts that queries need.
 
 use crate::{
-    api::light::LightCopyReport,
+    api::{light::LightCopyReport, page::PageCopyState},
     client::{
         Client, ClientError, Result, TrustedPage, keys::ring::Keyring, pages::anchor::check_name,
-        participant, report_fields as field,
+        participant,
     },
     control::calls,
     id::Id,
@@ -39,18 +39,16 @@ impl Client {
     /// # Errors
     /// When the daemon cannot be reached.
     pub fn light_copies(&mut self) -> Result<Vec<LightCopy>> {
-        let copy = |report: LightCopyReport| {
-            Ok(LightCopy {
-                name: field::parse_name(&report.summary.name)?,
-                id: field::parse_id(&report.summary.page_id)?,
-                height: report.summary.height,
-                buckets: report.light.buckets,
-                entries: report.summary.entries,
-                page_entries: report.light.page_entries,
-                is_stale: report.summary.stale,
-            })
+        let copy = |report: LightCopyReport| LightCopy {
+            name: report.summary.name,
+            id: report.summary.page_id,
+            height: report.summary.height,
+            buckets: report.light.buckets,
+            entries: report.summary.entries,
+            page_entries: report.light.page_entries,
+            is_stale: report.summary.stale,
         };
-        self.light_copy_reports(None)?.into_iter().map(copy).collect()
+        Ok(self.light_copy_reports(None)?.into_iter().map(copy).collect())
     }
 
     /// All light copies, or the copy of one page.
@@ -91,9 +89,9 @@ impl Client {
     ) -> Result<TrustedPage> {
         self.allow_creating_data_dir();
         check_name(name)?;
-        let (before, words) = self.call(calls::ChooseLightCopy { name: name.clone(), page })?;
-        if !words.is_empty() {
-            self.show_note(words);
+        let (before, copy) = self.call(calls::ChooseLightCopy { name: name.clone(), page })?;
+        if let Some(copy) = copy {
+            self.show_note(copy.to_string());
         }
         let trusted = self.trust_page(name, page, replace);
         if trusted.is_err() {
@@ -103,8 +101,8 @@ impl Client {
         trusted
     }
 
-    /// Changes a page to a light copy, or to the whole page. Returns what the node has now, as a sentence.
-    pub(super) fn set_light_copy(&mut self, page: &str, is_light: bool) -> Result<String> {
+    /// Changes a page to a light copy, or to the whole page. Returns what the node has now.
+    pub(super) fn set_light_copy(&mut self, page: &str, is_light: bool) -> Result<PageCopyState> {
         if is_light
             && participant::own_participant_keys(self, page).is_ok_and(|keys| !keys.is_empty())
         {

@@ -3,12 +3,8 @@
 //! If a real page has the name of a demonstration page, the name means the real page. The demonstration page is then found by its id.
 
 use crate::{
-    api::{
-        error::action::ActionError,
-        page::PageRow,
-        report::{PageSummary, UNKNOWN_NAME},
-    },
-    client::{Client, ClientError, Result, report_fields as field, text::abbreviate_id},
+    api::{error::action::ActionError, report::PageSummary},
+    client::{Client, ClientError, Result},
     control::calls,
     id::Id,
     page::name::Name,
@@ -16,36 +12,28 @@ use crate::{
     util::plural::join_displayed,
 };
 
-/// The page that an id names.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PageMatch {
-    pub id: Id,
-    /// The name that it was founded with (P6); `None` if the page is not on this machine, or too damaged.
-    pub name: Option<String>,
-}
-
 /// The page whose id begins with these digits, which are in lower case.
 ///
 /// # Errors
 /// When no page on this machine has them, or several do. A whole id is always accepted.
-pub(crate) fn find_by_id_prefix(client: &mut Client, digits: &str) -> Result<PageMatch> {
+pub(crate) fn find_by_id_prefix(client: &mut Client, digits: &str) -> Result<Id> {
     match_id_prefix(&list_all_pages(client)?, digits)
 }
 
 /// The only page on this machine that has this name.
 pub(crate) fn find_by_name(client: &mut Client, name: &Name) -> Result<Id> {
     let mut pages = list_all_pages(client)?;
-    pages.retain(|page| page.name == name.to_string());
+    pages.retain(|page| page.name == *name);
 
     let name = display_domain(name);
     match &pages[..] {
-        [page] => field::parse_id(&page.page_id),
+        [page] => Ok(page.page_id),
         [] => Err(ClientError::not_found(format!(
             "this machine has no page named {name}\nGive the page's id, or an invitation to it"
         ))),
         _ => Err(ClientError::refused(format!(
             "this machine has several pages named {name}\nGive one of their ids: {}",
-            join_displayed(pages.iter().map(|page| abbreviate_id(&page.page_id)), ", ")
+            join_displayed(pages.iter().map(|page| page.page_id.short()), ", ")
         ))),
     }
 }
@@ -69,30 +57,21 @@ pub(crate) fn list_current_pages(client: &mut Client) -> Result<Vec<PageSummary>
 }
 
 /// The ids of the pages that [`list_current_pages`] leaves out.
-pub(crate) fn list_hidden_page_ids(client: &mut Client) -> Result<Vec<String>> {
-    Ok(client.call(calls::successors::ListNonCurrentPages)?.iter().map(Id::to_string).collect())
+pub(crate) fn list_hidden_page_ids(client: &mut Client) -> Result<Vec<Id>> {
+    client.call(calls::successors::ListNonCurrentPages)
 }
 
-/// [`list_all_pages`] with the condition of each page.
-pub(crate) fn list_page_rows(client: &mut Client) -> Result<Vec<PageRow>> {
-    client.call(calls::ListPageRows)
-}
-
-fn match_id_prefix(pages: &[PageSummary], digits: &str) -> Result<PageMatch> {
-    let found: Vec<_> = pages.iter().filter(|page| page.page_id.starts_with(digits)).collect();
+fn match_id_prefix(pages: &[PageSummary], digits: &str) -> Result<Id> {
+    let found: Vec<_> = pages.iter().filter(|page| page.page_id.has_hex_prefix(digits)).collect();
     match found[..] {
-        [page] => {
-            let id = field::parse_id(&page.page_id)?;
-            let name = (page.name != UNKNOWN_NAME).then(|| page.name.clone());
-            Ok(PageMatch { id, name })
-        }
+        [page] => Ok(page.page_id),
         [] => match Id::from_hex(digits) {
-            Some(id) => Ok(PageMatch { id, name: None }),
+            Some(id) => Ok(id),
             None => Err(ActionError::UnknownPagePrefix { digits: digits.to_owned() }.into()),
         },
         _ => {
             let list: Vec<String> =
-                found.iter().map(|page| format!("{} ({})", page.page_id, page.name)).collect();
+                found.iter().map(|page| format!("{} ({})", page.page_id, page.title())).collect();
             Err(ClientError::refused(format!(
                 "`{digits}` matches several pages\n{}\nGive more digits",
                 list.join("\n")
@@ -107,7 +86,7 @@ mod tests {
     use crate::client::ErrorKind;
 
     fn page(name: &str, page_id: String) -> PageSummary {
-        PageSummary { page_id, ..PageSummary::example(name) }
+        PageSummary { page_id: Id::from_hex(&page_id).unwrap(), ..PageSummary::example(name) }
     }
 
     #[test]
@@ -121,8 +100,9 @@ mod tests {
         // The name of the page found, or the kind of error.
         let check = |digits: &str, expect: Result<Option<&str>, ErrorKind>| {
             let found = match_id_prefix(&pages, digits).map_err(|error| error.kind());
-            let name = found.as_ref().map(|meant| meant.name.as_deref()).map_err(|code| *code);
-            assert_eq!(name, expect, "{digits}");
+            let name = found
+                .map(|id| pages.iter().find(|page| page.page_id == id).map(PageSummary::title));
+            assert_eq!(name, expect.map(|name| name.map(str::to_owned)), "{digits}");
         };
         check("abc000", Ok(Some("c.")));
         check("abcdef1", Ok(Some("a.")));

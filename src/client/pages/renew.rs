@@ -6,6 +6,7 @@ use crate::{
     api::{
         absence::LockRemedy,
         error::{action::ActionError, successor::SuccessorError},
+        report::PageReport,
         shares::PowerShares,
         successors::{SuccessorDetailLevel, TruncatedList},
     },
@@ -13,10 +14,9 @@ use crate::{
         Client, ClientError, Page, QuestionKind, Result,
         links::LinkSubmission,
         pages::{
-            anchor::NewAnchor, create, info::PageInfo, parent_link::SuccessorToLink,
-            renaming::check_new_name, stage,
+            anchor::NewAnchor, create, parent_link::SuccessorToLink, renaming::check_new_name,
+            stage,
         },
-        report_fields as field,
         signing::{self, KeyNames},
     },
     clock,
@@ -24,7 +24,7 @@ use crate::{
     governance::{seal::quorum, sealing::is_far_ahead},
     id::Id,
     key::{PublicKey, SecretKey},
-    page::{entry::Rdata, genesis::Parameters, name::Name},
+    page::{entry::Rdata, name::Name},
     text::{
         display_domain,
         successors::{CardLine, CardWriter, warn_if_quorum_unreachable, warn_if_too_few_signers},
@@ -78,17 +78,16 @@ impl Client {
     pub fn renew_page(&mut self, page: &str, options: &RenewOptions) -> Result<RenewedPage> {
         let old = self.page_info(page)?;
         let left = match remaining_participants(&old, options, clock::now(), false) {
-            // The daemon is asked only now, so that a daemon of 0.7 still renews for the other reasons.
-            Err(_) if self.has_stopped(old.id) => {
+            Err(_) if self.has_stopped(old.summary.page_id) => {
                 remaining_participants(&old, options, clock::now(), true)?
             }
             left => left?,
         };
-        let parameters = read_page_parameters(&old)?;
-        let old_name = old.name.clone();
+        let parameters = old.parameters.clone();
+        let old_name = old.summary.name.clone();
         let name = options.rename.clone().unwrap_or_else(|| old_name.clone());
         // The renewed page takes the name, also from a page other than the old one.
-        let page = old.id;
+        let page = old.summary.page_id;
         let anchor = NewAnchor { name: &name, page, replaces: options.replace };
         if options.rename.is_some() {
             check_new_name(&old_name, &name)?;
@@ -108,15 +107,14 @@ impl Client {
         let mut renewed = stage::upload_and_found(self, Rdata(genesis.encode().into()), entries)?;
 
         // Every member gets the same advice, and two equal pages would wait for each other's members.
-        if let Some(equal) = self.call(calls::successors::FindEqualSuccessor {
-            page,
-            renewal: field::parse_id(&renewed.page_id)?,
-        })? {
-            self.forget_page_unchecked(&renewed.page_id, false)?;
+        if let Some(equal) =
+            self.call(calls::successors::FindEqualSuccessor { page, renewal: renewed.page_id })?
+        {
+            self.forget_page_unchecked(&renewed.page_id.to_string(), false)?;
             self.show_note("another member has founded the same renewal, so you join that page");
             renewed = self.page_summary(&equal.to_string())?;
         }
-        let id = field::parse_id(&renewed.page_id)?;
+        let id = renewed.page_id;
         if options.rename.is_some() {
             self.confirm_new_name(&name, id, options.replace)?;
         }
@@ -128,10 +126,10 @@ impl Client {
         let new =
             SuccessorToLink { old: page, old_name: &old_name, page: id, name: &name, key_name };
         let link = self.request_link_after_renewal(&new, key.as_ref());
-        Ok(RenewedPage { page: Page::from_summary(renewed)?, previous: page, link })
+        Ok(RenewedPage { page: Page::from_summary(renewed), previous: page, link })
     }
 
-    /// Whether a seal is overdue, or the page lacks the votes of silent members. False if the daemon is too old to tell.
+    /// Whether a seal is overdue, or the page lacks the votes of silent members.
     fn has_stopped(&mut self, id: Id) -> bool {
         self.call(calls::successors::IsSealOverdue { page: id }).unwrap_or(false)
             || self
@@ -149,7 +147,7 @@ impl Client {
         options: &mut RenewOptions,
     ) -> Result<()> {
         let old = self.page_info(page)?;
-        let id = old.id;
+        let id = old.summary.page_id;
         let Some(mut inactive) = self.call(calls::successors::ListInactiveMembers { page: id })?
         else {
             return Err(ClientError::refused(
@@ -232,7 +230,6 @@ impl Client {
         name: &Name,
         options: &RenewOptions,
     ) -> Result<()> {
-        // An older daemon lacks this call, so its restart is offered before any page is founded.
         let heard =
             self.call(calls::successors::ListLastHeard { page, members: options.without.clone() })?;
         if heard.is_empty() {
@@ -327,7 +324,7 @@ impl Client {
 
 /// The participants without the lost ones, with their power.
 fn remaining_participants(
-    old: &PageInfo,
+    old: &PageReport,
     options: &RenewOptions,
     now: u64,
     has_stopped: bool,
@@ -341,7 +338,7 @@ fn remaining_participants(
         )));
     }
     let held_back = page.alongside.as_ref().and_then(|peers| peers.postponed);
-    let is_dated_ahead = is_far_ahead(held_back.map_or(old.sealed, |seal| seal.time), now);
+    let is_dated_ahead = is_far_ahead(held_back.map_or(old.sealed.0, |seal| seal.time.0), now);
     let has_other_reason = is_dated_ahead || has_stopped || options.rename.is_some();
     if lost.is_empty() && !has_other_reason {
         return Err(ClientError::invalid(format!(
@@ -354,27 +351,22 @@ fn remaining_participants(
         old.roster.iter().map(|seat| (seat.key, seat.power)).collect();
     let members: BTreeSet<PublicKey> = left.iter().map(|(key, _)| *key).collect_tree();
     if let Some(stranger) = lost.iter().find(|lost| !members.contains(*lost)) {
-        return Err(
-            ActionError::LostKeyNotParticipant { page: page.name.clone(), key: *stranger }.into()
-        );
+        return Err(ActionError::LostKeyNotParticipant {
+            page: page.name.to_string(),
+            key: *stranger,
+        }
+        .into());
     }
     let left_out: BTreeSet<&PublicKey> = lost.iter().collect_tree();
     left.retain(|(key, _)| !left_out.contains(key));
     let power: u64 = left.iter().map(|(_, power)| u64::from(*power)).sum();
-    let track2_bp = read_page_parameters(old)?.track2_bp;
-    let page = page.name.clone();
+    let track2_bp = old.parameters.track2_bp;
+    let page = page.name.to_string();
     match lost.first().copied() {
         _ if left.is_empty() => Err(ActionError::RenewalWithoutParticipants { page }.into()),
         Some(lost) if !has_other_reason && power >= quorum(track2_bp, old.total_power) => {
             Err(ActionError::RenewalNotNeeded { page, lost }.into())
         }
         _ => Ok(left),
-    }
-}
-
-fn read_page_parameters(old: &PageInfo) -> Result<Parameters> {
-    match &old.unknown_parameter {
-        Some(refusal) => Err(ClientError::refused(refusal)),
-        None => Ok(old.parameters.clone()),
     }
 }

@@ -3,13 +3,9 @@
 use crate::{
     api::{
         excerpt::{ExcerptQuery, PageExcerpt},
-        report::PageSummary,
+        report::{Member, PageReport, PageSummary},
     },
-    client::{
-        Client, Result,
-        pages::info::{Member, PageInfo},
-        report_fields as field,
-    },
+    client::{Client, Result},
     control::calls,
     id::Id,
     key::PublicKey,
@@ -48,10 +44,10 @@ pub struct Page {
 }
 
 impl Page {
-    pub(crate) fn from_summary(report: PageSummary) -> Result<Page> {
-        Ok(Page {
-            name: field::parse_name(&report.name)?,
-            id: field::parse_id(&report.page_id)?,
+    pub(crate) fn from_summary(report: PageSummary) -> Page {
+        Page {
+            name: report.name,
+            id: report.page_id,
             height: report.height,
             entries: report.entries,
             soft_entries: report.soft_entries,
@@ -61,8 +57,8 @@ impl Page {
             is_stale: report.stale,
             is_demonstration: report.demonstration,
             forked_at: report.forked,
-            damage: report.damaged,
-        })
+            damage: report.damaged.map(|damage| damage.to_string()),
+        }
     }
 }
 
@@ -93,19 +89,19 @@ pub struct PageDetails {
 }
 
 impl PageDetails {
-    fn from_info(info: PageInfo) -> Result<PageDetails> {
-        Ok(PageDetails {
-            summary: Page::from_summary(info.summary)?,
-            created: info.created,
+    fn from_report(info: PageReport) -> PageDetails {
+        PageDetails {
+            summary: Page::from_summary(info.summary),
+            created: info.created.0,
             seal: info.seal,
-            sealed: info.sealed,
+            sealed: info.sealed.0,
             parameters: info.parameters,
             participants: info.roster.into_iter().map(Participant::from_member).collect(),
             total_power: info.total_power,
             quorum: info.quorum,
             own_power: info.own_power,
             hosted_power: info.hosted_power,
-        })
+        }
     }
 }
 
@@ -143,7 +139,7 @@ impl Participant {
             sealing_node: member.sealing_node,
             is_node_present: member.is_node_present,
             delegates: delegates.collect(),
-            away_until: member.away_until,
+            away_until: member.away_until.map(|time| time.0),
         }
     }
 }
@@ -154,7 +150,7 @@ impl Client {
     /// # Errors
     /// If the data directory does not exist or cannot be opened.
     pub fn pages(&mut self) -> Result<Vec<Page>> {
-        self.call(calls::ListPages)?.into_iter().map(Page::from_summary).collect()
+        Ok(self.call(calls::ListPages)?.into_iter().map(Page::from_summary).collect())
     }
 
     /// Returns a page with its participants. `page` is the page's name, or at least six digits of its id.
@@ -162,7 +158,7 @@ impl Client {
     /// # Errors
     /// If no page on this machine matches, or several do.
     pub fn page(&mut self, page: &str) -> Result<PageDetails> {
-        PageDetails::from_info(self.page_info(page)?)
+        self.page_info(page).map(PageDetails::from_report)
     }
 
     /// A part of a page, whose size does not depend on the size of the page.
@@ -179,7 +175,6 @@ impl Client {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::report::UNKNOWN_NAME;
 
     #[test]
     fn an_invalid_delegate_is_left_out() {
@@ -192,12 +187,7 @@ mod tests {
 
     #[test]
     fn a_page_without_a_readable_name_is_listed() {
-        let report = PageSummary { page_id: "0".repeat(64), ..PageSummary::example(UNKNOWN_NAME) };
-        let page = Page::from_summary(report).unwrap();
+        let page = Page::from_summary(PageSummary::new(None, Id::ZERO));
         assert_eq!((page.name.to_string().as_str(), page.id), ("?.", Id::ZERO));
-        assert!(
-            Page::from_summary(PageSummary::example("ct.")).is_err(),
-            "the example's id is cut off"
-        );
     }
 }

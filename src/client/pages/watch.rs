@@ -119,7 +119,7 @@ impl Client {
         mut report: impl FnMut(PageChange) -> ControlFlow<()>,
     ) -> Result<()> {
         // The name may later resolve to another page.
-        let page = self.page_summary(page)?.page_id;
+        let page = self.page_summary(page)?.page_id.to_string();
         let mut newest = newest_event(self, &page)?;
         let mut known = WatchedPageState::read(self, &page)?;
         let mut changes = Vec::new();

@@ -96,7 +96,7 @@ impl Client {
 
         for problem in &status.problems {
             if let Some(InternalProblem::AwaitingNews { page: name }) = problem.as_internal()
-                && self.page_info(page)?.name == *name
+                && self.page_summary(page)?.name == *name
             {
                 self.warn(problem);
             }

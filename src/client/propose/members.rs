@@ -65,7 +65,7 @@ impl Client {
         check_batch_size(members.len())?;
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let info = self.page_info(page)?;
-        let name = display_domain(&info.name);
+        let name = display_domain(&info.summary.name);
 
         // The page has to keep its quorum at each step. A proposer's operations end with her removal (G10).
         let seats: BTreeMap<PublicKey, _> =
@@ -95,7 +95,7 @@ impl Client {
             ranked.iter().map(|(_, member)| *member).zip(proposed.proposals).collect();
         let removals: Vec<_> = ids.iter().map(|(member, id)| (*member, *id)).collect();
         self.record_removals(
-            info.id,
+            info.summary.page_id,
             key.public(),
             &removals,
             &proposed.approved,

@@ -99,9 +99,10 @@ pub(super) fn render_edit_name_view(
     page: &DisplayedPage,
     query: &FormFields,
 ) -> Result<ConsoleView> {
-    let owner = Owner::parse(query.get("name"), &page.info.name).map_err(ClientError::refused)?;
+    let owner =
+        Owner::parse(query.get("name"), &page.info.summary.name).map_err(ClientError::refused)?;
     let name = load_edited_name(console, page, owner)?;
-    let title = full_name(&page.info.name, &name.owner);
+    let title = full_name(&page.info.summary.name, &name.owner);
     let word = name.owner.to_string();
 
     let shown = &name.state.basis.shown;
@@ -112,7 +113,7 @@ pub(super) fn render_edit_name_view(
 
     let buttons = Features::name_buttons(console);
     let actions = html! {
-        @if let Ok(name) = name.owner.at(&page.info.name) { (buttons.render_all(&name, &has)) }
+        @if let Ok(name) = name.owner.at(&page.info.summary.name) { (buttons.render_all(&name, &has)) }
         a .button .quiet .small href=(build_url("why", &[("name", &title)])) { (icon(Icon::Search)) "Look it up" }
         @if can_edit && page.can_propose() && has(RecordType::SITE) {
             a .button .secondary href=(build_url("page", &[("id", page.id()), ("show", "site"), ("to", &word)])) { "Replace the files" }
@@ -177,7 +178,7 @@ fn render_open_change(page: &DisplayedPage, change: &OpenChange) -> Html {
         }
         OpenChange::Rename(rename) => format!(
             "Your {noun} to rename {} waits for votes. A change here corrects it.",
-            full_name(&page.info.name, &rename.from)
+            full_name(&page.info.summary.name, &rename.from)
         ),
     };
     ui::notice(StatusTone::Dim, "", html! { p { (render_untrusted_text(&text)) } })
@@ -279,7 +280,7 @@ fn render_remove_name_form(
         form .card .editor method="post" action="do" {
             @if let OpenChange::Rename(rename) = &name.state.open_change {
                 header { h2 { "Take back the rename" } }
-                p { (render_untrusted_text(&full_name(&page.info.name, &rename.from))) " then stays as it is." }
+                p { (render_untrusted_text(&full_name(&page.info.summary.name, &rename.from))) " then stays as it is." }
             } @else if is_served {
                 header { h2 { "Remove the name" } }
                 p { (render_untrusted_text(title)) " stops working when enough members agree. The removal can be undone under “History”." }

@@ -3,25 +3,25 @@
 use maud::{Html, html};
 
 use crate::{
-    api::report::PageSummary,
-    client::pages::info::PageInfo,
+    api::report::{PageReport, PageSummary},
     console::{
         Console, OwnKey, founding, invite,
-        markup::{StatusTone, abbreviate_id, build_url, strip_root_dot},
+        markup::{StatusTone, build_url},
         pages,
         proposals::{hidden_field, render_signing_fields},
         ui::{self, equivalent_command},
     },
+    text::display_domain_ascii,
 };
 
 /// The steps that the page still needs from this user: trust on this machine, and a node that signs for the user's seat.
 pub(crate) fn render_missing_steps(
-    page: &PageInfo,
+    page: &PageReport,
     console: &Console<'_>,
     seats: &[OwnKey],
 ) -> Html {
     let summary = &page.summary;
-    let name = strip_root_dot(&summary.name);
+    let name = &display_domain_ascii(&summary.name);
     html! {
         @if !summary.linked && console.keys.is_some() {
             form .card method="post" action="do" {
@@ -29,12 +29,12 @@ pub(crate) fn render_missing_steps(
                 (hidden_field("page", &summary.page_id)) (hidden_field("name", &summary.name))
                 (pages::render_replace_checkbox(&summary.name))
                 button name="act" value="trust" { "Trust the " (pages::page_kind_noun(summary)) }
-                (equivalent_command(&["page", "join", name, &abbreviate_id(&summary.page_id)]))
+                (equivalent_command(&["page", "join", name, &summary.page_id.short()]))
             }
         }
-        @if console.joins.iter().any(|join| join.page == summary.page_id) {
+        @if console.joins.iter().any(|join| join.page == summary.page_id.to_string()) {
             (ui::notice(StatusTone::Dim, "You asked to join this club", html! {
-                p { a href=(build_url("joining", &[("id", &summary.page_id)])) { "Show the steps" } }
+                p { a href=(build_url("joining", &[("id", &summary.page_id.to_string())])) { "Show the steps" } }
             }))
         } @else {
             @if seats.is_empty() && !summary.demonstration { (join_form(console, summary)) }
@@ -44,12 +44,12 @@ pub(crate) fn render_missing_steps(
 }
 
 /// The form that hosts the page, if one of the user's keys has no node yet.
-pub(crate) fn host_form(page: &PageInfo, seats: &[OwnKey]) -> Html {
+pub(crate) fn host_form(page: &PageReport, seats: &[OwnKey]) -> Html {
     let summary = &page.summary;
     let is_unnamed =
         |own: &&OwnKey| page.find_member(&own.public).is_some_and(|member| member.node.is_none());
     let unnamed: Vec<OwnKey> = seats.iter().filter(is_unnamed).cloned().collect();
-    let name = strip_root_dot(&summary.name);
+    let name = &display_domain_ascii(&summary.name);
     html! {
         @if !unnamed.is_empty() && !summary.demonstration {
             form .card method="post" action="do" {
@@ -66,9 +66,8 @@ pub(crate) fn host_form(page: &PageInfo, seats: &[OwnKey]) -> Html {
 
 /// The form that requests to join the page, as an invitation does.
 fn join_form(console: &Console<'_>, page: &PageSummary) -> Html {
-    let (Some(keys), Ok(line)) = (console.keys, invite::build_invitation_line(page, None)) else {
-        return html! {};
-    };
+    let Some(keys) = console.keys else { return html! {} };
+    let line = invite::build_invitation_line(page);
     let form = console.form_state("join");
     html! {
         details .fold open[form.is_refused()] {

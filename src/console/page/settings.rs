@@ -14,24 +14,25 @@ use crate::{
         proposals::hidden_field,
         ui::{self, Icon, equivalent_command, icon},
     },
-    time::Timestamp,
+    key::PublicKey,
+    util::plural::join_displayed,
 };
 
 /// `signers` are some of the `count` participants whose machines signed the newest seal.
 pub(super) fn render_settings_section(
     console: &Console<'_>,
     page: &DisplayedPage,
-    signers: &[String],
+    signers: &[PublicKey],
     count: usize,
 ) -> Html {
     let info = &page.info;
     let facts = html! {
         dl .facts {
-            dt { "Founded" } dd { (render_timestamp(Timestamp(info.created), console.now)) }
+            dt { "Founded" } dd { (render_timestamp(info.created, console.now)) }
             dt { "Last made final" }
             dd {
-                (render_timestamp(Timestamp(info.sealed), console.now))
-                @if !signers.is_empty() { " by " (render_untrusted_text(&console.people.names(signers))) }
+                (render_timestamp(info.sealed, console.now))
+                @if !signers.is_empty() { " by " (render_untrusted_text(&join_displayed(signers.iter().map(|key| console.people.person(key)), ", "))) }
                 @if count > signers.len() { " and " (format_number(count - signers.len())) " more" }
             }
             dt { "On this machine" }

@@ -163,7 +163,7 @@ fn table_row(
                 @if !row.is_final { (badge(StatusTone::Dim, "In use, not final yet")) }
             }
             td .actions {
-                @if let Ok(name) = row.owner.at(&page.info.name) { (buttons.main(&name, &has)) }
+                @if let Ok(name) = row.owner.at(&page.info.summary.name) { (buttons.main(&name, &has)) }
                 (edit_link(page, &row.owner, can_edit))
             }
         }
@@ -177,7 +177,7 @@ fn edit_link(page: &DisplayedPage, owner: &Owner, can_edit: bool) -> Html {
     html! {
         a .button .quiet .small href=(view) {
             @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }
-            span .visually-hidden { " " (sanitize(&full_name(&page.info.name, owner))) }
+            span .visually-hidden { " " (sanitize(&full_name(&page.info.summary.name, owner))) }
         }
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn site_view(
     };
     // The form suggests www, unless that would replace a name.
     let is_www_free = |console: &mut Console<'_>| {
-        let www = Owner::parse("www", &page.info.name).ok();
+        let www = Owner::parse("www", &page.info.summary.name).ok();
         let state =
             www.and_then(|www| revision::read_name(console.client, page.id(), None, &www).ok());
         state.is_some_and(|state| state.basis.served.is_empty())

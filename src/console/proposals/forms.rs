@@ -16,8 +16,8 @@ use crate::{
 };
 
 /// A field that is not shown.
-pub(crate) fn hidden_field(name: &str, value: &str) -> Html {
-    html! { input type="hidden" name=(name) value=(value); }
+pub(crate) fn hidden_field(name: &str, value: &(impl ToString + ?Sized)) -> Html {
+    html! { input type="hidden" name=(name) value=(value.to_string()); }
 }
 
 /// Which key signs, and its passphrase, for a form that shows no errors at its fields.

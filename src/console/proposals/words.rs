@@ -88,12 +88,12 @@ fn to_full_sentence(clause: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::{people::DisplayNames, sentence::words};
+    use crate::text::sentence::words;
 
     #[test]
     fn text_in_a_record_stays_text() {
         let ann = crate::text::sentence::tests::key("ann");
-        let people = DisplayNames::new([(ann.to_string(), "ann".to_owned())]);
+        let people = DisplayNames::new([(ann, "ann".to_owned())]);
         let quoted = SentencePart::Quoted("<b>did:key:z1\u{202e}".to_owned());
         let text = words![SentencePart::Person(ann), " adds ", quoted];
         assert_eq!(

@@ -1,9 +1,6 @@
 //! The command that does the same as a form.
 
-use crate::{
-    client::Id,
-    console::{abbreviate_id, shell_quote_line},
-};
+use crate::{client::Id, console::shell_quote_line};
 
 /// The equivalent command of an action. It is shown, and never run.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -48,5 +45,5 @@ impl CommandLine {
 
 /// Shortens a full id to the digits that commands accept. Returns other text unchanged.
 pub(crate) fn abbreviate_if_id(text: &str) -> String {
-    if Id::from_hex(text).is_some() { abbreviate_id(text) } else { text.to_owned() }
+    Id::from_hex(text).map_or_else(|| text.to_owned(), |id| id.short())
 }

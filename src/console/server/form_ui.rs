@@ -4,8 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use super::uploads::Upload;
 use crate::{
-    api::report::states::ProgressTask,
-    client::{ClientError, NoteKind, Passphrase, Result, Ui},
+    client::{ClientError, HASHING_TASK, NoteKind, Passphrase, Result, Ui},
     console::ActionNotes,
     text::advice::Advice,
     util::mutex::lock,
@@ -45,8 +44,11 @@ impl Ui for FormUi {
 
     fn progress(&self, task: &str, done: u64, total: u64) {
         if let Some(upload) = &self.upload {
-            let is_hashing = ProgressTask::parse(task) == Some(ProgressTask::Hashing);
-            upload.report_progress(if is_hashing { "checking" } else { task }, done, total);
+            upload.report_progress(
+                if task == HASHING_TASK { "checking" } else { task },
+                done,
+                total,
+            );
         }
     }
 }

@@ -1,7 +1,10 @@
 //! The calls about light copies (N12).
 
 use crate::{
-    api::light::LightCopyReport, control::call::declare_calls, id::Id, key::RawKey,
+    api::{light::LightCopyReport, page::PageCopyState},
+    control::call::declare_calls,
+    id::Id,
+    key::RawKey,
     page::name::Name,
 };
 
@@ -11,10 +14,10 @@ declare_calls! {
     /// Reports the user's public keys. Pages in which they take part are fetched whole.
     ReportOwnKeys { keys: Vec<RawKey> } -> ();
     /// Chooses a light copy for a page that is about to be trusted. A whole page stays whole. Replies with the earlier choice,
-    /// and a note for the user.
-    ChooseLightCopy { name: Name, page: Id } -> (Option<bool>, String);
+    /// and `AlreadyWhole` for such a page.
+    ChooseLightCopy { name: Name, page: Id } -> (Option<bool>, Option<PageCopyState>);
     /// Restores the earlier choice for a page that was not trusted after all.
     RestoreCopyChoice { page: Id, is_light: Option<bool> } -> ();
-    /// Changes a page to a light copy, or to the whole page. Replies with a note for the user.
-    ChangeCopy { page: String, is_light: bool } -> String;
+    /// Changes a page to a light copy, or to the whole page.
+    ChangeCopy { page: String, is_light: bool } -> PageCopyState;
 }

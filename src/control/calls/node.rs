@@ -5,6 +5,7 @@ use crate::{
         copied_home::{CopiedHomeAnswer, CopiedHomeStage},
         lookup::{LookupResult, NameExplanation},
         peers::PeerList,
+        people::ChosenNames,
         public_names::{PortalChange, PortalMode},
         report::{
             BeaconReport,
@@ -20,6 +21,7 @@ use crate::{
     },
     control::call::declare_calls,
     id::Id,
+    key::PublicKey,
     page::{name::Name, record::RecordType},
 };
 
@@ -63,9 +65,9 @@ declare_calls! {
     /// The beacon of this node in at most `letters` letters. The short form has `port` if no address is known (D1).
     ReadBeacon { port: u16, letters: usize } -> BeaconReport;
     /// Known keys whose short form starts with `prefix`. A long list is cut.
-    FindKeys { prefix: String } -> Vec<String>;
+    FindKeys { prefix: String } -> Vec<PublicKey>;
     /// The participants of stored pages, with the names that they give themselves. A long list is cut.
-    ListKeyNames -> Vec<(String, String)>;
+    ListKeyNames -> ChosenNames;
 
     /// Permits entering the public DHT, unless the page is a demonstration. With `is_shared` the page is announced (D3).
     /// Replies with a notice that the user has to see once, and whether the node is in the DHT.

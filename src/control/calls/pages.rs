@@ -4,12 +4,10 @@ use crate::{
     api::{
         excerpt::{ExcerptQuery, HistoryQuery, PageExcerpt},
         history::HistoryRows,
-        page::{BundlePart, PageEntriesChunk, PageRow, WishChange},
+        page::{BundlePart, JoinProgress, PageEntriesChunk, WishChange},
         report::{
             Carried, Chosen, FieldReport, Following, Forgotten, PageReport, PageSummary, Verified,
-            history::AuditRow,
-            peers::{Joining, OfferedPage},
-            replacement::ReplacementComparison,
+            history::AuditRow, peers::OfferedPage, replacement::ReplacementComparison,
         },
     },
     control::call::declare_calls,
@@ -24,8 +22,7 @@ use crate::{
 declare_calls! {
     /// All stored pages.
     ListPages -> Vec<PageSummary>;
-    /// All stored pages, each with its defects.
-    ListPageRows -> Vec<PageRow>;
+
     /// One page and its participants.
     ReadPage { page: String } -> PageReport;
     /// Some of a page's participants and names.
@@ -56,7 +53,7 @@ declare_calls! {
     FoundStagedPage -> PageSummary;
 
     /// Trusts a page for a name and all names below it (T2). Replies with `None` if the page is stored here.
-    TrustPage { name: Name, page: Id } -> Option<Joining>;
+    TrustPage { name: Name, page: Id } -> Option<JoinProgress>;
     /// Compares a page with the page that a name comes from now. It fetches the page, but does not trust it (T2).
     /// Replies with `None` if the page would replace no other page.
     ComparePage { name: Name, page: Id } -> Option<ReplacementComparison>;

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use super::{Api, survey::NodeSurvey};
 use crate::{
     api::{
-        page::{FreshnessReason, PageFreshness},
+        freshness::{FreshnessReason, PageFreshness},
         problem::{InternalProblem, Problem, ProblemKind, Remedy, StaleReason},
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     },
@@ -22,28 +22,27 @@ use crate::{
 };
 
 /// The answer to `djdns attestations`.
-pub(crate) fn build_report(api: Api<'_>, governance: &Governance) -> (FieldReport, PageFreshness) {
+pub(crate) fn build_report(api: Api<'_>, governance: &Governance) -> FieldReport {
     let page = governance.page();
     let field = api.node.field(&page.id());
     let picture = field.picture(governance, api.node.now());
     let seats = group_seats_by_node(governance);
     let candidates = picture.candidates.iter().take(FIELD_ROWS_MAX);
     let freshness = explain_freshness(api, governance, &picture);
-    let report = FieldReport {
-        page: page.name().to_string(),
-        page_id: page.id().to_string(),
+    FieldReport {
+        page: page.name().clone(),
+        page_id: page.id(),
         height: page.height(),
-        seal: page.seal().to_string(),
+        seal: page.seal(),
         total_power: picture.total,
         attested: picture.attested,
         strength_bp: picture.strength_bp,
         coherence_bp: picture.coherence_bp,
         fresh: freshness.is_fresh(),
-        freshness: String::new(),
+        freshness,
         candidates: candidates.map(|seal| report_candidate(seal, picture.total, &seats)).collect(),
         contradictions: field.evidence().take(FIELD_ROWS_MAX).map(report_contradiction).collect(),
-    };
-    (report, freshness)
+    }
 }
 
 /// Why the page is served as stale, or `None` if it is not.
@@ -159,17 +158,17 @@ fn report_candidate(
     seats: &BTreeMap<PublicKey, Vec<PublicKey>>,
 ) -> CandidateReport {
     let voice = |voice: &Voice| VoiceReport {
-        node: voice.node.to_string(),
+        node: voice.node,
         power: voice.power,
-        seats: seats.get(&voice.node).into_iter().flatten().map(ToString::to_string).collect(),
+        seats: seats.get(&voice.node).cloned().unwrap_or_default(),
         seats_count: voice.seats,
-        time: voice.time,
+        time: Timestamp(voice.time),
         commit: voice.is_commit,
     };
     let share = candidate.support * u64::from(BASIS_POINTS) / total.max(1);
     CandidateReport {
         height: candidate.height,
-        seal: candidate.seal.to_string(),
+        seal: candidate.seal,
         support: candidate.support,
         share_bp: share as u16,
         held: candidate.is_held,
@@ -178,7 +177,7 @@ fn report_candidate(
 }
 
 fn report_contradiction((one, other): &(Attestation, Attestation)) -> Contradiction {
-    let seal = |said: &Attestation| (said.height(), said.seal().to_string());
+    let seal = |said: &Attestation| (said.height(), said.seal());
     let seals = [one, other].map(seal).to_vec();
-    Contradiction { node: one.node().to_string(), time: one.time(), seals }
+    Contradiction { node: one.node(), time: Timestamp(one.time()), seals }
 }

@@ -164,7 +164,7 @@ impl RowBuilder {
         let raw = genesis.raw();
         self.rows.push(HistoryRow {
             time: Some(Timestamp(raw.created)),
-            cause: Cause::Founded.into(),
+            cause: Cause::Founded.word().to_owned(),
             kind: RowKind::Founded,
             id: genesis.id(),
             author: None,

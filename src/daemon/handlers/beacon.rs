@@ -4,7 +4,6 @@
 //! module only signs them.
 
 use super::Api;
-pub use crate::compat::paths::beacon::*;
 use crate::{
     api::{
         error::seal::SealError,
@@ -28,23 +27,29 @@ impl Api<'_> {
     /// # Errors
     /// When this node has no usable key.
     pub(crate) fn beacon_report(self, port: u16, letters: usize) -> Result<BeaconReport, Failure> {
-        let node = self.node;
-        let key = node.nameable_key().ok_or(SealError::NoKey)?;
-        let running = self.daemon;
-        let known = running.and_then(DaemonHandle::beacon);
-        let addresses = known.as_ref().map_or(&[][..], Beacon::addresses);
-        let expires = node.now() + BEACON_LIFE.as_secs();
-        let beacon = Beacon::sign_within(&node.key, addresses, expires, letters).ok();
+        let key = self.node.nameable_key().ok_or(SealError::NoKey)?;
+        let beacon = self.sign_beacon(letters)?;
         let short = beacon.as_ref().map_or_else(|| Short::of(&key, port), Beacon::short);
-        let addresses = beacon.iter().flat_map(Beacon::addresses).map(ToString::to_string);
         Ok(BeaconReport {
-            key: key.to_string(),
+            key,
             short: short.to_string(),
             long: beacon.as_ref().map(ToString::to_string),
-            addresses: addresses.collect(),
-            expires: beacon.as_ref().map(Beacon::expires),
-            daemon: running.is_some(),
+            addresses: beacon.as_ref().map_or_default(|beacon| beacon.addresses().to_vec()),
+            expires: beacon.as_ref().map(|beacon| Timestamp(beacon.expires())),
+            daemon: self.daemon.is_some(),
         })
+    }
+
+    /// A newly signed beacon of at most `letters` letters. `None` if no address is known.
+    ///
+    /// # Errors
+    /// When this node has no usable key.
+    pub(crate) fn sign_beacon(self, letters: usize) -> Result<Option<Beacon>, Failure> {
+        self.node.nameable_key().ok_or(SealError::NoKey)?;
+        let known = self.daemon.and_then(DaemonHandle::beacon);
+        let addresses = known.as_ref().map_or(&[][..], Beacon::addresses);
+        let expires = self.node.now() + BEACON_LIFE.as_secs();
+        Ok(Beacon::sign_within(&self.node.key, addresses, expires, letters).ok())
     }
 }
 

@@ -57,7 +57,7 @@ fn check_seal_far_ahead(survey: &NodeSurvey<'_>, governance: &Governance) -> Opt
     let node = survey.node;
     let page = governance.page();
     let held_back = survey.api.peers().and_then(|peers| peers.postponed(&page.id()));
-    let time = held_back.map_or(page.head().time, |seal| seal.time);
+    let time = held_back.map_or(page.head().time, |seal| seal.time.0);
     let now = node.now();
     if !is_far_ahead(time, now) {
         return None;

@@ -2,12 +2,16 @@
 
 use super::{keys, registry::Handlers};
 use crate::{
-    api::excerpt::{ExcerptQuery, ExcerptSubject, NameRow, PageExcerpt, RecordRow},
+    api::{
+        excerpt::{ExcerptQuery, ExcerptSubject, NameRow, PageExcerpt, RecordRow},
+        people::ChosenNames,
+    },
     control::calls::ReadExcerpt,
     governance::{Governance, Ratified},
+    key::PublicKey,
     node::Node,
     page::{
-        entry::RecordSet,
+        entry::{Rdata, RecordSet},
         name::{Name, Owner},
         rdata::Album,
         record::RecordType,
@@ -32,12 +36,10 @@ pub(super) fn register(handlers: &mut Handlers) {
                     (excerpt.names, excerpt.more) = list_names(&page, &query);
                 }
                 (excerpt.sealed_by, excerpt.sealed_by_count) = list_seal_signers(cx.node, &page);
-                let details = cx.api.page_details(&page, query.participants);
-                excerpt.freshness = Some(details.freshness.clone());
-                excerpt.page = Some(details.described());
+                excerpt.page = Some(cx.api.page_details(&page, query.participants));
             }
             ExcerptSubject::People => {
-                excerpt.people = Some(keys::list_key_names_on_page(cx.node, &page))
+                excerpt.people = Some(ChosenNames(keys::list_key_names_on_page(cx.node, &page)))
             }
         }
         Ok(excerpt)
@@ -126,12 +128,8 @@ fn build_name_row(owner: Owner, entry: &Ratified) -> NameRow {
     let line = |set: &RecordSet| {
         let rtype = set.rtype;
         let ttl = set.ttl;
-        let row = move |data: &[u8]| RecordRow {
-            rtype: rtype.to_string(),
-            ttl,
-            data: format_rdata(rtype, data),
-        };
-        set.rdata.iter().take(LISTED_RECORDS_MAX).map(|data| row(&data.0)).collect::<Vec<_>>()
+        let row = move |data: &Rdata| RecordRow { rtype, ttl, data: data.clone() };
+        set.rdata.iter().take(LISTED_RECORDS_MAX).map(row).collect::<Vec<_>>()
     };
     let count: usize = sets.iter().map(|set| set.rdata.len()).sum();
     let records: Vec<RecordRow> = sets.iter().flat_map(line).collect();
@@ -140,12 +138,12 @@ fn build_name_row(owner: Owner, entry: &Ratified) -> NameRow {
 }
 
 /// Some of the participants whose seats signed the newest seal, and their number.
-fn list_seal_signers(node: &Node, page: &Governance) -> (Vec<String>, usize) {
+fn list_seal_signers(node: &Node, page: &Governance) -> (Vec<PublicKey>, usize) {
     let certificates = node.lock_state().certificates(page);
     let newest =
         certificates.newest_seal_signers().filter(|(seal, _)| seal.id() == page.page().seal());
     let signers = newest.map_or(&[][..], |(_, signers)| signers);
 
     let strongest = page.strongest_participants(signers.iter().copied(), LISTED_SIGNERS_MAX);
-    (strongest.iter().map(ToString::to_string).collect(), signers.len())
+    (strongest, signers.len())
 }

@@ -319,11 +319,10 @@ fn explain_upstream_answer(
 /// The upstream resolvers of the closest rule, or else the default resolvers. `None` if there are none.
 fn explain_chosen_upstreams(daemon: &DaemonHandle, name: &Name) -> Option<AnswerReason> {
     let all = daemon.upstreams();
-    let rules = all.rules.iter().filter_map(|rule| Some((Name::parse(&rule.domain).ok()?, rule)));
-    let above = rules.filter(|(domain, _)| name.is_at_or_below(domain));
+    let above = all.rules.iter().filter(|rule| name.is_at_or_below(&rule.domain));
 
-    let (upstreams, from) = match above.max_by_key(|(domain, _)| domain.wire().len()) {
-        Some((domain, rule)) => (rule.upstreams.clone(), format!("the rule for {domain}")),
+    let (upstreams, from) = match above.max_by_key(|rule| rule.domain.wire().len()) {
+        Some(rule) => (rule.upstreams.clone(), format!("the rule for {}", rule.domain)),
         None => (all.defaults.clone(), all.from.clone()),
     };
     (!upstreams.is_empty()).then_some(AnswerReason::Upstreams { upstreams, from })

@@ -65,14 +65,13 @@ pub(crate) fn forget_page(
     }
     Ok(Forgotten {
         demonstration: page.as_ref().is_some_and(|page| page.page().is_demonstration()),
-        page_id: id.to_string(),
+        page_id: id,
         name: page
             .map(|page| page.page().name().clone())
             .or(light.map(|copy| copy.name))
             .or(damaged.and_then(|damage| damage.name))
-            .or(known_as.filter(|_| unfinished).map(|(name, _)| name))
-            .map(|name| name.to_string()),
-        trusted: trusted.map(|name| name.to_string()),
+            .or(known_as.filter(|_| unfinished).map(|(name, _)| name)),
+        trusted,
         linked,
         unfinished,
     })
@@ -104,8 +103,11 @@ fn remove_anchors(
         taken_back = Some((name, page));
     }
     Ok(taken_back.filter(|_| stored.is_none()).map(|(name, page)| Forgotten {
-        page_id: page.to_string(),
-        name: Some(name.to_string()),
-        ..Forgotten::default()
+        demonstration: false,
+        page_id: page,
+        name: Some(name),
+        trusted: None,
+        linked: false,
+        unfinished: false,
     }))
 }

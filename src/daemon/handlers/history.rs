@@ -11,7 +11,10 @@ use crate::{
         change::{EntryChange, OperationSubject},
         excerpt::{HistoryCursor, HistoryQuery},
         history::{HistoryRow, HistoryRowContents, HistoryRows},
-        report::history::{AuditRow, Decided, RowKind},
+        report::{
+            Decided,
+            history::{AuditRow, RowKind},
+        },
         request::Failure,
     },
     control::calls::{ReadAuditLog, ReadHistory},
@@ -184,5 +187,5 @@ pub(crate) fn read_audit_rows(
 
 /// Converts a decision about a fork for reports.
 pub(crate) fn report_fork_decision(decision: &Decision) -> Decided {
-    Decided { height: decision.height, seal: decision.seal.to_string() }
+    Decided { height: decision.height, seal: decision.seal }
 }

@@ -6,7 +6,7 @@ use crate::{
     beacon::{Invitation, hints::ConnectionHints, web_address::WebAddress},
     control::calls,
     id::Id,
-    limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
+    limits::PRESENCE_BEACON_BYTES_MAX,
     node::{dht_memory::PublicDhtPermission, known_seals},
 };
 
@@ -50,11 +50,7 @@ fn permit_public_dht(
 fn create_invitation(api: Api<'_>, page: &str) -> Result<(String, bool), Failure> {
     let held = api.select_or_fetch_page(page)?;
     let hints = api.peers().map_or_default(|peers| peers.invitation_hints(&held.page().id()));
-    let long = api.beacon_report(PEERS_PORT, PRESENCE_BEACON_BYTES_MAX)?.long;
-    let beacon = long.and_then(|long| match long.parse() {
-        Ok(crate::beacon::Code::Long(beacon)) => Some(beacon),
-        _ => None,
-    });
+    let beacon = api.sign_beacon(PRESENCE_BEACON_BYTES_MAX)?;
     let has_address = beacon.is_some();
     let invitation =
         Invitation { name: held.page().name().clone(), page: held.page().id(), beacon };

@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, HashSet};
 use super::{Api, newcomers};
 use crate::{
     governance::Governance,
-    key::{PublicKey, RawKey},
+    key::PublicKey,
     node::{Node, petitions::inbox},
     util::folding::fold_lookalikes,
 };
@@ -16,7 +16,7 @@ use crate::{
 const MATCHES_MAX: usize = 6;
 
 /// Keys whose short form starts with `prefix`.
-pub(crate) fn find_by_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
+pub(crate) fn find_by_prefix(api: Api<'_>, prefix: &str) -> Vec<PublicKey> {
     let node = api.node;
     let mut found = BTreeSet::from([node.key()]);
     found.retain(|key| has_prefix(key, prefix));
@@ -33,55 +33,52 @@ pub(crate) fn find_by_prefix(api: Api<'_>, prefix: &str) -> Vec<String> {
     let peers = api.peers();
     let known = peers.map(|peers| peers.known(MATCHES_MAX, |key| has_prefix(key, prefix)));
     found.extend(known.into_iter().flatten());
-    found.iter().take(MATCHES_MAX).map(PublicKey::to_string).collect()
+    found.into_iter().take(MATCHES_MAX).collect()
 }
 
 /// The names that participants, former participants, and people who request to join, give themselves, with their keys.
-pub(crate) fn list_key_names(node: &Node) -> Vec<(String, String)> {
+pub(crate) fn list_key_names(node: &Node) -> Vec<(PublicKey, String)> {
     let mut names = Vec::new();
     let mut former = Vec::new();
     for page in node.pages_without_unchosen_successors() {
         former.extend(list_former_member_names(node, &page));
 
         let rows = page.seat_table().rows().iter();
-        names.extend(
-            rows.filter_map(|row| Some((row.member.to_string(), row.name.as_deref()?.to_owned()))),
-        );
+        names.extend(rows.filter_map(|row| Some((row.member, row.name.as_deref()?.to_owned()))));
         names.extend(newcomers::list_newcomer_names(node, &page));
     }
     merge_former_members(names, former)
 }
 
-/// [`names`] for the people of one page.
-pub(crate) fn list_key_names_on_page(node: &Node, page: &Governance) -> Vec<(String, String)> {
+/// [`list_key_names`] for the people of one page.
+pub(crate) fn list_key_names_on_page(node: &Node, page: &Governance) -> Vec<(PublicKey, String)> {
     let named = node.named_participants(page).into_iter();
-    let named = named.map(|(key, name)| (key.to_string(), name));
+
     merge_former_members(
         named.chain(newcomers::list_newcomer_names(node, page)).collect(),
         list_former_member_names(node, page),
     )
 }
 
-fn list_former_member_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
+fn list_former_member_names(node: &Node, page: &Governance) -> Vec<(PublicKey, String)> {
     let former = node.former_members(page).into_iter();
-    former.filter_map(|member| Some((member.key.raw(), member.name?))).collect()
+    former.filter_map(|member| Some((member.key, member.name?))).collect()
 }
 
 /// Adds the former members whose keys and names are not in use, and sorts the list. A namesake would make the name of a present
 /// member ambiguous.
 fn merge_former_members(
-    mut names: Vec<(String, String)>,
-    former: Vec<(RawKey, String)>,
-) -> Vec<(String, String)> {
+    mut names: Vec<(PublicKey, String)>,
+    former: Vec<(PublicKey, String)>,
+) -> Vec<(PublicKey, String)> {
     if !former.is_empty() {
-        let mut keys: HashSet<String> = names.iter().map(|(key, _)| key.clone()).collect();
+        let mut keys: HashSet<PublicKey> = names.iter().map(|(key, _)| *key).collect();
         let mut in_use: HashSet<String> =
             names.iter().map(|(_, name)| fold_lookalikes(name)).collect();
 
         for (key, name) in former {
-            let Ok(key) = PublicKey::admit(key).map(|key| key.to_string()) else { continue };
             if !keys.contains(&key) && in_use.insert(fold_lookalikes(&name)) {
-                keys.insert(key.clone());
+                keys.insert(key);
                 names.push((key, name));
             }
         }

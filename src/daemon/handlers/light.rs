@@ -7,9 +7,9 @@ use crate::{
         error::page::{FullCopyReason, PageError},
         light::{LightCopyDetails, LightCopyReport},
         lookup::{LinkProofResult, LookupPathPage},
-        page::PageCopyState,
+        page::{FetchState, PageCopyState},
         problem::{Problem, ProblemKind, Remedy, StaleReason},
-        report::{PageSummary, peers::JoinState},
+        report::{Following, PageSummary},
         request::Failure,
     },
     control::calls,
@@ -19,8 +19,8 @@ use crate::{
     limits::BASIS_POINTS,
     node::{Progress, follow_policy},
     page::{Page, entry::Entry, name::Name},
-    sync::light_copy::{LightCopy, Staleness},
-    text::report::add_staleness_text,
+    sync::light_copy::LightCopy,
+    time::Timestamp,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {
@@ -29,17 +29,17 @@ pub(super) fn register(handlers: &mut Handlers) {
             Some(page) => Vec::from_iter(cx.node.select_light_copy(&page)),
             None => cx.node.light_copies(),
         };
-        Ok(copies.iter().map(|copy| add_staleness_text(report_light_copy(cx.api, copy))).collect())
+        Ok(copies.iter().map(|copy| report_light_copy(cx.api, copy)).collect())
     });
     handlers.add(|cx, calls::ReportOwnKeys { keys }| cx.node.add_own_keys(&keys));
     handlers.add(|cx, calls::ChooseLightCopy { name, page }| {
         check_light_copy_allowed(cx.api, Some(&name))?;
         let before = cx.node.light_choice(&page);
         if cx.node.page(&page).is_some() {
-            return Ok((before, PageCopyState::AlreadyWhole(name).to_string()));
+            return Ok((before, Some(PageCopyState::AlreadyWhole(name))));
         }
         store_light_choice(cx.api, &page)?;
-        Ok((before, String::new()))
+        Ok((before, None))
     });
     handlers.add(|cx, calls::RestoreCopyChoice { page, is_light }| {
         cx.node.set_light_choice(&page, is_light)?;
@@ -48,7 +48,7 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::ChangeCopy { page, is_light }| {
         cx.api.fetch_linked_pages(&page)?;
-        Ok(change_copy(cx.api, &page, is_light, cx.progress)?.to_string())
+        change_copy(cx.api, &page, is_light, cx.progress)
     });
 }
 
@@ -156,7 +156,7 @@ fn convert_to_full_copy(
         return Ok(PageCopyState::WholeOnceFetched(None));
     };
     match peers.join(&Lacking { page: *id, name }, progress) {
-        Ok(joining) if joining.state() == JoinState::Fetched => Ok(PageCopyState::Whole),
+        Ok(joining) if joining.state() == FetchState::Fetched => Ok(PageCopyState::Whole),
         Ok(joining) => Ok(PageCopyState::WholeOnceFetched(Some(joining))),
         Err(why) => {
             api.node.set_copy_choice(id, before)?;
@@ -165,7 +165,7 @@ fn convert_to_full_copy(
     }
 }
 
-fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> (LightCopyReport, Option<Staleness>) {
+fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> LightCopyReport {
     let node = api.node;
     let id = copy.id();
     let newest = copy.seal.newest;
@@ -173,32 +173,30 @@ fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> (LightCopyReport, Option
     let progress = api.peers().and_then(|peers| peers.progress(&id));
     let entries = copy.buckets.leaves().iter().filter_map(|(_, leaf)| Page::entry_of(leaf));
     let summary = PageSummary {
-        name: copy.name.to_string(),
-        page_id: id.to_string(),
         height: newest.height,
         entries: entries.filter(|entry| Entry::is_deleted(entry) == Some(false)).count(),
         linked: node.is_linked_by_light_copy(copy),
         forked: copy.forked,
         stale: stale.is_some(),
         kept: node.kept(&id),
-        ..PageSummary::default()
+        ..PageSummary::new(Some(copy.name.clone()), id)
     };
     let light = LightCopyDetails {
-        seal: newest.id.to_string(),
-        sealed: newest.time,
-        state_root: newest.state_root.to_string(),
+        seal: newest.id,
+        sealed: Timestamp(newest.time),
+        state_root: newest.state_root,
         buckets: copy.buckets.iter().len(),
         bytes: copy.buckets.bytes() as u64,
         page_entries: copy.names(),
         chosen: node.light_choice(&id) == Some(true),
-        stale: None,
+        stale,
         peers: progress.as_ref().map_or(0, |progress| progress.peers.len()),
         whole_thousandths: progress
             .filter(|progress| progress.is_snapshot)
             .map(|progress| progress.fetched_thousandths),
     };
-    let following = follow_policy::following(Some(summary.name.clone()), &id, node.wishes.of(&id));
-    (LightCopyReport { summary, light, following }, stale)
+    let following = Following::new(Some(copy.name.clone()), id, node.wishes.of(&id), false);
+    LightCopyReport { summary, light, following }
 }
 
 /// The light copies whose answers may be out of date, or that cannot fetch the names that they lack.

@@ -9,9 +9,7 @@ use super::{
 };
 use crate::{
     api::{
-        report::machines::{
-            MachinesQuery, MachinesReport, NextSealStatus, PageMachines, SealRequirements,
-        },
+        report::machines::{MachinesQuery, MachinesReport, NextSealStatus, PageMachines},
         request::Failure,
         shares::PowerShares,
     },
@@ -49,13 +47,13 @@ pub(super) fn report_machines(api: Api<'_>, of: &MachinesQuery) -> Result<Machin
         }
     };
     let of_page = |page: &Governance| PageMachines {
-        page: page.page().name().to_string(),
-        page_id: page.page().id().to_string(),
-        roster: if listed > 0 { api.page_details(page, listed).report.roster } else { Vec::new() },
+        page: page.page().name().clone(),
+        page_id: page.page().id(),
+        roster: if listed > 0 { api.page_details(page, listed).roster } else { Vec::new() },
         participants: page.page().roster().len(),
         seal: report_next_seal(api, page, &SeatAvailability::new(page, &attendance)),
     };
-    Ok(MachinesReport { node: node.key().to_string(), pages: pages.iter().map(of_page).collect() })
+    Ok(MachinesReport { node: node.key(), pages: pages.iter().map(of_page).collect() })
 }
 
 fn report_next_seal(
@@ -79,23 +77,17 @@ fn report_next_seal(
         .speakers_owners_first()
         .filter(|speaker| nodes.remove(&speaker.node.raw()))
         .take(listed);
-    let needs = SealRequirements {
+    NextSealStatus {
+        waiting,
+        sealed,
+        due: operations::earliest_seal_time(page),
+        percent: progress.map_or(0, |progress| progress.percent),
+        awaited: awaited.map(|speaker| speaker.participant).collect(),
         shares: PowerShares::of(page.page().roster().iter().map(|(_, power)| power)),
         quorum: seats.quorum,
         delay: operations::explain_missing_seal(api.node, page).filter(|_| waiting > 0),
         // The demonstration has no machines, and its reader need not change that.
         obstacle: (!is_possible && !page.page().is_demonstration())
             .then(|| seats.list_unable_signers(page)),
-    };
-    NextSealStatus {
-        waiting,
-        sealed,
-        due: operations::earliest_seal_time(page),
-        percent: progress.map_or(0, |progress| progress.percent),
-        awaited: awaited.map(|speaker| speaker.participant.to_string()).collect(),
-        needs: Some(needs),
-        quorum: String::new(),
-        delay: None,
-        obstacle: None,
     }
 }

@@ -26,7 +26,7 @@ const BALLOTS_READ_MAX: usize = 32;
 pub(super) fn list_newcomer_names(
     node: &Node,
     page: &Governance,
-) -> impl Iterator<Item = (String, String)> + use<> {
+) -> impl Iterator<Item = (PublicKey, String)> + use<> {
     let mut names: BTreeMap<RawKey, String> =
         list_admitted_names(node, page).into_iter().collect_tree();
     for proposal in page.proposals_on(&Register::Roster) {
@@ -54,9 +54,7 @@ pub(super) fn list_newcomer_names(
         let name = is_coming.then(|| row.petition.joining()).flatten().map(|joining| joining.name);
         names.extend(name.filter(|name| !name.is_empty()).map(|name| (author.raw(), name)));
     }
-    names
-        .into_iter()
-        .filter_map(|(key, name)| Some((PublicKey::admit(key).ok()?.to_string(), name)))
+    names.into_iter().filter_map(|(key, name)| Some((PublicKey::admit(key).ok()?, name)))
 }
 
 /// The participants without a presence, with the names in the votes that their seals list.

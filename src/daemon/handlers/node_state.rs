@@ -4,7 +4,11 @@ use std::time::Duration;
 
 use super::{explain, hooks::HandlerHooks, keys, machines, registry::Handlers, resolve, stats};
 use crate::{
-    api::{failure::Failure, report::machines::MachinesQuery},
+    api::{
+        failure::Failure,
+        people::ChosenNames,
+        report::{connections::ConnectionsReport, machines::MachinesQuery},
+    },
     beacon::web_address::WebAddress,
     config::peers::Contact,
     control::calls,
@@ -69,7 +73,14 @@ fn register_peer_calls(handlers: &mut Handlers) {
         }
     });
     handlers.add(|cx, calls::ListConnections| {
-        Ok(cx.api.peers().map(|peers| peers.network_state().to_connections_report(peers.routes())))
+        Ok(cx.api.peers().map(|peers| {
+            let network = peers.network_state();
+            ConnectionsReport {
+                reachability: network.reachability,
+                in_dht: network.is_in_dht(),
+                routes: peers.routes(),
+            }
+        }))
     });
     handlers.add(|cx, calls::ListMachines { query }| {
         if let MachinesQuery::Page(page) = &query {
@@ -79,5 +90,5 @@ fn register_peer_calls(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::ReadBeacon { port, letters }| cx.api.beacon_report(port, letters));
     handlers.add(|cx, calls::FindKeys { prefix }| Ok(keys::find_by_prefix(cx.api, &prefix)));
-    handlers.add(|cx, calls::ListKeyNames| Ok(keys::list_key_names(cx.node)));
+    handlers.add(|cx, calls::ListKeyNames| Ok(ChosenNames(keys::list_key_names(cx.node))));
 }

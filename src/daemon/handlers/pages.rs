@@ -2,12 +2,7 @@
 
 use super::{Api, attestations, forget, history, proofs, registry::Handlers};
 use crate::{
-    api::{
-        draft::PageSelector,
-        failure::Failure,
-        page::{ForkChoiceResult, PageRow},
-        report::{FieldReport, Verified},
-    },
+    api::{draft::PageSelector, failure::Failure, report::Chosen},
     control::calls,
     key::PublicKey,
     node::{
@@ -18,14 +13,9 @@ use crate::{
 };
 
 pub(super) fn register(handlers: &mut Handlers) {
-    handlers.add(|cx, calls::ListPages| {
-        Ok(cx.api.page_rows().into_iter().map(PageRow::into_summary).collect())
-    });
-    handlers.add(|cx, calls::ListPageRows| {
-        Ok(cx.api.page_rows().into_iter().map(PageRow::described).collect())
-    });
+    handlers.add(|cx, calls::ListPages| Ok(cx.api.page_rows()));
     handlers.add(|cx, calls::ReadPage { page }| {
-        Ok(cx.api.page_details(&cx.api.select_or_fetch_page(&page)?, usize::MAX).described())
+        Ok(cx.api.page_details(&cx.api.select_or_fetch_page(&page)?, usize::MAX))
     });
     handlers.add(|cx, calls::ListOfferedPages { keys }| {
         let mut mandates = Vec::new();
@@ -37,17 +27,11 @@ pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::VerifyPage { page, full }| {
         let page = cx.api.select_or_fetch_page(&page)?;
         proofs::check_history(cx.api, &page, full)?;
-        let report = verify::verify_page(cx.node, &page, full, cx.progress)?;
-
-        let id = page.page().id();
-        let cut = cx.node.torn_log_notice(&id).map(|cut| cut.to_string());
-        let forked = cx.node.fork_problem(&id).map(|fork| fork.to_string());
-        Ok(Verified { cut, forked, ..report })
+        verify::verify_page(cx.node, &page, full, cx.progress)
     });
     handlers.add(|cx, calls::ReadAttestations { page }| {
         let page = cx.api.select_or_fetch_page(&page)?;
-        let (report, freshness) = attestations::build_report(cx.api, &page);
-        Ok(FieldReport { freshness: freshness.to_string(), ..report })
+        Ok(attestations::build_report(cx.api, &page))
     });
 
     handlers.add(|cx, calls::FollowPage { page, change }| {
@@ -60,9 +44,8 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
 
     // These calls repair or remove a stored page, so they fetch none.
-    handlers.add(|cx, calls::ChooseSeal { page, seal }| {
-        Ok(resolve_fork_and_report(cx.api, &page, &seal)?.described())
-    });
+    handlers
+        .add(|cx, calls::ChooseSeal { page, seal }| resolve_fork_and_report(cx.api, &page, &seal));
     handlers
         .add(|cx, calls::ConfirmPage { page }| cx.node.confirm_not_behind(&cx.node.select(&page)?));
     handlers
@@ -74,12 +57,8 @@ pub(crate) fn resolve_fork_and_report(
     api: Api<'_>,
     page: &PageSelector,
     digits: &str,
-) -> Result<ForkChoiceResult, Failure> {
+) -> Result<Chosen, Failure> {
     let ForkResolution { page, decision, gone } =
         resolve_fork::resolve_fork(api.node, page, digits)?;
-    Ok(ForkChoiceResult {
-        page: api.page_row(&page),
-        at: history::report_fork_decision(&decision),
-        gone,
-    })
+    Ok(Chosen { page: api.page_row(&page), at: history::report_fork_decision(&decision), gone })
 }

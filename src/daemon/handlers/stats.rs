@@ -29,12 +29,12 @@ pub(crate) fn collect_stats(node: &Node, running: &DaemonHandle) -> Stats {
     let day_sources =
         counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect_tree();
     let now = node.now();
-    let started = node.started_at().0;
+    let started = node.started_at();
     Stats {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         process: std::process::id(),
         started,
-        uptime_seconds: now.saturating_sub(started),
+        uptime_seconds: now.saturating_sub(started.0),
         memory_bytes: process::resident_bytes(),
         queries: query_stats(&counted),
         forwarding: forwarding_stats(running),
@@ -112,8 +112,8 @@ fn forwarding_stats(running: &DaemonHandle) -> Forwarded {
 fn page_stats(governance: &Governance) -> PageStats {
     let page = governance.page();
     PageStats {
-        name: page.name().to_string(),
-        page_id: page.id().to_string(),
+        name: page.name().clone(),
+        page_id: page.id(),
         height: page.height(),
         entries: page.entry_count() as u64,
         open_operations: governance.proposals().count() as u64,

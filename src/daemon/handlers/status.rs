@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-pub use super::survey::{in_order, unsealed_page};
+pub use super::survey::in_order;
 use super::{
     Api, attestations, history, operations,
     problems::{self, proposals_awaiting_votes},
@@ -11,23 +11,23 @@ use super::{
 };
 use crate::{
     api::{
-        page::{PageCondition, PageDamage, PageDetails, PageRow},
+        page::{AwaitedSeal, PageDamage},
         problem::ProblemKind,
         report::{
-            Counted, Following, Kept, PageReport, PageSummary, Participant, running::EncryptedDoors,
+            Counted, Following, Kept, Member, PageReport, PageSummary, running::EncryptedDoors,
         },
         status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
     daemon::handle::DaemonHandle,
     governance::{Governance, presence::Presence, statement::Statement},
-    key::{PublicKey, RawKey},
+    key::PublicKey,
     limits::LARGE_PAGE_MEMBERS,
-    node::{follow_policy, recovery::damage::DamagedPage},
+    node::recovery::damage::DamagedPage,
     page::name::Name,
     peers::PeersService,
+    time::Timestamp,
     util::sort::CompactSort as _,
 };
-pub use crate::{compat::paths::status::*, text::problem::QUERY_LOG_IS_ON};
 
 impl Api<'_> {
     /// The state of this node, and its problems.
@@ -81,7 +81,7 @@ impl Api<'_> {
     }
 
     /// All pages, sorted by name from the root down.
-    pub(crate) fn page_rows(self) -> Vec<PageRow> {
+    pub(crate) fn page_rows(self) -> Vec<PageSummary> {
         let node = self.node;
         let sound = in_order(node);
         let alongside = self.peers().map(PeersService::alongside);
@@ -89,28 +89,25 @@ impl Api<'_> {
         let kept = node.all_kept();
         let sound = sound.iter().map(|page| {
             let id = page.page().id();
-            let mut row = build_page_row(self, page, kept.get(&id).copied());
-            row.summary.alongside = alongside.remove(&id);
-            (page.page().name().clone(), row)
+            let row = build_page_row(self, page, kept.get(&id).copied());
+            PageSummary { alongside: alongside.remove(&id), ..row }
         });
-        let damaged = node.damaged();
+        let mut rows: Vec<PageSummary> =
+            sound.chain(node.damaged().iter().map(DamagedPage::row)).collect();
         // A page whose name cannot be read is sorted like the root.
-        let name = |damage: &DamagedPage| damage.name.clone().unwrap_or(Name::root());
-        let damaged = damaged.iter().map(|damage| (name(damage), damage.row()));
-        let mut rows: Vec<(Name, PageRow)> = sound.chain(damaged).collect();
-        rows.sort_by_cached_key(|(name, row)| {
-            (labels_from_root(name), row.summary.page_id.clone())
+        rows.sort_by_cached_key(|row| {
+            (row.known_name().map_or_default(labels_from_root), row.page_id)
         });
-        rows.into_iter().map(|(_, row)| row).collect()
+        rows
     }
 
     /// The row of a page in a list.
-    pub(crate) fn page_row(self, governance: &Governance) -> PageRow {
+    pub(crate) fn page_row(self, governance: &Governance) -> PageSummary {
         build_page_row(self, governance, self.node.kept(&governance.page().id()))
     }
 
     /// The details of a page with its most powerful participants.
-    pub(crate) fn page_details(self, governance: &Governance, participants: usize) -> PageDetails {
+    pub(crate) fn page_details(self, governance: &Governance, participants: usize) -> PageReport {
         let node = self.node;
         let page = governance.page();
         let total = page.roster().total();
@@ -121,67 +118,69 @@ impl Api<'_> {
             let presence = governance.presence(key).and_then(Statement::as_presence);
             let lending = presence.filter(|_| governance.is_away(key));
             let away = lending.map_or_default(|presence| presence.away.as_slice());
-            let to = |key: &RawKey| PublicKey::admit(*key).map_or_default(|k| k.to_string());
             let voting = governance.speaker(key).map(|speaker| speaker.node);
-            Participant {
-                key: key.to_string(),
+            Member {
+                key: *key,
                 name: presence.and_then(Presence::name).map(str::to_owned),
                 power,
                 share_bp: (u64::from(power) * 10_000 / total) as u32,
-                node: presence.and_then(Presence::node).map(|node| node.to_string()),
-                voting_node: voting.map(|node| node.to_string()),
-                there: voting.and_then(|node| attendance.is_there(governance, &node)),
-                last_met: voting.and_then(|node| Some(attendance.last_met(governance, &node)?.0)),
-                away: away.iter().map(|(key, share)| (to(key), *share)).collect(),
-                until: lending.map(|presence| presence.until).filter(|until| *until > 0),
+                node: presence.and_then(Presence::node),
+                sealing_node: voting,
+                is_node_present: voting.and_then(|node| attendance.is_there(governance, &node)),
+                last_met: voting.and_then(|node| attendance.last_met(governance, &node)),
+                delegates: away
+                    .iter()
+                    .map(|(key, share)| (PublicKey::admit(*key).ok(), *share))
+                    .collect(),
+                away_until: lending
+                    .map(|presence| presence.until)
+                    .filter(|until| *until > 0)
+                    .map(Timestamp),
                 contradiction: governance
                     .contradiction_of(key)
-                    .map(|(first, other)| [first.id().to_string(), other.id().to_string()]),
+                    .map(|(first, other)| [first.id(), other.id()]),
             }
         };
         let alongside = self.peers().map(PeersService::alongside);
         let alongside = alongside.and_then(|mut alongside| alongside.remove(&page.id()));
-        let PageRow { summary, condition } = self.page_row(governance);
+        let id = page.id();
         let freshness = attestations::explain_freshness(self, governance, &picture);
-        let report = PageReport {
-            summary: PageSummary { alongside, ..summary },
-            seal: page.seal().to_string(),
-            sealed: page.head().time,
-            following: Following {
-                announced: node.is_announced(&page.id()),
-                ..follow_policy::following(
-                    Some(page.name().to_string()),
-                    &page.id(),
-                    node.wishes.of(&page.id()),
-                )
-            },
-            own_seats: seats.own,
+        PageReport {
+            summary: PageSummary { alongside, ..self.page_row(governance) },
+            seal: page.seal(),
+            sealed: Timestamp(page.head().time),
+            following: Following::new(
+                Some(page.name().clone()),
+                id,
+                node.wishes.of(&id),
+                node.is_announced(&id),
+            ),
+            own_power: seats.own,
             quorum: seats.quorum,
-            hosted: seats.held,
+            hosted_power: seats.held,
             strength_bp: picture.strength_bp,
             coherence_bp: picture.coherence_bp,
-            fresh: freshness.is_fresh(),
-            freshness: String::new(),
-            state_root: page.state_root().to_string(),
-            created: page.genesis().raw().created,
+            is_fresh: freshness.is_fresh(),
+            freshness,
+            state_root: page.state_root(),
+            created: Timestamp(page.genesis().raw().created),
             total_power: total,
-            parameters: page.parameters().rows().map(|(name, n)| (name.to_owned(), n)).to_vec(),
+            parameters: page.parameters().clone(),
             decided: node.decisions(&page.id()).iter().map(history::report_fork_decision).collect(),
             roster: most_powerful_participants(governance, participants)
                 .into_iter()
                 .map(|(key, power)| participant((&key, power)))
                 .collect(),
-        };
-        PageDetails { report, condition, freshness }
+        }
     }
 }
 
 /// The addresses of DNS over TLS, HTTPS and QUIC, and the certificate to trust.
 pub fn encrypted_words(encrypted: &EncryptedDoors) -> Vec<String> {
-    let ways = [("DoT", &encrypted.dot), ("DoH", &encrypted.doh), ("DoQ", &encrypted.doq)];
-    let ways = ways.into_iter().filter(|(_, places)| !places.is_empty());
-    let ways: Vec<String> =
-        ways.map(|(way, places)| format!("{way} on {}", places.join(", "))).collect();
+    let ways: Vec<String> = encrypted
+        .list_protocols()
+        .map(|(way, places)| format!("{way} on {}", places.join(", ")))
+        .collect();
     let EncryptedDoors { certificate, pin, own, .. } = encrypted;
     let trust = match own {
         true => "clients must trust",
@@ -190,12 +189,13 @@ pub fn encrypted_words(encrypted: &EncryptedDoors) -> Vec<String> {
     vec![format!("also {}", ways.join("; ")), format!("{trust} {certificate} (pin sha256 {pin})")]
 }
 
-fn build_page_row(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageRow {
+fn build_page_row(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageSummary {
     let node = api.node;
     let page = governance.page();
-    let summary = PageSummary {
-        name: page.name().to_string(),
-        page_id: page.id().to_string(),
+    let repair = node.repair_target(&page.id());
+    PageSummary {
+        name: page.name().clone(),
+        page_id: page.id(),
         height: page.height(),
         entries: page.entry_count(),
         participants: page.roster().len(),
@@ -203,19 +203,13 @@ fn build_page_row(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> 
         soft_entries: governance.soft_owners().count(),
         linked: node.is_linked(page),
         forked: node.forked_at(&page.id()),
-        damaged: None,
+        damaged: repair.map(|(fault, height)| PageDamage::InRepair { fault, height }),
         demonstration: page.is_demonstration(),
         stale: attestations::find_stale_reason(api, governance, &node.picture(governance))
             .is_some(),
-        awaited: None,
+        awaited: node.awaited_seal(governance).map(|(seal, height)| AwaitedSeal { seal, height }),
         alongside: None,
         kept,
-    };
-    let repair = node.repair_target(&page.id());
-    let damage = repair.map(|(fault, height)| PageDamage::InRepair { fault, height });
-    PageRow {
-        summary,
-        condition: PageCondition { damage, awaited_seal: node.awaited_seal(governance) },
     }
 }
 
@@ -281,4 +275,16 @@ fn waiting_operations(survey: &NodeSurvey<'_>, page: &Governance) -> (Vec<Waitin
 /// The number of open operations (G10), as in `djdns proposals`.
 fn count_open_operations(page: &Governance) -> usize {
     page.proposals().filter(|proposal| !page.is_abandoned(proposal)).count()
+}
+
+#[cfg(test)]
+impl Api<'_> {
+    /// The sentences of the node's problems in these areas.
+    pub(crate) fn describe_problems(
+        self,
+        areas: &[crate::api::problem::ProblemArea],
+    ) -> Vec<String> {
+        let problems = self.node_status().problems;
+        crate::text::problem::problems_in_areas(&problems, areas).map(ToString::to_string).collect()
+    }
 }

@@ -11,7 +11,6 @@ use crate::{
     node::{Node, retention::choice::PageChooser},
     page::name::Name,
     peers::PeersService,
-    text,
 };
 
 /// The state of a node that several functions need, and that is read only once.
@@ -61,15 +60,6 @@ impl<'a> NodeSurvey<'a> {
 /// Whether the votes, petitions and seals of a page concern this machine's user.
 pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
     node.who_chose_page(&page.page().id()) == PageChooser::User || node.is_hosted(page)
-}
-
-/// Why changes of a page do not become final: too few nodes of its participants can sign (S8). Only
-/// reported if this node votes on the page, or a change waits.
-pub fn unsealed_page(page: &Governance, attendance: &NodeAttendance) -> Option<String> {
-    find_seal_obstacle(page, attendance).map(|obstacle| {
-        text::quorum::describe_obstacle(&obstacle, &text::people::DisplayNames::unnamed())
-            .to_string()
-    })
 }
 
 /// [`unsealed_page`] as data.

@@ -32,7 +32,7 @@ const LISTED_KEYS_MAX: usize = 12;
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::TrustPage { name, page }| {
-        Ok(trust_and_fetch_page(cx.api, name, page, cx.progress)?.map(JoinProgress::into_report))
+        trust_and_fetch_page(cx.api, name, page, cx.progress)
     });
     handlers.add(|cx, calls::ComparePage { name, page }| {
         compare_with_current_page(cx.api, &name, page, cx.progress)
@@ -112,14 +112,8 @@ fn compare_with_current_page(
     let peers = api.peers();
     let is_temporary =
         peers.is_some_and(|all| all.is_candidate(&page)) && node.is_page_unused(&page);
-    let comparison = ReplacementComparison {
-        current,
-        source,
-        needs_consent,
-        fetch: fetch.map(JoinProgress::into_report),
-        is_temporary,
-        rosters,
-    };
+    let comparison =
+        ReplacementComparison { current, source, needs_consent, fetch, is_temporary, rosters };
     Ok(Some(comparison))
 }
 
@@ -238,7 +232,7 @@ fn compare_rosters(old: &Page, new: &Page, signers: &BTreeSet<PublicKey>) -> Ros
         let keys = if signers.contains(key) { &mut signed } else { &mut unsigned };
         keys.count += 1;
         if keys.first.len() < LISTED_KEYS_MAX {
-            keys.first.push(key.to_string());
+            keys.first.push(*key);
         }
     }
     RosterComparison {
@@ -296,7 +290,7 @@ mod tests {
     fn long_rosters_are_counted_and_cut() {
         let found =
             compare_rosters(&page(1..=40, 7), &page(39..=41, 6), &[key(40).public()].into());
-        assert_eq!(found.signed, KeySample { count: 1, first: vec![key(40).public().to_string()] });
+        assert_eq!(found.signed, KeySample { count: 1, first: vec![key(40).public()] });
         assert_eq!((found.unsigned.count, found.unsigned.first.len()), (39, LISTED_KEYS_MAX));
         assert_eq!((found.listed, found.shared, found.is_older), (3, 2, true));
     }

@@ -4,11 +4,7 @@ use std::mem;
 
 use super::{Api, registry::Handlers};
 use crate::{
-    api::{
-        failure::Failure,
-        page::{PageCondition, PageRow},
-        report::Carried,
-    },
+    api::{failure::Failure, report::Carried},
     control::{
         calls::{FoundStagedPage, ImportStagedPage, StagePage},
         server,
@@ -34,13 +30,11 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
     handlers.add(|cx, ImportStagedPage| {
         let staged = mem::take(&mut cx.session.staged);
-        let (mut report, condition) = import_and_report(cx.api, staged, cx.progress)?;
-        condition.fill_summary_text(&mut report.page);
-        Ok(report)
+        import_and_report(cx.api, staged, cx.progress)
     });
     handlers.add(|cx, FoundStagedPage| {
         let page = cx.node.found_page(mem::take(&mut cx.session.staged), cx.progress)?;
-        Ok(cx.api.page_row(&page).into_summary())
+        Ok(cx.api.page_row(&page))
     });
 }
 
@@ -84,9 +78,8 @@ pub(crate) fn import_and_report(
     api: Api<'_>,
     whole: PageLog,
     progress: Progress,
-) -> Result<(Carried, PageCondition), Failure> {
+) -> Result<Carried, Failure> {
     let imported = import::import_bundle(api.node, whole, progress)?;
     let BundleImportResult { page, outcome, statements, seals, bundle_height: brought } = imported;
-    let PageRow { summary: page, condition } = api.page_row(&page);
-    Ok((Carried { page, outcome: outcome.into(), statements, seals, brought }, condition))
+    Ok(Carried { page: api.page_row(&page), outcome, statements, seals, brought })
 }

@@ -25,8 +25,8 @@ use super::{
 };
 use crate::{
     api::{
-        proposal,
-        proposal::{Proposal, ProposalList, ProposalState},
+        people::ChosenNames,
+        proposal::{self, Proposal, ProposalList, ProposalState},
         report::machines::MachinesQuery,
         request::{Failure, FailureKind},
         vote::{
@@ -185,11 +185,11 @@ fn build_overview(
     // A change of participants may name a person who is known only from another page.
     let has_all_names =
         scope == NameScope::All || !list.proposals.iter().all(Proposal::changes_records);
-    let names = if has_all_names {
+    let names = ChosenNames(if has_all_names {
         keys::list_key_names(api.node)
     } else {
         keys::list_key_names_on_page(api.node, page)
-    };
+    });
 
     let ids = proposal::vote_target_ids(&list.batches, &list.proposals).collect();
     let reviews = review::pack_reviews(review::describe_changes(api, page, ids, &[])?);

@@ -14,10 +14,7 @@ use tokio::{net::UdpSocket, sync::Notify, time::sleep};
 
 use super::PendingZoneWork;
 use crate::{
-    api::{
-        problem::DaemonProblem,
-        report::running::{Mirror, MirrorStats},
-    },
+    api::{problem::DaemonProblem, report::running::MirrorStats},
     clock,
     dns::transfer::{
         Moment, Rules, Secondaries, Transfers,
@@ -149,7 +146,7 @@ impl Notifier {
 
     /// The state of each secondary, with counts of transfers and refusals.
     pub fn numbers(&self) -> Option<MirrorStats> {
-        let mirrors = self.secondary_states()?.into_iter().map(Mirror::from).collect();
+        let mirrors = self.secondary_states()?;
         let counted = self.transfers.seen().counted();
         let named = |list: Vec<(&'static str, u64)>| {
             list.into_iter().map(|(word, count)| (word.to_owned(), count)).collect_tree()

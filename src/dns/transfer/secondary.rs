@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{page::name::Name, time::Timestamp};
+use crate::{page::name::Name, time::Timestamp, util::serde_text};
 
 /// A secondary that gets NOTIFY.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -12,6 +12,7 @@ pub struct SecondaryState {
     pub address: String,
     /// The number of pages for which it accepts NOTIFY.
     pub pages: u64,
+    #[serde(rename = "troubles", serialize_with = "serde_text::list")]
     pub problems: Vec<SecondaryProblem>,
 }
 

@@ -128,7 +128,7 @@ pub(crate) fn render_home_section(
 ) -> (Html, Option<String>) {
     let Some((club, _)) = clubs.first() else { return (html! {}, None) };
     let links = console.load_or_default(Client::web_links);
-    let first = links.iter().find(|link| link.page == club.page_id && !link.is_service);
+    let first = links.iter().find(|link| link.page == club.page_id.to_string() && !link.is_service);
     (render_club_sites(console, clubs, &links), first.map(|link| link.host.clone()))
 }
 
@@ -140,7 +140,7 @@ fn render_club_sites(
 ) -> Html {
     let mut all: Vec<&WebLink> = Vec::new();
     for (club, _) in clubs {
-        let own = links.iter().filter(|link| link.page == club.page_id);
+        let own = links.iter().filter(|link| link.page == club.page_id.to_string());
         let (services, sites): (Vec<_>, Vec<_>) = own.partition(|link| link.is_service);
         all.extend(sites.into_iter().chain(services));
     }
@@ -171,7 +171,7 @@ fn render_club_sites(
 
 /// The button that adds a site to a club, for its members.
 pub(crate) fn render_add_site_button(club: &PageSummary, seats: &[OwnKey]) -> Html {
-    let href = build_url("page", &[("id", &club.page_id), ("show", "site")]);
+    let href = build_url("page", &[("id", &club.page_id.to_string()), ("show", "site")]);
     html! { @if !seats.is_empty() { a .button .secondary .small href=(href) { (icon(Icon::Plus)) "Add a site" } } }
 }
 

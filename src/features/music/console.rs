@@ -68,15 +68,16 @@ fn render_add_button(console: &mut Console<'_>) -> Html {
         return html! {};
     };
     let own = pages.iter().filter(|page| !page.demonstration).take(KEY_LOOKUP_PAGES_MAX);
-    let own: Vec<_> =
-        own.filter(|page| !console.own_participant_keys(&page.page_id).is_empty()).collect();
+    let own: Vec<_> = own
+        .filter(|page| !console.own_participant_keys(&page.page_id.to_string()).is_empty())
+        .collect();
     let form = |id: &str| build_url("page", &[("id", id), ("show", "music")]);
     html! {
         @match &own[..] {
             [] => a .button href="./" { "Found or join a club" },
-            [page] => a .button href=(form(&page.page_id)) { (icon(Icon::Plus)) "Add music" },
+            [page] => a .button href=(form(&page.page_id.to_string())) { (icon(Icon::Plus)) "Add music" },
             several => @for page in several {
-                a .button .secondary href=(form(&page.page_id)) { (icon(Icon::Plus)) span { "Add to " (render_domain_name(&page.name)) } }
+                a .button .secondary href=(form(&page.page_id.to_string())) { (icon(Icon::Plus)) span { "Add to " (render_domain_name(&page.name)) } }
             },
         }
     }

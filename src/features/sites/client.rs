@@ -24,9 +24,10 @@ use super::{
     limits::{SITE_NOTE_ITEMS_MAX, SITE_PART_BYTES_MAX},
 };
 use crate::{
-    api::{report::states::ProgressTask, request::Failure, timeline::ProposedEntry},
+    api::{request::Failure, timeline::ProposedEntry},
     client::{
-        Client, ClientError, NoteKind, Proposal, ProposalState, ProposeOptions, Result,
+        Client, ClientError, HASHING_TASK, NoteKind, Proposal, ProposalState, ProposeOptions,
+        Result,
         propose::{
             entry::{self, EntryRecordSets},
             plan::{EditPlan, records_with_open_changes},
@@ -330,10 +331,10 @@ fn compute_layout(client: &Client, folder: &SiteFolder) -> Result<SiteLayout> {
     let total = folder.files.iter().map(|file| reads(file.size)).sum();
     let mut progress = client.start_progress();
     let mut done = 0;
-    let task = String::from(ProgressTask::Hashing);
+
     let layout = SiteLayout::from_files(&folder.files, &mut |file, range, bytes| {
         done += range.end - range.start;
-        progress.update(&task, done, total);
+        progress.update(HASHING_TASK, done, total);
         folder.read_file_range(file, range, bytes)
     });
     layout.map_err(ClientError::refused)

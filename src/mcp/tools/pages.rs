@@ -14,15 +14,12 @@ use crate::{
         light::LightCopyReport,
         lookup::AnswerRecord,
         proposal::vote_target_ids,
+        report::Member,
         review::FinalChange,
     },
     client::{
         Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
-        pages::{export, info::Member},
-        parse,
-        review::ReviewsById,
-        signing::KeyNames,
-        timeline,
+        pages::export, parse, review::ReviewsById, signing::KeyNames, timeline,
     },
     limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
     text::proposal::choice_label,
@@ -249,7 +246,7 @@ fn read_page(call: &mut ToolCall) -> Result<Value> {
     let selector = call.page_argument()?;
     let after = call.text_argument("after");
     let info = call.client.page_info(&selector)?;
-    let page = Page::from_summary(info.summary.clone())?;
+    let page = Page::from_summary(info.summary.clone());
     let start = after.map_or_default(RecordCursor::parse);
     let (records, last_name) =
         export::fetch_records_after(&mut call.client, &page, start.after.as_deref(), MCP_ROWS_MAX)?;
@@ -257,7 +254,7 @@ fn read_page(call: &mut ToolCall) -> Result<Value> {
     let people = KeyNames::load_with_key_suffixes(&mut call.client);
     let participants = info.roster.iter().take(if after.is_none() { MCP_ROWS_MAX } else { 0 });
     let to_json = |participant: &Member| {
-        let key = participant.key.to_string();
+        let key = participant.key;
         json!({ "key": key, "name": people.name(&key), "power": participant.power })
     };
     let participants: Vec<Value> = participants.map(to_json).collect();

@@ -6,7 +6,7 @@ use std::fmt;
 
 use serde_json::{Value, json};
 
-use crate::api::report::AnswerRow;
+use crate::client::pages::export::ExportedRecord;
 
 /// The data in one row (choice: with the escapes of JSON, half of a result).
 const DATA_BYTES_MAX: usize = 5000;
@@ -52,7 +52,7 @@ pub(super) struct RecordChunk {
 
 /// The rows that fit into `bytes_max`, and at least one. `records` begins after `start.after`.
 pub(super) fn first_part(
-    records: &[AnswerRow],
+    records: &[ExportedRecord],
     start: &RecordCursor,
     bytes_max: usize,
 ) -> RecordChunk {
@@ -78,7 +78,7 @@ pub(super) fn first_part(
     RecordChunk { rows, rest: None }
 }
 
-fn rows_of_record(record: &AnswerRow) -> Vec<Value> {
+fn rows_of_record(record: &ExportedRecord) -> Vec<Value> {
     let mut rows = Vec::new();
     let mut rest = record.data.as_str();
     loop {
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn small_parts_have_all_data_once() {
-        let record = |name: &str, data: String| AnswerRow {
+        let record = |name: &str, data: String| ExportedRecord {
             name: name.to_owned(),
             rtype: "TXT".to_owned(),
             ttl: 60,

@@ -1,6 +1,6 @@
 //! Replaces a log by a snapshot of its page and the records after it, atomically (N13).
 //!
-//! The new log is what a node has that installed this snapshot (N5), so released versions read it.
+//! The new log is what a node has that installed this snapshot (N5).
 
 use std::{collections::HashSet, sync::Arc};
 

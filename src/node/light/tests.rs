@@ -469,8 +469,13 @@ fn buckets_and_copies_without_queries_are_removed() {
     }
     assert_eq!(unfetched(&lab).0, idle);
     assert_eq!(lab.node.store.list_light_files().len(), 3);
-    let evict =
-        |lab: &Lab| lab.node.evict(RetentionLimits { pages: 0, bytes: 0 }, &BTreeSet::new());
+    let evict = |lab: &Lab| {
+        lab.node.evict(
+            &lab.node.view().load().take_asked(),
+            RetentionLimits { pages: 0, bytes: 0 },
+            &BTreeSet::new(),
+        )
+    };
     lab.node.set_anchor(&name("ct"), None).unwrap();
     assert_eq!(evict(&lab), []);
     lab.node.set_light_choice(&lab.page, None).unwrap();

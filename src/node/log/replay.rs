@@ -9,7 +9,6 @@ use super::{
     verify_parallel::admit_all_listed,
 };
 use crate::{
-    api::report::states::states,
     governance::{
         Governance, Refusal,
         attestations::Attestations,
@@ -54,28 +53,60 @@ pub fn is_local(kind: u8) -> bool {
     [NOTE, FORK, DECISION, REPAIR_RECORD_KIND].contains(&kind)
 }
 
-states! {
-    /// Why this node wrote a change, as [`Note::what`] names it. A change by a peer has
-    /// `synced from` and the peer's key instead.
-    Cause {
-        /// The page was founded on this machine.
-        Founded = "founded",
-        /// A new page came in a bundle.
-        Imported = "imported",
-        /// A bundle added to a page that was here.
-        Carried = "carried",
-        /// The page came from peers.
-        Fetched = "fetched",
-        /// Participants of this machine signed it.
-        Submitted = "submitted",
-        /// This node sealed.
-        Sealed = "sealed",
-        /// A seal contradicts one that is held (T4).
-        Contradicted = "contradicted",
-        /// The operator decided between two seals (T4).
-        Decided = "decided",
-        /// It was taken over from a damaged log (T3).
-        Repaired = "repaired",
+/// Why this node wrote a change, as [`Note::what`] names it. A change by a peer has
+/// `synced from` and the peer's key instead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// The page was founded on this machine.
+    Founded,
+    /// A new page came in a bundle.
+    Imported,
+    /// A bundle added to a page that was here.
+    Carried,
+    /// The page came from peers.
+    Fetched,
+    /// Participants of this machine signed it.
+    Submitted,
+    /// This node sealed.
+    Sealed,
+    /// A seal contradicts one that is held (T4).
+    Contradicted,
+    /// The operator decided between two seals (T4).
+    Decided,
+    /// It was taken over from a damaged log (T3).
+    Repaired,
+}
+
+impl Cause {
+    const ALL: [Cause; 9] = [
+        Cause::Founded,
+        Cause::Imported,
+        Cause::Carried,
+        Cause::Fetched,
+        Cause::Submitted,
+        Cause::Sealed,
+        Cause::Contradicted,
+        Cause::Decided,
+        Cause::Repaired,
+    ];
+
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Cause::Founded => "founded",
+            Cause::Imported => "imported",
+            Cause::Carried => "carried",
+            Cause::Fetched => "fetched",
+            Cause::Submitted => "submitted",
+            Cause::Sealed => "sealed",
+            Cause::Contradicted => "contradicted",
+            Cause::Decided => "decided",
+            Cause::Repaired => "repaired",
+        }
+    }
+
+    /// Reads a stored word.
+    pub(crate) fn parse(word: &str) -> Option<Cause> {
+        Cause::ALL.into_iter().find(|cause| cause.word() == word)
     }
 }
 
@@ -95,10 +126,6 @@ pub struct PageLog {
     pub download: PartialSnapshot,
     pub origin: Origin,
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `PageLog`")]
-pub type WholePage = PageLog;
 
 /// How a page came to this machine, by the notes in its log.
 #[derive(Clone, Debug, Default)]
@@ -702,7 +729,7 @@ fn replay_from_start(
 
 impl Note {
     pub(crate) fn new(time: u64, cause: Cause) -> Note {
-        Note { time, what: cause.into() }
+        Note { time, what: cause.word().to_owned() }
     }
 
     /// Why the change was written; none if a peer sent it, or a newer version wrote the note.

@@ -172,15 +172,6 @@ impl Node {
         state.stored_pages().filter_map(problem).collect()
     }
 
-    /// The messages about all forked pages.
-    pub fn forked(&self) -> Vec<(Id, String)> {
-        let state = self.lock_state();
-        let words = |(id, page): (&Id, &Governance)| {
-            Some((*id, fork_message(page.page().name(), id, &state.forks_of(id))?))
-        };
-        state.stored_pages().filter_map(words).collect()
-    }
-
     /// The operator's decisions about a page, by height.
     pub fn decisions(&self, id: &Id) -> Vec<Decision> {
         self.lock_state().forks_of(id).decisions().collect()

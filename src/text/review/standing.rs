@@ -18,6 +18,7 @@ use crate::{
     governance::ballot::Choice,
     id::Id,
     key::PublicKey,
+    page::name::Name,
     text::{
         advice::Advice,
         display_domain,
@@ -212,7 +213,7 @@ pub(crate) fn next_step(review: &ChangeReview, state: Option<ProposalState>) -> 
 
 /// Whose machine the accepted changes of a page wait for. `None` before signing begins.
 pub(crate) fn describe_awaited_signatures(
-    page: &str,
+    page: &Name,
     seal: &NextSealStatus,
     now: Timestamp,
     reader: ReaderContext<'_>,
@@ -228,10 +229,7 @@ pub(crate) fn describe_awaited_signatures(
     if seal.awaited.is_empty() {
         text = text.and(". They wait for the machines of other members");
     } else {
-        let owners = seal
-            .awaited
-            .iter()
-            .filter_map(|key| Some(SentencePart::Possessive(PublicKey::parse(key).ok()?).into()));
+        let owners = seal.awaited.iter().map(|key| SentencePart::Possessive(*key).into());
         text = words![text, ". They wait for ", RichText::list(owners, 0, "or"), " machine"];
     }
     Some(text.line(reader))
@@ -254,21 +252,17 @@ pub(crate) fn advise_if_own_machine_awaited(
 impl NextSealStatus {
     /// Whose machines must sign: "3 of 4 members".
     pub fn signers(&self) -> String {
-        let members =
-            self.needs.as_ref().map(|needs| needs.shares.describe_as_members(needs.quorum));
-        members.unwrap_or_else(|| self.quorum.clone())
+        self.shares.describe_as_members(self.quorum)
     }
 
     /// Why this node holds the seal back.
     pub fn held_back(&self, people: &DisplayNames) -> Option<Advice> {
-        let delay =
-            self.needs.as_ref().and_then(|needs| Some(needs.delay.as_ref()?.advice(people)));
-        delay.or_else(|| self.delay.as_ref().map(Advice::quoting))
+        Some(self.delay.as_ref()?.advice(people))
     }
 
     /// Why no seal is possible.
     pub fn blocked(&self, reader: ReaderContext<'_>) -> Option<Advice> {
-        Some(describe_obstacle(self.needs.as_ref()?.obstacle.as_ref()?, reader))
+        Some(describe_obstacle(self.obstacle.as_ref()?, reader))
     }
 }
 
@@ -367,14 +361,13 @@ mod tests {
     use crate::{
         api::{quorum::QuorumShortfall, shares::PowerShares},
         key::SecretKey,
-        page::name::Name,
     };
 
     #[test]
     fn an_obstacle_has_names_and_no_raw_power() {
         let mut lost = ParticipantSample::default();
         let ann = SecretKey::from_seed(&[1; 32]).public();
-        let people = DisplayNames::new([(ann.to_string(), "ann".to_owned())]);
+        let people = DisplayNames::new([(ann, "ann".to_owned())]);
         lost.add(ann.raw(), Some(8 * 86_400));
         let shares = PowerShares::of([1_000_000, 1, 1]);
         let stuck = QuorumObstacle {

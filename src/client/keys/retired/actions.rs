@@ -170,7 +170,7 @@ impl Client {
 
         let pages = lookup::list_all_pages(self)?;
         let is_synced = |page: Id| {
-            let summary = pages.iter().find(|summary| summary.page_id == page.to_string());
+            let summary = pages.iter().find(|summary| summary.page_id == page);
             summary.and_then(|summary| summary.alongside.as_ref()).is_some_and(is_in_sync)
         };
 
@@ -430,7 +430,7 @@ impl Client {
 fn hash_page_states(pages: &[PageSummary], is_done: bool) -> Id {
     let state = |page: &PageSummary| {
         let is_synced = page.alongside.as_ref().is_some_and(is_in_sync);
-        (page.page_id.clone(), is_synced, if is_done { 0 } else { page.height })
+        (page.page_id.to_string(), is_synced, if is_done { 0 } else { page.height })
     };
 
     Id::hash(&[&codec::encode(&pages.iter().map(state).collect::<Vec<_>>())])

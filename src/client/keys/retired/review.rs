@@ -9,7 +9,7 @@ use crate::{
         light::LightCopyReport,
         old_key::OldKeyProblem,
     },
-    client::{Client, ClientError, Result, key_prefix, keys::recovery, report_fields as field},
+    client::{Client, ClientError, Result, key_prefix, keys::recovery},
     governance::machines::is_same_name,
     id::Id,
     key::PublicKey,
@@ -505,11 +505,11 @@ impl Client {
         let reports = self.light_copy_reports(None)?;
         let chosen = reports.iter().filter(|report| report.light.chosen);
 
-        let page = |report: &LightCopyReport| {
-            let name = field::parse_name(&report.summary.name)?;
-            Ok(GrantPage { name, id: field::parse_id(&report.summary.page_id)? })
+        let page = |LightCopyReport { summary, .. }: &LightCopyReport| GrantPage {
+            name: summary.name.clone(),
+            id: summary.page_id,
         };
-        chosen.map(page).collect()
+        Ok(chosen.map(page).collect())
     }
 }
 

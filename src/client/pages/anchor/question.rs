@@ -2,9 +2,9 @@
 
 use super::NewAnchor;
 use crate::{
-    api::report::{
-        peers::JoinState,
-        replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
+    api::{
+        page::FetchState,
+        report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
     },
     client::signing::KeyNames,
     util::{plural::format_count, sort::CompactSort as _},
@@ -30,7 +30,7 @@ pub(crate) fn describe_replacement(
         format!("new page:    {}", anchor.page),
     ];
     let is_missing =
-        comparison.fetch.as_ref().is_some_and(|fetch| fetch.state() != JoinState::Fetched);
+        comparison.fetch.as_ref().is_some_and(|fetch| fetch.state() != FetchState::Fetched);
     match &comparison.rosters {
         Some(rosters) => lines.extend(describe_signers(rosters, people)),
         None if is_missing => {
@@ -65,8 +65,7 @@ fn describe_signers(rosters: &RosterComparison, people: &KeyNames) -> Vec<String
 }
 
 fn format_key_names(keys: &KeySample, people: &KeyNames) -> String {
-    let mut names: Vec<String> =
-        keys.first.iter().map(|key| people.name_or_abbreviation(key)).collect();
+    let mut names: Vec<String> = keys.first.iter().map(|key| people.display_name(key)).collect();
     names.order();
     match keys.count.saturating_sub(names.len()) {
         0 => names.join(", "),

@@ -147,9 +147,7 @@ impl<'a> ExportMatcher<'a> {
 /// Whether a row has filled a hole. Such a row has the time of the snapshot that it replaces.
 fn is_backfilled(row: &AuditRow) -> bool {
     let is_kind = |kind: RowKind| row.kind == kind.as_str();
-    row.cause == String::from(Cause::Fetched)
-        && !is_kind(RowKind::Founded)
-        && !is_kind(RowKind::Jump)
+    row.cause == Cause::Fetched.word() && !is_kind(RowKind::Founded) && !is_kind(RowKind::Jump)
 }
 
 /// Reads a line of an export. In CSV, `what` keeps the guards against formulas, which a snapshot's row does not have.

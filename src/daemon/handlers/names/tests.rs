@@ -11,7 +11,7 @@ use std::{
 
 use super::*;
 use crate::{
-    api::request::WishChange,
+    api::{problem::ProblemArea, request::WishChange},
     governance::{
         petition::{Asking, Petition},
         presence::Presence,
@@ -243,7 +243,7 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     assert_eq!(choose(&[absent]), []);
     assert_eq!(choose(&[]), [crate::dns::Lacking { page: absent, name: name("absent.club") }]);
     let one_page = RetentionLimits { pages: 1, bytes: u64::MAX };
-    assert_eq!(node.evict(one_page, &BTreeSet::new()), [large]);
+    assert_eq!(node.evict(&node.view().load().take_asked(), one_page, &BTreeSet::new()), [large]);
 
     let host_registry = |label: &str| {
         let page = |n: u16| Id::hash(&[label.as_bytes(), &n.to_be_bytes()]);
@@ -312,17 +312,23 @@ fn a_page_gets_only_seals_until_the_user_chooses_it() {
             !node.choose_subpages(node.links_of_hosted_pages(), &BTreeSet::new()).is_empty(),
             node.is_announced(&page),
             matches!(answer, PetitionAnswer::Waiting(_)),
-            !Api::offline(&node).status().petitions.is_empty(),
+            !Api::offline(&node).node_status().petitions.is_empty(),
         ]
     };
     assert_eq!(gets("first"), [false; 5]);
     let line = "a.far. names this node, which only seals it. To host it: `djdns page follow a.far. --announce`";
-    assert_eq!(Api::offline(&node).status().notices, [line]);
+    assert_eq!(
+        Api::offline(&node).describe_problems(&[ProblemArea::Storage, ProblemArea::General]),
+        [line]
+    );
     assert!(node.page(&page).unwrap().page().height() > 0);
     let announce = WishChange { announce: Some(true), ..WishChange::default() };
     follow_policy::follow(&node, "a.far", &announce).unwrap();
     assert_eq!(gets("second"), [true; 5]);
-    assert_eq!(Api::offline(&node).status().notices, [""; 0]);
+    assert_eq!(
+        Api::offline(&node).describe_problems(&[ProblemArea::Storage, ProblemArea::General]),
+        [""; 0]
+    );
 }
 
 /// U1 accepts: a kept subpage that names this node is hosted, also before the daemon has selected the subpages.

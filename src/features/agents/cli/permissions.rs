@@ -11,6 +11,7 @@ use crate::{
     },
     client::{Result, signing::KeyNames},
     features::agents::{api::PolicyReport, client::permissions::AgentPermissions},
+    key::PublicKey,
 };
 
 /// The permissions of an agent's tasks, and who may give tasks.
@@ -96,7 +97,9 @@ pub(super) fn print_permissions(context: &mut CommandContext, report: PolicyRepo
         [first.to_owned()].into_iter().chain(paths).collect::<Vec<_>>().join(", ")
     };
     let known = KeyNames::load_with_key_suffixes(context);
-    let senders = only_from.iter().map(|sender| sanitize(known.name(sender).unwrap_or(sender)));
+    // The setting has keys and the word for all participants.
+    let name = |sender: &str| known.name(&PublicKey::parse(sender).ok()?);
+    let senders = only_from.iter().map(|sender| sanitize(name(sender).unwrap_or(sender)));
     let mut senders = senders.collect::<Vec<_>>().join(", ");
     if is_paused {
         senders +=

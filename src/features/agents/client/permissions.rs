@@ -207,8 +207,7 @@ impl Client {
         let has_people = reports.iter().any(|report| !report.people.is_empty());
         let known = has_people.then(|| signing::KeyNames::load_with_key_suffixes(self));
         let names = reports.into_iter().map(|report| {
-            let people =
-                report.people.iter().map(|key| PublicKey::from_prevalidated(*key).to_string());
+            let people = report.people.iter().map(|key| PublicKey::from_prevalidated(*key));
             let named = people.filter_map(|key| Some(known.as_ref()?.name(&key)?.to_owned()));
             let people = named.collect::<Vec<_>>().join(" or ");
             report.local_name.or((!people.is_empty()).then_some(people))

@@ -2,7 +2,7 @@
 
 use crate::{
     api::{
-        page::{PageCondition, PageDamage, PageRow},
+        page::PageDamage,
         report::{PageSummary, UNKNOWN_NAME},
         request::PageSelector,
     },
@@ -24,15 +24,12 @@ pub struct DamagedPage {
 
 impl DamagedPage {
     /// The page's row in the list of pages.
-    pub fn row(&self) -> PageRow {
-        let summary = PageSummary {
-            name: self.title(),
-            page_id: self.page.to_string(),
+    pub fn row(&self) -> PageSummary {
+        PageSummary {
             demonstration: self.demonstration,
-            ..PageSummary::default()
-        };
-        let condition = PageCondition { damage: Some(self.what.clone()), awaited_seal: None };
-        PageRow { summary, condition }
+            damaged: Some(self.what.clone()),
+            ..PageSummary::new(self.name.clone(), self.page)
+        }
     }
 
     /// The fault, if the log may be replaced by a copy of the page from a peer or a bundle.

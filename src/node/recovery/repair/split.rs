@@ -51,7 +51,7 @@ pub(super) fn split_damaged_log(page: &Id, salvaged: SalvagedRecords, fault: &st
             replay::NOTE if is_checked => {
                 let cause = Note::read(&record.bytes).and_then(|note| note.cause());
                 let is_origin = matches!(cause, Some(Cause::Carried | Cause::Submitted));
-                if is_origin && causes.insert(cause.map(String::from)) {
+                if is_origin && causes.insert(cause.map(Cause::word)) {
                     local.push(record);
                 }
             }

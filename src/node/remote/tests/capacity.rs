@@ -86,13 +86,13 @@ fn a_download_is_forgotten_by_its_trusted_name() {
         node.stash(&id, Some(&raw.genesis), &[]).unwrap();
         let forgotten = forget_page(Api::offline(&node), &selector, false).unwrap();
         assert!(forgotten.unfinished && forgotten.trusted.is_some(), "{forgotten:?}");
-        assert_eq!(forgotten.name.as_deref(), Some("club.ct."));
+        assert_eq!(forgotten.name.unwrap().to_string(), "club.ct.");
         assert!(node.stashed(&id).genesis.is_none());
     }
     node.stash(&id, Some(&raw.genesis), &[]).unwrap();
     let forgotten = forget_page(Api::offline(&node), &"club.ct".to_owned(), true).unwrap();
     assert!(forgotten.unfinished && forgotten.trusted.is_none(), "{forgotten:?}");
-    assert_eq!(forgotten.name.as_deref(), Some("club.ct."));
+    assert_eq!(forgotten.name.unwrap().to_string(), "club.ct.");
     assert!(node.anchors().is_empty());
 }
 

@@ -6,6 +6,7 @@ use super::{
     *,
 };
 use crate::{
+    api::problem::ProblemArea,
     control::calls,
     daemon::handlers::{Api, session::NodeSession},
     governance::attest::Attestation,
@@ -49,8 +50,7 @@ fn next_seal_time(home: &Home, id: &Id) -> u64 {
 
 fn asks_for_confirmation(home: &Home) -> bool {
     Api::offline(&home.node)
-        .status()
-        .notices
+        .describe_problems(&[ProblemArea::Storage, ProblemArea::General])
         .iter()
         .any(|notice| notice.contains("`djdns clock confirm`"))
 }

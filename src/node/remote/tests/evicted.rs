@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{network::TestNetwork, *};
 use crate::{
-    api::{report::Kept, request::WishChange},
+    api::{page::ImportOutcome, report::Kept, request::WishChange},
     clock,
     config::peers::Lan,
     daemon::handlers::{Api, session::import_and_report},
@@ -100,7 +100,8 @@ impl Scenario {
     }
 
     fn evicts(&mut self, bounds: RetentionLimits) -> Vec<usize> {
-        let gone = self.node().evict(bounds, &BTreeSet::new());
+        let gone =
+            self.node().evict(&self.node().view().load().take_asked(), bounds, &BTreeSet::new());
         for page in &gone {
             self.network.input(1, Input::Changed { page: *page });
         }
@@ -259,20 +260,20 @@ fn pages_with_a_reason_stay_and_report_it() {
 fn a_queried_page_stays_once_it_is_imported() {
     let mut scenario = Scenario::begin();
     (0..3).for_each(|n| assert_eq!(scenario.asks(n), NOTHING));
-    let expect = [("nothing", 0), ("newer", 2)];
+    let expect = [(ImportOutcome::Nothing, 0), (ImportOutcome::Newer, 2)];
     for (n, expect) in expect.into_iter().enumerate() {
         let page = scenario.below[n];
         let giver = &scenario.network.members[0].home;
         if n == 1 {
             giver.pass(&page, 9, &[1]);
         }
-        for expect in [expect, ("nothing", 0)] {
+        for expect in [expect, (ImportOutcome::Nothing, 0)] {
             let page_log = giver.node.read_whole(&page).unwrap();
             let carried =
                 import_and_report(Api::offline(scenario.node()), page_log, &mut |_, _, _| {})
                     .unwrap();
-            assert_eq!((carried.0.outcome.as_str(), carried.0.statements), expect);
-            assert_eq!(carried.0.page.kept, Some(Kept::Brought));
+            assert_eq!((carried.outcome, carried.statements), expect);
+            assert_eq!(carried.page.kept, Some(Kept::Brought));
         }
     }
     for _ in 0..2 {
@@ -292,14 +293,17 @@ fn an_unfinished_download_is_removed_like_a_page() {
     scenario.node().stash(&id, Some(&raw.genesis), &[]).unwrap();
     scenario.asks(0);
     let node = scenario.node().clone();
-    assert_eq!(node.evict(NONE, &[id].into()), [scenario.below[0]]);
+    assert_eq!(
+        node.evict(&node.view().load().take_asked(), NONE, &[id].into()),
+        [scenario.below[0]]
+    );
     assert!(node.store.has(&id));
-    assert_eq!(node.evict(NONE, &BTreeSet::new()), [id]);
+    assert_eq!(node.evict(&node.view().load().take_asked(), NONE, &BTreeSet::new()), [id]);
     assert!(!node.store.has(&id) && node.stashed(&id).genesis.is_none());
     // An unfinished download of a trusted page stays.
     node.stash(&id, Some(&raw.genesis), &[]).unwrap();
     node.set_anchor(&Name::parse("c9.ct").unwrap(), Some(id)).unwrap();
-    assert!(node.evict(NONE, &BTreeSet::new()).is_empty());
+    assert!(node.evict(&node.view().load().take_asked(), NONE, &BTreeSet::new()).is_empty());
 }
 
 /// N2 refuses: names that the parent page does not link. Nothing is fetched or stored for them.
@@ -311,7 +315,7 @@ fn queries_for_unlinked_names_fetch_nothing() {
     for n in 0..1000 {
         assert_eq!(scenario.lacks(&format!("www.none{n}.ct")), None);
     }
-    assert!(node.evict(THREE, &BTreeSet::new()).is_empty());
+    assert!(node.evict(&node.view().load().take_asked(), THREE, &BTreeSet::new()).is_empty());
     assert_eq!(node.store.pages().unwrap(), [scenario.above]);
     assert_eq!(scenario.network.members[1].home.disk.operations().len(), before);
     // A linked page is fetched.

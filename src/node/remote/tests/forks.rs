@@ -6,7 +6,7 @@ use super::{
     *,
 };
 use crate::{
-    api::{report::Chosen, request::Failure},
+    api::{page::ImportOutcome, problem::ProblemArea, report::Chosen, request::Failure},
     daemon::handlers::{
         Api, attestations, pages::resolve_fork_and_report, proposal_list, upload::import_and_report,
     },
@@ -156,7 +156,6 @@ fn seals_of(home: &Home, id: &Id) -> Vec<SealRecord> {
 
 fn decide(home: &Home, page: &Id, seal: &Id) -> Result<Chosen, Failure> {
     resolve_fork_and_report(Api::offline(&home.node), &page.to_string(), &seal.to_string()[..12])
-        .map(crate::api::page::ForkChoiceResult::described)
 }
 
 fn head(network: &TestNetwork, at: usize, id: &Id) -> Id {
@@ -175,7 +174,7 @@ fn a_decision_holds_while_others_keep_the_evidence() {
             let on_ours = seals_of(&member.home, &id)[2].seal.id() == ours;
             let chosen = decide(&member.home, &id, &ours).unwrap();
             assert_eq!((chosen.gone > 0, chosen.page.forked), (!on_ours, None), "{n}");
-            assert_eq!(chosen.at.seal, ours.to_string());
+            assert_eq!(chosen.at.seal, ours);
         }
         network.run(600);
         // The node with the key goes on sealing.
@@ -190,7 +189,7 @@ fn a_decision_holds_while_others_keep_the_evidence() {
                 let verified =
                     verify_page(&member.node, &member.page(&id), true, &mut |_, _, _| {});
                 assert_eq!(verified.unwrap().height, height + 1);
-                let report = Api::offline(&member.node).page_details(&member.page(&id), 0).report;
+                let report = Api::offline(&member.node).page_details(&member.page(&id), 0);
                 assert_eq!(report.decided.len(), 1, "{:?}", report.decided);
             }
         }
@@ -251,20 +250,21 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     assert_eq!(home.page(&id).page().height(), 2);
     assert_eq!(home.node.seal_wait_reason(&id), Some(SealWaitReason::AwaitsChosenSeal));
     assert_eq!(home.node.held_back(&id), None, "the missing seal has a report of its own");
-    let waits = Api::offline(&home.node).status().unsealed;
+    let waits = Api::offline(&home.node).describe_problems(&[ProblemArea::Sealing]);
     assert!(waits.iter().any(|line| line.contains("waits for the seal")), "{waits:?}");
     home.pass(&id, 60, &[1, 2, 3]);
     let page = home.page(&id);
     assert!(!home.node.view().load().page(&id).unwrap().meta().fresh, "a better one is known");
     let words = format!("waits for the seal {} at height 3", theirs.short());
-    let freshness = attestations::build_report(Api::offline(&home.node), &page).1.to_string();
-    let shown = Api::offline(&home.node).page_details(&page, 0).described();
+    let freshness =
+        attestations::build_report(Api::offline(&home.node), &page).freshness.to_string();
+    let shown = Api::offline(&home.node).page_details(&page, 0);
     let list = proposal_list::list_proposals(Api::offline(&home.node), &page, false, 0);
     let unsealed =
         list.proposals.iter().find_map(|proposal| proposal.delay.as_ref().map(ToString::to_string));
     for said in [
         freshness,
-        shown.freshness,
+        shown.freshness.to_string(),
         remarks::format_page_remarks(&shown.summary),
         unsealed.unwrap(),
     ] {
@@ -291,7 +291,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     .unwrap();
     for home in [home, again] {
         assert_eq!(home.page(&id).page().seal(), right.page(&id).page().seal());
-        assert_eq!(Api::offline(&home.node).page_row(&home.page(&id)).condition.awaited_seal, None);
+        assert_eq!(Api::offline(&home.node).page_row(&home.page(&id)).awaited, None);
         assert_ne!(home.node.seal_wait_reason(&id), Some(SealWaitReason::AwaitsChosenSeal));
     }
     assert_ne!(ours, theirs);
@@ -421,9 +421,8 @@ fn seals_of_a_skipped_height_can_be_chosen() {
         assert_eq!(
             import_and_report(Api::offline(&home.node), page_log(right), &mut |_, _, _| {})
                 .unwrap()
-                .0
                 .outcome,
-            "fork"
+            ImportOutcome::Fork
         );
         home.again()
     };
@@ -454,7 +453,7 @@ fn seals_of_a_skipped_height_can_be_chosen() {
         assert_eq!(decisions[0].stood, 5, "what secondaries may have");
     }
     // Back to the first seal, for which there is no certificate among the evidence.
-    assert_eq!(decide(&again, &id, &ours).unwrap().at.seal, ours.to_string());
+    assert_eq!(decide(&again, &id, &ours).unwrap().at.seal, ours);
     import_and_report(Api::offline(&again.node), page_log(left), &mut |_, _, _| {}).unwrap();
     assert_eq!(again.page(&id).page().seal(), left.page(&id).page().seal());
     // No state below is held.

@@ -2,7 +2,7 @@
 
 use super::{capacity::large, network::TestNetwork, *};
 use crate::{
-    control::remarks,
+    api::problem::ProblemArea,
     daemon::handlers::Api,
     limits::{ROOM_WAIT_MAX, TOO_LARGE_MESSAGE},
     node::memory::estimate_for_page_log,
@@ -21,7 +21,9 @@ fn home(disk: FakeDisk, number: u8, max: Option<u64>) -> Home {
 }
 
 fn notices(home: &Home) -> String {
-    Api { node: &home.node, daemon: None }.status().notices.join("\n")
+    Api { node: &home.node, daemon: None }
+        .describe_problems(&[ProblemArea::Storage, ProblemArea::General])
+        .join("\n")
 }
 
 #[test]
@@ -72,9 +74,9 @@ fn a_stored_page_beyond_the_limit_is_left_alone() {
         assert!(narrow.node.page(&small).is_some() && narrow.node.page(&huge).is_none());
         let expect = "club.ct. is too large for a 32-bit machine, and is not served\n";
         assert!(notices(&narrow).contains(expect), "{}", notices(&narrow));
-        let row = narrow.node.damaged()[0].row().described();
+        let row = narrow.node.damaged()[0].row();
         assert!(row.is_too_large());
-        assert_eq!(remarks::of(&row.summary), TOO_LARGE_MESSAGE);
+        assert_eq!(row.damaged.unwrap().to_string(), TOO_LARGE_MESSAGE);
         assert!(narrow.node.pages_to_refetch().is_empty());
         let fetched = Replica::stash(&*narrow.node, &huge, Some(&huge_raw.genesis), &[]);
         assert!(fetched.unwrap_err().starts_with(expect));

@@ -143,7 +143,7 @@ impl Club {
         self.meet(BEN, 200);
         self.network.check_equal(ANN, BEN, &self.id);
         self.network.check_equal(ANN, CLEO, &self.id);
-        assert!(self.heights()[ANN] >= 2 && self.home(BEN).node.forked().is_empty());
+        assert!(self.heights()[ANN] >= 2 && self.home(BEN).node.fork_problems().is_empty());
         assert_eq!(self.awaited(), None);
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{network::TestNetwork, *};
 use crate::{
+    api::{page::ImportOutcome, problem::ProblemArea},
     daemon::handlers::{Api, attestations, proposal_list, upload::import_and_report},
     governance::chain::certificate_chain::{Standpoint, climb},
     limits::SUPERSEDED_TOLD,
@@ -173,11 +174,11 @@ fn a_bundle_of_a_synced_page_adds_only_history() {
         network.check_equal(0, n, &id);
         let home = &network.members[n].home;
         for home in [home, &home.again()] {
-            for outcome in ["newer", "nothing"] {
+            for outcome in [ImportOutcome::Newer, ImportOutcome::Nothing] {
                 let carried =
                     import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {})
                         .unwrap();
-                assert_eq!((carried.0.outcome.as_str(), carried.0.statements), (outcome, 0), "{n}");
+                assert_eq!((carried.outcome, carried.statements), (outcome, 0), "{n}");
             }
         }
     }
@@ -373,11 +374,14 @@ fn a_host_reports_its_seal_dated_ahead() {
         "at height 2, is dated {}, and peers will not accept it before then",
         date(page.page().head().time)
     );
-    let said = Api::offline(&home.node).status().stale;
+    let said = Api::offline(&home.node).describe_problems(&[ProblemArea::Freshness]);
     assert!(said.len() == 1 && said[0].contains(&expect), "{said:?}");
     assert!(said[0].contains("is served as stale") && !said[0].contains("out of date"), "{said:?}");
     assert!(
-        attestations::build_report(Api::offline(&home.node), &page).1.to_string().contains(&expect)
+        attestations::build_report(Api::offline(&home.node), &page)
+            .freshness
+            .to_string()
+            .contains(&expect)
     );
 }
 

@@ -271,7 +271,7 @@ fn a_restore_during_a_tour_forks_nothing() {
         let heads: Vec<_> =
             friends.homes[..5].iter().map(|home| home.page(&id).page().head()).collect();
         assert!(heads.iter().all(|head| *head == heads[0]), "{restored_at}: {heads:?}");
-        assert!(friends.homes.iter().all(|home| home.node.forked().is_empty()));
+        assert!(friends.homes.iter().all(|home| home.node.fork_problems().is_empty()));
     }
 }
 
