@@ -33,7 +33,7 @@
 
 use std::sync::Arc;
 
-use djdns::{
+use djdns::testing::{
     governance::{
         ballot::Choice,
         lending::{Flow, Lending, Row, Rows},

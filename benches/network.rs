@@ -18,10 +18,10 @@ use std::{
 use bytes::Bytes;
 use tokio::task::JoinSet;
 
-use djdns::{
+use djdns::testing::{
+    clock,
     key::{PublicKey, SecretKey},
     network::{Bounds, ConnectionHandler, Misbehaviour, Network, Options, Peer, quic},
-    system,
 };
 
 const MIB: usize = 1 << 20;
@@ -110,7 +110,7 @@ impl Nodes {
                 key: key(n),
                 listen: vec![local()],
                 sockets: Vec::new(),
-                ticks: system::ticks,
+                ticks: clock::ticks,
                 bounds: Default::default(),
             };
             Network::open(options, Arc::new(Giver)).expect("it listens")

@@ -28,7 +28,7 @@ use crate::{api::request::Failure, limits::CONTROL_MESSAGE_BYTES_MAX, page::code
 
 /// A message of the client.
 #[derive(Debug, Serialize, Deserialize)]
-enum Request {
+pub(crate) enum Request {
     #[serde(rename = "Status")]
     Greeting,
     /// A call by its name, with its encoded arguments.

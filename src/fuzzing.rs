@@ -30,6 +30,7 @@ targets! {
     dyndns_request => features::updates::http,
     incremental_bundle => governance::increment,
     music_file => features::music::client::tags,
+    control_request => daemon::handlers::registry,
 }
 
 #[cfg(test)]

@@ -3,8 +3,16 @@
 //! The modules mirror the crate's own, and list each item under its real name. Remove an item with its last user.
 
 pub mod api {
+    pub mod excerpt {
+        pub use crate::api::excerpt::{ExcerptQuery, ExcerptSubject, HistoryQuery};
+    }
+
     pub mod failure {
         pub use crate::api::failure::{Failure, FailureKind};
+    }
+
+    pub mod history {
+        pub use crate::api::history::HistoryRow;
     }
 
     pub mod status {
@@ -46,6 +54,14 @@ pub mod control {
     }
 }
 
+pub mod daemon {
+    pub mod handlers {
+        pub mod session {
+            pub use crate::daemon::handlers::session::NodeSession;
+        }
+    }
+}
+
 pub mod demo {
     pub use crate::demo::{NAMES, key};
 }
@@ -56,7 +72,7 @@ pub mod discovery {
     };
 
     pub mod dht {
-        pub use crate::discovery::dht::Dht;
+        pub use crate::discovery::dht::{Dht, DhtRole};
 
         pub mod topic {
             pub use crate::discovery::dht::topic::Topic;
@@ -339,7 +355,7 @@ pub mod simulation {
     pub use crate::simulation::{Crowd, run};
 
     pub mod scale {
-        pub use crate::simulation::scale::eclipse;
+        pub use crate::simulation::scale::{eclipse, measure_costs};
     }
 
     pub mod scenario {
@@ -363,7 +379,7 @@ pub mod store {
 
 pub mod sync {
     pub use crate::sync::{
-        Book, How, Input, Moment, Output, Replica, Source, SyncEngine, Verdict, answer,
+        Book, How, Input, LookupTerms, Moment, Output, Replica, Source, SyncEngine, Verdict, answer,
     };
 
     pub mod delta_codec {
@@ -381,4 +397,8 @@ pub mod sync {
     pub mod outbox {
         pub use crate::sync::outbox::{Outbox, Sent};
     }
+}
+
+pub mod time {
+    pub use crate::time::MonotonicClock;
 }

@@ -16,13 +16,25 @@ use std::{
 
 use serde_json::{Value, json};
 
-use djdns::{
-    control::request::{Answer, Request},
+use djdns::testing::{
+    api::{
+        excerpt::{ExcerptQuery, ExcerptSubject, HistoryQuery},
+        history::HistoryRow,
+    },
+    control::{
+        call::Call,
+        calls::{
+            FindProposal, ForgetPage, IsValidating, PrepareDraft, ReadAuditLog, ReadEffect,
+            ReadExcerpt, ReadHistory,
+        },
+    },
+    daemon::handlers::session::NodeSession,
     id::Id,
     node::env::Environment,
     page::name::Name,
     store::{disk::RealDisk, fake::FakeDisk},
-    sync::{self, Input, LookupTerms, Moment, Output, SyncEngine},
+    sync,
+    sync::{Input, LookupTerms, Moment, Output, SyncEngine},
 };
 use support::{
     daemon::{Home, program},
@@ -56,19 +68,24 @@ unsafe impl GlobalAlloc for Counting {
 static ALLOCATOR: Counting = Counting;
 
 fn in_memory() -> Grown {
-    Grown::open(Arc::new(FakeDisk::new()), Path::new("/data"), 1_795_132_800)
+    let grown = Grown::open(Arc::new(FakeDisk::new()), Path::new("/data"), 1_795_132_800);
+    // The first call builds the table of handlers, which would make the first node look costly.
+    call(&grown, IsValidating);
+    grown
 }
 
-fn ask(grown: &Grown, request: Request) -> Answer {
-    djdns::daemon::session(&grown.node).handle(request, &mut |_, _, _| {}).unwrap()
+fn call<C: Call>(grown: &Grown, call: C) -> C::Reply {
+    NodeSession::offline(grown.node.clone()).call(call, &mut |_, _, _| {}).unwrap()
 }
 
-/// An excerpt of the page `bench.`, as commands request it.
-fn excerpt(grown: &Grown, subject: &Value) -> Value {
-    let of =
-        json!({"page": "bench", "find": "", "names": 0, "participants": 0, "subject": subject});
-    let answer = ask(grown, serde_json::from_value(json!({ "Excerpt": of })).unwrap());
-    serde_json::to_value(answer).unwrap()["Excerpt"].take()
+/// The keys of the page `bench.` with their names, as commands request them.
+fn people(grown: &Grown) -> Value {
+    let query = ExcerptQuery::only("bench", ExcerptSubject::People);
+    json!(call(grown, ReadExcerpt { query }).people)
+}
+
+fn history(query: HistoryQuery) -> ReadHistory {
+    ReadHistory { page: "bench".to_owned(), query }
 }
 
 /// The allocations of some work, and the bytes that it reads at a node.
@@ -136,17 +153,17 @@ impl Pair {
         assert_eq!(seal(0), seal(1));
     }
 
-    /// The requests of `djdns propose`, the seal, and the sync with the peer.
+    /// The calls of `djdns set`, the seal, and the sync with the peer.
     fn change(&mut self, n: u32) -> [u64; 2] {
         let (host, page) = (&self.nodes[0], "bench".to_owned());
         let [operation, ballot] = host.change(&self.page, n);
         let before = cost(host, || {
             let (author, owners) = (author().public().raw(), Vec::new());
-            ask(host, Request::Draft { page: page.clone(), author, owners, slots: 1 });
+            call(host, PrepareDraft { page: page.clone(), author, owners, slots: 1 });
             host.clock.fetch_add(1, Relaxed);
-            ask(host, submission(&[&operation, &ballot]));
-            ask(host, Request::Proposal { page, prefix: operation.id().to_string() });
-            assert_eq!(excerpt(host, &json!("People"))["people"][0][1], "bench");
+            call(host, submission(&[&operation, &ballot])).unwrap();
+            call(host, FindProposal { page, prefix: operation.id().to_string() });
+            assert_eq!(people(host)[0][1], "bench");
             host.node.seal_due();
         });
         let read = |pair: &Pair| pair.nodes.iter().map(|it| it.read.load(Relaxed)).sum::<u64>();
@@ -179,21 +196,19 @@ fn recent_changes_are_read_without_the_whole_log() {
         let [undone, last] = [0, 1].map(|n| {
             let change = grown.change(&page, seals + n);
             grown.seal(&change);
-            change[0].id().to_string()
+            change[0].id()
         });
-        let history = |diff: bool| {
-            let subject = json!({"History": {"count": 30, "diff": diff}});
-            let events = &excerpt(&grown, &subject)["history"]["events"];
-            assert_eq!(events[2]["id"], last.as_str());
-            assert_eq!(events[2]["diff"].as_array().map(Vec::len), diff.then_some(2));
+        let newest = |diff: bool| {
+            let rows = call(&grown, history(HistoryQuery { from: None, count: 30, diff })).rows;
+            assert_eq!((rows[2].id, rows[2].diff.len()), (last, if diff { 2 } else { 0 }));
         };
-        let (page, prefix) = ("bench".to_owned(), undone[..12].to_owned());
-        let shown = Request::Proposal { page: page.clone(), prefix: prefix.clone() };
+        let (page, prefix) = ("bench".to_owned(), undone.to_string()[..12].to_owned());
+        let shown = FindProposal { page: page.clone(), prefix: prefix.clone() };
         [
-            cost(&grown, || history(false)),
-            cost(&grown, || history(true)),
-            cost(&grown, || drop(ask(&grown, shown))),
-            cost(&grown, || drop(ask(&grown, Request::Effect { page, prefix, after: 0 }))),
+            cost(&grown, || newest(false)),
+            cost(&grown, || newest(true)),
+            cost(&grown, || drop(call(&grown, shown))),
+            cost(&grown, || drop(call(&grown, ReadEffect { page, prefix, after: 0 }))),
         ]
     };
     let (small, large) = (costs(300), costs(1200));
@@ -202,33 +217,36 @@ fn recent_changes_are_read_without_the_whole_log() {
     }
 }
 
-/// All events, newest first, from the requests that read the whole log.
-fn whole_history(grown: &Grown, diff: bool) -> Value {
-    let page = "bench".to_owned();
-    let request =
-        if diff { Request::HistoryDiff { page, after: 0 } } else { Request::History { page } };
-    match ask(grown, request) {
-        Answer::History(events) => json!(events),
-        Answer::HistoryDiff { events, more: false } => json!(Vec::from_iter(events.iter().rev())),
-        other => panic!("{other:?}"),
+/// All rows, newest first, in one part. They are the rows of the audit log, which reads the log from its start.
+fn whole_history(grown: &Grown, diff: bool) -> Vec<HistoryRow> {
+    let whole = call(grown, history(HistoryQuery { from: None, count: usize::MAX, diff }));
+    let (audited, has_more) = call(grown, ReadAuditLog { page: "bench".to_owned(), after: 0 });
+    assert!(whole.next.is_none() && !has_more);
+
+    assert_eq!(whole.rows.len(), audited.len());
+    for (row, audited) in whole.rows.iter().rev().zip(&audited) {
+        assert_eq!(
+            json!([row.id, row.time, row.cause, Vec::from_iter(row.signers())]),
+            json!([audited.id, audited.time, audited.cause, audited.by])
+        );
     }
+    whole.rows
 }
 
 /// Parts of any size add up to the whole history, also while the page changes.
 fn check_parts(grown: &Grown, meanwhile: &dyn Fn(u32)) {
     for (count, diff) in [(1, false), (7, true), (50, false), (100_000, true)] {
-        let (whole, mut events, mut from) = (whole_history(grown, diff), Vec::new(), Value::Null);
+        let (whole, mut rows, mut from) = (whole_history(grown, diff), Vec::new(), None);
         for n in 0.. {
-            let subject = json!({"History": {"from": from, "count": count, "diff": diff}});
-            let mut part = excerpt(grown, &subject)["history"].take();
-            events.append(part["events"].as_array_mut().unwrap());
-            from = part["next"].take();
-            if from.is_null() {
+            let part = call(grown, history(HistoryQuery { from, count, diff }));
+            rows.extend(part.rows);
+            from = part.next;
+            if from.is_none() {
                 break;
             }
-            (n == 0).then(|| meanwhile(count));
+            (n == 0).then(|| meanwhile(count as u32));
         }
-        assert!(json!(events) == whole, "parts of {count} events");
+        assert!(json!(rows) == json!(whole), "parts of {count} rows");
     }
 }
 
@@ -250,7 +268,13 @@ fn the_command_prints_a_long_history_in_order() {
     let (home, seals) = (Home::new(), 500);
     let grown = Grown::open(Arc::new(RealDisk), &home.data_dir(), Environment::real().now() - 600);
     grown.grow(1, seals);
-    let whole = [false, true].map(|diff| whole_history(&grown, diff));
+    let whole = [false, true].map(|diff| {
+        let fields = |row: &HistoryRow| {
+            let lines = Vec::from_iter(row.diff.iter().map(ToString::to_string));
+            json!([row.id, row.author, row.time, row.seal.as_ref().map(|seal| seal.height), lines])
+        };
+        Vec::from_iter(whole_history(&grown, diff).iter().map(fields))
+    });
     drop(grown);
     let command = |arguments: &[&str]| {
         let mut command = home.program(&program());
@@ -265,13 +289,19 @@ fn the_command_prints_a_long_history_in_order() {
         assert!(output.status.success(), "{arguments:?}");
         String::from_utf8(output.stdout).unwrap()
     };
-    let events = |arguments: &[&str]| serde_json::from_str::<Value>(&run(arguments)).unwrap();
+    let events = |arguments: &[&str]| {
+        let fields = |row: &Value| {
+            json!([row["id"], row["author"], row["time"], row["seal"]["height"], row["diff"]])
+        };
+        let rows: Vec<Value> = serde_json::from_str(&run(arguments)).unwrap();
+        Vec::from_iter(rows.iter().map(fields))
+    };
     let without_daemon = run(&[]);
     let _daemon = home.start();
     assert!(events(&["--json"]) == whole[0] && events(&["--json", "--diff"]) == whole[1]);
     for limit in [0, 1, 201] {
-        let newest = &whole[0].as_array().unwrap()[..limit];
-        assert!(events(&["--json", "--limit", &limit.to_string()]) == json!(newest), "{limit}");
+        let newest = &whole[0][..limit];
+        assert!(events(&["--json", "--limit", &limit.to_string()]) == newest, "{limit}");
     }
     assert!(run(&[]) == without_daemon);
     // A reader that has seen enough ends the command.
@@ -287,11 +317,10 @@ fn names_from_other_pages_are_known_until_removed() {
     let grown = in_memory();
     grown.grow(2, 1);
     let key = author().public().to_string();
-    let people = || excerpt(&grown, &json!("People"))["people"].take();
-    assert_eq!(people(), json!([[key, "bench"]]));
+    assert_eq!(people(&grown), json!([[key, "bench"]]));
     grown.found("alice", &author(), 1);
-    assert_eq!(people(), json!([[key, "alice"]]));
-    ask(&grown, Request::Forget { page: "alice".to_owned(), untrust: true });
-    assert_eq!(people(), json!([[key, "bench"]]));
+    assert_eq!(people(&grown), json!([[key, "alice"]]));
+    call(&grown, ForgetPage { page: "alice".to_owned(), untrust: true });
+    assert_eq!(people(&grown), json!([[key, "bench"]]));
     assert!(grown.node.select(&"alice".to_owned()).is_err());
 }

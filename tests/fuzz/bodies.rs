@@ -6,16 +6,16 @@
 
 use std::sync::OnceLock;
 
-use djdns::{
+use djdns::testing::{
     beacon::{Beacon, Code, texts_of_record},
     config::{Config, hosts::Hosts, resolv_conf::ResolvConf},
-    control::request::Request,
     discovery::Packet,
     dns::{
         Client, Cookies, PageMeta, PageView, Service, Transport, Upstream, View,
         forward::{
             exchange::Question,
-            reply::{self, Asked, Response},
+            reply,
+            reply::{Asked, Response},
             secure::dot::Pipeline,
         },
         query_name::QueryName,
@@ -43,21 +43,21 @@ use djdns::{
         entry::{Entry, RecordSets},
         genesis::{Genesis, Parameters, RawGenesis},
         name::{Name, Owner},
-        rdata::{self, Style},
+        rdata,
+        rdata::Style,
         record::{PageLink, RecordType},
-        roster_rows,
-        trie::{self, Fetch, Trie},
-        zonefile,
+        roster_rows, trie,
+        trie::{Fetch, Trie},
+        trie_codec, zonefile,
     },
     sync::{
-        Book,
-        delta_codec::{self, Common},
+        Book, delta_codec,
+        delta_codec::Common,
+        message as peer,
         message::{
-            self as peer, CertificatesRequest, Notice, Part, Parts, PetitionStateRequest,
-            StatementsRequest,
+            CertificatesRequest, Notice, Part, Parts, PetitionStateRequest, StatementsRequest,
         },
         outbox::Sent,
-        trie_codec,
     },
 };
 
@@ -82,7 +82,6 @@ pub const TARGETS: [Target; 24] = [
     ("rdata_text", rdata_text),
     ("dns_respond", dns_respond),
     ("signed_request", signed_request),
-    ("control_request", control_request),
     ("upstream_response", upstream_response),
     ("dot_stream", dot_stream),
     ("network_frames", network_frames),
@@ -339,7 +338,7 @@ pub fn dns_respond(bytes: &[u8]) {
     let address = std::net::Ipv4Addr::LOCALHOST.into();
     if let Some(short) = baker().reply_at_once(bytes, address) {
         let long = baker().reply(bytes, Client { address, transport: Transport::Udp });
-        let djdns::dns::Reply::Now(long) = long else { panic!("{long:?}") };
+        let djdns::testing::dns::Reply::Now(long) = long else { panic!("{long:?}") };
         assert_same(&short, &long);
     }
     for transport in Transport::ALL {
@@ -384,7 +383,7 @@ pub fn signed_request(bytes: &[u8]) {
     {
         let client = Client { address: std::net::Ipv4Addr::LOCALHOST.into(), transport };
         let messages = match service.reply_or_transfer(bytes, client) {
-            Ok(djdns::dns::Reply::Now(message)) => vec![message],
+            Ok(djdns::testing::dns::Reply::Now(message)) => vec![message],
             Ok(_) => Vec::new(),
             Err(mut transfer) => std::iter::from_fn(|| service.next_of(&mut transfer)).collect(),
         };
@@ -394,14 +393,6 @@ pub fn signed_request(bytes: &[u8]) {
             assert!(tsig::take(&message).is_ok(), "{message:02x?}");
         }
     }
-}
-
-/// Refused, or a request that is encoded and decoded unchanged.
-pub fn control_request(bytes: &[u8]) {
-    let Ok(request) = rmp_serde::from_slice::<Request>(bytes) else { return };
-    let again = rmp_serde::to_vec_named(&request).expect("a request encodes");
-    let again: Request = rmp_serde::from_slice(&again).expect("what was encoded decodes");
-    assert_eq!(format!("{again:?}"), format!("{request:?}"));
 }
 
 /// A message as the response to its own question: refused, or records about that question that can be sent.

@@ -2,16 +2,13 @@
 
 use std::{fs, path::PathBuf};
 
-use djdns::{
-    control::request::Request,
-    testing::{
-        beacon::Beacon,
-        discovery::Packet,
-        dns::transfer::{Algorithm, Key, tsig::Signer},
-        key::SecretKey,
-        page::{bundle, name::Name, record::RecordType},
-        sync::{Book, How, Moment, Source},
-    },
+use djdns::testing::{
+    beacon::Beacon,
+    discovery::Packet,
+    dns::transfer::{Algorithm, Key, tsig::Signer},
+    key::SecretKey,
+    page::{bundle, name::Name, record::RecordType},
+    sync::{Book, How, Moment, Source},
 };
 
 use super::bodies::golden_page;
@@ -63,7 +60,6 @@ pub fn seeds(target: &str) -> Vec<Vec<u8>> {
         "rdata_text" => texts(),
         "dns_respond" => messages(),
         "signed_request" => [messages(), signed_requests()].concat(),
-        "control_request" => requests(),
         "upstream_response" => responses(),
         "dot_stream" => {
             let framed = |response: &Vec<u8>| {
@@ -264,21 +260,6 @@ fn responses() -> Vec<Vec<u8>> {
 /// Each line, and all of them.
 fn lines(text: &str) -> Vec<Vec<u8>> {
     text.lines().chain([text]).map(|line| line.as_bytes().to_vec()).collect()
-}
-
-fn requests() -> Vec<Vec<u8>> {
-    let page = || "ff.ct".to_owned();
-    let requests = [
-        Request::Status,
-        Request::Contents { page: page(), after: None },
-        Request::Bundle { page: page(), from: 7 },
-        Request::Verify { page: page(), full: true },
-        Request::Submit { statements: vec![] },
-        Request::Petitions { page: page(), all: true },
-        Request::Petition { prefix: "012345".to_owned() },
-        Request::Resolve { name: Name::root(), rtype: RecordType::A, offline: true },
-    ];
-    requests.iter().map(|request| rmp_serde::to_vec_named(request).unwrap()).collect()
 }
 
 /// A sequence of numbers that is the same every time (xorshift64*, Vigna 2016).

@@ -1,6 +1,6 @@
 //! Golden address books: how they are made, and what they decode to (N7).
 
-use djdns::{
+use djdns::testing::{
     beacon::Beacon,
     key::SecretKey,
     sync::{Book, How, Moment, Source},

@@ -37,7 +37,7 @@ use djdns::testing::{
         name::{Name, Owner},
         rdata,
         record::RecordType,
-        roster_rows, trie, zonefile,
+        roster_rows, trie, trie_codec, zonefile,
     },
     store::{PetitionBox, Record, Store, fake::FakeDisk},
     sync::{
@@ -48,7 +48,6 @@ use djdns::testing::{
             StatementsRequest, VERSION, WindowRequest, write_items,
         },
         outbox::Outbox,
-        trie_codec,
     },
 };
 

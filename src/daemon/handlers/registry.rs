@@ -13,6 +13,9 @@ use crate::{
     node::{Node, Progress},
 };
 
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) mod fuzz;
+
 /// What a handler works with.
 pub(crate) struct CallContext<'a> {
     pub node: &'a Node,
@@ -26,6 +29,10 @@ type Handler<C> = fn(CallContext<'_>, C) -> Result<<C as Call>::Reply, Failure>;
 /// A [`Handler`] of any call.
 trait EncodedHandler: Any + Send + Sync {
     fn handle(&self, context: CallContext<'_>, arguments: &[u8]) -> Result<Vec<u8>, Failure>;
+
+    /// Decodes arguments as `handle` does, and encodes them again.
+    #[cfg(any(test, feature = "fuzzing"))]
+    fn reencode(&self, arguments: &[u8]) -> Result<Vec<u8>, Failure>;
 }
 
 struct TypedHandler<C: Call>(Handler<C>);
@@ -33,6 +40,11 @@ struct TypedHandler<C: Call>(Handler<C>);
 impl<C: Call> EncodedHandler for TypedHandler<C> {
     fn handle(&self, context: CallContext<'_>, arguments: &[u8]) -> Result<Vec<u8>, Failure> {
         call::encode(&(self.0)(context, call::decode(arguments)?)?)
+    }
+
+    #[cfg(any(test, feature = "fuzzing"))]
+    fn reencode(&self, arguments: &[u8]) -> Result<Vec<u8>, Failure> {
+        call::encode(&call::decode::<C>(arguments)?)
     }
 }
 

@@ -7,12 +7,12 @@ use std::{
     sync::{Arc, Mutex, mpsc},
 };
 
-use djdns::{
-    agent::exchange::{Messages, Request, Verdict},
+use djdns::testing::{
+    clock,
+    features::agents::exchange::{Messages, Request, Verdict},
     key::{PublicKey, SecretKey},
     network::{ConnectionHandler, Misbehaviour, Network, Options, Peer},
     page::{codec, entry::Rdata},
-    system,
 };
 
 use super::node::{Node, wait_for};
@@ -83,7 +83,7 @@ impl Cheat {
                     key,
                     listen,
                     sockets: Vec::new(),
-                    ticks: system::ticks,
+                    ticks: clock::ticks,
                     bounds: Default::default(),
                 },
                 handler,

@@ -5,13 +5,13 @@ use crate::support::{
     homes::{Internet, Router},
     lan::Machine,
 };
-use djdns::{
+use djdns::testing::{
     beacon::Short,
+    clock,
     discovery::dht::{Dht, DhtRole, topic::Topic},
     id::Id,
     key::SecretKey,
     limits::{BEACON_PHASES, DHT_SLOT},
-    system,
     time::MonotonicClock,
 };
 
@@ -23,7 +23,7 @@ fn plain_dht(machine: &Machine, other: Option<&Machine>) -> Dht {
     let seed = Id::hash(&[&machine.address.octets()]);
     let nodes = other.iter().map(|other| (other.address, PORT).into()).collect();
     let start = machine.spawn(move || {
-        let dht = Dht::bind(address, DhtRole::Server, seed, MonotonicClock(system::ticks));
+        let dht = Dht::bind(address, DhtRole::Server, seed, MonotonicClock(clock::ticks));
         let dht = dht.expect("the port is free there");
         dht.set_bootstrap_nodes(nodes);
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("it starts");
@@ -51,10 +51,10 @@ fn a_page_is_found_in_another_home() {
     let page = ann.founds("club", "www A 192.0.2.80\n");
     ann.types(&["page", "follow", "club", "--announce"]);
     ann.types_until(&["status", "--details"], "that it has club");
-    let begun = system::ticks();
+    let begun = clock::ticks();
     ben.types(&["page", "join", "club", &page, "--replace"]);
     ben.resolves("www.club", "192.0.2.80");
-    let took = system::ticks() - begun;
+    let took = clock::ticks() - begun;
     assert!(took < 10_000, "{took} ms");
     let peers = ben.types(&["peers"]);
     assert!(peers.contains(&homes[0].address().to_string()), "{peers}");
@@ -97,7 +97,7 @@ fn nodes_meet_in_the_slot_of_the_moment() {
     let machines = [internet.machine(), internet.machine()];
     // It is the last quarter of a slot, and the phase of both nodes has passed.
     let slot = DHT_SLOT.as_secs();
-    let ahead = (slot * 7 / 4 - system::now() % slot) % slot;
+    let ahead = (slot * 7 / 4 - clock::now() % slot) % slot;
     let is_early = |seed: &[u8; 32]| {
         let key = SecretKey::from_seed(seed).public();
         u32::from(Short::of(&key, 1).phase()) < BEACON_PHASES / 2

@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
-use djdns::{
+use djdns::testing::{
     id::Id,
     key::PublicKey,
     limits::PEERS_MAX,
@@ -36,7 +36,7 @@ async fn stranger(n: usize, to: SocketAddr) -> Network {
         key,
         listen: vec!["127.0.0.1:0".parse().unwrap()],
         sockets: Vec::new(),
-        ticks: system::ticks,
+        ticks: clock::ticks,
         bounds: Default::default(),
     };
     let network = Network::open(options, Arc::new(Stranger)).unwrap();
@@ -66,11 +66,11 @@ fn a_host_gets_into_a_node_full_of_strangers() {
     let address = full.reached_at.parse().unwrap();
     let strangers: Vec<Network> =
         (0..=PEERS_MAX).map(|n| runtime.block_on(stranger(n, address))).collect();
-    let begun = system::ticks();
+    let begun = clock::ticks();
     while !strangers[PEERS_MAX].peers().is_empty() {
-        let waited = Duration::from_millis(system::ticks() - begun);
+        let waited = Duration::from_millis(clock::ticks() - begun);
         assert!(waited < PATIENCE, "the last stranger is not refused");
-        system::pause(Duration::from_millis(10));
+        clock::pause(Duration::from_millis(10));
     }
     // The full node does not know the new port, so the connection is an inbound one.
     host.reached_at = "127.0.0.1:0".to_owned();

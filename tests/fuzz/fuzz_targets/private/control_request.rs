@@ -1,0 +1,4 @@
+//! Any bytes for `control_request`; see src/fuzzing.rs.
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| djdns::fuzzing::control_request(bytes));
