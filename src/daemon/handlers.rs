@@ -85,6 +85,8 @@ mod stops;
 mod successor_summary;
 pub(crate) mod successors;
 mod survey;
+#[cfg(test)]
+mod tests;
 mod transfer;
 mod tree;
 pub(crate) mod trust;

@@ -1,23 +1,25 @@
 //! One node without a process: its pages, the changes on them, and its answers.
 //!
-//! Every request goes through a client's session and every question through the DNS server's code, with a
+//! Every call goes through a client's session and every question through the DNS server's code, with a
 //! data directory of its own.
-//!
-//! No test here may start a process. Until its `exec`, a child shares the locks of all open data directories, so
-//! another test could not reopen its node.
 
-mod node {
-    mod health;
-    pub mod home;
-    mod import;
-    pub mod inbox;
-    mod scripted_page;
-    mod signing;
-    mod snapshot;
-}
+mod health;
+mod home;
+mod import;
+mod inbox;
+mod scripted_page;
+mod signing;
+mod snapshot;
 
-use djdns::{
-    control::request::{Answer, FailureKind, Request},
+use self::home::{Home, found, key, name};
+use crate::{
+    api::{
+        failure::{Failure, FailureKind},
+        lookup::AnswerStatus::{self, Contested, Final, NotFinal, NotFound},
+        page::ImportOutcome,
+        proposal::ProposalState,
+    },
+    control::calls,
     demo,
     governance::ballot::Choice::{Approve, Reject, Withdraw},
     id::Id,
@@ -25,7 +27,6 @@ use djdns::{
     limits::SOFT_CHAIN_MAX,
     page::{Page, RawPage},
 };
-use node::home::{Home, found, key, name};
 
 const ZONE: &str = "\
 $TTL 3600
@@ -66,7 +67,7 @@ fn a_page_answers_once_it_is_linked() {
     let mut home = Home::new();
     let (page, raw) = page();
     let summary = home.admit(raw, vec![]).unwrap();
-    assert_eq!((summary.page_id, summary.linked), (page.id().to_string(), false));
+    assert_eq!((summary.page_id, summary.linked), (page.id(), false));
     assert_eq!(home.resolve("brick.new.ff.ct"), ["NXDomain"]);
     let record = format!("3600 PAGE {}", page.id());
     let link = home.propose("ff.ct", &demo("alice"), "new", &[&record]);
@@ -85,19 +86,19 @@ fn a_change_is_served_while_two_approve() {
     let brick = "brick.new.ff.ct";
     let (before, after) = (["NoError", "300 192.0.2.10"], ["NoError", "300 192.0.2.20"]);
     let change = home.propose("new.ff.ct", &key(1), "brick", &["600 A 192.0.2.20"]);
-    assert_eq!(home.operation("new.ff.ct", change).state, "open");
+    assert_eq!(home.operation("new.ff.ct", change).state, ProposalState::Open);
     assert_eq!(home.resolve(brick), before);
     home.vote("new.ff.ct", &key(2), change, Approve);
-    assert_eq!(home.operation("new.ff.ct", change).state, "ratified");
+    assert_eq!(home.operation("new.ff.ct", change).state, ProposalState::Ratified);
     assert_eq!(home.resolve(brick), after, "soft answers are cached for 300 s at most");
     let mut home = home.reopened();
     assert_eq!(home.resolve(brick), after);
-    assert_eq!(home.operation("new.ff.ct", change).voters, 2);
+    assert_eq!(home.operation("new.ff.ct", change).approvers, 2);
     home.vote("new.ff.ct", &key(2), change, Withdraw);
     assert_eq!(home.resolve(brick), before);
     let mut home = home.reopened();
     assert_eq!(home.resolve(brick), before);
-    assert_eq!(home.operation("new.ff.ct", change).state, "open");
+    assert_eq!(home.operation("new.ff.ct", change).state, ProposalState::Open);
 }
 
 /// P5 accepts: as many ratified changes of one name as a chain takes.
@@ -135,16 +136,14 @@ fn changes_that_cannot_count_are_refused() {
 #[test]
 fn a_long_list_of_operations_comes_in_parts() {
     let mut home = home();
-    let all: Vec<String> = ["a", "b", "c"]
-        .map(|at| home.propose("new.ff.ct", &key(1), at, &["60 A 192.0.2.20"]).to_string())
-        .to_vec();
+    let all =
+        ["a", "b", "c"].map(|at| home.propose("new.ff.ct", &key(1), at, &["60 A 192.0.2.20"]));
     let mut part = |after: usize| {
-        let request = Request::Proposals { page: "new.ff.ct".to_owned(), all: true, after };
-        let Answer::Proposals { operations, more, .. } = home.ask(request).unwrap() else {
-            panic!()
-        };
-        assert_eq!(more, 0);
-        operations.into_iter().map(|operation| operation.id).collect::<Vec<_>>()
+        let list = home
+            .call(calls::ListProposals { page: "new.ff.ct".to_owned(), all: true, after })
+            .unwrap();
+        assert_eq!(list.more, 0);
+        list.proposals.into_iter().map(|operation| operation.id).collect::<Vec<_>>()
     };
     let listed = part(0);
     assert!(listed.len() == 3 && all.iter().all(|id| listed.contains(id)));
@@ -170,18 +169,14 @@ fn a_deleted_name_is_gone_and_a_new_one_there() {
 #[test]
 fn missing_things_are_reported_as_not_found() {
     let mut home = home();
-    let mut check = |request: Request, expect: &str| {
-        let failure = home.failure(request);
+    let check = |failure: Failure, expect: &str| {
         assert_eq!(failure.kind, FailureKind::NotFound);
         assert!(failure.message.contains(expect), "{failure}");
     };
-    check(Request::Page { page: "nowhere.ct".to_owned() }, "no page `nowhere.ct`");
-    let proposal = |prefix: &str| Request::Proposal {
-        page: "new.ff.ct".to_owned(),
-        prefix: prefix.to_owned(),
-    };
-    check(proposal("00000000"), "no operation of new.ff.ct. starts with `00000000`");
-    check(Request::Join { name: name("x."), page: Id::ZERO }, "is not here");
+    check(home.failure(calls::ReadPage { page: "nowhere.ct".to_owned() }), "no page `nowhere.ct`");
+    let find = calls::FindProposal { page: "new.ff.ct".to_owned(), prefix: "00000000".to_owned() };
+    check(home.failure(find), "no operation of new.ff.ct. starts with `00000000`");
+    check(home.failure(calls::TrustPage { name: name("x."), page: Id::ZERO }), "is not here");
     let ballot = home.ballot("new.ff.ct", &key(1), Id::ZERO, Approve);
     let failure = home.submit(&[&ballot]).unwrap_err();
     assert_eq!(failure.kind, FailureKind::NotFound);
@@ -203,14 +198,14 @@ fn a_shared_name_means_the_linked_page() {
     for (_, raw) in pages {
         home.admit(raw, vec![]).unwrap();
     }
-    let failure = home.failure(Request::Page { page: "new.ff.ct".to_owned() });
+    let failure = home.failure(calls::ReadPage { page: "new.ff.ct".to_owned() });
     assert_eq!(failure.kind, FailureKind::Refused);
     assert!(ids.iter().all(|id| failure.message.contains(&id.short())), "{failure}");
     for id in ids {
-        assert_eq!(home.page(&id.to_string()[..12]).page_id, id.to_string());
+        assert_eq!(home.page(&id.to_string()[..12]).page_id, id);
     }
     link(&mut home, "new", &ids[1]);
-    assert_eq!(home.page("new.ff.ct").page_id, ids[1].to_string());
+    assert_eq!(home.page("new.ff.ct").page_id, ids[1]);
 }
 
 #[test]
@@ -221,12 +216,11 @@ fn a_submission_is_admitted_whole_or_not_at_all() {
     let approval = home.ballot("new.ff.ct", &key(1), good.id(), Approve);
     let second = home.ballot("new.ff.ct", &key(2), good.id(), Approve);
     let stranger = home.ballot("new.ff.ct", &key(9), good.id(), Approve);
-    let verify = Request::Verify { page: "new.ff.ct".to_owned(), full: true };
     let mut check = |said: &[_], expect: &str| {
         let failure = home.submit(said).unwrap_err();
         assert!(failure.message.contains(expect), "{failure}");
         assert_eq!(home.resolve("brick.new.ff.ct"), ["NoError", "300 192.0.2.10"]);
-        let Answer::Verified(verified) = home.ask(verify.clone()).unwrap() else { panic!() };
+        let verified = home.verify("new.ff.ct", true).unwrap();
         assert_eq!((verified.statements, home.page("new.ff.ct").open_operations), (0, 0));
     };
     check(&[&good, &elsewhere], "must be for the same page");
@@ -246,7 +240,7 @@ fn a_submission_is_admitted_whole_or_not_at_all() {
 fn a_page_is_bound_to_its_name() {
     let mut home = home();
     let (page, _) = page();
-    let join = |at: &str| Request::Join { name: name(at), page: page.id() };
+    let join = |at: &str| calls::TrustPage { name: name(at), page: page.id() };
     let failure = home.failure(join("old.ff.ct"));
     assert!(failure.message.contains("bound to the name new.ff.ct., not old.ff.ct."), "{failure}");
     link(&mut home, "wrong", &page.id());
@@ -255,7 +249,7 @@ fn a_page_is_bound_to_its_name() {
         assert_eq!(home.resolve("brick.new.ff.ct"), ["NoError", "300 192.0.2.10"]);
         home = home.reopened();
     }
-    home.ask(join("new.ff.ct")).unwrap();
+    home.call(join("new.ff.ct")).unwrap();
     let anchored = home.reopened();
     assert_eq!(anchored.resolve("brick.new.ff.ct"), ["NoError", "600 192.0.2.10"]);
 }
@@ -265,7 +259,7 @@ fn a_page_is_bound_to_its_name() {
 fn demonstration_pages_cannot_be_imported() {
     let mut home = Home::new();
     let (file, _) = home.bundle("ff.ct");
-    let failure = Home::new().import(&file).unwrap_err();
+    let failure = Home::new().carry(&file).unwrap_err();
     assert!(failure.message.contains("never imported"), "{failure}");
 }
 
@@ -277,20 +271,19 @@ fn an_imported_page_has_the_same_soft_state() {
     here.vote("new.ff.ct", &key(3), change, Reject);
     let (file, _) = here.bundle("new.ff.ct");
     let mut there = Home::new();
-    let summary = there.import(&file).unwrap();
-    assert_eq!((summary.page_id, summary.soft_entries), (page().0.id().to_string(), 1));
+    let summary = there.carry(&file).unwrap().page;
+    assert_eq!((summary.page_id, summary.soft_entries), (page().0.id(), 1));
     assert_eq!(there.contents("new.ff.ct"), here.contents("new.ff.ct"));
     let reports = [&mut here, &mut there].map(|home| home.operation("new.ff.ct", change));
     let [ours, theirs] = reports.map(|report| serde_json::to_string(&report).unwrap());
     assert_eq!(ours, theirs);
     assert_eq!(there.bundle("new.ff.ct").0, file);
-    let failure = there.import(&file).unwrap_err();
-    assert!(failure.message.contains("is here already"), "{failure}");
+    assert_eq!(there.carry(&file).unwrap().outcome, ImportOutcome::Nothing);
     link(&mut there, "new", &page().0.id());
     assert_eq!(there.resolve("brick.new.ff.ct"), ["NoError", "60 192.0.2.20"]);
 }
 
-/// More than one part of [`djdns::limits::CONTROL_PART_BYTES`].
+/// More than one part of [`crate::limits::CONTROL_PART_BYTES`].
 #[test]
 #[ignore = "computes for long: tests/run heavy"]
 fn a_large_page_comes_in_parts_and_verifies() {
@@ -309,10 +302,9 @@ fn a_large_page_comes_in_parts_and_verifies() {
     assert!(contents == sealed, "the parts are the page");
     let (file, parts) = home.bundle("large.ct");
     assert_eq!(parts, 2);
-    assert_eq!(Home::new().import(&file).unwrap().page_id, page.id().to_string());
+    assert_eq!(Home::new().carry(&file).unwrap().page.page_id, page.id());
     for full in [false, true] {
-        let verify = Request::Verify { page: "large.ct".to_owned(), full };
-        let Answer::Verified(verified) = home.ask(verify).unwrap() else { panic!() };
+        let verified = home.verify("large.ct", full).unwrap();
         assert_eq!((verified.entries, verified.statements), (200, 0));
     }
 }
@@ -323,8 +315,7 @@ fn every_page_verifies_with_all_statements() {
     let change = home.propose("new.ff.ct", &key(1), "brick", &[]);
     home.vote("new.ff.ct", &key(2), change, Approve);
     let mut check = |page: &str, said: usize| {
-        let verify = Request::Verify { page: page.to_owned(), full: true };
-        let Answer::Verified(verified) = home.ask(verify).unwrap() else { panic!() };
+        let verified = home.verify(page, true).unwrap();
         assert_eq!((verified.statements, verified.signatures), (said, said), "{page}");
     };
     check("new.ff.ct", 3);
@@ -337,38 +328,36 @@ fn every_page_verifies_with_all_statements() {
 fn a_name_is_sealed_soft_contested_or_not_there() {
     let mut home = home();
     let brick = "brick.new.ff.ct";
-    let check = |home: &mut Home, at: &str, expect: &str, owner: Option<&str>| {
-        let explanation = home.explain(at);
-        assert_eq!(explanation.status, expect, "{at}: {:?}", explanation.why);
-        assert_eq!(explanation.owner.as_deref(), owner, "{at}");
-        assert!(!explanation.why.is_empty());
+    let check = |home: &mut Home, at: &str, expect: AnswerStatus, owner: Option<&str>| {
+        let (explanation, reasons) = (home.explain(at), home.reasons(at));
+        assert_eq!(explanation.status, expect, "{at}: {reasons:?}");
+        assert_eq!(explanation.owner.map(|owner| owner.to_string()).as_deref(), owner, "{at}");
+        assert!(!reasons.is_empty());
     };
-    check(&mut home, "brickwindows.ff.ct", "sealed", Some("brickwindows"));
-    check(&mut home, "x.grace.ff.ct", "sealed", Some("*.grace"));
+    check(&mut home, "brickwindows.ff.ct", Final, Some("brickwindows"));
+    check(&mut home, "x.grace.ff.ct", Final, Some("*.grace"));
     // The link to the page is soft itself.
-    check(&mut home, brick, "soft", Some("brick"));
-    check(&mut home, "x.any.new.ff.ct", "soft", Some("*.any"));
+    check(&mut home, brick, NotFinal, Some("brick"));
+    check(&mut home, "x.any.new.ff.ct", NotFinal, Some("*.any"));
     // A page that is trusted by itself needs no link.
-    let anchor = Request::Join { name: name("new.ff.ct"), page: page().0.id() };
-    home.ask(anchor).unwrap();
-    check(&mut home, brick, "sealed", Some("brick"));
-    check(&mut home, "x.any.new.ff.ct", "sealed", Some("*.any"));
-    check(&mut home, "gone.new.ff.ct", "none", Some("gone"));
-    check(&mut home, "new.ff.ct", "sealed", Some("@"));
+    let anchor = calls::TrustPage { name: name("new.ff.ct"), page: page().0.id() };
+    home.call(anchor).unwrap();
+    check(&mut home, brick, Final, Some("brick"));
+    check(&mut home, "x.any.new.ff.ct", Final, Some("*.any"));
+    check(&mut home, "gone.new.ff.ct", NotFound, Some("gone"));
+    check(&mut home, "new.ff.ct", Final, Some("@"));
     let one = home.change("new.ff.ct", &key(1), "brick", &["60 A 192.0.2.1"]);
     let two = home.change("new.ff.ct", &key(2), "brick", &["60 A 192.0.2.2"]);
     home.submit(&[&one, &two]).unwrap();
     home.vote("new.ff.ct", &key(1), one.id(), Approve);
-    check(&mut home, brick, "sealed", Some("brick"));
+    check(&mut home, brick, Final, Some("brick"));
     home.vote("new.ff.ct", &key(2), one.id(), Approve);
-    check(&mut home, brick, "soft", Some("brick"));
+    check(&mut home, brick, NotFinal, Some("brick"));
     for n in [3, 4, 5] {
         home.vote("new.ff.ct", &key(n), two.id(), Approve);
     }
-    check(&mut home, brick, "contested", Some("brick"));
+    check(&mut home, brick, Contested, Some("brick"));
     assert_eq!(home.resolve(brick), ["NoError", "60 192.0.2.2"]);
-    assert_eq!(home.operation("new.ff.ct", one.id()).state, "outvoted");
-    let states: Vec<String> =
-        home.explain(brick).operations.into_iter().map(|operation| operation.state).collect();
-    assert_eq!(states.len(), 2);
+    assert_eq!(home.operation("new.ff.ct", one.id()).state, ProposalState::Outvoted);
+    assert_eq!(home.explain(brick).operations.len(), 2);
 }

@@ -1,15 +1,24 @@
-//! A node in a data directory of its own, with requests as from a client and questions as from a resolver.
+//! A node in a data directory of its own, with calls as from a client and questions as from a resolver.
 
 use std::{path::PathBuf, sync::Arc};
 
 use tempfile::TempDir;
 
-use djdns::{
-    control::{
-        report::{Carried, Chosen, Explanation, Forgotten, OperationReport, PageSummary},
-        request::{Answer, Draft, Failure, Request},
-        server::Session,
+use crate::{
+    api::{
+        draft::Draft,
+        error::submit::SubmitError,
+        excerpt::HistoryQuery,
+        failure::Failure,
+        history::HistoryRow,
+        lookup::NameExplanation,
+        problem::ProblemArea,
+        proposal::Proposal,
+        report::{Carried, Chosen, Forgotten, PageReport, PageSummary, Verified},
+        status::NodeStatus,
     },
+    control::{call::Call, calls},
+    daemon::handlers::session::NodeSession,
     dns::{Transport, respond},
     governance::{
         ballot::{Ballot, Choice},
@@ -29,30 +38,35 @@ use djdns::{
         record::RecordType,
         roster_rows, zonefile,
     },
+    text::{
+        people::DisplayNames,
+        problem::{problems_in_areas, summarize_health},
+    },
+    util::plural::to_strings,
 };
 
 /// A data directory and the node that has it open.
-pub struct Home {
+pub(super) struct Home {
     dir: TempDir,
-    pub node: Arc<Node>,
-    session: Box<dyn Session>,
+    pub(super) node: Arc<Node>,
+    session: NodeSession,
 }
 
 /// One of the five moderators of the pages here, 1 to 5. Higher numbers take no part.
-pub fn key(number: u8) -> SecretKey {
+pub(super) fn key(number: u8) -> SecretKey {
     SecretKey::from_seed(&[number; 32])
 }
 
-pub fn name(text: &str) -> Name {
+pub(super) fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
 }
 
-pub fn owner(text: &str, page: &str) -> Owner {
+pub(super) fn owner(text: &str, page: &str) -> Owner {
     Owner::parse(text, &name(page)).unwrap()
 }
 
 /// The record sets at an owner, from lines `ttl TYPE data`.
-pub fn sets(at: &str, page: &str, lines: &[&str]) -> RecordSets {
+pub(super) fn sets(at: &str, page: &str, lines: &[&str]) -> RecordSets {
     let record = |line: &&str| {
         let [ttl, rtype, data] = line.splitn(3, ' ').collect::<Vec<_>>()[..] else {
             panic!("{line}");
@@ -65,7 +79,7 @@ pub fn sets(at: &str, page: &str, lines: &[&str]) -> RecordSets {
 }
 
 /// A page of five equals from a zone's text; the salt tells pages of one name apart.
-pub fn found(page: &str, zone: &str, salt: &str) -> (Page, RawPage) {
+pub(super) fn found(page: &str, zone: &str, salt: &str) -> (Page, RawPage) {
     let contents = zonefile::read(zone.as_bytes(), &name(page), &mut |_| {}).unwrap();
     let roster = roster_rows((1..=5).map(|n| (key(n).public(), 1)));
     let salt = Id::hash(&[salt.as_bytes()]);
@@ -75,18 +89,18 @@ pub fn found(page: &str, zone: &str, salt: &str) -> (Page, RawPage) {
 
 impl Home {
     /// A new data directory, with the demonstration in it.
-    pub fn new() -> Home {
+    pub(super) fn new() -> Home {
         Home::at(tempfile::tempdir().unwrap())
     }
 
-    pub fn at(dir: TempDir) -> Home {
+    pub(super) fn at(dir: TempDir) -> Home {
         let node = Node::open(dir.path(), "a test", &mut |_, _, _| {}).unwrap();
-        let session = djdns::daemon::session(&node);
+        let session = NodeSession::offline(node.clone());
         Home { dir, node, session }
     }
 
     /// Stops the node and starts it again.
-    pub fn reopened(self) -> Home {
+    pub(super) fn reopened(self) -> Home {
         let Home { dir, node, session } = self;
         drop(session);
         assert_eq!(Arc::strong_count(&node), 1, "the node is still in use");
@@ -94,40 +108,48 @@ impl Home {
         Home::at(dir)
     }
 
-    pub fn ask(&mut self, request: Request) -> Result<Answer, Failure> {
-        self.session.handle(request, &mut |_, _, _| {})
+    pub(super) fn call<C: Call>(&mut self, call: C) -> Result<C::Reply, Failure> {
+        self.session.call(call, &mut |_, _, _| {})
     }
 
-    /// The error of a request that fails.
-    pub fn failure(&mut self, request: Request) -> Failure {
-        self.ask(request).expect_err("it is refused")
+    /// The error of a call that fails.
+    pub(super) fn failure(&mut self, call: impl Call) -> Failure {
+        let Err(failure) = self.call(call) else { panic!("it is not refused") };
+        failure
+    }
+
+    /// Sends a call with statements. A refusal by their page becomes a failure, as in a client.
+    pub(super) fn call_with_statements(
+        &mut self,
+        call: impl Call<Reply = Result<(), Box<SubmitError>>>,
+    ) -> Result<(), Failure> {
+        self.call(call)?.map_err(|error| error.to_failure(&DisplayNames::unnamed()))
     }
 
     /// Admits a page as a client does.
-    pub fn admit(&mut self, raw: RawPage, said: Vec<Rdata>) -> Result<PageSummary, Failure> {
+    pub(super) fn admit(&mut self, raw: RawPage, said: Vec<Rdata>) -> Result<PageSummary, Failure> {
         let genesis = Some(Rdata(raw.genesis.into()));
         let entries = raw.entries.into_iter().map(Rdata).collect();
         // An envelope begins with its length and its kind (P1).
         let kind = |bytes: &Rdata| bytes.0[1];
         let said = said.into_iter().map(|bytes| (kind(&bytes), bytes)).collect();
-        self.ask(Request::Stage { genesis, entries, said })?;
-        match self.ask(Request::Commit)? {
-            Answer::Committed { page } => Ok(page),
-            other => panic!("{other:?}"),
-        }
+        self.call(calls::StagePage { genesis, entries, said })?;
+        Ok(self.call(calls::ImportStagedPage)?.page)
     }
 
-    pub fn draft(&mut self, page: &str, by: &SecretKey, owners: &[Owner]) -> Draft {
+    pub(super) fn draft(&mut self, page: &str, by: &SecretKey, owners: &[Owner]) -> Draft {
         let (author, owners) = (by.public().raw(), owners.to_vec());
-        let draft = Request::Draft { page: page.to_owned(), author, owners, slots: 1 };
-        match self.ask(draft).unwrap() {
-            Answer::Draft(draft) => draft,
-            other => panic!("{other:?}"),
-        }
+        self.call(calls::PrepareDraft { page: page.to_owned(), author, owners, slots: 1 }).unwrap()
     }
 
     /// A signed change of one entry, not submitted yet. `page` is a name or an id, as in a command.
-    pub fn change(&mut self, page: &str, by: &SecretKey, at: &str, lines: &[&str]) -> Statement {
+    pub(super) fn change(
+        &mut self,
+        page: &str,
+        by: &SecretKey,
+        at: &str,
+        lines: &[&str],
+    ) -> Statement {
         let page_name = self.draft(page, by, &[]).name.to_string();
         let owner = owner(at, &page_name);
         let draft = self.draft(page, by, std::slice::from_ref(&owner));
@@ -139,7 +161,13 @@ impl Home {
     }
 
     /// A signed ballot on one operation, not submitted yet.
-    pub fn ballot(&mut self, page: &str, by: &SecretKey, on: Id, choice: Choice) -> Statement {
+    pub(super) fn ballot(
+        &mut self,
+        page: &str,
+        by: &SecretKey,
+        on: Id,
+        choice: Choice,
+    ) -> Statement {
         let draft = self.draft(page, by, &[]);
         let (voter, sequence) = (by.public().raw(), draft.sequence);
         let ballot = Ballot { voter, sequence, rows: vec![(on, choice)], reason: String::new() };
@@ -147,7 +175,7 @@ impl Home {
     }
 
     /// A signed presence that names a node, not submitted yet.
-    pub fn presence(&mut self, page: &str, by: &SecretKey, node: &PublicKey) -> Statement {
+    pub(super) fn presence(&mut self, page: &str, by: &SecretKey, node: &PublicKey) -> Statement {
         let draft = self.draft(page, by, &[]);
         let present = draft.presence.unwrap();
         let node = vec![node.raw()];
@@ -155,52 +183,75 @@ impl Home {
         Statement::sign(&draft.page, Body::Presence(presence), by).unwrap()
     }
 
-    pub fn submit(&mut self, statements: &[&Statement]) -> Result<Vec<Id>, Failure> {
+    pub(super) fn submit(&mut self, statements: &[&Statement]) -> Result<(), Failure> {
         let statements = statements.iter().map(|said| Rdata(said.bytes().into())).collect();
-        match self.ask(Request::Submit { statements })? {
-            Answer::Submitted { ids } => Ok(ids),
-            other => panic!("{other:?}"),
-        }
+        self.call_with_statements(calls::SubmitStatements { statements })
     }
 
     /// Proposes a change, its author's approval beside it.
-    pub fn propose(&mut self, page: &str, by: &SecretKey, at: &str, lines: &[&str]) -> Id {
+    pub(super) fn propose(&mut self, page: &str, by: &SecretKey, at: &str, lines: &[&str]) -> Id {
         let change = self.change(page, by, at, lines);
         let approval = self.ballot(page, by, change.id(), Choice::Approve);
         self.submit(&[&change, &approval]).unwrap();
         change.id()
     }
 
-    pub fn vote(&mut self, page: &str, by: &SecretKey, on: Id, choice: Choice) {
+    pub(super) fn vote(&mut self, page: &str, by: &SecretKey, on: Id, choice: Choice) {
         let ballot = self.ballot(page, by, on, choice);
         self.submit(&[&ballot]).unwrap();
     }
 
     /// The operation as a client sees it.
-    pub fn operation(&mut self, page: &str, id: Id) -> OperationReport {
-        let proposal = Request::Proposal { page: page.to_owned(), prefix: id.to_string() };
-        match self.ask(proposal).unwrap() {
-            Answer::Proposals { operations, .. } => operations[0].clone(),
-            other => panic!("{other:?}"),
-        }
+    pub(super) fn operation(&mut self, page: &str, id: Id) -> Proposal {
+        let find = calls::FindProposal { page: page.to_owned(), prefix: id.to_string() };
+        self.call(find).unwrap().proposals.remove(0)
     }
 
-    pub fn explain(&mut self, at: &str) -> Explanation {
-        match self.ask(Request::Explain { name: name(at) }).unwrap() {
-            Answer::Explained(explanation) => explanation,
-            other => panic!("{other:?}"),
-        }
+    pub(super) fn explain(&mut self, at: &str) -> NameExplanation {
+        self.call(calls::ExplainName { name: name(at) }).unwrap()
     }
 
-    pub fn page(&mut self, selector: &str) -> PageSummary {
-        match self.ask(Request::Page { page: selector.to_owned() }).unwrap() {
-            Answer::Page(report) => report.summary,
-            other => panic!("{other:?}"),
-        }
+    /// The sentences that explain the answer for a name.
+    pub(super) fn reasons(&mut self, at: &str) -> Vec<String> {
+        self.explain(at).sentences(&DisplayNames::unnamed())
+    }
+
+    pub(super) fn status(&mut self) -> NodeStatus {
+        self.call(calls::ReadStatus).unwrap()
+    }
+
+    /// The first line of the status.
+    pub(super) fn health(&mut self) -> String {
+        summarize_health(&self.status().problems)
+    }
+
+    /// The problems of these areas, as the status words them.
+    pub(super) fn problems(&mut self, areas: &[ProblemArea]) -> Vec<String> {
+        to_strings(problems_in_areas(&self.status().problems, areas))
+    }
+
+    /// The whole history of a page, newest first.
+    pub(super) fn history(&mut self, page: &Id) -> Vec<HistoryRow> {
+        let query = HistoryQuery { from: None, count: usize::MAX, diff: false };
+        let part = self.call(calls::ReadHistory { page: page.to_string(), query }).unwrap();
+        assert!(part.next.is_none(), "it fits into one part");
+        part.rows
+    }
+
+    pub(super) fn verify(&mut self, page: impl ToString, full: bool) -> Result<Verified, Failure> {
+        self.call(calls::VerifyPage { page: page.to_string(), full })
+    }
+
+    pub(super) fn report(&mut self, page: impl ToString) -> PageReport {
+        self.call(calls::ReadPage { page: page.to_string() }).unwrap()
+    }
+
+    pub(super) fn page(&mut self, selector: &str) -> PageSummary {
+        self.report(selector).summary
     }
 
     /// The answer to a question for addresses: the response code, then `ttl address` for each.
-    pub fn resolve(&self, at: &str) -> Vec<String> {
+    pub(super) fn resolve(&self, at: &str) -> Vec<String> {
         let labels = parse_labels(at.trim_end_matches('.')).unwrap();
         let header = [0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
         let query = [&header[..], &labels, &[0], &[0, 1, 0, 1]].concat();
@@ -213,13 +264,13 @@ impl Home {
     }
 
     /// A page as a bundle file, and the number of parts in which it came.
-    pub fn bundle(&mut self, page: &str) -> (Vec<u8>, usize) {
+    pub(super) fn bundle(&mut self, page: &str) -> (Vec<u8>, usize) {
         let mut records = Vec::new();
         let mut from = Some(0);
         let mut parts = 0;
         while let Some(next) = from {
-            let part = self.ask(Request::Bundle { page: page.to_owned(), from: next }).unwrap();
-            let Answer::Bundle { records: more, next } = part else { panic!("{part:?}") };
+            let (more, next) =
+                self.call(calls::ExportBundle { page: page.to_owned(), from: next }).unwrap();
             records.extend(more);
             parts += 1;
             from = next;
@@ -229,7 +280,7 @@ impl Home {
     }
 
     /// Imports a bundle file as `djdns page carry` does.
-    pub fn carry(&mut self, file: &[u8]) -> Result<Carried, Failure> {
+    pub(super) fn carry(&mut self, file: &[u8]) -> Result<Carried, Failure> {
         let (mut genesis, mut entries, mut said) = (None, Vec::new(), Vec::new());
         for (kind, bytes) in bundle::read(file).unwrap() {
             match kind {
@@ -243,70 +294,42 @@ impl Home {
         }
         // A second genesis instead of a first one would keep the entries that were staged before.
         let genesis = Some(genesis.unwrap_or(Rdata(Box::new([]))));
-        self.ask(Request::Stage { genesis, entries, said })?;
-        match self.ask(Request::Carry)? {
-            Answer::Carried(carried) => Ok(carried),
-            other => panic!("{other:?}"),
-        }
+        self.call(calls::StagePage { genesis, entries, said })?;
+        self.call(calls::ImportStagedPage)
     }
 
-    pub fn choose(&mut self, page: &str, seal: &str) -> Chosen {
-        let request = Request::Choose { page: page.to_owned(), seal: seal[..10].to_owned() };
-        match self.ask(request).unwrap() {
-            Answer::Chosen(chosen) => chosen,
-            other => panic!("{other:?}"),
-        }
+    pub(super) fn choose(&mut self, page: &str, seal: Id) -> Chosen {
+        let seal = seal.to_string()[..10].to_owned();
+        self.call(calls::ChooseSeal { page: page.to_owned(), seal }).unwrap()
     }
 
-    pub fn forget(&mut self, page: &str) -> Forgotten {
-        match self.ask(Request::Forget { page: page.to_owned(), untrust: false }).unwrap() {
-            Answer::Forgotten(forgotten) => forgotten,
-            other => panic!("{other:?}"),
-        }
+    pub(super) fn forget(&mut self, page: &str) -> Forgotten {
+        self.call(calls::ForgetPage { page: page.to_owned(), untrust: false }).unwrap()
     }
 
-    pub fn pages(&mut self) -> Vec<PageSummary> {
-        match self.ask(Request::Pages).unwrap() {
-            Answer::Pages(pages) => pages,
-            other => panic!("{other:?}"),
-        }
+    pub(super) fn pages(&mut self) -> Vec<PageSummary> {
+        self.call(calls::ListPages).unwrap()
     }
 
     /// A file of the data directory.
-    pub fn file(&self, name: &str) -> PathBuf {
+    pub(super) fn file(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
     }
 
     /// A page's log.
-    pub fn log(&self, page: &Id) -> PathBuf {
+    pub(super) fn log(&self, page: &Id) -> PathBuf {
         self.file("pages").join(page.to_string()).join("log")
     }
 
-    /// Admits a bundle file as `djdns page carry` does.
-    pub fn import(&mut self, file: &[u8]) -> Result<PageSummary, Failure> {
-        let (mut raw, mut said) = (RawPage::default(), Vec::new());
-        for (kind, bytes) in bundle::read(file).unwrap() {
-            match kind {
-                bundle::ENTRIES => {
-                    let entries = bundle::read_entries(bytes).unwrap();
-                    raw.entries.extend(entries.into_iter().map(|entry| entry.0));
-                }
-                kind if kind == Kind::Genesis as u8 => raw.genesis = bytes.to_vec(),
-                _ => said.push(Rdata(bytes.into())),
-            }
-        }
-        self.admit(raw, said)
-    }
-
     /// A page's ratified contents, and the number of parts in which they came.
-    pub fn contents(&mut self, page: &str) -> (Vec<(Owner, RecordSets)>, usize) {
+    pub(super) fn contents(&mut self, page: &str) -> (Vec<(Owner, RecordSets)>, usize) {
         let mut all: Vec<(Owner, RecordSets)> = Vec::new();
         for parts in 1.. {
             let after = all.last().map(|(owner, _)| owner.clone());
-            let part = self.ask(Request::Contents { page: page.to_owned(), after }).unwrap();
-            let Answer::Contents { name, entries, more, .. } = part else { panic!("{part:?}") };
-            all.extend(entries.into_iter().map(|(owner, sets)| {
-                let sets = RecordSets::admit(sets, &owner, &name).unwrap();
+            let read = calls::ReadContents { page: page.to_owned(), height: None, after };
+            let (part, more) = self.call(read).unwrap();
+            all.extend(part.entries.into_iter().map(|(owner, sets)| {
+                let sets = RecordSets::admit(sets, &owner, &part.name).unwrap();
                 (owner, sets)
             }));
             if !more {

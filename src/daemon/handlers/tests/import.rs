@@ -6,12 +6,15 @@ use super::{
     home::{Home, key, name},
     scripted_page::{ScriptedPage, write},
 };
-use djdns::{
-    control::{
-        history::Event,
-        report::{Carried, PageReport, Status, Verified},
-        request::{Answer, Failure, FailureKind, Request},
+use crate::{
+    api::{
+        failure::FailureKind,
+        page::ImportOutcome,
+        problem::ProblemArea,
+        proposal::ProposalState,
+        report::{Carried, history::RowKind},
     },
+    control::calls,
     governance::{Governance, ballot::Choice},
     id::Id,
     key::SecretKey,
@@ -19,6 +22,7 @@ use djdns::{
     node::log::replay::{Check, Note, PageLog},
     page::{Page, bundle},
     store::{Record, Store, disk::RealDisk},
+    text::people::DisplayNames,
 };
 
 /// The node that seals the pages here. No data directory here has its key.
@@ -37,36 +41,12 @@ fn scripted() -> ScriptedPage {
     scripted
 }
 
-fn verify(home: &mut Home, page: &Id, full: bool) -> Result<Verified, Failure> {
-    match home.ask(Request::Verify { page: page.to_string(), full })? {
-        Answer::Verified(verified) => Ok(verified),
-        other => panic!("{other:?}"),
-    }
+fn notices(home: &mut Home) -> Vec<String> {
+    home.problems(&[ProblemArea::Storage, ProblemArea::General])
 }
 
-fn history(home: &mut Home, page: &Id) -> Vec<Event> {
-    match home.ask(Request::History { page: page.to_string() }).unwrap() {
-        Answer::History(events) => events,
-        other => panic!("{other:?}"),
-    }
-}
-
-fn status(home: &mut Home) -> Status {
-    match home.ask(Request::Status).unwrap() {
-        Answer::Status(status) => status,
-        other => panic!("{other:?}"),
-    }
-}
-
-fn report(home: &mut Home, page: &Id) -> PageReport {
-    match home.ask(Request::Page { page: page.to_string() }).unwrap() {
-        Answer::Page(report) => report,
-        other => panic!("{other:?}"),
-    }
-}
-
-fn came_to(carried: &Carried) -> (&str, usize, usize, u64) {
-    (&carried.outcome, carried.seals, carried.statements, carried.page.height)
+fn came_to(carried: &Carried) -> (ImportOutcome, usize, usize, u64) {
+    (carried.outcome, carried.seals, carried.statements, carried.page.height)
 }
 
 /// N8 accepts: a bundle of a missing page, and the news about a page that is here.
@@ -76,24 +56,24 @@ fn bundles_bring_a_page_forward() {
     let mut scripted = scripted();
     let mut home = Home::new();
     let carried = home.carry(&scripted.bundle()).unwrap();
-    assert_eq!(came_to(&carried), ("new", 2, 14, 2));
+    assert_eq!(came_to(&carried), (ImportOutcome::New, 2, 14, 2));
     scripted.pass("new", 4);
     scripted.seal();
     let soft = scripted.pass("soft", 5);
     let carried = home.carry(&scripted.bundle()).unwrap();
-    assert_eq!(came_to(&carried), ("newer", 1, 6, 3));
+    assert_eq!(came_to(&carried), (ImportOutcome::Newer, 1, 6, 3));
     let id = scripted.id();
     for _ in 0..2 {
         assert_eq!(home.bundle(&id.to_string()).0, scripted.bundle());
-        assert_eq!(home.operation(&id.to_string(), soft).state, "ratified");
-        let verified = verify(&mut home, &id, false).unwrap();
+        assert_eq!(home.operation(&id.to_string(), soft).state, ProposalState::Ratified);
+        let verified = home.verify(id, false).unwrap();
         assert_eq!((verified.seals, verified.certificates, verified.height), (3, 1, 3));
-        let verified = verify(&mut home, &id, true).unwrap();
+        let verified = home.verify(id, true).unwrap();
         assert_eq!((verified.seals, verified.certificates, verified.signatures), (3, 3, 23));
         home = home.reopened();
     }
-    let join = Request::Join { name: name("carried.ct"), page: id };
-    home.ask(join).unwrap();
+    let join = calls::TrustPage { name: name("carried.ct"), page: id };
+    home.call(join).unwrap();
     // The node that sealed it is unknown here, so the page counts as stale (T6).
     assert_eq!(home.resolve("new.carried.ct"), ["NoError", "30 192.0.2.4"]);
     scripted.pass("new", 6);
@@ -114,7 +94,7 @@ fn a_long_page_is_verified_with_a_few_certificates() {
     }
     let mut home = Home::new();
     home.carry(&scripted.bundle()).unwrap();
-    let verified = verify(&mut home, &scripted.id(), false).unwrap();
+    let verified = home.verify(scripted.id(), false).unwrap();
     assert_eq!((verified.seals, verified.certificates), (seals, 2));
 }
 
@@ -132,10 +112,10 @@ fn an_older_bundle_changes_nothing() {
     let before = fs::read(&log).unwrap();
     for bundle in [&old, &scripted.bundle()] {
         let carried = home.carry(bundle).unwrap();
-        assert_eq!(came_to(&carried), ("nothing", 0, 0, 3));
+        assert_eq!(came_to(&carried), (ImportOutcome::Nothing, 0, 0, 3));
         assert_eq!(fs::read(&log).unwrap(), before);
     }
-    assert_eq!(report(&mut home, &scripted.id()).seal, scripted.page.page().seal().to_string());
+    assert_eq!(home.report(scripted.id()).seal, scripted.page.page().seal());
 }
 
 /// N8 accepts: the same bundle again, from any earlier state. Nothing of it is new then.
@@ -165,7 +145,7 @@ fn a_bundle_is_new_only_once() {
         home.carry(&scripted.bundle()).unwrap();
         for _ in 0..2 {
             let carried = home.carry(&scripted.bundle()).unwrap();
-            assert_eq!(came_to(&carried), ("nothing", 0, 0, 2), "{held}");
+            assert_eq!(came_to(&carried), (ImportOutcome::Nothing, 0, 0, 2), "{held}");
             home = home.reopened();
         }
     }
@@ -183,16 +163,16 @@ fn statements_of_both_sides_are_merged() {
     here.carry(&scripted.bundle()).unwrap();
     // The second voter withdraws its ballot here, which the other side does not learn before its seal.
     here.vote(&page, &key(2), theirs, Choice::Withdraw);
-    assert_eq!(here.operation(&page, theirs).state, "open");
+    assert_eq!(here.operation(&page, theirs).state, ProposalState::Open);
     let ours = here.propose(&page, &key(3), "ours", &["60 A 192.0.2.9"]);
     scripted.vote(3, theirs, Choice::Approve);
     scripted.vote(2, theirs, Choice::Approve);
     scripted.seal();
     let carried = here.carry(&scripted.bundle()).unwrap();
-    assert_eq!((carried.outcome.as_str(), carried.seals, carried.page.height), ("newer", 1, 3));
+    assert_eq!((carried.outcome, carried.seals, carried.page.height), (ImportOutcome::Newer, 1, 3));
     for _ in 0..2 {
-        assert_eq!(here.operation(&page, ours).state, "open");
-        assert_eq!(verify(&mut here, &id, true).unwrap().height, 3);
+        assert_eq!(here.operation(&page, ours).state, ProposalState::Open);
+        assert_eq!(here.verify(id, true).unwrap().height, 3);
         here = here.reopened();
     }
 }
@@ -227,78 +207,74 @@ fn a_forked_page_waits_for_the_operator() {
     let id = one.id();
     let mut home = Home::new();
     home.carry(&one.bundle()).unwrap();
-    home.ask(Request::Join { name: name("forked.ct"), page: id }).unwrap();
+    home.call(calls::TrustPage { name: name("forked.ct"), page: id }).unwrap();
     // The node that sealed it is unknown here, so the page counts as stale (T6).
     assert_eq!(home.resolve("brick.forked.ct"), ["NoError", "30 192.0.2.1"]);
     let carried = home.carry(&two.bundle()).unwrap();
-    assert_eq!(came_to(&carried), ("fork", 0, 0, 1));
+    assert_eq!(came_to(&carried), (ImportOutcome::Fork, 0, 0, 1));
     assert_eq!(carried.page.forked, Some(1));
     let log = fs::read(home.log(&id)).unwrap();
-    assert_eq!(home.carry(&two.bundle()).unwrap().outcome, "fork");
+    assert_eq!(home.carry(&two.bundle()).unwrap().outcome, ImportOutcome::Fork);
     assert_eq!(fs::read(home.log(&id)).unwrap(), log, "the same evidence is kept once");
-    let (ours, theirs) = (one.page.page().seal().to_string(), two.said_seal(1));
+    let (ours, theirs) = (one.page.page().seal(), two.said_seal(1));
     one.pass("later", 9);
     for _ in 0..2 {
-        assert_eq!(report(&mut home, &id).seal, ours);
-        assert_eq!(report(&mut home, &id).summary.forked, Some(1));
+        assert_eq!(home.report(id).seal, ours);
+        assert_eq!(home.report(id).summary.forked, Some(1));
         assert_eq!(home.resolve("brick.forked.ct"), ["NoError", "30 192.0.2.1"]);
-        let fork = history(&mut home, &id).into_iter().find(|event| event.kind == "fork").unwrap();
+        let fork = home.history(&id).into_iter().find(|row| row.kind == RowKind::Fork).unwrap();
         assert_eq!(fork.id, theirs);
         let seal = fork.seal.unwrap();
-        let held = seal.contradicts.unwrap();
-        assert_eq!((held.seal.as_str(), seal.height), (ours.as_str(), 1));
-        assert_eq!((seal.signers.len(), held.signers.len()), (5, 5));
-        let status = status(&mut home);
-        assert!(status.health.contains("two histories"), "{}", status.health);
+        let (held, held_signed) = seal.contradicts.as_ref().unwrap();
+        assert_eq!((*held, seal.height), (ours, 1));
+        assert_eq!((seal.signed.signers.len(), held_signed.signers.len()), (5, 5));
+        let (health, notices) = (home.health(), notices(&mut home));
+        assert!(health.contains("two histories"), "{health}");
         let is_it = |text: &String| text.contains("is forked") && text.contains("page choose");
-        assert!(status.notices.iter().any(is_it), "{:?}", status.notices);
-        assert!(home.explain("brick.forked.ct").why.iter().any(is_it));
+        assert!(notices.iter().any(is_it), "{notices:?}");
+        assert!(home.reasons("brick.forked.ct").iter().any(is_it));
         let failure = home.carry(&one.bundle()).unwrap_err();
         assert!(failure.message.contains("is forked"), "{failure}");
-        assert!(verify(&mut home, &id, true).unwrap().forked.as_ref().is_some_and(is_it));
-        let resolve = Request::Resolve {
+        assert!(home.verify(id, true).unwrap().forked.is_some_and(|fork| is_it(&fork.to_string())));
+        let resolve = calls::ResolveName {
             name: name("brick.forked.ct"),
             rtype: "A".parse().unwrap(),
             offline: false,
         };
-        let Answer::Resolved(resolved) = home.ask(resolve).unwrap() else { panic!() };
+        let resolved = home.call(resolve).unwrap();
         assert_eq!(resolved.pages.last().unwrap().forked, Some(1));
         let named = "forked.ct. is forked: two seals of height 1 contradict each other";
-        assert_eq!(resolved.notes, [named]);
+        assert_eq!(resolved.note_texts(), [named]);
         home = home.reopened();
     }
     // The operator chooses the other branch.
-    let chosen = home.choose("forked.ct", &theirs);
+    let chosen = home.choose("forked.ct", theirs);
     assert_eq!((chosen.gone, chosen.page.height, chosen.page.forked), (1, 0, None));
-    assert_eq!(came_to(&home.carry(&two.bundle()).unwrap()), ("newer", 2, 6, 2));
+    assert_eq!(came_to(&home.carry(&two.bundle()).unwrap()), (ImportOutcome::Newer, 2, 6, 2));
     for _ in 0..2 {
         assert_eq!(home.resolve("brick.forked.ct"), ["NoError", "30 192.0.2.2"]);
-        assert_eq!(report(&mut home, &id).summary.forked, None);
-        let kinds: Vec<String> =
-            history(&mut home, &id).into_iter().map(|event| event.kind).collect();
-        assert!(
-            ["decision", "fork"].iter().all(|kind| kinds.iter().any(|k| k == kind)),
-            "{kinds:?}"
-        );
+        assert_eq!(home.report(id).summary.forked, None);
+        let kinds: Vec<RowKind> = home.history(&id).iter().map(|row| row.kind).collect();
+        assert!(kinds.contains(&RowKind::Decision) && kinds.contains(&RowKind::Fork), "{kinds:?}");
         // The rejected branch is no fork any more, and is not followed.
         let failure = home.carry(&one.bundle()).unwrap_err();
         assert!(failure.message.contains("`djdns page choose forked.ct. "), "{failure}");
-        assert_eq!(verify(&mut home, &id, true).unwrap().forked, None);
+        assert_eq!(home.verify(id, true).unwrap().forked, None);
         // The page can be exported again.
         let (bundle, _) = home.bundle("forked.ct");
-        assert_eq!(came_to(&Home::new().carry(&bundle).unwrap()).0, "new");
+        assert_eq!(came_to(&Home::new().carry(&bundle).unwrap()).0, ImportOutcome::New);
         home = home.reopened();
     }
     // Forgetting a page removes the decision.
     assert!(home.forget("forked.ct").trusted.is_some());
     assert_eq!(home.resolve("brick.forked.ct"), ["ServFail"]);
-    assert_eq!(came_to(&home.carry(&one.bundle()).unwrap()).0, "new");
-    assert_eq!(home.carry(&two.bundle()).unwrap().outcome, "fork");
-    let chosen = home.choose("forked.ct", &one.said_seal(1));
+    assert_eq!(came_to(&home.carry(&one.bundle()).unwrap()).0, ImportOutcome::New);
+    assert_eq!(home.carry(&two.bundle()).unwrap().outcome, ImportOutcome::Fork);
+    let chosen = home.choose("forked.ct", one.said_seal(1));
     assert_eq!((chosen.gone, chosen.page.forked), (0, None));
     assert_eq!(home.resolve("brick.forked.ct"), ["NoError", "30 192.0.2.1"]);
     one.seal();
-    assert_eq!(came_to(&home.carry(&one.bundle()).unwrap()).0, "newer");
+    assert_eq!(came_to(&home.carry(&one.bundle()).unwrap()).0, ImportOutcome::Newer);
 }
 
 /// T4 accepts: the same evidence from two running nodes with one key, which seal by themselves.
@@ -323,13 +299,13 @@ fn two_nodes_with_one_key_fork_and_stop_sealing() {
         assert_eq!(home.page(&page).height, 1, "sealed at once, years after the founding");
     }
     let (file, _) = there.bundle(&page);
-    assert_eq!(came_to(&here.carry(&file).unwrap()), ("fork", 0, 0, 1));
-    let events = history(&mut here, &scripted.id());
-    let kinds: Vec<&str> = events.iter().map(|event| event.kind.as_str()).collect();
-    assert_eq!(kinds[..2], ["fork", "seal"]);
-    assert_eq!(events[0].seal.as_ref().unwrap().contradicts.as_ref().unwrap().seal, events[1].id);
+    assert_eq!(came_to(&here.carry(&file).unwrap()), (ImportOutcome::Fork, 0, 0, 1));
+    let rows = here.history(&scripted.id());
+    assert_eq!([rows[0].kind, rows[1].kind], [RowKind::Fork, RowKind::Seal]);
+    assert_eq!(rows[0].seal.as_ref().unwrap().contradicts.as_ref().unwrap().0, rows[1].id);
     let by = format!("5 signed both, by the node key {}", node.stub());
-    assert!(events[0].what.ends_with(&by), "{by}: {}", events[0].what);
+    let summary = rows[0].summary(&DisplayNames::unnamed());
+    assert!(summary.ends_with(&by), "{by}: {summary}");
     // The page takes no more statements, and the node seals it no more.
     let change = here.change(&page, &key(1), "www", &["60 A 192.0.2.3"]);
     let host = here.presence(&page, &key(1), &node);
@@ -355,8 +331,8 @@ fn only_a_command_that_signs_seals_what_is_due() {
     hosts.iter().for_each(|host| scripted.said.push((host.kind() as u8, host.bytes().to_vec())));
     home.carry(&scripted.bundle()).unwrap();
     let mut home = home.reopened();
-    verify(&mut home, &scripted.id(), true).unwrap();
-    status(&mut home);
+    home.verify(scripted.id(), true).unwrap();
+    home.status();
     assert_eq!(home.page(&page).height, 0, "years after the founding");
     // The seal comes first, and the change is signed again on top of it.
     let change = home.change(&page, &key(1), "brick", &["60 A 192.0.2.1"]);
@@ -389,7 +365,7 @@ fn a_damaged_page_is_named_with_its_fault() {
     let scripted = scripted();
     let mut home = Home::new();
     home.carry(&scripted.bundle()).unwrap();
-    home.ask(Request::Join { name: name("carried.ct"), page: scripted.id() }).unwrap();
+    home.call(calls::TrustPage { name: name("carried.ct"), page: scripted.id() }).unwrap();
     let log = home.log(&scripted.id());
     let end = fs::read(&log).unwrap().len() - 40;
     home.propose("carried.ct", &key(1), "www", &["60 A 192.0.2.9"]);
@@ -397,27 +373,28 @@ fn a_damaged_page_is_named_with_its_fault() {
     bytes[end] ^= 1;
     fs::write(&log, &bytes).unwrap();
     // A running node has the page in memory, and reports the damage of its log.
-    let running = verify(&mut home, &scripted.id(), false).unwrap_err();
+    let running = home.verify(scripted.id(), false).unwrap_err();
     let mut home = home.reopened();
     for selector in ["carried.ct", &scripted.id().to_string()[..8]] {
-        let verify = Request::Verify { page: selector.to_owned(), full: true };
-        let failure = home.failure(verify);
+        let failure = home.verify(selector, true).unwrap_err();
         assert_eq!(failure.kind, FailureKind::Refused);
         assert_eq!(failure.message, running.message);
         assert!(failure.message.contains("is damaged at byte"), "{failure}");
     }
     let pages = home.pages();
-    let row = pages.iter().find(|page| page.name == "carried.ct.").unwrap();
-    let damaged = row.damaged.as_ref().unwrap();
+    let row = pages.iter().find(|page| page.name == name("carried.ct")).unwrap();
+    let damaged = row.damaged.as_ref().unwrap().to_string();
     assert!(damaged.starts_with("at byte ") && damaged.contains("(change 0)"), "{damaged}");
     assert_eq!(home.resolve("brick.carried.ct"), ["ServFail"]);
-    let explained = home.explain("brick.carried.ct");
-    assert_eq!(explained.why, ["the copy of page carried.ct. on this server is damaged"]);
-    let status = status(&mut home);
-    assert!(status.health.contains("a trusted page is damaged"), "{}", status.health);
+    assert_eq!(
+        home.reasons("brick.carried.ct"),
+        ["the copy of page carried.ct. on this server is damaged"]
+    );
+    let (health, notices) = (home.health(), notices(&mut home));
+    assert!(health.contains("a trusted page is damaged"), "{health}");
     let named = format!("carried.ct., page {}, is not available: the log", scripted.id());
-    assert!(status.notices.iter().any(|notice| notice.starts_with(&named)), "{status:?}");
-    assert_eq!(home.forget("carried.ct").name.as_deref(), Some("carried.ct."));
+    assert!(notices.iter().any(|notice| notice.starts_with(&named)), "{notices:?}");
+    assert_eq!(home.forget("carried.ct").name, Some(name("carried.ct")));
     assert!(home.pages().iter().all(|page| page.damaged.is_none()));
     home.carry(&scripted.bundle()).unwrap();
     assert_eq!(home.resolve("brick.carried.ct")[0], "NoError");
@@ -427,15 +404,15 @@ fn a_damaged_page_is_named_with_its_fault() {
 fn a_forgotten_page_can_be_imported_again() {
     let scripted = scripted();
     let mut home = Home::new();
-    let failure = home.failure(Request::Forget { page: "carried.ct".to_owned(), untrust: false });
+    let failure = home.failure(calls::ForgetPage { page: "carried.ct".to_owned(), untrust: false });
     assert_eq!(failure.kind, FailureKind::NotFound);
     home.carry(&scripted.bundle()).unwrap();
     let forgotten = home.forget("carried.ct");
-    assert_eq!((forgotten.page_id, forgotten.trusted), (scripted.id().to_string(), None));
+    assert_eq!((forgotten.page_id, forgotten.trusted), (scripted.id(), None));
     let mut home = home.reopened();
-    let gone = home.failure(Request::Page { page: "carried.ct".to_owned() });
+    let gone = home.failure(calls::ReadPage { page: "carried.ct".to_owned() });
     assert_eq!(gone.kind, FailureKind::NotFound);
-    assert_eq!(came_to(&home.carry(&scripted.bundle()).unwrap()), ("new", 2, 14, 2));
+    assert_eq!(came_to(&home.carry(&scripted.bundle()).unwrap()), (ImportOutcome::New, 2, 14, 2));
     // A damaged page is not listed, but can be forgotten.
     let log = home.log(&scripted.id());
     let mut bytes = fs::read(&log).unwrap();
@@ -443,7 +420,7 @@ fn a_forgotten_page_can_be_imported_again() {
     fs::write(&log, &bytes).unwrap();
     let mut home = home.reopened();
     assert_eq!(home.forget(&scripted.id().to_string()[..12]).name, None);
-    assert_eq!(home.carry(&scripted.bundle()).unwrap().outcome, "new");
+    assert_eq!(home.carry(&scripted.bundle()).unwrap().outcome, ImportOutcome::New);
 }
 
 /// Positions in some bytes: start, middle, end, and a few between.
@@ -520,10 +497,10 @@ fn a_flipped_bit_in_a_log_is_found_at_start() {
         bytes[at] ^= 1;
         fs::write(&log, &bytes).unwrap();
         // A running node finds it, and so does the next start.
-        let failure = verify(&mut home, &scripted.id(), false).unwrap_err();
+        let failure = home.verify(scripted.id(), false).unwrap_err();
         assert!(failure.message.contains("damaged"), "byte {at}: {failure}");
         home = home.reopened();
-        let notices = status(&mut home).notices;
+        let notices = notices(&mut home);
         let id = scripted.id().to_string();
         assert!(notices.iter().any(|notice| notice.contains(&id)), "byte {at}: {notices:?}");
         fs::write(&log, &sound).unwrap();
@@ -556,8 +533,8 @@ fn a_full_check_finds_flips_under_right_checksums() {
         let mut records = scripted.records();
         last(&mut records, n);
         let mut home = reframed(&id, &records);
-        verify(&mut home, &id, false).unwrap();
-        let failure = verify(&mut home, &id, true).unwrap_err();
+        home.verify(id, false).unwrap();
+        let failure = home.verify(id, true).unwrap_err();
         assert!(failure.message.contains(expect), "record {n}: {failure}");
     };
     // A signature is the end of a statement: here of an operation and of a ballot.
@@ -575,7 +552,7 @@ fn a_full_check_finds_flips_under_right_checksums() {
     records[at[1]].1[end] ^= 1;
     let mut home = reframed(&id, &records);
     for full in [false, true] {
-        let failure = verify(&mut home, &id, full).unwrap_err();
+        let failure = home.verify(id, full).unwrap_err();
         assert!(failure.message.contains("has a wrong signature"), "{failure}");
     }
     // Another founding entry gives another state root. The state has the id of a presence, so another
@@ -585,7 +562,7 @@ fn a_full_check_finds_flips_under_right_checksums() {
     {
         let mut records = scripted.records();
         last(&mut records, n);
-        let notices = status(&mut reframed(&id, &records)).notices;
+        let notices = notices(&mut reframed(&id, &records));
         let is_it = |text: &String| text.contains(what) && text.contains(why);
         assert!(notices.iter().any(is_it), "{n}: {notices:?}");
     }
@@ -593,5 +570,5 @@ fn a_full_check_finds_flips_under_right_checksums() {
     let note = Note { time: 1, what: "founded".to_owned() }.record();
     let mut records = scripted.records();
     records.insert(1, (note.kind, note.bytes));
-    verify(&mut reframed(&id, &records), &id, true).unwrap();
+    reframed(&id, &records).verify(id, true).unwrap();
 }

@@ -1,13 +1,19 @@
 //! Petitions on one node: sent, kept over a restart, adopted, refused (G13).
 //!
-//! Every request goes through a client's session, with a data directory of its own. The clock is the real
+//! Every call goes through a client's session, with a data directory of its own. The clock is the real
 //! one; the unit tests of the inbox cover what happens after 14 days.
 
-use djdns::{
-    control::{
-        report::{InboxReport, PetitionReport},
-        request::{Answer, Failure, FailureKind, Request},
+use std::time::Duration;
+
+use crate::{
+    api::{
+        failure::{Failure, FailureKind},
+        inbox::Inbox,
+        petition::{self, PetitionOrigin, PetitionState},
+        proposal::ProposalState,
     },
+    clock,
+    control::calls,
     governance::{
         ballot::Choice::{Approve, Withdraw},
         petition::{Asking, Petition, Refusal, Refusing},
@@ -21,6 +27,8 @@ use djdns::{
         genesis::{Parameters, RawGenesis},
         roster_rows,
     },
+    text::{people::DisplayNames, quorum::describe_obstacle},
+    util::plural::to_strings,
 };
 
 use super::{
@@ -41,7 +49,7 @@ fn home() -> (Home, Id) {
 
 /// A petition by a key without power for these records.
 fn petition(page: &Id, by: &SecretKey, at: &str, lines: &[&str]) -> Petition {
-    let now = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    let now = clock::now();
     let (author, words) = (by.public().raw(), "please".to_owned());
     let sets = sets(at, PAGE, lines).into_vec();
     let asking = Asking { author, owner: owner(at, PAGE), sets, created: now, words };
@@ -52,45 +60,37 @@ fn rdata(bytes: &[u8]) -> Rdata {
     Rdata(bytes.into())
 }
 
-fn report(answer: Result<Answer, Failure>) -> Result<PetitionReport, Failure> {
-    match answer? {
-        Answer::Petition { petition, .. } => Ok(petition),
-        other => panic!("{other:?}"),
-    }
+fn ask(home: &mut Home, petition: &Petition) -> Result<petition::Petition, Failure> {
+    home.call(calls::SendPetition { petition: rdata(petition.bytes()) })
 }
 
-fn ask(home: &mut Home, petition: &Petition) -> Result<PetitionReport, Failure> {
-    report(home.ask(Request::Ask { petition: rdata(petition.bytes()) }))
+fn status(home: &mut Home, petition: &Petition) -> petition::Petition {
+    home.call(calls::FindPetition { prefix: petition.id().to_string() }).unwrap().0
 }
 
-fn status(home: &mut Home, petition: &Petition) -> PetitionReport {
-    report(home.ask(Request::Petition { prefix: petition.id().to_string() })).unwrap()
-}
-
-fn refuse(home: &mut Home, petition: &Petition, by: &SecretKey) -> Result<PetitionReport, Failure> {
+fn refuse(
+    home: &mut Home,
+    petition: &Petition,
+    by: &SecretKey,
+) -> Result<petition::Petition, Failure> {
     let (participant, words) = (by.public().raw(), "no".to_owned());
     let said = Refusing { participant, petition: petition.id(), words };
     let refusal = Refusal::sign(&petition.page(), &said, by).unwrap();
-    report(home.ask(Request::Refuse { refusal: rdata(refusal.bytes()) }))
+    home.call(calls::RefusePetition { refusal: rdata(refusal.bytes()) })
 }
 
-fn take_up(home: &mut Home, petition: &Petition, said: &[&Statement]) -> Result<Answer, Failure> {
+fn take_up(home: &mut Home, petition: &Petition, said: &[&Statement]) -> Result<(), Failure> {
     let statements = said.iter().map(|said| rdata(said.bytes())).collect();
-    home.ask(Request::TakeUp { petition: petition.id(), statements })
+    home.call_with_statements(calls::TakeUpPetition { petition: petition.id(), statements })
 }
 
-fn waiting(home: &mut Home, all: bool) -> Vec<String> {
-    match home.ask(Request::Petitions { page: PAGE.to_owned(), all }).unwrap() {
-        Answer::Petitions { petitions, .. } => petitions.into_iter().map(|p| p.id).collect(),
-        other => panic!("{other:?}"),
-    }
+fn waiting(home: &mut Home, all: bool) -> Vec<Id> {
+    let list = home.call(calls::ListPetitions { page: PAGE.to_owned(), all }).unwrap();
+    list.petitions.iter().map(|petition| petition.id).collect()
 }
 
-fn inbox(home: &mut Home, of: &SecretKey) -> InboxReport {
-    match home.ask(Request::Inbox { key: of.public().raw() }).unwrap() {
-        Answer::Inbox(inbox) => inbox,
-        other => panic!("{other:?}"),
-    }
+fn inbox(home: &mut Home, of: &SecretKey) -> Inbox {
+    home.call(calls::ReadInbox { key: of.public().raw() }).unwrap()
 }
 
 /// G13 accepts: a stranger's petition, which a participant adopts. Its state follows the ballots.
@@ -99,28 +99,27 @@ fn a_petition_is_adopted_voted_on_and_reported() {
     let (mut home, page) = home();
     let asked = petition(&page, &key(9), "brick", &["600 A 192.0.2.20"]);
     let report = ask(&mut home, &asked).unwrap();
-    assert_eq!((report.state.as_str(), report.source.as_str()), ("waiting", "local"));
-    assert_eq!(report.diff, ["- brick 600 A 192.0.2.10", "+ brick 600 A 192.0.2.20"]);
-    assert_eq!(report.seconds_left, 14 * 24 * 3600);
+    assert_eq!((report.state, report.origin), (PetitionState::Waiting, PetitionOrigin::Local));
+    assert_eq!(to_strings(&report.lines), ["- brick 600 A 192.0.2.10", "+ brick 600 A 192.0.2.20"]);
+    assert_eq!(report.expires_in, Duration::from_hours(14 * 24));
     let mut home = home.reopened();
-    assert_eq!(status(&mut home, &asked).state, "waiting");
-    assert_eq!(waiting(&mut home, false), [asked.id().to_string()]);
+    assert_eq!(status(&mut home, &asked).state, PetitionState::Waiting);
+    assert_eq!(waiting(&mut home, false), [asked.id()]);
 
     let change = home.change(PAGE, &key(1), "brick", &["600 A 192.0.2.20"]);
     let approval = home.ballot(PAGE, &key(1), change.id(), Approve);
     take_up(&mut home, &asked, &[&change, &approval]).unwrap();
     let fate = |home: &mut Home| {
         let report = status(home, &asked);
-        (report.state, report.operation, report.operation_state.unwrap_or_default())
+        (report.state, report.proposal, report.proposal_state)
     };
-    let taken =
-        |state: &str| ("taken up".to_owned(), Some(change.id().to_string()), state.to_owned());
-    assert_eq!(fate(&mut home), taken("open"));
+    let taken = |state| (PetitionState::TakenUp, Some(change.id()), Some(state));
+    assert_eq!(fate(&mut home), taken(ProposalState::Open));
     home.vote(PAGE, &key(2), change.id(), Approve);
     let mut home = home.reopened();
-    assert_eq!(fate(&mut home), taken("ratified"));
-    assert_eq!(waiting(&mut home, false), Vec::<String>::new());
-    assert_eq!(waiting(&mut home, true), [asked.id().to_string()]);
+    assert_eq!(fate(&mut home), taken(ProposalState::Ratified));
+    assert_eq!(waiting(&mut home, false), []);
+    assert_eq!(waiting(&mut home, true), [asked.id()]);
 }
 
 /// G13 refuses: a petition that a participant refuses, with a reason. A stranger cannot refuse one, and a
@@ -135,10 +134,10 @@ fn a_refused_petition_stays_refused() {
     let stranger = refuse(&mut home, &asked, &key(9)).unwrap_err();
     assert!(stranger.message.contains("is not a participant"), "{stranger}");
     let report = refuse(&mut home, &asked, &key(3)).unwrap();
-    assert_eq!((report.state.as_str(), report.reason.as_str()), ("refused", "no"));
-    assert_eq!(report.refused_by, Some(key(3).public().to_string()));
+    assert_eq!((report.state, report.reason.as_str()), (PetitionState::Refused, "no"));
+    assert_eq!(report.refused_by, Some(key(3).public()));
     let mut home = home.reopened();
-    assert_eq!(status(&mut home, &asked).state, "refused");
+    assert_eq!(status(&mut home, &asked).state, PetitionState::Refused);
     let again = refuse(&mut home, &asked, &key(1)).unwrap_err();
     assert_eq!(again.message, "the request is already refused");
     let known = ask(&mut home, &asked).unwrap_err();
@@ -147,7 +146,7 @@ fn a_refused_petition_stays_refused() {
     let late = take_up(&mut home, &asked, &[&change]).unwrap_err();
     assert_eq!(late.message, "the request is already refused");
     assert!(
-        home.ask(Request::Proposal { page: PAGE.to_owned(), prefix: change.id().to_string() })
+        home.call(calls::FindProposal { page: PAGE.to_owned(), prefix: change.id().to_string() })
             .is_err()
     );
 }
@@ -162,7 +161,7 @@ fn only_a_matching_operation_adopts_a_petition() {
     let check = |home: &mut Home, said: &[&Statement], expect: &str| {
         let failure = take_up(home, &asked, said).unwrap_err();
         assert!(failure.message.contains(expect), "{failure}");
-        assert_eq!(status(home, &asked).state, "waiting");
+        assert_eq!(status(home, &asked).state, PetitionState::Waiting);
         assert_eq!(home.page(PAGE).open_operations, 0);
     };
     let longer = home.change(PAGE, &key(1), "friend", &["601 A 192.0.2.20"]);
@@ -184,7 +183,7 @@ fn an_inbox_lists_what_awaits_its_owners_ballot() {
     let change = home.propose(PAGE, &key(1), "brick", &["600 A 192.0.2.20"]);
     let counts = |home: &mut Home, of: &SecretKey| {
         let pages = inbox(home, of).pages;
-        pages.iter().map(|page| (page.operations.len(), page.petitions.len())).collect::<Vec<_>>()
+        pages.iter().map(|page| (page.proposals.len(), page.petitions.len())).collect::<Vec<_>>()
     };
     assert_eq!(counts(&mut home, &key(1)), [(0, 1)], "its author has voted");
     assert_eq!(counts(&mut home, &key(2)), [(1, 1)]);
@@ -203,7 +202,7 @@ fn an_inbox_lists_what_awaits_its_owners_ballot() {
 }
 
 /// The ids of this participant's replaced changes.
-fn replaced(home: &mut Home, of: u8) -> Vec<String> {
+fn replaced(home: &mut Home, of: u8) -> Vec<Id> {
     let pages = inbox(home, &key(of)).pages.into_iter();
     pages.flat_map(|page| page.superseded).map(|one| one.id).collect()
 }
@@ -211,16 +210,16 @@ fn replaced(home: &mut Home, of: u8) -> Vec<String> {
 #[test]
 fn a_change_about_to_be_replaced_is_reported() {
     let (mut home, _) = home();
-    let of_one = home.propose(PAGE, &key(1), "brick", &["600 A 192.0.2.1"]).to_string();
-    let of_two = home.propose(PAGE, &key(2), "brick", &["600 A 192.0.2.2"]).to_string();
+    let of_one = home.propose(PAGE, &key(1), "brick", &["600 A 192.0.2.1"]);
+    let of_two = home.propose(PAGE, &key(2), "brick", &["600 A 192.0.2.2"]);
     let winner = home.propose(PAGE, &key(3), "brick", &["600 A 192.0.2.3"]);
     home.vote(PAGE, &key(4), winner, Approve);
-    assert_eq!([1, 2].map(|who| replaced(&mut home, who)), [[of_one.clone()], [of_two]]);
+    assert_eq!([1, 2].map(|who| replaced(&mut home, who)), [[of_one], [of_two]]);
     home.vote(PAGE, &key(2), winner, Approve);
-    assert_eq!(replaced(&mut home, 2), [""; 0], "its author approves the other one");
+    assert_eq!(replaced(&mut home, 2), [], "its author approves the other one");
     assert_eq!(replaced(&mut home, 1), [of_one]);
     home.propose(PAGE, &key(1), "brick", &["600 A 192.0.2.1"]);
-    assert_eq!(replaced(&mut home, 1), [""; 0], "it is proposed again");
+    assert_eq!(replaced(&mut home, 1), [], "it is proposed again");
 }
 
 #[test]
@@ -229,33 +228,34 @@ fn a_replaced_change_is_shown_until_its_author_acts() {
     let own = [1, 2, 5].map(|who| {
         let id = scripted.propose(who, "brick", who);
         scripted.vote(who, id, Approve);
-        id.to_string()
+        id
     });
     let winner = scripted.propose(3, "brick", 3);
     [2, 3, 4, 5].iter().for_each(|who| scripted.vote(*who, winner, Approve));
     scripted.vote(5, winner, Withdraw);
-    let now = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    let now = clock::now();
     scripted.seal_at(now - 7200);
     let mut home = Home::new();
     home.carry(&scripted.bundle()).unwrap();
     let reported = [1, 2, 5].map(|who| replaced(&mut home, who));
-    assert_eq!(reported, [vec![own[0].clone()], vec![], vec![own[2].clone()]], "2 approved it");
+    assert_eq!(reported, [vec![own[0]], vec![], vec![own[2]]], "2 approved it");
     scripted.pass("brick", 1);
     scripted.seal_at(now - 3600);
     home.carry(&scripted.bundle()).unwrap();
-    assert_eq!(replaced(&mut home, 1), [""; 0], "its author has proposed it again");
-    assert_eq!(replaced(&mut home, 5), [own[2].clone()]);
+    assert_eq!(replaced(&mut home, 1), [], "its author has proposed it again");
+    assert_eq!(replaced(&mut home, 5), [own[2]]);
 }
 
 #[test]
 fn an_inbox_asks_its_owner_for_a_sealing_node() {
     let (mut home, _) = home();
     let change = home.propose(PAGE, &key(1), "brick", &["600 A 192.0.2.20"]);
-    let asks = |home: &mut Home, of: &SecretKey| inbox(home, of).unsealed.len();
+    let asks = |home: &mut Home, of: &SecretKey| inbox(home, of).obstacles.len();
     assert_eq!(asks(&mut home, &key(1)), 0, "nothing has to become final");
     home.vote(PAGE, &key(2), change, Approve);
     assert_eq!((asks(&mut home, &key(1)), asks(&mut home, &key(9))), (1, 0));
-    let said = inbox(&mut home, &key(1)).unsealed.concat();
+    let obstacle = inbox(&mut home, &key(1)).obstacles.remove(0);
+    let said = describe_obstacle(&obstacle, &DisplayNames::unnamed()).to_string();
     assert!(said.contains(&format!("`djdns host {PAGE}")), "{said}");
     let named = home.presence(PAGE, &key(1), &key(7).public());
     home.submit(&[&named]).unwrap();
@@ -268,8 +268,8 @@ fn found_again(home: &mut Home, by: &[u8]) -> Id {
     let raw = RawGenesis::new(name(PAGE), roster, Parameters::default(), 1_700_000_001, Id::ZERO);
     let (page, raw) = Page::found(raw, []).unwrap();
     home.admit(raw, vec![]).unwrap();
-    let request = Request::Join { name: name(PAGE), page: page.id() };
-    assert!(matches!(home.ask(request), Ok(Answer::Joined)));
+    let request = calls::TrustPage { name: name(PAGE), page: page.id() };
+    assert!(matches!(home.call(request), Ok(None)));
     page.id()
 }
 
@@ -279,13 +279,10 @@ fn a_page_that_was_renewed_needs_no_votes() {
         let (mut home, page) = home();
         home.propose(PAGE, &key(1), "brick", &["600 A 192.0.2.20"]);
         let called = |home: &mut Home| {
-            let waiting = match home.ask(Request::Status).unwrap() {
-                Answer::Status(status) => status.waiting,
-                other => panic!("{other:?}"),
-            };
+            let waiting = home.status().waiting;
             let pages = inbox(home, &key(2)).pages;
-            let in_inbox = pages.iter().filter_map(|page| page.selector.clone());
-            (in_inbox.collect::<Vec<_>>(), waiting.into_iter().map(|one| one.page).collect())
+            let in_inbox = pages.iter().map(|page| page.page.clone());
+            (in_inbox.collect::<Vec<_>>(), waiting.into_iter().map(|one| one.selector).collect())
         };
         let named = vec![format!("{PAGE}.")];
         assert_eq!(called(&mut home), (named.clone(), named));
@@ -343,7 +340,7 @@ fn a_petition_is_no_part_of_the_page() {
     ask(&mut home, &asked).unwrap();
     refuse(&mut home, &asked, &key(1)).unwrap();
     assert_eq!(home.bundle(PAGE).0, before);
-    let failure = home.failure(Request::Submit { statements: vec![rdata(asked.bytes())] });
+    let failure = home.failure(calls::SubmitStatements { statements: vec![rdata(asked.bytes())] });
     assert!(failure.message.contains("kind 9 is not a statement"), "{failure}");
     let (_, raw) = found(PAGE, ZONE, "another salt");
     assert!(home.admit(raw, vec![rdata(asked.bytes())]).is_err());

@@ -2,7 +2,7 @@
 //!
 //! Its statements, in order, make a bundle or the log of a node.
 
-use djdns::{
+use crate::{
     governance::{
         Governance,
         ballot::{Ballot, Choice},
@@ -20,17 +20,17 @@ use super::home::{found, key, owner, sets};
 
 /// A page and all its statements.
 #[derive(Clone)]
-pub struct ScriptedPage {
-    pub page: Governance,
+pub(super) struct ScriptedPage {
+    pub(super) page: Governance,
     raw: RawPage,
-    pub said: Vec<(u8, Vec<u8>)>,
+    pub(super) said: Vec<(u8, Vec<u8>)>,
     /// The node that seals for all participants.
     node: SecretKey,
 }
 
 impl ScriptedPage {
     /// A page of five participants with equal power that all name this node.
-    pub fn of(name: &str, node: &SecretKey) -> ScriptedPage {
+    pub(super) fn of(name: &str, node: &SecretKey) -> ScriptedPage {
         let (page, raw) = found(name, "@ 60 A 192.0.2.1\n", "a scripted");
         let page = Governance::new(page);
         let mut scripted = ScriptedPage { page, raw, said: Vec::new(), node: node.clone() };
@@ -38,12 +38,12 @@ impl ScriptedPage {
         scripted
     }
 
-    pub fn id(&self) -> Id {
+    pub(super) fn id(&self) -> Id {
         self.page.page().id()
     }
 
     /// Adds a statement to the page.
-    pub fn say(&mut self, statement: &Statement) {
+    pub(super) fn say(&mut self, statement: &Statement) {
         self.page.admit(statement).unwrap();
         self.said.push((statement.kind() as u8, statement.bytes().to_vec()));
     }
@@ -57,14 +57,14 @@ impl ScriptedPage {
     }
 
     /// A change of one address that two participants approve.
-    pub fn pass(&mut self, at: &str, last: u8) -> Id {
+    pub(super) fn pass(&mut self, at: &str, last: u8) -> Id {
         let id = self.propose(1, at, last);
         [1, 2].iter().for_each(|who| self.vote(*who, id, Choice::Approve));
         id
     }
 
     /// A change of one address by this participant, without a vote.
-    pub fn propose(&mut self, who: u8, at: &str, last: u8) -> Id {
+    pub(super) fn propose(&mut self, who: u8, at: &str, last: u8) -> Id {
         let page = self.page.page();
         let name = page.name().to_string();
         let owner = owner(at, &name);
@@ -83,7 +83,7 @@ impl ScriptedPage {
 
     /// Three changes of one address by one author in one slot, which is evidence against it (G11). Only the
     /// evidence has the last one.
-    pub fn three_in_one_slot(&mut self, at: &str) -> [Id; 3] {
+    pub(super) fn three_in_one_slot(&mut self, at: &str) -> [Id; 3] {
         let page = self.page.page().clone();
         let name = page.name().to_string();
         let author = key(2).public();
@@ -102,7 +102,7 @@ impl ScriptedPage {
         all.map(|said| said.id())
     }
 
-    pub fn vote(&mut self, who: u8, on: Id, choice: Choice) {
+    pub(super) fn vote(&mut self, who: u8, on: Id, choice: Choice) {
         let voter = key(who).public();
         let sequence = self.page.next_sequence(&voter);
         let rows = vec![(on, choice)];
@@ -111,12 +111,12 @@ impl ScriptedPage {
     }
 
     /// The next seal, an hour later.
-    pub fn seal(&mut self) -> SealRecord {
+    pub(super) fn seal(&mut self) -> SealRecord {
         self.seal_at(self.page.page().head().time + 3600)
     }
 
     /// The next seal, at this time.
-    pub fn seal_at(&mut self, clock: u64) -> SealRecord {
+    pub(super) fn seal_at(&mut self, clock: u64) -> SealRecord {
         let (record, _) = self.page.seal_alone(&self.node, clock).unwrap();
         let said = self.page.said();
         let sealed = self.page.admit_seal(&record, &|id| said.get(id).cloned()).unwrap();
@@ -126,14 +126,14 @@ impl ScriptedPage {
     }
 
     /// The id of the seal at this height.
-    pub fn said_seal(&self, height: u64) -> String {
+    pub(super) fn said_seal(&self, height: u64) -> Id {
         let seals = self.said.iter().filter(|(kind, _)| *kind == Kind::Seal as u8);
         let mut seals = seals.map(|(_, bytes)| SealRecord::decode(bytes).unwrap().seal);
-        seals.find(|seal| seal.height == height).unwrap().id().to_string()
+        seals.find(|seal| seal.height == height).unwrap().id()
     }
 
     /// The records of a bundle, in order.
-    pub fn records(&self) -> Vec<(u8, Vec<u8>)> {
+    pub(super) fn records(&self) -> Vec<(u8, Vec<u8>)> {
         let entries: Vec<Rdata> = self.raw.entries.iter().cloned().map(Rdata).collect();
         let founded = [
             (Kind::Genesis as u8, self.raw.genesis.clone()),
@@ -142,12 +142,12 @@ impl ScriptedPage {
         founded.into_iter().chain(self.said.iter().cloned()).collect()
     }
 
-    pub fn bundle(&self) -> Vec<u8> {
+    pub(super) fn bundle(&self) -> Vec<u8> {
         write(&self.records())
     }
 }
 
 /// A bundle file of these records.
-pub fn write(records: &[(u8, Vec<u8>)]) -> Vec<u8> {
+pub(super) fn write(records: &[(u8, Vec<u8>)]) -> Vec<u8> {
     bundle::write(records.iter().map(|(kind, bytes)| (*kind, &bytes[..]))).unwrap()
 }

@@ -1,7 +1,8 @@
 //! A node never signs two seals at one height, and waits after its clock has jumped.
 
-use djdns::{
-    control::request::{FailureKind, Request},
+use crate::{
+    api::{failure::FailureKind, page::ImportOutcome},
+    control::calls,
     governance::ballot::Choice::Approve,
     limits::SEAL_AHEAD,
     page::RawPage,
@@ -39,8 +40,8 @@ fn a_forgotten_page_is_not_signed_again_at_a_height() {
     let (page, raw) = found("own.ct", ZONE, "signed once");
     assert_eq!(host(&mut home, raw.clone()), [0, 0, 0, 1]);
     let (newer, _) = home.bundle("own.ct");
-    let forget = Request::Forget { page: page.id().to_string(), untrust: false };
-    home.ask(forget).unwrap();
+    let forget = calls::ForgetPage { page: page.id().to_string(), untrust: false };
+    home.call(forget).unwrap();
     let mut home = home.reopened();
     assert_eq!(host(&mut home, raw), [0, 0, 0, 0]);
     assert!(
@@ -48,13 +49,13 @@ fn a_forgotten_page_is_not_signed_again_at_a_height() {
         "{}",
         held(&home)
     );
-    let trusted = Request::Join { name: name("own.ct"), page: page.id() };
-    home.ask(trusted).unwrap();
+    let trusted = calls::TrustPage { name: name("own.ct"), page: page.id() };
+    home.call(trusted).unwrap();
     let change = home.change("own.ct", &key(1), "brick", &["60 A 192.0.2.77"]);
     let refusal = home.submit(&[&change]).unwrap_err().message;
     assert!(refusal.contains("at height 1 already"), "{refusal}");
     let carried = home.carry(&newer).unwrap();
-    assert_eq!((carried.outcome.as_str(), carried.page.height), ("newer", 1));
+    assert_eq!((carried.outcome, carried.page.height), (ImportOutcome::Newer, 1));
     let change = home.propose("own.ct", &key(1), "brick", &["60 A 192.0.2.77"]);
     home.vote("own.ct", &key(2), change, Approve);
     home.node.seal_due();
@@ -69,14 +70,14 @@ fn a_vote_binds_only_its_own_key() {
     let (page, raw) = found("own.ct", ZONE, "two keys");
     let keys = home.node.data_dir().to_owned();
     let [key, first] = ["node.key", "first.key"].map(|file| keys.join(file));
-    let forget = || Request::Forget { page: page.id().to_string(), untrust: false };
+    let forget = || calls::ForgetPage { page: page.id().to_string(), untrust: false };
     assert_eq!(host(&mut home, raw.clone()), [0, 0, 0, 1]);
-    home.ask(forget()).unwrap();
+    home.call(forget()).unwrap();
     std::fs::rename(&key, &first).unwrap();
     let mut home = home.reopened();
     assert_eq!(host(&mut home, raw.clone()), [0, 0, 0, 1]);
     assert_eq!(held(&home), "");
-    home.ask(forget()).unwrap();
+    home.call(forget()).unwrap();
     std::fs::rename(&first, &key).unwrap();
     let mut home = home.reopened();
     assert_eq!(host(&mut home, raw), [0, 0, 0, 0]);
@@ -115,7 +116,7 @@ fn a_seal_waits_after_a_clock_jump() {
 /// T7 refuses: one that is far ahead, of a page that is here and of one that is not.
 #[test]
 fn a_seal_from_the_future_is_refused() {
-    let now = djdns::system::now();
+    let now = crate::clock::now();
     let mut scripted = ScriptedPage::of("future.ct", &key(9));
     scripted.pass("brick", 1);
     scripted.seal_at(now + SEAL_AHEAD.as_secs() / 2);

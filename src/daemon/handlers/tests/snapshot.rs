@@ -6,12 +6,9 @@ use super::{
     home::{Home, name},
     scripted_page::ScriptedPage,
 };
-use djdns::{
-    control::{
-        history::Event,
-        report::Verified,
-        request::{Answer, Request},
-    },
+use crate::{
+    api::{page::ImportOutcome, report::history::RowKind},
+    control::calls,
     governance::{chain::ChainProof, snapshot::Snapshot},
     id::Id,
     key::SecretKey,
@@ -19,6 +16,7 @@ use djdns::{
     page::trie::Trie,
     store::fake::{FakeDisk, Survival},
     sync::{self, Handed, message},
+    text::people::DisplayNames,
 };
 
 fn sealer() -> SecretKey {
@@ -61,20 +59,6 @@ fn leaves(snapshot: &Snapshot) -> Vec<(Id, Vec<u8>)> {
     snapshot.state.iter().map(|(key, value)| (*key, value.to_vec())).collect()
 }
 
-fn verify(home: &mut Home, page: &Id, full: bool) -> Verified {
-    match home.ask(Request::Verify { page: page.to_string(), full }).unwrap() {
-        Answer::Verified(verified) => verified,
-        other => panic!("{other:?}"),
-    }
-}
-
-fn history(home: &mut Home, page: &Id) -> Vec<Event> {
-    match home.ask(Request::History { page: page.to_string() }).unwrap() {
-        Answer::History(events) => events,
-        other => panic!("{other:?}"),
-    }
-}
-
 fn height(node: &Node, page: &Id) -> Option<u64> {
     node.page(page).map(|page| page.page().height())
 }
@@ -107,15 +91,16 @@ fn a_snapshot_download_continues_after_a_restart() {
         assert!(home.node.stashed(&id).leaves.is_empty());
         let again = home.node.adopt(&given).unwrap_err().to_string();
         assert!(again.contains("(T3)"), "{again}");
-        let verified = verify(&mut home, &id, false);
+        let verified = home.verify(id, false).unwrap();
         assert_eq!((verified.held_from, verified.height, verified.certificates), (6, 6, 1));
-        verify(&mut home, &id, true);
-        let events = history(&mut home, &id);
-        assert_eq!(events[0].kind, "jump");
-        assert!(events[0].what.starts_with("height 6: "), "{}", events[0].what);
+        home.verify(id, true).unwrap();
+        let newest = home.history(&id).remove(0);
+        assert_eq!(newest.kind, RowKind::Jump);
+        let summary = newest.summary(&DisplayNames::unnamed());
+        assert!(summary.starts_with("height 6: "), "{summary}");
         home = home.reopened();
     }
-    home.ask(Request::Join { name: name("jumped.ct"), page: id }).unwrap();
+    home.call(calls::TrustPage { name: name("jumped.ct"), page: id }).unwrap();
     // The node that sealed it is unknown here, so the page counts as stale (T6).
     assert_eq!(home.resolve("n1.jumped.ct"), ["NoError", "30 192.0.2.5"]);
 }
@@ -136,9 +121,9 @@ fn an_installed_page_is_handed_on_and_continues() {
     // The page continues by itself, and the bundle fills its hole (N18).
     (7..9).for_each(|n| go_on(&mut scripted, n));
     let carried = home.carry(&scripted.bundle()).unwrap();
-    assert_eq!((carried.outcome.as_str(), carried.seals, carried.page.height), ("newer", 9, 9));
+    assert_eq!((carried.outcome, carried.seals, carried.page.height), (ImportOutcome::Newer, 9, 9));
     let mut home = home.reopened();
-    verify(&mut home, &id, true);
+    home.verify(id, true).unwrap();
     // To a third node without the page, and to one that is far behind.
     let third = Home::new();
     third.node.adopt(&snapshot(&home.node, &id, 0)).unwrap();
@@ -146,19 +131,18 @@ fn an_installed_page_is_handed_on_and_continues() {
     behind.node.adopt(&snapshot(&home.node, &id, 3)).unwrap();
     let mut behind = behind.reopened();
     assert_eq!(height(&behind.node, &id), Some(9));
-    let verified = verify(&mut behind, &id, false);
+    let verified = behind.verify(id, false).unwrap();
     assert_eq!((verified.held_from, verified.seals), (9, 3));
-    assert_eq!(verify(&mut behind, &id, false).certificates, 2);
+    assert_eq!(behind.verify(id, false).unwrap().certificates, 2);
     // And as bundles, of a state alone and of a history with a gap.
     for (bundle, top) in [(state_alone.clone(), 7), (behind.bundle(&id.to_string()).0, 9)] {
         let mut new = Home::new();
         let carried = new.carry(&bundle).unwrap();
-        assert_eq!((carried.outcome.as_str(), carried.page.height), ("new", top));
+        assert_eq!((carried.outcome, carried.page.height), (ImportOutcome::New, top));
         let mut new = new.reopened();
         assert_eq!(height(&new.node, &id), Some(top));
         // A gap after stored seals fails the full check.
-        let verified = new.ask(Request::Verify { page: id.to_string(), full: true });
-        assert_eq!(verified.is_ok(), top == 7);
+        assert_eq!(new.verify(id, true).is_ok(), top == 7);
     }
     let mut old = Home::new();
     old.carry(&self::scripted(2).bundle()).unwrap();
