@@ -276,7 +276,7 @@ impl Client {
                 ClientError::refused(format!("the request cannot be refused: {refusal}"))
             })?;
             match self.call(calls::RefusePetition { refusal: Rdata(refusal.bytes().into()) }) {
-                // Version 0.3 decides each part by itself.
+                // A host keeps a verdict for each part, and some parts may have one already.
                 Err(error) if !is_waiting => return Err(error),
                 result => results.push(result),
             }
