@@ -33,8 +33,7 @@ use djdns::testing::{
     node::env::Environment,
     page::name::Name,
     store::{disk::RealDisk, fake::FakeDisk},
-    sync,
-    sync::{Input, LookupTerms, Moment, Output, SyncEngine},
+    sync::{self, Input, LookupTerms, Moment, Output, SyncEngine},
 };
 use support::{
     daemon::{Home, program},

@@ -20,8 +20,7 @@ use djdns::testing::page::{
     rdata,
     rdata::Style,
     record::RecordType,
-    zonefile,
-    zonefile::{ZoneContents, ZoneError},
+    zonefile::{self, ZoneContents, ZoneError},
 };
 
 type Entries = Vec<(Owner, RecordSets)>;

@@ -14,8 +14,7 @@ use djdns::testing::{
         Client, Cookies, PageMeta, PageView, Service, Transport, Upstream, View,
         forward::{
             exchange::Question,
-            reply,
-            reply::{Asked, Response},
+            reply::{self, Asked, Response},
             secure::dot::Pipeline,
         },
         query_name::QueryName,
@@ -46,8 +45,8 @@ use djdns::testing::{
         rdata,
         rdata::Style,
         record::{PageLink, RecordType},
-        roster_rows, trie,
-        trie::{Fetch, Trie},
+        roster_rows,
+        trie::{self, Fetch, Trie},
         trie_codec, zonefile,
     },
     sync::{
@@ -65,7 +64,7 @@ use djdns::testing::{
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [Target; 24] = [
+pub const TARGETS: [Target; 23] = [
     ("codec_decode", codec_decode),
     ("statement_admit", statement_admit),
     ("attestation_admit", attestation_admit),

@@ -17,9 +17,8 @@ use djdns::testing::{
     limits::{
         ANSWER_BYTES_MAX, FOLLOW_ROWS_MAX, NETWORK_STREAMS_MAX, NEWS_IDS_MAX, STATEMENTS_IDS_MAX,
     },
-    network,
     network::{
-        Bounds,
+        self, Bounds,
         wire::{AnswerHead, Head, NoticeHead, RequestHead, Status},
     },
     page::{codec, entry::Rdata},
