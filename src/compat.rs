@@ -1,4 +1,3 @@
-//! The released paths, and the released reports of strings, which are made from the data of [`crate::api`].
+//! Old paths of the library.
 
 pub(crate) mod paths;
-pub(crate) mod proposals;

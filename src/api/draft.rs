@@ -3,10 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    api::proposal::ProposalState,
     governance::presence::Presence,
     id::Id,
     key::RawKey,
-    page::{entry::RecordSet, name::Name},
+    page::{entry::RecordSet, genesis::Parameters, name::Name},
 };
 
 /// How users name a page: its domain name, or at least six digits of its page id.
@@ -24,7 +25,7 @@ pub struct Draft {
     /// Free slots of the author, at most as many as requested.
     pub slots: Vec<u32>,
     /// If there are fewer: the number of the author's operations in each state.
-    pub occupied: Vec<(String, usize)>,
+    pub occupied: Vec<(ProposalState, usize)>,
     /// Free batch slots of the author for these operations.
     pub batch_slots: Vec<u32>,
     /// Sequence number of the author's next ballot.
@@ -43,10 +44,9 @@ pub struct Draft {
     /// Time of the newest seal, in seconds since 1970 (UTC).
     pub seal_time: u64,
     pub roster_version: Id,
-    /// The version on which a new participant is added. Without it, `roster_version` serves.
-    pub newcomer_version: Option<Id>,
+    /// The version on which a new participant is added.
+    pub newcomer_version: Id,
     /// For each requested owner: the parent version for an operation, and the current records.
     pub entries: Vec<(Id, Vec<RecordSet>)>,
-    /// The parameters of the page by name.
-    pub parameters: Vec<(String, u32)>,
+    pub parameters: Parameters,
 }

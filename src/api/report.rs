@@ -39,10 +39,7 @@ use crate::{
 pub use self::{
     attested::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     people::Removed,
-    votes::{
-        Away, BallotReport, BatchChange, BatchReport, HostWord, InboxPage, InboxReport,
-        OperationReport, PetitionReport, Power, ROSTER, Rival, Superseded, Waiting,
-    },
+    votes::{Away, Power},
 };
 
 /// A number of items on a page.

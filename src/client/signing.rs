@@ -370,7 +370,7 @@ pub(crate) fn fetch_draft_for_names(
 /// The number of free slots in a draft that changes of names may take.
 pub(crate) fn count_usable_slots(draft: &Draft) -> usize {
     // With one slot per participant, none could be left free.
-    let kept = usize::from(page_parameter(draft, "open_operations_max") > 1);
+    let kept = usize::from(draft.parameters.open_operations_max > 1);
     draft.slots.len().saturating_sub(kept)
 }
 
@@ -388,15 +388,10 @@ pub(crate) fn fetch_draft_unchecked(
     client.call(calls::PrepareDraft { page: page.to_owned(), author: author.raw(), owners, slots })
 }
 
-/// One of the page's parameters.
-pub(crate) fn page_parameter(draft: &Draft, name: &str) -> u32 {
-    draft.parameters.iter().find(|(known, _)| known == name).map_or(0, |(_, value)| *value)
-}
-
 /// The proposal that gives every participant this many slots.
 pub(crate) fn suggest_slot_increase(page: &str, draft: &Draft, slots: u32) -> SlotIncreaseProposal {
     let slots = slots.min(OPEN_OPERATIONS_MAX);
-    let needed_bp = page_parameter(draft, "track2_bp");
+    let needed_bp = draft.parameters.track2_bp.into();
     SlotIncreaseProposal { page: page.to_owned(), slots, needed_bp }
 }
 
@@ -411,10 +406,9 @@ pub(super) fn no_free_slot_error(
 }
 
 fn describe_exhausted_slots(page: &str, draft: &Draft, info: &PageReport) -> ExhaustedSlots {
-    let holds =
-        |state: ProposalState| draft.occupied.iter().any(|(word, _)| state.as_str() == word);
-    let slots = page_parameter(draft, "open_operations_max");
-    let seconds = page_parameter(draft, "seal_interval");
+    let holds = |state: ProposalState| draft.occupied.iter().any(|(held, _)| *held == state);
+    let slots = draft.parameters.open_operations_max;
+    let seconds = draft.parameters.seal_interval;
     let shares = PowerShares::of(info.roster.iter().map(|seat| seat.power));
     let quorum = info.quorum;
     let sealing = if info.own_power >= quorum {
@@ -619,6 +613,7 @@ pub(super) fn retry_on_conflict<T>(mut attempt: impl FnMut() -> Result<T>) -> Re
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
+    use crate::page::genesis::Parameters;
 
     pub(crate) fn draft(sequence: u64) -> Draft {
         Draft {
@@ -638,9 +633,9 @@ pub(crate) mod tests {
             node: None,
             seal_time: 0,
             roster_version: Id::ZERO,
-            newcomer_version: None,
+            newcomer_version: Id::ZERO,
             entries: Vec::new(),
-            parameters: Vec::new(),
+            parameters: Parameters::default(),
         }
     }
 
@@ -665,12 +660,15 @@ pub(crate) mod tests {
 
     #[test]
     fn a_refusal_without_free_slots_names_the_ways_out() {
-        let draft = |states: &[(&str, usize)], slots: &[u32]| Draft {
-            occupied: states.iter().map(|(word, n)| ((*word).to_owned(), *n)).collect(),
+        let draft = |states: &[(ProposalState, usize)], slots: &[u32]| Draft {
+            occupied: states.to_vec(),
             slots: slots.to_vec(),
-            parameters: [("open_operations_max", 256), ("track2_bp", 7000), ("seal_interval", 60)]
-                .map(|(name, value)| (name.to_owned(), value))
-                .to_vec(),
+            parameters: Parameters {
+                open_operations_max: 256,
+                track2_bp: 7000,
+                seal_interval: 60,
+                ..Parameters::default()
+            },
             ..draft(1)
         };
         let check = |draft: Draft, own: u64, expect: &[&str], never: &str| {
@@ -682,15 +680,20 @@ pub(crate) mod tests {
         let raise = "`djdns propose ct params open_operations_max=512`, which needs 70 %";
         let host = "once the machines of 4 of 5 members have signed: `djdns proposals ct` shows";
         check(
-            draft(&[("ratified", 255)], &[255]),
+            draft(&[(ProposalState::Ratified, 255)], &[255]),
             1,
             &["all but 1", host, raise],
             "wait for votes",
         );
         let own = "become final within 60 s";
-        check(draft(&[("passed", 256)], &[]), 5, &["all of your 256", own, "Another"], "are on");
+        check(
+            draft(&[(ProposalState::Passed, 256)], &[]),
+            5,
+            &["all of your 256", own, "Another"],
+            "are on",
+        );
         let open = "Open changes wait for votes: see `djdns proposals ct`";
-        check(draft(&[("open", 256)], &[]), 0, &["256 open", open], "become final");
+        check(draft(&[(ProposalState::Open, 256)], &[]), 0, &["256 open", open], "become final");
         assert_eq!(count_usable_slots(&draft(&[], &[0])), 0, "the last is for the parameters");
         assert_eq!(count_usable_slots(&draft(&[], &[0, 1, 2])), 2);
     }

@@ -14,13 +14,13 @@ use super::{
 };
 use crate::{
     api::{
-        inbox::PageInbox,
+        inbox::SupersededProposal,
         people::{ProposalSetback, ProposalWithSetback},
         problem::{
             DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
             SettingProblem,
         },
-        report::{Removed, Superseded, connections::ConnectionsReport},
+        report::{Removed, connections::ConnectionsReport},
         status::NodeStatus,
     },
     config::paths,
@@ -74,7 +74,7 @@ pub struct Status {
 pub(crate) struct UserStatus {
     pub node: NodeStatus,
     /// The user's proposals that other changes have replaced. Only for JSON: people read the setbacks.
-    pub superseded: Vec<Superseded>,
+    pub superseded: Vec<SupersededProposal>,
     /// The pages in which a key of the user no longer takes part.
     pub removed: Vec<Removed>,
     /// The ids of the removals that the removed key has proposed itself.
@@ -184,7 +184,7 @@ impl Client {
         node.problems.extend(unusable.map(Problem::new).chain(self.user_file_problems()));
         for key in keys.iter().take(KEYS_MAX) {
             if let Ok(own) = self.inbox_for_key(key.file.public().raw()) {
-                superseded.extend(own.pages.iter().flat_map(PageInbox::superseded_rows));
+                superseded.extend(own.pages.into_iter().flat_map(|page| page.superseded));
                 node.problems
                     .extend(own.unhosted.iter().map(|page| super::inbox::unhosted_problem(page)));
                 let author = key.file.public();

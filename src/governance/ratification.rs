@@ -38,22 +38,6 @@ pub enum State {
     Faulty(Fault),
 }
 
-impl State {
-    /// The state as one word, for tables and JSON.
-    pub fn word(&self) -> &'static str {
-        match self {
-            State::Open => "open",
-            State::Ratified => "ratified",
-            State::Passed => "passed",
-            State::Outvoted(_) => "outvoted",
-            State::Defeated => "defeated",
-            State::Waiting => "waiting",
-            State::Displaced(_) => "displaced",
-            State::Faulty(_) => "faulty",
-        }
-    }
-}
-
 impl Governance {
     /// The state of this operation.
     pub fn state(&self, proposal: &Proposal) -> State {

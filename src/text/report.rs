@@ -6,10 +6,8 @@ use super::shell_word::shell_quote;
 use crate::{
     api::{
         freshness::{FreshnessReason, PageFreshness},
-        inbox::{self, PageInbox},
         page::{AwaitedSeal, FetchState, JoinProgress, PageCopyState, PageDamage},
         problem::FetchProgress,
-        report::{Rival, Superseded},
     },
     limits::TOO_LARGE_MESSAGE,
     text::people::{DisplayNames, DisplayWithNames, display_unnamed},
@@ -30,24 +28,6 @@ impl FetchState {
             FetchState::Fetching => "fetching",
             FetchState::Wanted => "wanted",
         }
-    }
-}
-
-impl PageInbox {
-    pub(crate) fn superseded_rows(&self) -> Vec<Superseded> {
-        let row = |superseded: &inbox::SupersededProposal| Superseded {
-            page: self.name.to_string(),
-            id: superseded.id.to_string(),
-            change: superseded.subject.to_string(),
-            by: Rival {
-                id: superseded.by.to_string(),
-                author: superseded.by_author.map_or_default(|key| key.to_string()),
-                change: superseded.by_subject.as_ref().map_or_default(ToString::to_string),
-            },
-            height: superseded.sealed.map(|(height, _)| height),
-            time: superseded.sealed.map(|(_, time)| time.0),
-        };
-        self.superseded.iter().map(row).collect()
     }
 }
 

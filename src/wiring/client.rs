@@ -102,12 +102,11 @@ impl ClientHooks for Features {
 
 impl ServiceHooks for Features {
     fn is_service(client: &mut Client, name: &Name) -> Result<bool> {
-        let host = name.to_host();
-        Ok(client.web_links()?.iter().any(|link| link.is_service && link.host == host))
+        Ok(client.web_links()?.iter().any(|link| link.is_service && link.name == *name))
     }
 
     fn is_web_host(client: &mut Client, host: &str) -> Result<bool> {
-        Ok(client.web_links()?.iter().any(|link| link.host == host))
+        Ok(client.web_links()?.iter().any(|link| link.name.to_host() == host))
     }
 }
 

@@ -271,7 +271,7 @@ pub(crate) struct ExhaustedSlots {
     /// The slots that are reserved for changes of participants and parameters.
     pub reserved: usize,
     /// The states of the proposals in the slots, each with its count.
-    pub occupied: Vec<(String, usize)>,
+    pub occupied: Vec<(ProposalState, usize)>,
     /// When the accepted proposals among them become final.
     pub sealing: Option<FinalityEstimate>,
     pub has_open: bool,

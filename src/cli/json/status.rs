@@ -4,14 +4,17 @@ use std::net::SocketAddr;
 
 use serde::Serialize;
 
-use super::proposals::{self, WaitingJson};
+use super::{
+    inbox::SupersededJson,
+    proposals::{self, WaitingJson},
+};
 use crate::{
     api::{
         light::LightCopyReport,
         peers::PeerSummary,
         problem::{Problem, ProblemArea, ProblemKind, Severity},
         report::{
-            Counted, Removed, Superseded,
+            Counted, Removed,
             connections::ConnectionsReport,
             running::{EncryptedDoors, Rule, UpstreamReport},
         },
@@ -54,7 +57,7 @@ struct StatusJson<'r, H> {
     unsealed: Vec<String>,
     stale: Vec<String>,
     notices: Vec<String>,
-    superseded: &'r [Superseded],
+    superseded: Vec<SupersededJson<'r>>,
     removed: &'r [Removed],
     #[serde(flatten)]
     connections: Option<&'r ConnectionsReport>,
@@ -139,7 +142,7 @@ pub(in crate::cli) fn print(status: &UserStatus, light_copies: &[LightCopyReport
         unsealed: sentences(&[ProblemArea::Sealing]),
         stale: sentences(&[ProblemArea::Freshness]),
         notices: sentences(&[ProblemArea::Storage, ProblemArea::General]),
-        superseded: &status.superseded,
+        superseded: status.superseded.iter().map(SupersededJson::from).collect(),
         removed: &status.removed,
         connections: status.connections.as_ref(),
         web: status.web,

@@ -416,15 +416,15 @@ impl Client {
             let draft =
                 signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 2)?;
             let handover = RosterChange::SetPower(Power { key: key.public().raw(), power: 1 });
-            let open_operations_max = signing::page_parameter(&draft, "open_operations_max");
+            let open_operations_max = draft.parameters.open_operations_max;
             // After an expired or superseded handover, the parameters are already in place.
-            let parameters = (signing::page_parameter(&draft, "min_voters") == 1).then(|| {
+            let parameters = (draft.parameters.min_voters == 1).then(|| {
                 RosterChange::SetParameters(Parameters {
                     open_operations_max,
                     ..Parameters::default()
                 })
             });
-            let mut parent = draft.newcomer_version.unwrap_or(draft.roster_version);
+            let mut parent = draft.newcomer_version;
             let mut statements = Vec::new();
             let mut slots = draft.slots.iter();
             for change in parameters.into_iter().chain([handover]) {

@@ -229,8 +229,7 @@ impl AutoApprover {
                 .count()
         };
         let draft = signing::fetch_participant_draft(client, &page, &voter, Vec::new(), 0)?;
-        let left = signing::page_parameter(&draft, "open_operations_max") as usize
-            / RESERVED_SLOTS_DIVISOR;
+        let left = draft.parameters.open_operations_max as usize / RESERVED_SLOTS_DIVISOR;
         let wanted = due.iter().map(|(_, changes)| new(changes)).sum::<usize>() + left + 1;
         let draft = signing::fetch_draft_unchecked(client, &page, &voter, Vec::new(), wanted)?;
         let mut free = signing::count_usable_slots(&draft).saturating_sub(left);

@@ -16,6 +16,7 @@ use crate::{
     os::{launcher, platform::Platform, process},
     store::lock::{DataDirLock, LockError, LockHolder},
     text::error::action::WATCHER_LOCK_HOLDER,
+    util::version::compare_minor_versions,
 };
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -159,11 +160,10 @@ fn diagnose_watcher(holder: Option<&LockHolder>, own_version: &str) -> Vec<Notic
         return Vec::from_iter(outdated);
     };
 
-    let numbers = |version: &str| -> Vec<u64> {
-        version.split(['.', '-']).map_while(|number| number.parse().ok()).collect()
-    };
     match serde_json::from_str::<WatcherState>(state) {
-        Ok(WatcherState { version, .. }) if numbers(&version) < numbers(own_version) => {
+        Ok(WatcherState { version, .. })
+            if compare_minor_versions(&version, own_version).is_lt() =>
+        {
             vec![NoticeProblem::WatcherOutdated { version: Some(version) }]
         }
         Ok(state) => state.problems,

@@ -5,7 +5,6 @@ use crate::{
     client::{Client, ClientError, Result, Risk, pages::lookup},
     control::calls,
     id::Id,
-    node::log::replay::Cause,
     page::name::Name,
     text::error::action::suggest_exporting_copy,
     util::plural::format_count,
@@ -90,9 +89,8 @@ fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String,
     if report.damaged.is_some() {
         return Ok(describe_damaged_page_loss(&report, &report.page_id.to_string()));
     }
-    let rows = client.audit_log(page)?.rows;
-    let lost =
-        describe_unshared_data(&report, rows.iter().filter_map(|row| Cause::parse(&row.cause)));
+    let own = client.call(calls::CountOwnStatements { page: page.to_owned() })?;
+    let lost = describe_unshared_data(&report, own);
     Ok(lost.map(|lost| (lost, suggest_exporting_copy(page))))
 }
 
@@ -109,23 +107,13 @@ fn describe_damaged_page_loss(page: &PageSummary, meant: &str) -> Option<(String
     Some((lost, format!("Copy pages/{} in the data directory", page.page_id)))
 }
 
-fn describe_unshared_data(
-    page: &PageSummary,
-    causes: impl Iterator<Item = Cause>,
-) -> Option<String> {
-    // The program itself founds the demonstration.
-    let is_own = |cause: &Cause| match cause {
-        Cause::Founded => !page.demonstration,
-        Cause::Submitted | Cause::Sealed => true,
-        _ => false,
-    };
+fn describe_unshared_data(page: &PageSummary, own: usize) -> Option<String> {
     let others = page.alongside.as_ref();
     if others
         .is_some_and(|others| others.in_step && others.peers > others.silent + others.elsewhere)
     {
         return None;
     }
-    let own = causes.filter(is_own).count();
     let open = match page.open_operations {
         0 => String::new(),
         n => format!(", with {}", format_count(n, "proposal")),
@@ -142,24 +130,14 @@ mod tests {
 
     #[test]
     fn own_statements_are_counted_before_deletion() {
-        let check = |demonstration: bool, causes: &[&str], expect: Option<&str>| {
-            let page = PageSummary { demonstration, ..PageSummary::example("ct.") };
-            let lost = describe_unshared_data(
-                &page,
-                causes.iter().filter_map(|cause| Cause::parse(cause)),
-            );
-            assert_eq!(lost.is_some(), expect.is_some(), "{lost:?}");
-            assert!(expect.is_none_or(|words| lost.unwrap_or_default().contains(words)));
-        };
-        check(false, &["imported", "imported", "carried"], None);
-        check(false, &["founded"], Some("ct. has 1 statement that may"));
-        check(true, &["founded"], None);
-        check(true, &["founded", "submitted", "submitted"], Some("has 2 statements"));
-        check(false, &["imported", "sealed"], Some("has 1 statement"));
+        let page = PageSummary::example("ct.");
+        assert_eq!(describe_unshared_data(&page, 0), None);
+        assert!(describe_unshared_data(&page, 1).unwrap().contains("ct. has 1 statement that may"));
+
         let lost = |peers: usize, silent: usize, in_step: bool| {
             let others = Alongside { peers, silent, in_step, ..Alongside::default() };
             let page = PageSummary { alongside: Some(others), ..PageSummary::example("ct.") };
-            describe_unshared_data(&page, [Cause::Founded].into_iter()).is_some()
+            describe_unshared_data(&page, 1).is_some()
         };
         assert!(!lost(2, 1, true), "a peer has all of it");
         assert!(lost(2, 2, true) && lost(2, 0, false) && lost(0, 0, true));

@@ -126,8 +126,7 @@ impl Client {
         let mut room = signing::count_usable_slots(&draft);
 
         // The proposer causes the seal that frees the slots of withdrawn operations. Her vote may reopen some of them.
-        let withdrawn =
-            draft.occupied.iter().find(|(state, _)| state == ProposalState::Withdrawn.as_str());
+        let withdrawn = draft.occupied.iter().find(|(state, _)| *state == ProposalState::Withdrawn);
         if let Some((_, withdrawn)) = withdrawn
             && self
                 .call(calls::plan::AssessNextSeal { page: draft.page, author: *author })?
@@ -147,7 +146,7 @@ impl Client {
             open,
             new,
             waiting: (left > 0).then(|| member_batch::waiting(left, more_slots.as_ref())),
-            seal_interval: signing::page_parameter(&draft, "seal_interval"),
+            seal_interval: draft.parameters.seal_interval,
         })
     }
 }

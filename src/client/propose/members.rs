@@ -280,7 +280,7 @@ impl Proposer {
 /// The proposal of enough slots for a batch of so many people, and for the slot that stays free.
 pub(super) fn slots_for_batch(page: &str, draft: &Draft, people: usize) -> SlotIncreaseProposal {
     let needed = (people.min(ROSTER_BATCH_MAX) as u32 + 1).next_power_of_two();
-    let doubled = signing::page_parameter(draft, "open_operations_max").saturating_mul(2);
+    let doubled = draft.parameters.open_operations_max.saturating_mul(2);
     signing::suggest_slot_increase(page, draft, needed.max(doubled))
 }
 

@@ -7,7 +7,7 @@ use crate::{
     governance::operation::{Change, RosterChange, SetLink, SetRoster, read_acceptance},
     id::Id,
     key::Signature,
-    page::{genesis::Parameters, name::Owner},
+    page::name::Owner,
     util::pasted,
 };
 
@@ -19,8 +19,11 @@ pub(crate) fn parse_acceptance_code(code: &str) -> Result<Signature> {
 
 /// The operation for a roster change.
 pub(crate) fn build_roster_change(draft: &Draft, change: RosterChange) -> Change {
-    let newcomer = draft.newcomer_version.filter(|_| matches!(change, RosterChange::Add(_)));
-    Change::SetRoster(SetRoster { parent: newcomer.unwrap_or(draft.roster_version), change })
+    let parent = match change {
+        RosterChange::Add(_) => draft.newcomer_version,
+        _ => draft.roster_version,
+    };
+    Change::SetRoster(SetRoster { parent, change })
 }
 
 /// A change of some of the page's parameters.
@@ -28,11 +31,9 @@ pub(crate) fn build_roster_change(draft: &Draft, change: RosterChange) -> Change
 /// # Errors
 /// A usage error for values that break G1.
 pub(crate) fn build_parameter_change(draft: &Draft, values: &[(String, String)]) -> Result<Change> {
-    let mut parameters = Parameters::default();
-    let present = draft.parameters.iter().map(|(name, value)| (name, value.to_string()));
-    let changed = values.iter().map(|(name, value)| (name, value.clone()));
-    for (name, value) in present.chain(changed) {
-        parameters.set(name, &value).map_err(ClientError::invalid)?;
+    let mut parameters = draft.parameters.clone();
+    for (name, value) in values {
+        parameters.set(name, value).map_err(ClientError::invalid)?;
     }
     parameters.check().map_err(ClientError::invalid)?;
     Ok(build_roster_change(draft, RosterChange::SetParameters(parameters)))
@@ -58,7 +59,11 @@ pub(crate) fn build_relink_change(draft: &Draft, owner: Owner, page: Vec<Id>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{client::ErrorKind, governance::operation::NewParticipant, page::name::Name};
+    use crate::{
+        client::ErrorKind,
+        governance::operation::NewParticipant,
+        page::{genesis::Parameters, name::Name},
+    };
 
     fn draft() -> Draft {
         let mut sets = Vec::new();
@@ -70,9 +75,9 @@ mod tests {
             slots: vec![0],
             batch_slots: vec![0],
             roster_version: Id::hash(&[b"roster"]),
-            newcomer_version: Some(Id::hash(&[b"open addition"])),
+            newcomer_version: Id::hash(&[b"open addition"]),
             entries: vec![(Id::hash(&[b"entry"]), sets)],
-            parameters: vec![("track1_bp".to_owned(), 4000), ("soft_ttl_max".to_owned(), 60)],
+            parameters: Parameters { track1_bp: 4000, soft_ttl_max: 60, ..Parameters::default() },
             ..crate::client::signing::tests::draft(1)
         }
     }
@@ -102,8 +107,6 @@ mod tests {
         let add = || RosterChange::Add(new.clone());
         assert_eq!(parent(&draft(), add()), Id::hash(&[b"open addition"]));
         assert_eq!(parent(&draft(), RosterChange::Remove(new.key)), draft().roster_version);
-        let without_version = Draft { newcomer_version: None, ..draft() };
-        assert_eq!(parent(&without_version, add()), draft().roster_version);
     }
 
     #[test]

@@ -33,6 +33,8 @@ declare_calls! {
     ReadHistory { page: String, query: HistoryQuery } -> HistoryRows;
     /// The rows of a page's audit log after number `after`, oldest first, and whether more follow.
     ReadAuditLog { page: String, after: u64 } -> (Vec<AuditRow>, bool);
+    /// The number of statements and seals in a page's log that were made on this machine.
+    CountOwnStatements { page: String } -> usize;
     /// Checks the checksums and the state root of a page's log. With `full` also every entry and signature.
     VerifyPage { page: String, full: bool } -> Verified;
     /// Which newest seal the nodes of a page attest (T6).

@@ -469,7 +469,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     problems
 }
 
-/// The released kind of problem, where that can express the warning.
+/// The documented kind of problem, where that can express the warning.
 fn warning_to_problem(page: &Governance, warning: LockWarning) -> Problem {
     let page = page.page().name().clone();
     let remedy: Option<Remedy> = match &warning.step {

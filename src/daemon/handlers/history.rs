@@ -17,12 +17,16 @@ use crate::{
         },
         request::Failure,
     },
-    control::calls::{ReadAuditLog, ReadHistory},
+    control::calls::{CountOwnStatements, ReadAuditLog, ReadHistory},
     governance::{Governance, forks::Decision},
     id::Id,
     key::PublicKey,
     limits::CONTROL_PART_BYTES,
-    node::{Node, log::versions::EntryVersionLog, sentence},
+    node::{
+        Node,
+        log::{replay::Cause, versions::EntryVersionLog},
+        sentence,
+    },
     store::Cursor,
     text::{change::diff, people::DisplayNames},
     util::{collect::CollectTree as _, plural::to_strings},
@@ -31,6 +35,12 @@ use crate::{
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, ReadHistory { page, query }| {
         read_history_part(cx.node, &cx.api.select_or_fetch_page(&page)?, &query)
+    });
+    handlers.add(|cx, CountOwnStatements { page }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        let rows = audit_log::read_all_rows(cx.node, &page.page().id())?;
+        let is_demonstration = page.page().is_demonstration();
+        Ok(rows.iter().filter(|row| is_made_here(&row.cause, is_demonstration)).count())
     });
     handlers.add(|cx, ReadAuditLog { page, after }| {
         read_audit_rows(cx.node, &cx.api.select_or_fetch_page(&page)?, after)
@@ -188,4 +198,29 @@ pub(crate) fn read_audit_rows(
 /// Converts a decision about a fork for reports.
 pub(crate) fn report_fork_decision(decision: &Decision) -> Decided {
     Decided { height: decision.height, seal: decision.seal }
+}
+
+/// Whether a user or the node of this machine has made a record that the log notes with this cause.
+fn is_made_here(noted_cause: &str, is_demonstration: bool) -> bool {
+    match Cause::parse(noted_cause) {
+        // The program itself founds the demonstration.
+        Some(Cause::Founded) => !is_demonstration,
+        Some(Cause::Submitted | Cause::Sealed) => true,
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_own_records_count_as_made_here() {
+        let causes = ["founded", "imported", "carried", "submitted", "sealed", "synced from z6Mk"];
+        let own = |is_demonstration| {
+            Vec::from_iter(causes.into_iter().filter(|cause| is_made_here(cause, is_demonstration)))
+        };
+        assert_eq!(own(false), ["founded", "submitted", "sealed"]);
+        assert_eq!(own(true), ["submitted", "sealed"]);
+    }
 }

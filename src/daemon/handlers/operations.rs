@@ -56,6 +56,12 @@ fn open_state(proposal: &Open, state: &State) -> ProposalState {
         State::Open if proposal.is_taken_back() || proposal.is_replaced() => {
             ProposalState::Withdrawn
         }
+        state => to_proposal_state(state),
+    }
+}
+
+pub(super) fn to_proposal_state(state: &State) -> ProposalState {
+    match state {
         State::Open => ProposalState::Open,
         State::Ratified => ProposalState::Ratified,
         State::Passed => ProposalState::Passed,

@@ -46,7 +46,6 @@ pub(super) fn prepare_draft(
         (version, page.ratified(owner).0.into_vec())
     };
 
-    let parameters = page.page().parameters().rows();
     let joined_by = page.joined_by(&author).into_iter().collect();
     let blank = Presence { joined_by, ..Presence::new(author.raw(), 0) };
     let presence = page.presence(&author).and_then(Statement::as_presence).cloned();
@@ -86,25 +85,25 @@ pub(super) fn prepare_draft(
         node: node.nameable_key().map(|key| key.raw()),
         seal_time: page.page().head().time,
         roster_version: page.version(&Register::Roster),
-        newcomer_version: Some(page.version_for_newcomer()),
+        newcomer_version: page.version_for_newcomer(),
         entries: owners.iter().map(entry).collect(),
-        parameters: parameters.map(|(name, value)| (name.to_owned(), value)).to_vec(),
+        parameters: page.page().parameters().clone(),
     })
 }
 
-/// The number of an author's operations in each state. Each occupies a slot.
-fn count_occupied_slots(page: &Governance, author: &PublicKey) -> Vec<(String, usize)> {
-    let mut states: BTreeMap<&str, usize> = BTreeMap::new();
+/// The number of an author's operations in each state, in alphabetical order. Each occupies a slot.
+fn count_occupied_slots(page: &Governance, author: &PublicKey) -> Vec<(ProposalState, usize)> {
+    let mut states: BTreeMap<&str, (ProposalState, usize)> = BTreeMap::new();
     for proposal in page.proposals().filter(|proposal| proposal.statement().author() == *author) {
         let state = match page.state(proposal) {
             // Its slot is counted for the operation that took it.
             State::Displaced(_) => continue,
-            _ if page.is_abandoned(proposal) => ProposalState::Withdrawn.as_str(),
-            state => state.word(),
+            _ if page.is_abandoned(proposal) => ProposalState::Withdrawn,
+            state => operations::to_proposal_state(&state),
         };
-        *states.entry(state).or_default() += 1;
+        states.entry(state.as_str()).or_insert((state, 0)).1 += 1;
     }
-    states.into_iter().map(|(word, count)| (word.to_owned(), count)).collect()
+    states.into_values().collect()
 }
 
 /// Verifies submitted statements.

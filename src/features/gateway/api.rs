@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::{id::Id, page::name::Name};
+
 pub(crate) mod https;
 pub(crate) mod public;
 
@@ -17,10 +19,9 @@ pub struct GatewayReport {
 /// A site or a service of a stored page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WebLink {
-    /// The whole name, without the final dot.
-    pub(crate) host: String,
+    pub(crate) name: Name,
     /// The id of the page that has the name.
-    pub(crate) page: String,
+    pub(crate) page: Id,
     pub(crate) is_service: bool,
     /// The address at the gateway's own port. `None` if the gateway is off.
     pub(crate) url: Option<String>,

@@ -76,7 +76,7 @@ fn describe_service_problem(console: &mut Console<'_>, link: &WebLink) -> Option
     if !link.is_service {
         return None;
     }
-    match console.client.find_web_target(&Name::from_host(&link.host)?).ok()??.kind {
+    match console.client.find_web_target(&link.name).ok()??.kind {
         WebTargetKind::Service(machine) => machine.short_trouble(),
         WebTargetKind::Site { .. } => None,
     }
@@ -89,7 +89,8 @@ fn render_link_tiles(console: &mut Console<'_>, links: &[&WebLink]) -> Html {
 /// A site or a service, with its link if this browser can open it.
 fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Html {
     let trouble = describe_service_problem(console, link);
-    let label = link.host.rsplit('.').next().unwrap_or_default();
+    let host = link.name.to_host();
+    let label = host.rsplit('.').next().unwrap_or_default();
     let has_https = console
         .machine
         .iter()
@@ -98,7 +99,7 @@ fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Html {
     // Names below `localhost` lead to the browser's own machine.
     let is_local = ["localhost", "127.0.0.1", "[::1]", "::1"].contains(&console.host);
     let url = if has_https {
-        Some(format!("https://{}/", link.host))
+        Some(format!("https://{host}/"))
     } else {
         link.url.clone().filter(|_| is_local)
     };
@@ -106,8 +107,8 @@ fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Html {
         if link.is_service { (Icon::Service, "Service") } else { (Icon::Globe, "Site") };
     let title = html! {
         @match url {
-            Some(url) => a .opens href=(url) target="_blank" rel="noopener noreferrer" { (render_untrusted_text(&link.host)) (icon(Icon::Open)) },
-            None => (render_untrusted_text(&link.host)),
+            Some(url) => a .opens href=(url) target="_blank" rel="noopener noreferrer" { (render_untrusted_text(&host)) (icon(Icon::Open)) },
+            None => (render_untrusted_text(&host)),
         }
     };
     ui::row(
@@ -117,7 +118,7 @@ fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Html {
         ),
         title,
         html! { (kind) @if let Some(trouble) = &trouble { ": " (render_untrusted_text(trouble)) } },
-        html! { @if !link.is_service { (render_versions_link(&link.host)) } },
+        html! { @if !link.is_service { (render_versions_link(&host)) } },
     )
 }
 
@@ -128,8 +129,8 @@ pub(crate) fn render_home_section(
 ) -> (Html, Option<String>) {
     let Some((club, _)) = clubs.first() else { return (html! {}, None) };
     let links = console.load_or_default(Client::web_links);
-    let first = links.iter().find(|link| link.page == club.page_id.to_string() && !link.is_service);
-    (render_club_sites(console, clubs, &links), first.map(|link| link.host.clone()))
+    let first = links.iter().find(|link| link.page == club.page_id && !link.is_service);
+    (render_club_sites(console, clubs, &links), first.map(|link| link.name.to_host()))
 }
 
 /// The sites and services of all clubs, club by club. Sites come before services.
@@ -140,7 +141,7 @@ fn render_club_sites(
 ) -> Html {
     let mut all: Vec<&WebLink> = Vec::new();
     for (club, _) in clubs {
-        let own = links.iter().filter(|link| link.page == club.page_id.to_string());
+        let own = links.iter().filter(|link| link.page == club.page_id);
         let (services, sites): (Vec<_>, Vec<_>) = own.partition(|link| link.is_service);
         all.extend(sites.into_iter().chain(services));
     }

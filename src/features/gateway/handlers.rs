@@ -70,7 +70,7 @@ pub(crate) fn list_web_links(api: Api<'_>) -> Vec<WebLink> {
             WebDestination::Origin(_) => return None,
         };
         let url = address.and_then(|address| host::name_url(&found.name, address.port()));
-        Some(WebLink { host: found.name.to_host(), page: found.page.to_string(), is_service, url })
+        Some(WebLink { name: found.name, page: found.page, is_service, url })
     };
     super::dns::list_web_names(&api.node.view().load_full()).into_iter().filter_map(link).collect()
 }

@@ -1,6 +1,6 @@
 //! The sharing node's HTTP proxy, which serves the streams of a share by URL (W4).
 //!
-//! A visitor sees an ordinary HTTP/1.1 server, so released nodes need no change. Each stream keeps one connection to the
+//! A visitor sees an ordinary HTTP/1.1 server. Each stream keeps one connection to the
 //! application, which no other stream uses. The visitor decides how long it waits: the proxy ends with its stream.
 
 pub(crate) mod heads;

@@ -45,7 +45,7 @@ mod stream;
 pub(crate) mod visitors;
 mod window;
 
-/// The protocol's name in the handshake. A released node refuses the handshake, which does not count as a fault.
+/// The protocol's name in the handshake. A refused handshake does not count as a fault.
 const ALPN: &[u8] = b"djdns-service/1";
 
 /// The start of the first connection id of a call. A server has to choose its transport parameters before it reads the ALPN.

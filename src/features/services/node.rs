@@ -133,7 +133,6 @@ impl AdmissionTable {
         let share = self.share_for(request).filter(|share| !self.unconfirmed.contains(&share.name));
         let share = share.ok_or(StreamRefusal::NotShared)?;
         let node = visitor.key();
-        // A node of version 0.3 gives the same status, since it does not know the flag.
         if request.is_gateway && !self.admits_gateway(share, &node) {
             return Err(StreamRefusal::NotShared);
         }

@@ -12,7 +12,7 @@ use crate::page::name::Name;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StreamPurpose {
     Connection = 0,
-    /// A node of version 0.3 refuses this flag, which counts as an empty list.
+    /// A refusal counts as an empty list.
     Origins = 2,
 }
 

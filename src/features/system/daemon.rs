@@ -61,7 +61,7 @@ pub(crate) struct SuffixList {
     /// Each passes [`is_valid_suffix`].
     pub suffixes: Vec<String>,
     pub needs: ResolverRequirements,
-    /// Whether resolv.conf may list the containers' relay. A daemon before 0.7 would take the relay for its upstream.
+    /// Whether resolv.conf may list the containers' relay. The daemon has to know it, or would take it for its upstream.
     pub with_relay: bool,
 }
 

@@ -141,24 +141,6 @@ fn what_stands_on_an_open_change_waits_for_it() {
     assert_eq!(page.ratified(&owner("brick")), (a(3), true));
 }
 
-#[test]
-fn every_state_has_a_word_of_its_own() {
-    let fault = State::Faulty(Fault::NoPage);
-    let outvoted = State::Outvoted(Id::ZERO);
-    let displaced = State::Displaced(Id::ZERO);
-    let states = [
-        (State::Open, "open"),
-        (State::Ratified, "ratified"),
-        (State::Passed, "passed"),
-        (outvoted, "outvoted"),
-        (State::Defeated, "defeated"),
-        (State::Waiting, "waiting"),
-        (displaced, "displaced"),
-        (fault, "faulty"),
-    ];
-    states.iter().for_each(|(state, word)| assert_eq!(state.word(), *word));
-}
-
 /// S1 accepts: the owners whose answers differ, for a copy that did not know the change.
 /// G5 accepts: a ballot that a seal lists, on its other operations.
 #[test]

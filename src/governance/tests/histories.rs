@@ -600,7 +600,7 @@ fn the_histories_come_to_every_end() {
         for deed in &deeds {
             history.act(deed);
             let page = &history.page;
-            let open = page.proposals().map(|p| page.state(p).word().to_owned());
+            let open = page.proposals().map(|p| variant_name(page.state(p)).to_lowercase());
             open.for_each(|word| *met.entry(word).or_default() += 1);
             *met.entry("lending".to_owned()).or_default() += page.lending.lenders().count();
         }
@@ -610,8 +610,7 @@ fn the_histories_come_to_every_end() {
             *met.entry(word.to_owned()).or_default() += 1;
         }
         for (_, ended) in history.page.closed() {
-            let word = format!("{:?}", ended.outcome).split(['(', ' ']).next().unwrap().to_owned();
-            *met.entry(word).or_default() += 1;
+            *met.entry(variant_name(ended.outcome)).or_default() += 1;
         }
         *met.entry("evidence".to_owned()).or_default() += history.page.evidence().count();
     }
@@ -637,4 +636,8 @@ fn the_histories_come_to_every_end() {
     for end in ends {
         assert!(met.get(end).is_some_and(|count| *count > 0), "{end}: {met:?}");
     }
+}
+
+fn variant_name(value: impl std::fmt::Debug) -> String {
+    format!("{value:?}").split(['(', ' ']).next().unwrap().to_owned()
 }

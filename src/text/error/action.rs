@@ -391,7 +391,7 @@ impl Display for ExhaustedSlots {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let ExhaustedSlots { name, slots, reserved, occupied, sealing, has_open, more } = self;
         let states: Vec<String> =
-            occupied.iter().map(|(state, count)| format!("{count} {state}")).collect();
+            occupied.iter().map(|(state, count)| format!("{count} {}", state.as_str())).collect();
         let states = states.join(", ");
         let page = shell_quote(&more.page);
         let all = if *reserved == 0 { "all".into() } else { format!("all but {reserved}") };

@@ -646,7 +646,7 @@ impl FreeSlots {
         let fits = signing::count_usable_slots(draft).min(changes);
 
         // The taken slots, a slot for each change, and the slot that stays free.
-        let max = signing::page_parameter(draft, "open_operations_max") as usize;
+        let max = draft.parameters.open_operations_max as usize;
         let wanted = max.saturating_sub(draft.slots.len()) + changes + 1;
         let wanted = u32::try_from(wanted).unwrap_or(OPEN_OPERATIONS_MAX);
 

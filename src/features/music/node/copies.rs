@@ -136,16 +136,6 @@ impl Node {
         ReplicationSettings::parse(&String::from_utf8_lossy(&self.store.load(KEEPS)))
     }
 
-    /// The pages of whose content the user chose to keep copies.
-    ///
-    /// # Errors
-    /// None. A lost file counts as empty.
-    pub fn keeps(&self) -> Result<BTreeMap<Id, Keep>, Failure> {
-        let mut pages = self.replication_settings().pages;
-        pages.retain(|_, keep| keep.copies > 0);
-        Ok(pages)
-    }
-
     /// The user's choice for a page.
     pub(crate) fn configured_keep_policy(&self, page: &Id) -> Option<Keep> {
         self.replication_settings().pages.remove(page)

@@ -49,8 +49,8 @@ const IDENTITY_HEADER_PREFIXES: [&str; 7] = [
 /// authentik's own pages send their CSRF token in this header.
 const AUTHENTIK_CSRF: &str = "x-authentik-csrf";
 
-/// The header in which a public gateway names the member whose pass a request has. Gateways of version 0.4 remove the
-/// visitor's headers with this beginning too, so no visitor can forge it through such a gateway.
+/// The header in which a public gateway names the member whose pass a request has. A gateway removes the
+/// visitor's headers with this beginning, so no visitor can forge it.
 pub(crate) const FORWARDED_MEMBER: &str = "x-forwarded-member";
 
 /// Removes the headers that an application may read as a proxy's statement about the visitor.

@@ -91,7 +91,7 @@ fn page_hosts_with_address(
     if !https_labels.is_empty()
         && let Some(Ok(links)) = call_daemon_at(data_dir, gateway::calls::ListWebLinks)
     {
-        let web = links.into_iter().map(|link| link.host);
+        let web = links.into_iter().map(|link| link.name.to_host());
         hosts.extend(web.filter(|host| https_labels.contains(&top_label(host))));
     }
     let status = call_daemon_at(data_dir, calls::ReadStatus).and_then(Result::ok);
