@@ -68,7 +68,7 @@ class ReleasedVoter(lab.Test):
         self.club.wait_until_final("after-withdrawal")
         self.assertEqual(self.offered_batches("ann"), [])
 
-    def test_the_rest_of_a_corrected_import_passes(self):
+    def test_his_vote_on_a_corrected_import_covers_only_the_rest(self):
         # The file removes no name, so that the rest of the corrected batch can stand alone.
         served = self.ann.must("page", "export", CLUB)
         zone = f"{served}\nclock A 192.0.2.40\nbell A 192.0.2.41\n"
@@ -79,7 +79,8 @@ class ReleasedVoter(lab.Test):
         approval = self.ben.attempt("vote", CLUB, batch)
         self.club.wait_until_final("clock")
         self.ann.must("delete", f"bell.{CLUB}")
-        self.assertEqual(approval.returncode, 0, approval.stderr)
+        self.assertEqual(approval.returncode, 1)
+        self.assertIn("for only a part", approval.stderr)
 
     def test_a_retried_addition_keeps_the_other_record(self):
         name = f"mail.{CLUB}"
