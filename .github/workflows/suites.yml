@@ -25,7 +25,7 @@ jobs:
         run: apt-get update -q && apt-get install -q -y --no-install-recommends bzip2 ca-certificates curl gcc git libc6-dev procps
       - uses: actions/checkout@v7
         with:
-          # The released programs are built from their commits.
+          # The released program is built from its commit.
           fetch-depth: 0
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2

@@ -65,6 +65,8 @@ jobs:
         run: apt-get update -q && apt-get install -q -y --no-install-recommends ca-certificates curl gcc git libc6-dev procps
       - uses: actions/checkout@v7
         with:
+          # The released examples come from their commit.
+          fetch-depth: 0
           persist-credentials: false
       - name: Install the Rust version of Cargo.toml
         run: |
@@ -83,5 +85,7 @@ jobs:
           RUSTDOCFLAGS: -D warnings
       - name: Tests
         run: tests/run rust
-      - name: Released commands and library paths
-        run: tests/suites/promises/run target/debug/djdns
+      - name: Released commands, library paths and examples
+        run: |
+          git config --global --add safe.directory "$PWD"
+          tests/suites/promises/run target/debug/djdns
