@@ -1,10 +1,16 @@
 //! Selects the setbacks in which another operation has won, for the field `superseded` of `--json`.
 
+use std::collections::BTreeSet;
+
 use super::{ProposalHistory, SetbackRow};
 use crate::{
     api::{inbox::SupersededProposal, people::ProposalSetback},
-    daemon::handlers::{operations::describe_subject, people::reported::ReportedHeights},
-    governance::{Governance, history::Outcome, statement::Statement},
+    daemon::handlers::{
+        last_votes::read_last_choices, operations::describe_subject,
+        people::reported::ReportedHeights,
+    },
+    governance::{Governance, ballot::Choice, history::Outcome, statement::Statement},
+    id::Id,
     key::PublicKey,
     limits::{SUPERSEDED_TOLD, SUPERSEDED_TOLD_MAX},
     node::Node,
@@ -12,6 +18,8 @@ use crate::{
 };
 
 /// The operations of an author that were superseded in the last days, or are about to be. Each operation of a batch has its own row.
+///
+/// Omits a change of a name if its author approves the winner.
 pub(in crate::daemon::handlers) fn list_superseded(
     node: &Node,
     page: &Governance,
@@ -32,12 +40,27 @@ pub(in crate::daemon::handlers) fn list_superseded(
         !row.is_settled
             && matches!(row.setback, ProposalSetback::Outranked | ProposalSetback::Superseded)
     });
-    rows.filter_map(|row| history.describe_loss(row, author, now))
-        .take(SUPERSEDED_TOLD_MAX)
-        .collect()
+    let losses = rows.filter_map(|row| history.describe_loss(row, author, now));
+    let mut losses = Vec::from_iter(losses.take(SUPERSEDED_TOLD_MAX));
+
+    // Any two changes of participants are rivals (G4), so a vote for one is no choice against the other.
+    let approved = history.filter_approved(author, losses.iter().map(|lost| lost.by));
+    losses.retain(|lost| lost.subject.owner().is_none() || !approved.contains(&lost.by));
+    losses
 }
 
 impl ProposalHistory<'_> {
+    /// The operations among these that a voter approves.
+    fn filter_approved(&self, voter: &PublicKey, operations: impl Iterator<Item = Id>) -> Vec<Id> {
+        let page = self.page;
+        let (open, ended): (BTreeSet<Id>, _) =
+            operations.partition(|id| page.proposal(id).is_some());
+        let open =
+            open.into_iter().filter_map(|id| Some((id, page.proposal(&id)?.last_vote(voter)?)));
+        let votes = open.chain(read_last_choices(self.node, &page.page().id(), voter, &ended));
+        votes.filter(|(_, vote)| vote.choice == Choice::Approve).map(|(id, _)| id).collect()
+    }
+
     /// `None` if the key is only a co-author, or the seal is not among the seals of the last days.
     fn describe_loss(
         &self,
