@@ -4,7 +4,9 @@
 # A NODE is a letter. Its home directory is /mnt/home-NODE, and its settings name its data directory. The last output is in the file `said`.
 set -Eeuo pipefail
 fail() { echo "$*"; exit 1; }
-trap '[ $BASH_SUBSHELL != 0 ] || fail "line $LINENO fails: $BASH_COMMAND"' ERR
+# The trap runs with the redirections of the function that fails.
+exec 5>&1
+trap '[ $BASH_SUBSHELL != 0 ] || fail "line $LINENO (from ${BASH_LINENO[*]}) fails: $BASH_COMMAND: $(tail -n 1 said 2>&1)" >&5' ERR
 [ $$ = 1 ] || fail "start this check with tests/suites/formats/run"
 
 # A check may change these: the seconds of `soon` and of one command, and whether its nodes lack settings and need --data-dir.
